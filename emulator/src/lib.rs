@@ -47,6 +47,7 @@ mod emulator;
 mod event_types;
 mod interpreter;
 mod json;
+mod name_text;
 mod relational;
 mod tds;
 #[cfg(test)]

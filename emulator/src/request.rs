@@ -11,7 +11,7 @@ use tokio_util::sync::CancellationToken;
 pub use ssbroker_kerberos::Keytab;
 
 use crate::error::SqlError;
-use crate::output::ResultSink;
+use crate::output::{Event, ResultSink};
 use crate::value::{SqlType, Value};
 
 /// What a client says about itself at login (LOGIN7, MS-TDS 2.2.6.4). The password never prints.
@@ -63,6 +63,18 @@ pub struct CallParameter {
     pub ty: SqlType,
     /// The value.
     pub value: Value,
+}
+
+/// A table-valued parameter of a remote call. Among the call's parameters a NULL with its name stands for it.
+#[derive(Debug, Clone, PartialEq)]
+#[non_exhaustive]
+pub struct TableParameter {
+    /// Its place among the call's parameters, from 0.
+    pub position: usize,
+    /// Name of its type without the schema; empty where the client leaves that to the procedure.
+    pub type_name: String,
+    /// The rows; `None` asks for a column's default.
+    pub rows: Vec<Vec<Option<Value>>>,
 }
 
 /// A remote procedure call.
@@ -167,6 +179,20 @@ pub trait RequestHandler: Send + 'static {
         sink: &mut dyn ResultSink,
         cancel: &CancellationToken,
     ) -> impl Future<Output = ()> + Send;
+
+    /// Runs a procedure that is passed tables. Refused unless a handler does it.
+    fn call_with_tables(
+        &mut self,
+        call: ProcedureCall,
+        tables: Vec<TableParameter>,
+        sink: &mut dyn ResultSink,
+        cancel: &CancellationToken,
+    ) -> impl Future<Output = ()> + Send {
+        let _ = (call, tables, cancel);
+        sink.emit(Event::Error(SqlError::unsupported("table-valued parameters")));
+        sink.emit(Event::ProcedureDone { failed: true });
+        async {}
+    }
 
     /// Begins, ends or marks a transaction.
     fn transaction(

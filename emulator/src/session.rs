@@ -12,7 +12,7 @@ use crate::instance::Instance;
 use crate::interpreter::{Execution, SessionState, database_context, database_name};
 use crate::output::{Change, Event, ResultSink};
 use crate::request::{
-    Keytab, LoginHandler, LoginRequest, NotificationRequest, ProcedureCall, RequestHandler,
+    Keytab, LoginHandler, LoginRequest, NotificationRequest, ProcedureCall, RequestHandler, TableParameter,
     TransactionRequest,
 };
 
@@ -156,8 +156,18 @@ impl RequestHandler for Session {
     }
 
     async fn call(&mut self, call: ProcedureCall, sink: &mut dyn ResultSink, cancel: &CancellationToken) {
+        self.call_with_tables(call, Vec::new(), sink, cancel).await;
+    }
+
+    async fn call_with_tables(
+        &mut self,
+        call: ProcedureCall,
+        tables: Vec<TableParameter>,
+        sink: &mut dyn ResultSink,
+        cancel: &CancellationToken,
+    ) {
         let _running = self.running();
-        Execution::new(&mut self.state, sink, cancel).call(call).await;
+        Execution::new(&mut self.state, sink, cancel).call(call, tables).await;
     }
 
     async fn transaction(

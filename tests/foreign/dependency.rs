@@ -1,10 +1,6 @@
 //! SqlDependency of Microsoft's driver, unchanged: its queue, its timer and its messages, and the events it makes of them.
 
-use std::process::Stdio;
-
 use ssbroker::client::Broker;
-use tempfile::TempDir;
-use tokio::process::Command;
 
 use super::dotnet::DotNet;
 use crate::support::Embedded;
@@ -12,26 +8,13 @@ use crate::support::Embedded;
 #[tokio::test(flavor = "multi_thread")]
 async fn sql_dependency_tells_of_changes() {
     let Some(dotnet) = DotNet::installed() else { return };
-    let folder = TempDir::new().unwrap();
-    dotnet.compile(folder.path(), "Dependency", include_str!("Dependency.cs"));
     let embedded = Embedded::start().await;
     let master = Broker::connect(&embedded.emulator.connection_string("master")).await.unwrap();
     master.batch("CREATE DATABASE shop").await.unwrap();
     let broker = Broker::connect(&embedded.emulator.connection_string("shop")).await.unwrap();
     broker.batch("CREATE TABLE dbo.stock (id int PRIMARY KEY); INSERT dbo.stock VALUES (1);").await.unwrap();
 
-    let address = format!("{},{}", embedded.emulator.address().ip(), embedded.emulator.address().port());
-    let password = embedded.emulator.password();
-    let output = Command::new(dotnet.runtime.join("dotnet"))
-        .arg(folder.path().join("Dependency.dll"))
-        .arg(format!("server=tcp:{address};database=shop;user id=sa;password={password}"))
-        .env("LD_LIBRARY_PATH", &dotnet.openssl)
-        .stdin(Stdio::null())
-        .output()
-        .await
-        .unwrap();
-    let said = String::from_utf8_lossy(&output.stdout);
-    let lines: Vec<&str> = said.lines().collect();
+    let lines = dotnet.run(include_str!("Dependency.cs"), &embedded, "shop").await;
     let expected = [
         "row 1",
         "Change Data Insert",
@@ -41,7 +24,7 @@ async fn sql_dependency_tells_of_changes() {
         "row 1",
         "Subscribe Statement Invalid",
     ];
-    assert_eq!(lines, expected, "{}", String::from_utf8_lossy(&output.stderr));
+    assert_eq!(lines, expected);
     let left = "SELECT COUNT(*) AS n FROM sys.services WHERE name LIKE 'SqlQueryNotificationService%'";
     let left: Option<i32> =
         broker.execute(left, &[]).await.unwrap().first_row().and_then(|row| row.get("n").unwrap());

@@ -45,6 +45,24 @@ impl DotNet {
         }
     }
 
+    /// The lines that a program prints whose argument is a connection string.
+    pub(super) async fn run(&self, source: &str, embedded: &Embedded, database: &str) -> Vec<String> {
+        let folder = TempDir::new().unwrap();
+        self.compile(folder.path(), "Program", source);
+        let address = format!("{},{}", embedded.emulator.address().ip(), embedded.emulator.address().port());
+        let password = embedded.emulator.password();
+        let output = tokio::process::Command::new(self.runtime.join("dotnet"))
+            .arg(folder.path().join("Program.dll"))
+            .arg(format!("server=tcp:{address};database={database};user id=sa;password={password}"))
+            .env("LD_LIBRARY_PATH", &self.openssl)
+            .stdin(Stdio::null())
+            .output()
+            .await
+            .unwrap();
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect()
+    }
+
     /// Makes `NAME.dll` in a folder, with what `dotnet` wants beside it.
     pub(super) fn compile(&self, folder: &Path, name: &str, source: &str) {
         let source = source.replace("using Microsoft.Data.SqlClient;", "using System.Data.SqlClient;");

@@ -6,6 +6,7 @@
 
 mod dependency;
 mod dotnet;
+mod tables;
 
 use std::path::{Path, PathBuf};
 use std::process::Stdio;

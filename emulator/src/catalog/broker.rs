@@ -45,7 +45,7 @@ fn message_types(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
                     it.owner.0.into(),
                     fixed(it.validation.code(), 2),
                     name(it.validation.description()),
-                    Value::Null,
+                    it.collection.map(|id| id.0).into(),
                 ]
             })
     }))

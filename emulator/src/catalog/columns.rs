@@ -3,9 +3,12 @@
 use std::sync::Arc;
 
 use super::constraints::constraint_id;
+use super::types::user_types;
 use super::{View, ViewColumn, always, bit, name, off, optional, required, visible};
 use crate::catalog::Same::{Null, Number, Text};
-use crate::engine::{DatabaseId, Object, ObjectKind, Op, Securable, TableColumn, Tx};
+use crate::engine::{
+    DatabaseId, Object, ObjectId, ObjectKind, Op, Securable, TableColumn, Tx, TypeReference, UserTypeKind,
+};
 use crate::value::{Length, SqlType, Value};
 
 pub(super) const VIEWS: &[View] = &[
@@ -34,8 +37,8 @@ pub(super) const COLUMNS: &[ViewColumn] = &[
     off("is_non_sql_subscribed"),
     off("is_merge_published"),
     off("is_dts_replicated"),
-    off("is_xml_document"),
-    always("xml_collection_id", SqlType::Int, Number(0)),
+    required("is_xml_document", SqlType::Bit),
+    required("xml_collection_id", SqlType::Int),
     required("default_object_id", SqlType::Int),
     always("rule_object_id", SqlType::Int, Number(0)),
     off("is_sparse"),
@@ -60,7 +63,14 @@ pub(super) const COLUMNS: &[ViewColumn] = &[
 fn columns(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let Some(database) = tx.state().database(database) else { return Ok(Vec::new()) };
     let seen = |object: &&Arc<Object>| visible(tx, Securable::Object(database.def.id, object.id));
-    Ok(database.objects.iter().filter(seen).flat_map(|object| columns_of(object)).collect())
+    let mut rows: Vec<_> =
+        database.objects.iter().filter(seen).flat_map(|object| columns_of(object)).collect();
+    for ty in user_types(tx, database.def.id) {
+        if let UserTypeKind::Table(table) = &ty.kind {
+            rows.extend(table.columns.iter().map(|column| row(ty.object, column, 0)));
+        }
+    }
+    Ok(rows)
 }
 
 fn columns_of(object: &Object) -> Vec<Vec<Value>> {
@@ -70,14 +80,19 @@ fn columns_of(object: &Object) -> Vec<Vec<Value>> {
 
 /// The values of [`COLUMNS`].
 pub(super) fn column_row(object: &Object, it: &TableColumn) -> Vec<Value> {
+    row(object.id, it, it.default_name.as_ref().map_or(0, |constraint| constraint_id(object, constraint)))
+}
+
+fn row(object: ObjectId, it: &TableColumn, default: i32) -> Vec<Value> {
     let facets = Facets::of(it.column.ty);
+    let [user_type, is_document, collection] = facets.referring(it.reference);
     let collation = if it.column.ty.is_text() { name(it.column.collation.name()) } else { Value::Null };
     vec![
-        object.id.0.into(),
+        object.0.into(),
         name(&it.column.name),
         i32::from(it.id).into(),
         Value::TinyInt(facets.id),
-        i32::from(facets.id).into(),
+        user_type,
         Value::SmallInt(facets.max_length),
         Value::TinyInt(facets.precision),
         Value::TinyInt(facets.scale),
@@ -87,7 +102,9 @@ pub(super) fn column_row(object: &Object, it: &TableColumn) -> Vec<Value> {
         bit(false),
         bit(it.identity.is_some()),
         bit(it.computed.is_some()),
-        it.default_name.as_ref().map_or(0, |constraint| constraint_id(object, constraint)).into(),
+        is_document,
+        collection,
+        default.into(),
     ]
 }
 
@@ -101,6 +118,21 @@ pub(super) struct Facets {
 }
 
 impl Facets {
+    /// Those of a table type.
+    pub(super) const TABLE: Facets = Facets::new(243, -1, 0, 0);
+
+    /// `user_type_id`, `is_xml_document` and `xml_collection_id`.
+    pub(super) fn referring(&self, reference: Option<TypeReference>) -> [Value; 3] {
+        let system = Value::Int(self.id.into());
+        match reference {
+            None => [system, bit(false), 0.into()],
+            Some(TypeReference::User(id)) => [id.0.into(), bit(false), 0.into()],
+            Some(TypeReference::Xml { collection, is_document }) => {
+                [system, bit(is_document), collection.0.into()]
+            }
+        }
+    }
+
     const fn new(id: u8, max_length: i16, precision: u8, scale: u8) -> Facets {
         Facets { id, max_length, precision, scale }
     }

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use super::columns::Facets;
-use super::types::type_name;
+use super::types::{type_name, user_types};
 use super::{View, ViewColumn, always, datetime, name, optional, required, visible};
 use crate::catalog::Same::{Null, Text};
 use crate::engine::{
     DatabaseId, DatabaseState, ModuleDef, ModuleKind, Object, ObjectKind, Op, Schema, Securable, TableColumn,
-    Tx,
+    Tx, TypeReference, UserType, UserTypeKind,
 };
-use crate::value::{Length, SqlType, Value};
+use crate::value::{Column, Length, SqlType, Value};
 
 const SCHEMA: &str = "INFORMATION_SCHEMA";
 
@@ -20,6 +20,8 @@ pub(super) const VIEWS: &[View] = &[
     View { schema: SCHEMA, name: "COLUMNS", columns: COLUMNS, rows: columns },
     View { schema: SCHEMA, name: "VIEWS", columns: VIEW_ROWS, rows: views },
     View { schema: SCHEMA, name: "ROUTINES", columns: ROUTINES, rows: routines },
+    View { schema: SCHEMA, name: "DOMAINS", columns: DOMAINS, rows: domains },
+    View { schema: SCHEMA, name: "COLUMN_DOMAIN_USAGE", columns: DOMAIN_USAGE, rows: domain_usage },
 ];
 
 /// The character set of `varchar`.
@@ -101,9 +103,9 @@ const COLUMNS: &[ViewColumn] = &[
     always("COLLATION_CATALOG", SqlType::SYSNAME, Null),
     always("COLLATION_SCHEMA", SqlType::SYSNAME, Null),
     optional("COLLATION_NAME", SqlType::SYSNAME),
-    always("DOMAIN_CATALOG", SqlType::SYSNAME, Null),
-    always("DOMAIN_SCHEMA", SqlType::SYSNAME, Null),
-    always("DOMAIN_NAME", SqlType::SYSNAME, Null),
+    optional("DOMAIN_CATALOG", SqlType::SYSNAME),
+    optional("DOMAIN_SCHEMA", SqlType::SYSNAME),
+    optional("DOMAIN_NAME", SqlType::SYSNAME),
 ];
 
 fn columns(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
@@ -111,14 +113,99 @@ fn columns(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
         let ObjectKind::Table(table) = &object.kind else { return None };
         let names = full_name(database, object);
         let columns = (1..).zip(&table.columns);
-        Some(columns.map(|(at, column)| [&names[..], &column_row(at, column)[..]].concat()).collect())
+        Some(
+            columns
+                .map(|(at, column)| {
+                    [&names[..], &column_row(at, column), &domain_of(database, column).unwrap_or_default()]
+                        .concat()
+                })
+                .collect(),
+        )
     };
     Ok(rows_of(tx, database, rows))
 }
 
+const DOMAINS: &[ViewColumn] = &[
+    optional("DOMAIN_CATALOG", SqlType::nvarchar(128)),
+    optional("DOMAIN_SCHEMA", SqlType::nvarchar(128)),
+    required("DOMAIN_NAME", SqlType::SYSNAME),
+    optional("DATA_TYPE", SqlType::SYSNAME),
+    optional("CHARACTER_MAXIMUM_LENGTH", SqlType::Int),
+    optional("CHARACTER_OCTET_LENGTH", SqlType::Int),
+    always("COLLATION_CATALOG", SqlType::varchar(6), Null),
+    always("COLLATION_SCHEMA", SqlType::varchar(3), Null),
+    optional("COLLATION_NAME", SqlType::SYSNAME),
+    always("CHARACTER_SET_CATALOG", SqlType::varchar(6), Null),
+    always("CHARACTER_SET_SCHEMA", SqlType::varchar(3), Null),
+    optional("CHARACTER_SET_NAME", SqlType::SYSNAME),
+    optional("NUMERIC_PRECISION", SqlType::TinyInt),
+    optional("NUMERIC_PRECISION_RADIX", SqlType::SmallInt),
+    optional("NUMERIC_SCALE", SqlType::Int),
+    optional("DATETIME_PRECISION", SqlType::SmallInt),
+    always("DOMAIN_DEFAULT", SqlType::nvarchar(4000), Null),
+];
+
+fn domains(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
+    let Some(database) = tx.state().database(database) else { return Ok(Vec::new()) };
+    let row = |it: &Arc<UserType>| {
+        let mut row = domain_name(database, it).to_vec();
+        if let UserTypeKind::Alias { base, .. } = it.kind {
+            let [ty, characters, bytes, precision, radix, scale, digits, set, collation] =
+                type_row(&Column::new("", base));
+            row.extend([ty, characters, bytes, collation, set, precision, radix, scale, digits]);
+        } else {
+            row.push(name("table type"));
+            row.extend(vec![Value::Null; 8]);
+        }
+        row
+    };
+    Ok(user_types(tx, database.def.id).map(row).collect())
+}
+
+const DOMAIN_USAGE: &[ViewColumn] = &[
+    optional("DOMAIN_CATALOG", SqlType::nvarchar(128)),
+    optional("DOMAIN_SCHEMA", SqlType::nvarchar(128)),
+    required("DOMAIN_NAME", SqlType::SYSNAME),
+    optional("TABLE_CATALOG", SqlType::nvarchar(128)),
+    optional("TABLE_SCHEMA", SqlType::nvarchar(128)),
+    required("TABLE_NAME", SqlType::SYSNAME),
+    optional("COLUMN_NAME", SqlType::SYSNAME),
+];
+
+fn domain_usage(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
+    let rows = |database: &DatabaseState, object: &Object| {
+        let ObjectKind::Table(table) = &object.kind else { return None };
+        let names = full_name(database, object);
+        let row = |it| Some([&domain_of(database, it)?[..], &names, &[name(&it.column.name)]].concat());
+        Some(table.columns.iter().filter_map(row).collect())
+    };
+    Ok(rows_of(tx, database, rows))
+}
+
+/// The alias type of a column.
+fn domain_of(database: &DatabaseState, column: &TableColumn) -> Option<[Value; 3]> {
+    let TypeReference::User(id) = column.reference? else { return None };
+    Some(domain_name(database, database.types.get(id)?))
+}
+
+fn domain_name(database: &DatabaseState, it: &UserType) -> [Value; 3] {
+    let schema = database.schemas.get(it.schema).map_or(Value::Null, |schema| name(&schema.name));
+    [name(&database.def.name), schema, name(&it.name)]
+}
+
 /// A column from its name on.
 fn column_row(position: i32, it: &TableColumn) -> Vec<Value> {
-    let ty = it.column.ty;
+    let default = it.default.as_deref().map_or(Value::Null, name);
+    let nullable = name(if it.column.nullable { "YES" } else { "NO" });
+    [name(&it.column.name), position.into(), default, nullable]
+        .into_iter()
+        .chain(type_row(&it.column))
+        .collect()
+}
+
+/// A column from DATA_TYPE to COLLATION_NAME.
+fn type_row(column: &Column) -> [Value; 9] {
+    let ty = column.ty;
     let facets = Facets::of(ty);
     let (characters, bytes) = lengths(ty, facets.max_length);
     let exact = matches!(ty, SqlType::Decimal { .. } | SqlType::Money | SqlType::SmallMoney);
@@ -128,11 +215,7 @@ fn column_row(position: i32, it: &TableColumn) -> Vec<Value> {
     let radix = if approximate { 2 } else { 10 };
     let unicode = matches!(ty, SqlType::NChar(_) | SqlType::NVarChar(_) | SqlType::NText);
     let text = |shown: bool, text: &str| if shown { name(text) } else { Value::Null };
-    vec![
-        name(&it.column.name),
-        position.into(),
-        it.default.as_deref().map_or(Value::Null, name),
-        name(if it.column.nullable { "YES" } else { "NO" }),
+    [
         type_name(facets.id).map_or(Value::Null, name),
         characters.into(),
         bytes.into(),
@@ -141,7 +224,7 @@ fn column_row(position: i32, it: &TableColumn) -> Vec<Value> {
         (exact || whole).then_some(i32::from(facets.scale)).into(),
         moment_precision(ty, facets.scale).map_or(Value::Null, Value::SmallInt),
         text(ty.is_text(), if unicode { "UNICODE" } else { CHARACTER_SET }),
-        text(ty.is_text(), it.column.collation.name()),
+        text(ty.is_text(), column.collation.name()),
     ]
 }
 

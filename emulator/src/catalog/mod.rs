@@ -27,6 +27,7 @@ mod partitions;
 mod permissions;
 mod remote;
 mod requests;
+mod schema_collections;
 mod security;
 mod sequences;
 mod synonyms;
@@ -133,6 +134,7 @@ fn families() -> impl Iterator<Item = &'static [View]> {
         permissions::VIEWS,
         remote::VIEWS,
         requests::VIEWS,
+        schema_collections::VIEWS,
         security::VIEWS,
         sequences::VIEWS,
         synonyms::VIEWS,

@@ -1,6 +1,6 @@
 //! The view of the parameters of procedures and functions.
 
-use super::Same::{Null, Number};
+use super::Same::Null;
 use super::columns::Facets;
 use super::{View, ViewColumn, always, bit, name, off, on, optional, required, visible};
 use crate::engine::{DatabaseId, ObjectId, ObjectKind, Op, Securable, Tx};
@@ -24,10 +24,10 @@ const PARAMETERS: &[ViewColumn] = &[
     off("is_cursor_ref"),
     // The catalog has it for CLR procedures only.
     off("has_default_value"),
-    off("is_xml_document"),
+    required("is_xml_document", SqlType::Bit),
     always("default_value", SqlType::SqlVariant, Null),
-    always("xml_collection_id", SqlType::Int, Number(0)),
-    off("is_readonly"),
+    required("xml_collection_id", SqlType::Int),
+    required("is_readonly", SqlType::Bit),
     on("is_nullable"),
     always("encryption_type", SqlType::Int, Null),
     always("encryption_type_desc", SqlType::nvarchar(64), Null),
@@ -49,16 +49,20 @@ fn parameters(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
 }
 
 fn row(object: ObjectId, place: i32, it: &crate::engine::ModuleParameter) -> Vec<Value> {
-    let facets = Facets::of(it.ty);
+    let facets = it.ty.map_or(Facets::TABLE, Facets::of);
+    let [user_type, is_document, collection] = facets.referring(it.reference);
     vec![
         object.0.into(),
         name(&it.name),
         place.into(),
         Value::TinyInt(facets.id),
-        i32::from(facets.id).into(),
+        user_type,
         Value::SmallInt(facets.max_length),
         Value::TinyInt(facets.precision),
         Value::TinyInt(facets.scale),
         bit(it.output),
+        is_document,
+        collection,
+        bit(it.ty.is_none()),
     ]
 }

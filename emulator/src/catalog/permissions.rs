@@ -77,6 +77,8 @@ fn class_of(securable: Securable) -> (u8, &'static str, i32) {
         Securable::Service(_, id) => (17, "SERVICE", id.0),
         Securable::Binding(_, id) => (18, "REMOTE_SERVICE_BINDING", id.0),
         Securable::Route(_, id) => (19, "ROUTE", id.0),
+        Securable::Type(_, id) => (6, "TYPE", id.0),
+        Securable::SchemaCollection(_, id) => (10, "XML_SCHEMA_COLLECTION", id.0),
         Securable::Certificate(_, id) => (25, "CERTIFICATE", id.0),
         Securable::Server => (100, "SERVER", 0),
         Securable::Login(id) => (101, "SERVER_PRINCIPAL", id.0),

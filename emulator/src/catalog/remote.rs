@@ -1,19 +1,12 @@
-//! Views about what the emulator never has: connections between instances, forwarded messages,
-//! XML schema collections.
+//! Views about what the emulator never has: connections between instances, forwarded messages.
 //!
 //! Scripts and tools read them; the columns are those of the real views (spec 8).
 
-use super::{View, ViewColumn, optional, required};
+use super::{View, ViewColumn, optional};
 use crate::engine::{DatabaseId, Op, Permission, Securable, Tx};
 use crate::value::{SqlType, Value};
 
 pub(super) const VIEWS: &[View] = &[
-    View {
-        schema: "sys",
-        name: "message_type_xml_schema_collection_usages",
-        columns: SCHEMA_COLLECTION_USAGES,
-        rows: no_rows,
-    },
     View { schema: "sys", name: "dm_broker_connections", columns: CONNECTIONS, rows: no_server_rows },
     View {
         schema: "sys",
@@ -22,9 +15,6 @@ pub(super) const VIEWS: &[View] = &[
         rows: no_server_rows,
     },
 ];
-
-const SCHEMA_COLLECTION_USAGES: &[ViewColumn] =
-    &[required("message_type_id", SqlType::Int), required("xml_collection_id", SqlType::Int)];
 
 const CONNECTIONS: &[ViewColumn] = &[
     optional("connection_id", SqlType::UniqueIdentifier),
@@ -71,10 +61,6 @@ const FORWARDED_MESSAGES: &[ViewColumn] = &[
     optional("time_consumed", SqlType::Int),
     optional("message_id", SqlType::UniqueIdentifier),
 ];
-
-fn no_rows(_tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
-    Ok(Vec::new())
-}
 
 fn no_server_rows(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     tx.require(Permission::ViewServerState, Securable::Server)?;

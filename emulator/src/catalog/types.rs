@@ -1,10 +1,15 @@
-//! `sys.types`: the data types of the system.
+//! `sys.types` and `sys.table_types`: the data types of the system, and those of users.
 
-use super::{View, ViewColumn, bit, name, optional, required};
-use crate::engine::{DatabaseId, Op, Tx};
+use std::sync::Arc;
+
+use super::{View, ViewColumn, bit, columns, joined, name, off, optional, required, visible};
+use crate::engine::{DatabaseId, Op, Securable, Tx, UserType, UserTypeKind};
 use crate::value::{Collation, SqlType, Value};
 
-pub(super) const VIEWS: &[View] = &[View { schema: "sys", name: "types", columns: TYPES, rows: types }];
+pub(super) const VIEWS: &[View] = &[
+    View { schema: "sys", name: "types", columns: TYPES, rows: types },
+    View { schema: "sys", name: "table_types", columns: TABLE_TYPES, rows: table_types },
+];
 
 const TYPES: &[ViewColumn] = &[
     required("name", SqlType::SYSNAME),
@@ -24,8 +29,11 @@ const TYPES: &[ViewColumn] = &[
     required("is_table_type", SqlType::Bit),
 ];
 
-/// Id of the schema `sys`, to which all of them belong.
-const SYS: i32 = 4;
+const TABLE_TYPES: &[ViewColumn] =
+    &joined::<17>(TYPES, &[required("type_table_object_id", SqlType::Int), off("is_memory_optimized")]);
+
+/// Id of the schema `sys`, to which those of the system belong.
+pub(super) const SYS: i32 = 4;
 
 /// Name, `system_type_id`, `user_type_id`, `max_length`, `precision`, `scale`, and whether it holds text.
 type Facets = (&'static str, u8, i32, i16, u8, u8, bool);
@@ -69,8 +77,47 @@ pub(super) fn type_name(id: u8) -> Option<&'static str> {
     SYSTEM_TYPES.iter().find(|(_, system_id, ..)| *system_id == id).map(|(name, ..)| *name)
 }
 
-fn types(_tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
-    Ok(SYSTEM_TYPES.iter().map(row).collect())
+/// The types of users that the principal may see.
+pub(super) fn user_types<'t>(
+    tx: &'t Tx<'_>,
+    database: DatabaseId,
+) -> impl Iterator<Item = &'t Arc<UserType>> {
+    let all = tx.state().database(database).into_iter().flat_map(|it| it.types.iter());
+    all.filter(move |it| visible(tx, Securable::Type(database, it.id)))
+}
+
+fn types(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
+    Ok(SYSTEM_TYPES.iter().map(row).chain(user_types(tx, database).map(|it| user_row(it))).collect())
+}
+
+fn table_types(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
+    let tables = user_types(tx, database).filter(|it| matches!(it.kind, UserTypeKind::Table(_)));
+    Ok(tables.map(|it| [user_row(it), vec![it.object.0.into()]].concat()).collect())
+}
+
+fn user_row(it: &UserType) -> Vec<Value> {
+    let (base, nullable) = match it.kind {
+        UserTypeKind::Alias { base, nullable } => (Some(base), nullable),
+        UserTypeKind::Table(_) => (None, false),
+    };
+    let facets = base.map_or(columns::Facets::TABLE, columns::Facets::of);
+    vec![
+        name(&it.name),
+        Value::TinyInt(facets.id),
+        it.id.0.into(),
+        it.schema.0.into(),
+        Value::Null,
+        Value::SmallInt(facets.max_length),
+        Value::TinyInt(facets.precision),
+        Value::TinyInt(facets.scale),
+        if base.is_some_and(SqlType::is_text) { name(Collation::DEFAULT.name()) } else { Value::Null },
+        bit(nullable),
+        bit(true),
+        bit(false),
+        0.into(),
+        0.into(),
+        bit(base.is_none()),
+    ]
 }
 
 fn row(&(type_name, system_id, id, max_length, precision, scale, is_text): &Facets) -> Vec<Value> {

@@ -8,7 +8,7 @@ pub(crate) fn is_unbuilt(schema: Option<&str>, name: &str) -> bool {
 }
 
 /// Their names; one that is built loses its line.
-const UNBUILT: &[&str] = &["sysindexes", "xml_schema_collections"];
+const UNBUILT: &[&str] = &["sysindexes"];
 
 #[cfg(test)]
 mod tests {

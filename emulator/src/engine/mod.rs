@@ -71,14 +71,15 @@ pub use state::definitions::{
     Grant, GrantState, Group, Inbound, KeyBytes, KeyDef, KeyProtection, Login, MasterKey, MessageKind,
     MessageStatus, MessageType, ModuleDef, ModuleKind, ModuleParameter, NotificationScope, Object,
     ObjectKind, OwnSide, PeerSide, Permission, PermissionKey, PrivateKey, QueueDef, QueuedMessage,
-    ReferentialAction, RemoteServiceBinding, RetentionUnit, Route, RowAction, Schema, Secret, Securable,
-    SequenceDef, ServerRole, Service, StoredMessage, SymmetricKey, SynonymDef, TableColumn, TableDef,
-    TcpEndpoint, TransmissionRow, TriggerDef, TriggerPlace, User, UserAccess, UserKind, Validation, X509,
+    ReferentialAction, RemoteServiceBinding, RetentionUnit, Route, RowAction, Schema, SchemaCollection,
+    Secret, Securable, SequenceDef, ServerRole, Service, StoredMessage, SymmetricKey, SynonymDef,
+    TableColumn, TableDef, TcpEndpoint, TransmissionRow, TriggerDef, TriggerPlace, TypeReference, User,
+    UserAccess, UserKind, UserType, UserTypeKind, Validation, X509,
 };
 pub use state::ids::{
     BindingId, CertificateId, ContractId, DatabaseId, FoldedName, IdSource, KeyId, LoginId, MessageTypeId,
-    NumericId, ObjectId, ObjectKey, PrincipalId, PriorityId, QueueKey, RouteId, RowId, SchemaId, ServiceId,
-    SessionId, TableKey, TcpEndpointId, TxnId, same_name,
+    NumericId, ObjectId, ObjectKey, PrincipalId, PriorityId, QueueKey, RouteId, RowId, SchemaCollectionId,
+    SchemaId, ServiceId, SessionId, TableKey, TcpEndpointId, TxnId, UserTypeId, same_name,
 };
 pub use state::queue::QueueState;
 pub use state::{

@@ -6,7 +6,7 @@
 use crate::engine::{self, FoldedName, Securable, Tx};
 use crate::error::SqlError;
 use crate::interpreter::errors;
-use crate::relational::split_name;
+use crate::name_text::split_name;
 use crate::tsql::ast::ObjectName;
 use crate::tsql::ast::name::Ident;
 use crate::tsql::ast::security::Securable as Written;
@@ -53,6 +53,12 @@ pub(super) fn check_filegroup(name: Option<&Ident>) -> Result<(), SqlError> {
     }
 }
 
+/// A written name as text, each part in brackets.
+pub(super) fn quoted(name: &ObjectName) -> String {
+    let parts = name.parts.iter().map(|part| format!("[{}]", part.as_str().replace(']', "]]")));
+    parts.collect::<Vec<_>>().join(".")
+}
+
 /// An identifier's text.
 pub(super) fn spelled(ident: &Ident) -> String {
     ident.as_str().to_owned()
@@ -68,6 +74,12 @@ pub(super) fn securable(written: &Written, tx: &Tx<'_>) -> Result<Securable, Sql
         "OBJECT" => tx
             .find_object(&object_name(&written.name)?)?
             .map(|(key, _)| Securable::Object(key.database, key.object)),
+        "TYPE" => tx
+            .find_type(tx.database(), &object_name(&written.name)?)
+            .map(|it| Securable::Type(tx.database(), it.id)),
+        "XML SCHEMA COLLECTION" => tx
+            .find_schema_collection(tx.database(), &object_name(&written.name)?)
+            .map(|it| Securable::SchemaCollection(tx.database(), it.id)),
         "DATABASE" => tx.state().database_by_name(name).map(|found| Securable::Database(found.def.id)),
         "ENDPOINT" => {
             let master = tx.state().database_by_name("master");

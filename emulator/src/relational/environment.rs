@@ -14,8 +14,8 @@ use crate::relational::dml::ChangedColumns;
 use crate::relational::errors;
 use crate::relational::tables::variable::TableVariable;
 use crate::relational::xml::Documents;
-use crate::tsql::ast::Ident;
 use crate::tsql::ast::cursor::CursorName;
+use crate::tsql::ast::{Expr, Ident};
 use crate::value::{SqlType, Timestamp, Value};
 
 /// Everything session-bound that expressions and statements read and write.
@@ -36,10 +36,21 @@ pub(crate) trait Environment {
     }
 
     /// Stores a value that is already of the variable's type.
-    fn set_variable(&mut self, name: &str, value: Value);
+    ///
+    /// # Errors
+    /// Those of validation, for typed xml.
+    fn set_variable(&mut self, name: &str, value: Value) -> Result<(), SqlError>;
 
     /// The table variable `@name`; `None` raises 1087.
     fn table_variable(&self, name: &str) -> Option<&TableVariable>;
+
+    /// The table variable that an argument names.
+    fn table_in(&self, argument: &Expr) -> Option<&TableVariable> {
+        match argument {
+            Expr::Variable(name) => self.table_variable(name.as_str()),
+            _ => None,
+        }
+    }
 
     /// The table variable `@name`, to change.
     fn table_variable_mut(&mut self, name: &str) -> Option<&mut TableVariable>;

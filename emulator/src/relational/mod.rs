@@ -48,13 +48,13 @@ use query::CommonTables;
 pub(crate) use convert::convert;
 pub(crate) use dml::{
     ChangedColumns, DmlOutcome, TriggeredChange, check_delete, check_insert, check_merge, check_update,
-    delete, insert, insert_returned, merge, update,
+    delete, insert, insert_returned, merge, sent_table, store_received, update,
 };
 pub(crate) use environment::{ContextValue, CursorPlace, Environment, SessionContext, SessionFacts};
-pub(crate) use errors::negative_row_count;
+pub(crate) use errors::{negative_row_count, table_type_clash};
 pub(crate) use expression::{constant, has_aggregate, plain_condition, plain_value};
 pub(crate) use functions::{ApplicationLock, cut, format_message};
-pub(crate) use names::split_name;
+
 pub(crate) use query::view::{view_columns, view_definition};
 pub(crate) use query::{
     KnownNames, Picked, Projection, QueryOutcome, TableRowsShown, changeable_rows, check_query, query,
@@ -66,7 +66,8 @@ pub(crate) use tables::create_table::{check_new_table, create_table};
 pub(crate) use tables::definition::table_definition;
 pub(crate) use tables::rename::rename;
 pub(crate) use tables::variable::TableVariable;
-pub(crate) use types::resolve_type::resolve_type;
+pub(crate) use types::create_type::create_type;
+pub(crate) use types::declared::{DatabaseTypes, Declared, TableType, TypedXml, Types};
 pub(crate) use types::type_name;
 pub(crate) use user_functions::check_function;
 

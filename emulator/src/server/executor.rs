@@ -106,13 +106,17 @@ impl<H: RequestHandler, W: AsyncWrite + Unpin + Send> Executor<H, W> {
     async fn calls(&mut self, message: Message, cancel: &CancellationToken) -> Result<(), ProtocolError> {
         let (calls, notification) = rpc::decode(message.payload)?;
         self.session.watch(notification);
-        for call in calls {
+        for (call, tables) in calls {
             if cancel.is_cancelled() || self.reply.is_cut() {
                 return Ok(());
             }
             count(&self.counters.rpcs);
             self.reply.encoder().begin_procedure();
-            self.session.call(call, &mut self.reply, cancel).await;
+            if tables.is_empty() {
+                self.session.call(call, &mut self.reply, cancel).await;
+            } else {
+                self.session.call_with_tables(call, tables, &mut self.reply, cancel).await;
+            }
             if !cancel.is_cancelled() {
                 self.reply.encoder().end_procedure();
             }

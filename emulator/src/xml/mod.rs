@@ -5,6 +5,7 @@
 //! | `encoding` | which characters bytes mean, and declarations that contradict them |
 //! | `read` | text to tree, with the server's error numbers and places |
 //! | `document` | the tree |
+//! | `schemas` | XML schemas, and what is valid by them |
 //! | `write` | tree to text, with the namespaces that each piece needs |
 //!
 //! Pure. It must not know T-SQL, values of other types or XQuery.
@@ -13,6 +14,7 @@ mod document;
 pub(crate) mod encoding;
 mod fault;
 mod read;
+mod schemas;
 mod write;
 
 #[cfg(test)]
@@ -20,4 +22,5 @@ mod tests;
 
 pub(crate) use document::{Document, Kind, Name, NodeId};
 pub(crate) use read::{Whitespace, check_document, parse};
+pub(crate) use schemas::Schemas;
 pub(crate) use write::{Fragment, escape_attribute, escape_text, written};

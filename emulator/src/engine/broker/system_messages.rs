@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::engine::state::definitions::Validation;
 use crate::value::Timestamp;
-use crate::xml::{check_document, encoding::characters};
+use crate::xml::{Schemas, check_document, encoding::characters};
 
 /// Message type and contract names the broker itself uses. `http`, never `https` (spec 0.1).
 pub(crate) mod names {
@@ -185,7 +185,7 @@ pub(crate) fn ddl_event_body(event: &DdlInstance<'_>) -> Bytes {
 pub(crate) enum BodyProblem {
     /// A body where none may be.
     NotEmpty,
-    /// Not well-formed XML, with the parser's words.
+    /// XML that is not well-formed or not valid, with the words of parser or validator.
     Xml(String),
 }
 
@@ -198,6 +198,12 @@ pub(crate) fn validate(validation: &Validation, body: Option<&[u8]>) -> Result<(
             well_formed(body).map_err(BodyProblem::Xml)
         }
     }
+}
+
+/// Checks a well-formed body against the schemas of its type.
+pub(crate) fn validate_by(schemas: &Schemas, body: &[u8]) -> Result<(), BodyProblem> {
+    let checked = characters(body).and_then(|text| schemas.validate(&text, true));
+    checked.map_err(|fault| BodyProblem::Xml(fault.message))
 }
 
 fn well_formed(body: &[u8]) -> Result<(), String> {

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use super::objects::ObjectName;
 use crate::engine::broker::delivery::failure_texts::DeliveryFailure;
 use crate::engine::broker::error_numbers;
 use crate::engine::errors;
@@ -13,7 +14,7 @@ use crate::engine::state::definitions::{
     BrokerPriority, Contract, ContractUsage, Effect, Endpoint, MessageType, Permission, Securable, Service,
     Validation,
 };
-use crate::engine::state::ids::{ContractId, MessageTypeId};
+use crate::engine::state::ids::{ContractId, MessageTypeId, SchemaCollectionId};
 use crate::error::SqlError;
 
 /// First id of user-made message types, contracts and services; lower ones are the system's (spec 1.1).
@@ -31,28 +32,28 @@ pub enum SentBy {
 }
 
 impl Tx<'_> {
-    /// CREATE MESSAGE TYPE. Errors: 262, 2714 (U-37), 15151, 40510 for schema collections.
+    /// CREATE MESSAGE TYPE. Errors: 262, 2714 (U-37), 15151.
     pub fn create_message_type(&mut self, name: &str, owner: Option<&str>, validation: Validation) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
         self.require(Permission::CreateMessageType, Securable::Database(database))?;
-        refuse_schemas(&validation)?;
+        let collection = self.collection_of(&validation)?;
         if self.state().message_type(database, name).is_some() {
             return Err(errors::name_taken(name, 10).into());
         }
         let owner = self.new_owner(owner)?;
         let id = self.allocate::<MessageType>(database);
-        self.put_definition(id, MessageType { id, name: name.into(), owner, validation });
+        self.put_definition(id, MessageType { id, name: name.into(), owner, validation, collection });
         Ok(())
     }
 
     /// ALTER MESSAGE TYPE: messages that are in a queue already keep what they arrived with. Errors: 9663,
-    /// 15151, 40510.
+    /// 15151.
     pub fn alter_message_type(&mut self, name: &str, validation: Validation) -> Op<()> {
         self.require_writable()?;
-        refuse_schemas(&validation)?;
+        let collection = self.collection_of(&validation)?;
         let old = self.own_message_type(name, "alter")?;
-        self.put_definition(old.id, MessageType { validation, ..MessageType::clone(&old) });
+        self.put_definition(old.id, MessageType { validation, collection, ..MessageType::clone(&old) });
         Ok(())
     }
 
@@ -146,6 +147,15 @@ impl Tx<'_> {
         self.push_effect(Effect::CatalogChanged);
     }
 
+    /// The collection that a validation names; it takes REFERENCES on it (M011).
+    fn collection_of(&self, validation: &Validation) -> Result<Option<SchemaCollectionId>, SqlError> {
+        let Validation::ValidXml(written) = validation else { return Ok(None) };
+        let name = ObjectName::of_text(written).unwrap_or_default();
+        let found = self.permitted_collection(&name, Permission::References);
+        let missing = || errors::not_found_or_denied("find", "xml schema collection", &name.name);
+        found.map(|it| Some(it.id)).ok_or_else(missing)
+    }
+
     fn is_contract_used(&self, contract: ContractId) -> bool {
         let database = self.database_state(self.database());
         let mut services = database.services.iter().map(|service: &Arc<Service>| &service.contracts);
@@ -195,14 +205,4 @@ impl Tx<'_> {
 /// Refuses to change what the system made: 9663, whose state tells the statement (M006).
 pub(in crate::engine) fn refuse_system(id: i32, kind: &str, name: &str, state: u8) -> Result<(), SqlError> {
     if id < FIRST_USER_ID { Err(error_numbers::system_object(kind, name).state(state)) } else { Ok(()) }
-}
-
-/// The emulator has no XML schema collections.
-fn refuse_schemas(validation: &Validation) -> Result<(), SqlError> {
-    match validation {
-        Validation::ValidXml(_) => {
-            Err(SqlError::unsupported("VALIDATION = VALID_XML WITH SCHEMA COLLECTION"))
-        }
-        _ => Ok(()),
-    }
 }

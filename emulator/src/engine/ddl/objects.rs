@@ -13,6 +13,7 @@ use crate::engine::security::principals;
 use crate::engine::state::definitions::{ModuleDef, Object, ObjectKind, Permission, Securable};
 use crate::engine::state::ids::{DatabaseId, FoldedName, ObjectKey, PrincipalId, SchemaId};
 use crate::error::SqlError;
+use crate::name_text::split_name;
 
 /// `tempdb`, where temporary objects live.
 pub(in crate::engine) const TEMPDB: DatabaseId = DatabaseId(2);
@@ -34,6 +35,13 @@ impl ObjectName {
     /// A name without database and schema.
     pub fn plain(name: &str) -> ObjectName {
         ObjectName { name: name.to_string(), ..ObjectName::default() }
+    }
+
+    /// The name that a text of up to three parts spells.
+    pub(crate) fn of_text(text: &str) -> Option<ObjectName> {
+        let mut parts = split_name(text).filter(|parts| parts.len() <= 3)?;
+        let mut next = || parts.pop().filter(|part| !part.is_empty());
+        Some(ObjectName { name: next()?, schema: next(), database: next() })
     }
 
     fn is_temporary(&self) -> bool {
@@ -195,6 +203,7 @@ impl Tx<'_> {
             |object| matches!(object, ObjectKind::Procedure(module) if is_kind(module)),
         )?;
         self.lock_object(key, LockMode::X, LockDuration::Transaction)?;
+        self.remove_triggers(key);
         self.remove_object(key);
         Ok(())
     }
@@ -228,7 +237,7 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 911 for an unknown database; 916 for one the principal may not enter.
-    pub(super) fn database_of(&self, name: &ObjectName) -> Result<DatabaseId, SqlError> {
+    pub(crate) fn database_of(&self, name: &ObjectName) -> Result<DatabaseId, SqlError> {
         if name.is_temporary() {
             return Ok(TEMPDB);
         }
@@ -308,7 +317,7 @@ impl Tx<'_> {
         user.map_or_else(|| "dbo".into(), |user| Arc::clone(&user.default_schema))
     }
 
-    fn schemas_to_search(&self, database: DatabaseId, name: &ObjectName) -> Vec<SchemaId> {
+    pub(super) fn schemas_to_search(&self, database: DatabaseId, name: &ObjectName) -> Vec<SchemaId> {
         let default = self.default_schema(database);
         let names = match name.schema.as_deref().filter(|schema| !schema.is_empty()) {
             Some(schema) => vec![schema],

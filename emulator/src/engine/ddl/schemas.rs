@@ -42,8 +42,12 @@ impl Tx<'_> {
         if schema.is_built_in() || !allowed {
             return Err(refused().into());
         }
-        if let Some(object) = self.database_state(database).objects.iter().find(|it| it.schema == schema.id) {
-            return Err(errors::schema_in_use(name, &object.name).into());
+        let all = self.database_state(database);
+        let objects = all.objects.iter().map(|it| (it.schema, &it.name));
+        let types = all.types.iter().map(|it| (it.schema, &it.name));
+        let collections = all.schema_collections.iter().map(|it| (it.schema, &it.name));
+        if let Some((_, inside)) = objects.chain(types).chain(collections).find(|it| it.0 == schema.id) {
+            return Err(errors::schema_in_use(name, inside).into());
         }
         self.drop_permissions_on(securable);
         self.put::<Schema>(database, schema.id, None);

@@ -53,7 +53,8 @@ fn create_mail_contract(tx: &mut Tx<'_>, msdb: DatabaseId) -> ContractId {
     let usages = [("SendMail", true), ("SendMailStatus", false)].map(|(name, by_initiator)| {
         let id = tx.allocate::<MessageType>(msdb);
         let name = format!("{MAIL_MESSAGES}{name}").into();
-        let message_type = MessageType { id, name, owner: User::DBO, validation: Validation::None };
+        let message_type =
+            MessageType { id, name, owner: User::DBO, validation: Validation::None, collection: None };
         tx.put(msdb, id, Some(Arc::new(message_type)));
         ContractUsage { message_type: id, by_initiator, by_target: !by_initiator }
     });

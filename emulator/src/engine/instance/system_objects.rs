@@ -218,7 +218,8 @@ fn create_principals(tx: &mut Tx<'_>, database: DatabaseId, created: Timestamp) 
 fn create_message_types(tx: &mut Tx<'_>, database: DatabaseId) {
     for (id, (prefix, name, validation)) in (1..).zip(MESSAGE_TYPES) {
         let name = format!("{prefix}{name}").into();
-        let entry = MessageType { id: MessageTypeId(id), name, owner: User::DBO, validation };
+        let entry =
+            MessageType { id: MessageTypeId(id), name, owner: User::DBO, validation, collection: None };
         tx.put(database, entry.id, Some(Arc::new(entry)));
     }
 }

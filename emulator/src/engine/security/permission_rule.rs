@@ -10,7 +10,7 @@ use crate::engine::state::State;
 use crate::engine::state::definitions::{
     GrantState, Login, ObjectKind, Permission, PermissionKey, Securable, ServerRole, User,
 };
-use crate::engine::state::ids::PrincipalId;
+use crate::engine::state::ids::{PrincipalId, SchemaId};
 
 /// Whether the principal has the permission on the securable, as the server decides it: sysadmin and `dbo`
 /// have all; owners control what they own; a denial to the principal or one of its roles beats every grant;
@@ -79,7 +79,21 @@ pub(in crate::engine) fn owner_of(state: &State, securable: Securable) -> Option
         Securable::Route(_, id) => Some(database.routes.get(id)?.owner),
         Securable::Binding(_, id) => Some(database.bindings.get(id)?.owner),
         Securable::Certificate(_, id) => Some(database.certificates.get(id)?.owner),
+        Securable::Type(..) | Securable::SchemaCollection(..) => {
+            Some(database.schemas.get(schema_of(state, securable)?)?.owner)
+        }
         Securable::User(_, id) => database.users.get(id)?.owner,
+    }
+}
+
+/// The schema that a thing lives in, if it is of a kind that does.
+fn schema_of(state: &State, securable: Securable) -> Option<SchemaId> {
+    let database = state.database(securable.database()?)?;
+    match securable {
+        Securable::Object(_, id) => Some(database.objects.get(id)?.schema),
+        Securable::Type(_, id) => Some(database.types.get(id)?.schema),
+        Securable::SchemaCollection(_, id) => Some(database.schema_collections.get(id)?.schema),
+        _ => None,
     }
 }
 
@@ -89,13 +103,11 @@ type Wanted = (Permission, Securable);
 /// it.
 fn implied_by(state: &State, permission: Permission, securable: Securable) -> Vec<Wanted> {
     let mut wanted = vec![(permission, securable), (Permission::Control, securable)];
-    if let Securable::Object(database, id) = securable
-        && let Some(object) = state.database(database).and_then(|it| it.objects.get(id))
-    {
-        let schema = Securable::Schema(database, object.schema);
+    let Some(database) = securable.database() else { return wanted };
+    if let Some(schema) = schema_of(state, securable) {
+        let schema = Securable::Schema(database, schema);
         wanted.extend([(permission, schema), (Permission::Control, schema)]);
     }
-    let Some(database) = securable.database() else { return wanted };
     let whole = Securable::Database(database);
     if securable != whole {
         wanted.extend([(permission, whole), (Permission::Control, whole)]);

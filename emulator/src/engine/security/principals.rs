@@ -50,7 +50,14 @@ impl Tx<'_> {
                 | Permission::Delete
                 | Permission::Execute
         );
-        let (Some(module), Securable::Object(database, _), true) = (self.module(), securable, chains) else {
+        let (
+            Some(module),
+            Securable::Object(database, _)
+            | Securable::Type(database, _)
+            | Securable::SchemaCollection(database, _),
+            true,
+        ) = (self.module(), securable, chains)
+        else {
             return false;
         };
         let owner = |securable| permission_rule::owner_of(self.state(), securable);
@@ -260,13 +267,17 @@ pub(super) fn identities(state: &State, database: DatabaseId, user: PrincipalId)
 fn names_of(state: &State, securable: Securable) -> (String, String) {
     let found = || {
         let database = state.database(securable.database()?)?;
+        let within =
+            |schema, name: &str| Some((name.to_owned(), database.schemas.get(schema)?.name.to_string()));
         Some(match securable {
             Securable::Object(_, id) => {
-                let object = database.objects.get(id)?;
-                return Some((
-                    object.name.to_string(),
-                    database.schemas.get(object.schema)?.name.to_string(),
-                ));
+                return database.objects.get(id).and_then(|it| within(it.schema, &it.name));
+            }
+            Securable::Type(_, id) => {
+                return database.types.get(id).and_then(|it| within(it.schema, &it.name));
+            }
+            Securable::SchemaCollection(_, id) => {
+                return database.schema_collections.get(id).and_then(|it| within(it.schema, &it.name));
             }
             Securable::Schema(_, id) => database.schemas.get(id)?.name.to_string(),
             Securable::MessageType(_, id) => database.message_types.get(id)?.name.to_string(),

@@ -108,7 +108,13 @@ mod tests {
 
     fn entry(id: i32, name: &str) -> Option<Arc<MessageType>> {
         let (id, name) = (MessageTypeId(id), name.into());
-        Some(Arc::new(MessageType { id, name, owner: User::DBO, validation: Validation::None }))
+        Some(Arc::new(MessageType {
+            id,
+            name,
+            owner: User::DBO,
+            validation: Validation::None,
+            collection: None,
+        }))
     }
 
     #[test]

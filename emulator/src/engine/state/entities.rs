@@ -5,11 +5,12 @@ use std::sync::Arc;
 
 use super::definitions::{
     BrokerPriority, Certificate, Contract, EventNotification, Login, MasterKey, MessageType,
-    NotificationScope, Object, RemoteServiceBinding, Route, Schema, Service, SymmetricKey, TcpEndpoint, User,
+    NotificationScope, Object, RemoteServiceBinding, Route, Schema, SchemaCollection, Service, SymmetricKey,
+    TcpEndpoint, User, UserType,
 };
 use super::ids::{
     BindingId, CertificateId, ContractId, DatabaseId, FoldedName, KeyId, LoginId, MessageTypeId, ObjectId,
-    PrincipalId, PriorityId, RouteId, SchemaId, ServiceId, TcpEndpointId,
+    PrincipalId, PriorityId, RouteId, SchemaCollectionId, SchemaId, ServiceId, TcpEndpointId, UserTypeId,
 };
 use super::undo::Undo;
 use super::{Catalog, DatabaseState, Entity};
@@ -40,6 +41,8 @@ const PRINCIPAL_IDS: RangeInclusive<i32> = 5..=16383;
 const OBJECT_ID_STEP: i32 = 16;
 /// Ids of certificates and of symmetric keys.
 const CERTIFICATE_IDS: RangeInclusive<i32> = 256..=i32::MAX;
+/// Ids of the types that users make; `sysname` is 256.
+const TYPE_IDS: RangeInclusive<i32> = 257..=i32::MAX;
 
 macro_rules! entity {
     ($entity:ident, $id:ident, $catalog:ident, $undo:ident, $user_ids:expr, $step:expr, $name:ty, $key:expr) => {
@@ -116,6 +119,19 @@ entity!(SymmetricKey, KeyId, symmetric_keys, SymmetricKey, CERTIFICATE_IDS, 1, F
 entity!(TcpEndpoint, TcpEndpointId, tcp_endpoints, TcpEndpoint, BROKER_IDS, 1, FoldedName, |it| {
     FoldedName::new(&it.name)
 });
+entity!(UserType, UserTypeId, types, UserType, TYPE_IDS, 1, (SchemaId, FoldedName), |it| {
+    (it.schema, FoldedName::new(&it.name))
+});
+entity!(
+    SchemaCollection,
+    SchemaCollectionId,
+    schema_collections,
+    SchemaCollection,
+    BROKER_IDS,
+    1,
+    (SchemaId, FoldedName),
+    |it| (it.schema, FoldedName::new(&it.name))
+);
 entity!(User, PrincipalId, users, User, PRINCIPAL_IDS, 1, FoldedName, |it| FoldedName::new(&it.name));
 
 impl Entity for Login {

@@ -66,6 +66,10 @@ numeric_id! {
     CertificateId;
     /// `endpoint_id`
     TcpEndpointId;
+    /// `user_type_id`
+    UserTypeId;
+    /// `xml_collection_id`
+    SchemaCollectionId;
 }
 
 /// A session of this instance. Never used again after it closed, unlike its `@@SPID`.

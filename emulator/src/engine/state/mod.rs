@@ -32,8 +32,8 @@ pub use transmission::Transmission;
 use change_history::ChangeHistory;
 use definitions::{
     BrokerPriority, Certificate, Contract, Database, Endpoint, EventNotification, Grant, Group, Login,
-    MasterKey, MessageType, Object, PermissionKey, RemoteServiceBinding, Route, Schema, Service,
-    StoredMessage, SymmetricKey, TcpEndpoint, User,
+    MasterKey, MessageType, Object, PermissionKey, RemoteServiceBinding, Route, Schema, SchemaCollection,
+    Service, StoredMessage, SymmetricKey, TcpEndpoint, User, UserType,
 };
 use ids::{DatabaseId, FoldedName, QueueKey, RowId, TableKey};
 use queue::QueueState;
@@ -73,6 +73,10 @@ pub struct DatabaseState {
     pub schemas: Catalog<Schema>,
     /// Tables, queues, procedures.
     pub objects: Catalog<Object>,
+    /// Alias and table types.
+    pub types: Catalog<UserType>,
+    /// XML schema collections.
+    pub schema_collections: Catalog<SchemaCollection>,
     /// Message types.
     pub message_types: Catalog<MessageType>,
     /// Contracts.
@@ -109,6 +113,8 @@ impl DatabaseState {
             def,
             schemas: Catalog::default(),
             objects: Catalog::default(),
+            types: Catalog::default(),
+            schema_collections: Catalog::default(),
             message_types: Catalog::default(),
             contracts: Catalog::default(),
             services: Catalog::default(),

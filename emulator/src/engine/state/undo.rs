@@ -11,12 +11,13 @@ use uuid::Uuid;
 use super::change_history::{ChangeHistory, TrackedChange};
 use super::definitions::{
     BrokerPriority, Certificate, Contract, Database, Effect, Endpoint, EventNotification, Grant, Group,
-    Login, MasterKey, MessageType, Object, PermissionKey, RemoteServiceBinding, Route, Schema, Service,
-    StoredMessage, SymmetricKey, TcpEndpoint, TransmissionRow, User,
+    Login, MasterKey, MessageType, Object, PermissionKey, RemoteServiceBinding, Route, Schema,
+    SchemaCollection, Service, StoredMessage, SymmetricKey, TcpEndpoint, TransmissionRow, User, UserType,
 };
 use super::ids::{
     BindingId, CertificateId, ContractId, DatabaseId, KeyId, LoginId, MessageTypeId, ObjectId, PrincipalId,
-    PriorityId, QueueKey, RouteId, RowId, SchemaId, ServiceId, TableKey, TcpEndpointId,
+    PriorityId, QueueKey, RouteId, RowId, SchemaCollectionId, SchemaId, ServiceId, TableKey, TcpEndpointId,
+    UserTypeId,
 };
 use super::{Row, State, TableData};
 
@@ -29,6 +30,10 @@ pub(in crate::engine) enum Undo {
     Schema(DatabaseId, SchemaId, Option<Arc<Schema>>),
     /// A table, queue or procedure.
     Object(DatabaseId, ObjectId, Option<Arc<Object>>),
+    /// An alias or table type.
+    UserType(DatabaseId, UserTypeId, Option<Arc<UserType>>),
+    /// An XML schema collection.
+    SchemaCollection(DatabaseId, SchemaCollectionId, Option<Arc<SchemaCollection>>),
     /// A message type.
     MessageType(DatabaseId, MessageTypeId, Option<Arc<MessageType>>),
     /// A contract.
@@ -80,6 +85,8 @@ impl Undo {
             Undo::Database(id, before) => drop(state.put_database(id, before)),
             Undo::Schema(database, id, before) => drop(state.put_entry(database, id, before)),
             Undo::Object(database, id, before) => drop(state.put_entry(database, id, before)),
+            Undo::UserType(database, id, before) => drop(state.put_entry(database, id, before)),
+            Undo::SchemaCollection(database, id, before) => drop(state.put_entry(database, id, before)),
             Undo::MessageType(database, id, before) => drop(state.put_entry(database, id, before)),
             Undo::Contract(database, id, before) => drop(state.put_entry(database, id, before)),
             Undo::Service(database, id, before) => drop(state.put_entry(database, id, before)),

@@ -26,7 +26,7 @@ const CALL_ERROR: i32 = -999;
 /// 0 at once, 1 after waiting, -1 timed out, -3 deadlock victim, -999 wrong call. A client that cancels hears
 /// nothing, as of any request.
 pub(super) async fn get(execution: &mut Execution<'_>, arguments: &[Argument]) -> Result<Returned, Stop> {
-    let timeout = Parameter { ty: SqlType::Int, ..text("@LockTimeout", 0, None) };
+    let timeout = Parameter { ty: SqlType::Int.into(), ..text("@LockTimeout", 0, None) };
     let parameters = vec![resource(), text("@LockMode", 32, None), owner(), timeout, principal()];
     let values = bound(parameters, arguments, "sp_getapplock")?;
     let [resource, mode, owner, timeout, principal] = values.as_slice() else {
@@ -127,7 +127,7 @@ fn lock_of(
 }
 
 fn bound(parameters: Vec<Parameter>, arguments: &[Argument], name: &str) -> Result<Vec<Value>, SqlError> {
-    let bound = bind(parameters, arguments, Callee::Procedure(name))?;
+    let bound = bind(&parameters, arguments, Callee::Procedure(name))?;
     Ok(bound.into_iter().map(|bound| bound.value).collect())
 }
 
@@ -147,7 +147,7 @@ fn principal() -> Parameter {
 fn text(name: &str, length: u16, default: Option<&str>) -> Parameter {
     Parameter {
         name: name.into(),
-        ty: SqlType::nvarchar(length),
+        ty: SqlType::nvarchar(length).into(),
         output: false,
         default: Some(default.map_or(Value::Null, Value::nvarchar)),
     }

@@ -4,13 +4,13 @@
 
 use std::sync::Arc;
 
-use super::{Argument, Output, argument_value};
+use super::{Argument, Output, TableArgument, argument_value};
 use crate::error::SqlError;
 use crate::interpreter::errors;
 use crate::interpreter::run::frame::Frame;
 use crate::interpreter::run::operands::to_text;
-use crate::interpreter::run::variables::ParameterValue;
-use crate::relational::convert;
+
+use crate::relational::{Declared, convert, table_type_clash, type_name};
 use crate::tsql::ast::name::eq_ignore_case;
 use crate::value::{SqlType, Value};
 
@@ -20,7 +20,7 @@ pub(in crate::interpreter) struct Parameter {
     /// Its name with the `@`.
     pub(in crate::interpreter) name: Arc<str>,
     /// Its type.
-    pub(in crate::interpreter) ty: SqlType,
+    pub(in crate::interpreter) ty: Declared,
     /// Whether it gives its value back.
     pub(in crate::interpreter) output: bool,
     /// What it is without an argument.
@@ -61,28 +61,19 @@ impl Callee<'_> {
 
 /// A parameter with its value.
 #[derive(Debug)]
-pub(super) struct Bound {
+pub(super) struct Bound<'c> {
     /// The parameter.
-    pub(super) parameter: Parameter,
+    pub(super) parameter: &'c Parameter,
     /// Its value, of the parameter's type.
     pub(super) value: Value,
+    /// The table that is passed instead.
+    pub(super) table: Option<&'c TableArgument>,
     /// Position of the argument that wants the value back.
     pub(super) wanted_by: Option<usize>,
 }
 
-impl Bound {
-    /// What the called program's frame begins with.
-    pub(super) fn to_value(&self) -> ParameterValue {
-        ParameterValue {
-            name: Arc::clone(&self.parameter.name),
-            ty: self.parameter.ty,
-            value: self.value.clone(),
-        }
-    }
-}
-
 /// The values that arguments from `first` on want back, once `frame` has run.
-pub(super) fn outputs(frame: &Frame, bound: &[Bound], first: usize) -> Vec<Output> {
+pub(super) fn outputs(frame: &Frame, bound: &[Bound<'_>], first: usize) -> Vec<Output> {
     let wanted = bound.iter().filter_map(|bound| Some((bound, bound.wanted_by?)));
     wanted
         .filter_map(|(bound, argument)| {
@@ -97,8 +88,9 @@ pub(super) fn outputs(frame: &Frame, bound: &[Bound], first: usize) -> Vec<Outpu
 /// # Errors
 /// As [`bind`].
 pub(super) fn only_text(arguments: &[Argument], procedure: &str, name: &str) -> Result<String, SqlError> {
-    let parameter = Parameter { name: name.into(), ty: SqlType::nvarchar(776), output: false, default: None };
-    let bound = bind(vec![parameter], arguments, Callee::Procedure(procedure))?;
+    let parameter =
+        Parameter { name: name.into(), ty: SqlType::nvarchar(776).into(), output: false, default: None };
+    let bound = bind(std::slice::from_ref(&parameter), arguments, Callee::Procedure(procedure))?;
     let value = bound.into_iter().next().map(|bound| bound.value).unwrap_or_default();
     Ok(to_text(value)?.unwrap_or_default())
 }
@@ -107,14 +99,14 @@ pub(super) fn only_text(arguments: &[Argument], procedure: &str, name: &str) -> 
 ///
 /// # Errors
 /// 201, 8114, 8143 to 8146, 8162, 8178.
-pub(super) fn bind(
-    parameters: Vec<Parameter>,
-    arguments: &[Argument],
+pub(super) fn bind<'c>(
+    parameters: &'c [Parameter],
+    arguments: &'c [Argument],
     callee: Callee<'_>,
-) -> Result<Vec<Bound>, SqlError> {
-    let assigned = positions(&parameters, arguments, callee)?;
+) -> Result<Vec<Bound<'c>>, SqlError> {
+    let assigned = positions(parameters, arguments, callee)?;
     let mut bound = Vec::with_capacity(parameters.len());
-    for (parameter, argument) in parameters.into_iter().zip(assigned) {
+    for (parameter, argument) in parameters.iter().zip(assigned) {
         bound.push(bind_one(parameter, argument, arguments, callee)?);
     }
     Ok(bound)
@@ -168,24 +160,33 @@ fn unknown_name(
     }
 }
 
-fn bind_one(
-    parameter: Parameter,
+fn bind_one<'c>(
+    parameter: &'c Parameter,
     position: Option<usize>,
-    arguments: &[Argument],
+    arguments: &'c [Argument],
     callee: Callee<'_>,
-) -> Result<Bound, SqlError> {
+) -> Result<Bound<'c>, SqlError> {
     let argument = position.map(|position| &arguments[position]);
-    let given = argument.and_then(|argument| argument.value.clone()).or_else(|| parameter.default.clone());
-    let value = given.ok_or_else(|| callee.missing(&parameter.name))?;
     let wanted = argument.is_some_and(|argument| argument.output);
     if wanted && !parameter.output {
         return Err(errors::not_an_output_parameter(&parameter.name));
     }
-    let value = match argument.filter(|argument| argument.value.is_some()) {
-        Some(argument) => argument_value(value, argument.ty, parameter.ty)?,
-        None => convert(value, parameter.ty, None, false)?,
+    let table = argument.and_then(|argument| argument.table.as_deref());
+    let given = argument.and_then(|argument| Some((argument.value.clone()?, argument.ty)));
+    let value = match (&parameter.ty, given) {
+        (Declared::Table(ty), Some((_, from))) if table.is_none() => {
+            return Err(table_type_clash(type_name(from), &ty.name));
+        }
+        (Declared::Table(_), _) => Value::Null,
+        (ty, _) if table.is_some() => return Err(table_type_clash("table", type_name(ty.scalar()?))),
+        (ty, Some((value, from))) => argument_value(value, from, ty.scalar()?)?,
+        (ty, None) => {
+            let default = parameter.default.clone().ok_or_else(|| callee.missing(&parameter.name))?;
+            convert(default, ty.scalar()?, None, false)?
+        }
     };
-    Ok(Bound { parameter, value, wanted_by: position.filter(|_| wanted) })
+    parameter.ty.validate(&value)?;
+    Ok(Bound { parameter, value, table, wanted_by: position.filter(|_| wanted) })
 }
 
 #[cfg(test)]
@@ -195,24 +196,33 @@ mod tests {
     use crate::value::{SqlType, Value};
 
     fn parameters() -> Vec<Parameter> {
-        let parameter =
-            |name: &str, output| Parameter { name: name.into(), ty: SqlType::Int, output, default: None };
+        let parameter = |name: &str, output| Parameter {
+            name: name.into(),
+            ty: SqlType::Int.into(),
+            output,
+            default: None,
+        };
         vec![parameter("@a", false), parameter("@b", true)]
     }
 
     fn argument(name: Option<&str>, value: i32, output: bool) -> Argument {
-        Argument { name: name.map(str::to_owned), ty: SqlType::Int, value: Some(Value::Int(value)), output }
+        Argument {
+            name: name.map(str::to_owned),
+            ty: SqlType::Int,
+            value: Some(Value::Int(value)),
+            output,
+            table: None,
+        }
     }
 
     fn number(arguments: &[Argument]) -> i32 {
-        bind(parameters(), arguments, Callee::Query("@a int, @b int OUTPUT")).unwrap_err().number
+        bind(&parameters(), arguments, Callee::Query("@a int, @b int OUTPUT")).unwrap_err().number
     }
 
     #[test]
     fn arguments_count_by_position_then_by_name_without_case() {
-        let bound =
-            bind(parameters(), &[argument(None, 1, false), argument(Some("@B"), 2, true)], Callee::Query(""))
-                .unwrap();
+        let (parameters, given) = (parameters(), [argument(None, 1, false), argument(Some("@B"), 2, true)]);
+        let bound = bind(&parameters, &given, Callee::Query("")).unwrap();
         assert_eq!(bound[0].value, Value::Int(1));
         assert_eq!((bound[1].value.clone(), bound[1].wanted_by), (Value::Int(2), Some(1)));
     }
@@ -221,16 +231,17 @@ mod tests {
     fn defaults_stand_in_for_arguments_and_procedures_have_their_own_number() {
         let mut parameters = parameters();
         parameters[0].default = Some(Value::Int(7));
-        let bound =
-            bind(parameters.clone(), &[argument(Some("@b"), 1, true)], Callee::Procedure("p")).unwrap();
+        let given = [argument(Some("@b"), 1, true)];
+        let bound = bind(&parameters, &given, Callee::Procedure("p")).unwrap();
         assert_eq!(bound[0].value, Value::Int(7));
-        assert_eq!(bind(parameters, &[], Callee::Procedure("p")).unwrap_err().number, 201);
+        assert_eq!(bind(&parameters, &[], Callee::Procedure("p")).unwrap_err().number, 201);
     }
 
     #[test]
     fn a_remote_call_may_give_arguments_by_position_after_named_ones() {
         let given = [argument(Some("@a"), 1, false), argument(None, 2, true)];
-        let bound = bind(parameters(), &given, Callee::Procedure("p")).unwrap();
+        let parameters = parameters();
+        let bound = bind(&parameters, &given, Callee::Procedure("p")).unwrap();
         assert_eq!((&bound[0].value, &bound[1].value), (&Value::Int(1), &Value::Int(2)));
     }
 

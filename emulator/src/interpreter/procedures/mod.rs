@@ -5,6 +5,7 @@
 //! | `application_locks` | `sp_getapplock`, `sp_releaseapplock` |
 //! | `session_context` | `sp_set_session_context` |
 //! | `binding` | arguments matched with declared parameters |
+//! | `passing` | what the parameters of a called program begin with, tables among them |
 //! | `parameterised` | `sp_executesql`, `sp_prepare` and its kin |
 //! | `call_escape` | `{CALL procedure(?)}` |
 //! | `rename` | `sp_rename` |
@@ -22,6 +23,7 @@ mod call_escape;
 mod datatype_info;
 mod nested;
 mod parameterised;
+mod passing;
 mod rename;
 mod session_context;
 mod stored;
@@ -30,11 +32,15 @@ mod trigger_order;
 
 pub(super) use binding::Parameter;
 pub(super) use parameterised::{Prepared, declared};
+pub(super) use passing::TableArgument;
 pub(crate) use stored::Procedure;
-pub(super) use stored::{compile_body, context_of, define, execute_as, module_parameters, warning};
+pub(super) use stored::{
+    compile_body, context_of, define, execute_as, module_parameter, module_parameters, warning,
+};
 
 use std::future::Future;
 use std::pin::Pin;
+use std::sync::Arc;
 
 use crate::engine::same_name;
 use crate::error::SqlError;
@@ -56,6 +62,8 @@ pub(super) struct Argument {
     pub(super) value: Option<Value>,
     /// Whether the caller wants the value back.
     pub(super) output: bool,
+    /// The table that is passed instead of a value.
+    pub(super) table: Option<Arc<TableArgument>>,
 }
 
 /// What a call gave back.

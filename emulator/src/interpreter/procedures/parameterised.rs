@@ -6,8 +6,9 @@
 
 use std::sync::Arc;
 
-use super::binding::{Bound, Callee, Parameter, bind, outputs};
+use super::binding::{Callee, Parameter, bind, outputs};
 use super::call_escape::procedure_of;
+use super::passing::{pass, unset};
 use super::{Argument, BuiltIn, Output, Returned, call_by_name};
 use crate::error::SqlError;
 use crate::interpreter::errors;
@@ -16,9 +17,8 @@ use crate::interpreter::run::error_effects::Origin;
 use crate::interpreter::run::execution::{Execution, Stop};
 use crate::interpreter::run::frame::{Frame, FrameKind};
 use crate::interpreter::run::operands::{to_integer, to_text};
-use crate::interpreter::run::variables::ParameterValue;
 use crate::output::Event;
-use crate::relational::{constant, convert, resolve_type};
+use crate::relational::{Types, constant, convert};
 use crate::tsql::parse_parameter_declarations;
 use crate::value::{SqlType, Value};
 
@@ -158,10 +158,10 @@ async fn run_text(
     let programs = execution.state.instance.programs();
     let program = programs.batch(text, quoted)?;
     let given = arguments.get(first..).unwrap_or_default();
-    let bound = bind(programs.parameters(declarations)?.to_vec(), given, Callee::Query(declarations))?;
-    let values = bound.iter().map(Bound::to_value).collect();
-    let caught = execution.state.caught.len();
-    let mut frame = Frame::new(program, FrameKind::Parameterised, values, caught)?;
+    let parameters = programs.parameters(declarations, &execution.types(None))?;
+    let mut bound = bind(&parameters, given, Callee::Query(declarations))?;
+    let values = pass(execution, &mut bound).await?;
+    let mut frame = Frame::new(program, FrameKind::Parameterised, values, None, execution)?;
     let mismatch = execution.run_nested(&mut frame).await?;
     let status = Some(execution.state.last_error);
     let outputs = if frame.cut_short { unchanged(arguments) } else { outputs(&frame, &bound, first) };
@@ -219,19 +219,19 @@ fn unchanged(arguments: &[Argument]) -> Vec<Output> {
 }
 
 /// The parameters that a declaration text declares.
-pub(in crate::interpreter) fn declared(declarations: &str) -> Result<Vec<Parameter>, SqlError> {
+pub(in crate::interpreter) fn declared(
+    declarations: &str,
+    types: &dyn Types,
+) -> Result<Vec<Parameter>, SqlError> {
     if declarations.trim().is_empty() {
         return Ok(Vec::new());
     }
     let written = parse_parameter_declarations(declarations).map_err(errors::syntax)?;
     let mut parameters = Vec::with_capacity(written.len());
     for parameter in written {
-        if parameter.read_only {
-            return Err(SqlError::unsupported("READONLY in the declarations of sp_executesql"));
-        }
-        let ty = resolve_type(&parameter.data_type)?;
+        let ty = types.of_parameter(&parameter)?;
         let default = match &parameter.default {
-            Some(default) => Some(convert(constant(default)?, ty, None, false)?),
+            Some(default) => Some(convert(constant(default)?, ty.scalar()?, None, false)?),
             None => None,
         };
         parameters.push(Parameter {
@@ -248,11 +248,9 @@ pub(in crate::interpreter) fn declared(declarations: &str) -> Result<Vec<Paramet
 fn check(execution: &mut Execution<'_>, text: &str, declarations: &str) -> Result<(), Failure> {
     let quoted = execution.state.options.quoted_identifier;
     let program = execution.state.instance.programs().batch(text, quoted)?;
-    let parameters = declared(declarations)?.into_iter();
-    let parameters =
-        parameters.map(|it| ParameterValue { name: it.name, ty: it.ty, value: Value::Null }).collect();
-    let caught = execution.state.caught.len();
-    let mut frame = Frame::new(program, FrameKind::Parameterised, parameters, caught)?;
+    let parameters = declared(declarations, &execution.types(None))?;
+    let parameters = parameters.iter().map(|it| unset(&it.name, &it.ty)).collect::<Result<_, _>>()?;
+    let mut frame = Frame::new(program, FrameKind::Parameterised, parameters, None, execution)?;
     execution.compile(&mut frame).map_err(|errors| refuse_nested(errors, "").into())
 }
 

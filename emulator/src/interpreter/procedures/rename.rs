@@ -20,7 +20,7 @@ pub(super) async fn run(execution: &mut Execution<'_>, arguments: &[Argument]) -
         parameter("@newname", 128, None),
         parameter("@objtype", 13, Some(Value::Null)),
     ];
-    let bound = bind(parameters, arguments, Callee::Procedure("sp_rename"))?;
+    let bound = bind(&parameters, arguments, Callee::Procedure("sp_rename"))?;
     let texts: Result<Vec<Option<String>>, SqlError> =
         bound.into_iter().map(|bound| to_text(bound.value)).collect();
     let texts = texts?;
@@ -46,5 +46,5 @@ pub(super) async fn run(execution: &mut Execution<'_>, arguments: &[Argument]) -
 
 fn parameter(name: &str, length: u16, default: Option<Value>) -> Parameter {
     let ty = SqlType::NVarChar(Length::Limited(length));
-    Parameter { name: name.into(), ty, output: false, default }
+    Parameter { name: name.into(), ty: ty.into(), output: false, default }
 }

@@ -16,13 +16,18 @@ const MOST: usize = 1024 * 1024;
 
 /// `sp_set_session_context @key, @value [, @read_only]`
 pub(super) fn set(execution: &mut Execution<'_>, arguments: &[Argument]) -> Result<Returned, Stop> {
-    let parameter = |name: &str, ty, default| Parameter { name: name.into(), ty, output: false, default };
+    let parameter = |name: &str, ty: SqlType, default| Parameter {
+        name: name.into(),
+        ty: ty.into(),
+        output: false,
+        default,
+    };
     let parameters = vec![
         parameter("@key", SqlType::SYSNAME, None),
         parameter("@value", SqlType::SqlVariant, None),
         parameter("@read_only", SqlType::Bit, Some(Value::Bit(false))),
     ];
-    let mut bound = bind(parameters, arguments, Callee::Procedure("sp_set_session_context"))?.into_iter();
+    let mut bound = bind(&parameters, arguments, Callee::Procedure("sp_set_session_context"))?.into_iter();
     let mut next = || bound.next().map(|bound| bound.value).unwrap_or_default();
     let (key, value, read_only) = (next(), next(), next() == Value::Bit(true));
     let key = to_text(key)?.filter(|key| !key.is_empty());

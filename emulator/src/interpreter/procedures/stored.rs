@@ -5,7 +5,8 @@
 
 use std::sync::Arc;
 
-use super::binding::{Bound, Callee, Parameter, bind, outputs};
+use super::binding::{Callee, Parameter, bind, outputs};
+use super::passing::{pass, unset};
 use super::{Argument, Returned, system};
 use crate::engine::{
     ModuleDef, ModuleKind, ModuleParameter, ObjectKey, ObjectKind, ObjectName, Op, Permission, Principal,
@@ -18,8 +19,7 @@ use crate::interpreter::program::Program;
 use crate::interpreter::program::compile::{Findings, refuse_nested};
 use crate::interpreter::run::execution::{Done, Execution, Stop};
 use crate::interpreter::run::frame::{Frame, FrameKind};
-use crate::interpreter::run::variables::ParameterValue;
-use crate::relational::{evaluate, resolve_type};
+use crate::relational::{Declared, Types, evaluate};
 use crate::tsql::ast::ddl::{self, DdlStatement, ModuleAction, ModuleOptions, ProcedureDefinition};
 use crate::tsql::ast::security::ExecuteAs;
 use crate::tsql::ast::{Expr, Ident, StatementKind};
@@ -68,12 +68,7 @@ pub(in crate::interpreter) async fn define(
     let quoted_identifier = execution.state.options.quoted_identifier;
     let text: Arc<str> = frame.program.text[..definition.text.end].into();
     let procedure = execution.state.instance.programs().procedure(&text, quoted_identifier)?;
-    for parameter in &procedure.parameters {
-        if parameter.read_only {
-            return Err(SqlError::unsupported("table-valued parameters").into());
-        }
-        resolve_type(&parameter.data_type)?;
-    }
+    let signature = module_parameters(&definition.parameters, &execution.types(None))?;
     let mut body = body_frame(execution, &procedure)?;
     let unsupported = compile_body(execution, &mut body, definition.name.name())?;
     execution
@@ -83,7 +78,7 @@ pub(in crate::interpreter) async fn define(
                 kind: ModuleKind::Procedure,
                 text: Arc::clone(&text),
                 parameters: definition.parameters.len(),
-                signature: module_parameters(&definition.parameters)?,
+                signature: signature.clone(),
                 execute_as: execute_as(&definition.options, definition.name.schema(), tx)?,
                 quoted_identifier,
                 columns: Vec::new(),
@@ -105,26 +100,29 @@ pub(in crate::interpreter) async fn define(
 /// What the catalog keeps of a module's parameters.
 ///
 /// # Errors
-/// As [`resolve_type`].
+/// As [`Types::of_parameter`].
 pub(in crate::interpreter) fn module_parameters(
     written: &[ddl::Parameter],
+    types: &dyn Types,
 ) -> Result<Vec<ModuleParameter>, SqlError> {
-    let parameter = |it: &ddl::Parameter| {
-        let ty = resolve_type(&it.data_type)?;
-        Ok(ModuleParameter { name: it.name.as_str().into(), ty, output: it.output })
-    };
-    written.iter().map(parameter).collect()
+    written
+        .iter()
+        .map(|it| Ok(module_parameter(it.name.as_str(), &types.of_parameter(it)?, it.output)))
+        .collect()
+}
+
+/// What the catalog keeps of a parameter or of a function's value.
+pub(in crate::interpreter) fn module_parameter(name: &str, ty: &Declared, output: bool) -> ModuleParameter {
+    ModuleParameter { name: name.into(), ty: ty.scalar().ok(), reference: ty.reference(), output }
 }
 
 /// A frame to compile a procedure in.
 fn body_frame(execution: &Execution<'_>, procedure: &Procedure) -> Result<Frame, SqlError> {
     let mut parameters = Vec::with_capacity(procedure.parameters.len());
     for parameter in &procedure.parameters {
-        let ty = resolve_type(&parameter.data_type)?;
-        parameters.push(ParameterValue { name: parameter.name.as_str().into(), ty, value: Value::Null });
+        parameters.push(unset(parameter.name.as_str(), &execution.types(None).of_parameter(parameter)?)?);
     }
-    let caught = execution.state.caught.len();
-    Frame::new(Arc::clone(&procedure.body), FrameKind::Procedure, parameters, caught)
+    Frame::new(Arc::clone(&procedure.body), FrameKind::Procedure, parameters, None, execution)
 }
 
 /// Compiles the body of a module that is about to be made; what it asks for that is not supported is
@@ -165,14 +163,13 @@ pub(super) async fn call(
     let mut bare = Frame::bare();
     let found = execution.operate(&mut bare, |tx, _| find(name, tx)).await?;
     let procedure = execution.state.instance.programs().procedure(&found.text, found.quoted_identifier)?;
-    let parameters = parameters(execution, &mut bare, &procedure).await?;
-    let bound = bind(parameters, &arguments, Callee::Procedure(&found.name))
+    let parameters = parameters(execution, &mut bare, &procedure, found.key).await?;
+    let mut bound = bind(&parameters, &arguments, Callee::Procedure(&found.name))
         .map_err(|error| error.at_beginning_of(&found.name))?;
-    let values = bound.iter().map(Bound::to_value).collect();
-    let caught = execution.state.caught.len();
-    let mut frame = Frame::new(Arc::clone(&procedure.body), FrameKind::Procedure, values, caught)?;
+    let values = pass(execution, &mut bound).await?;
+    let mut frame =
+        Frame::new(Arc::clone(&procedure.body), FrameKind::Procedure, values, found.key, execution)?;
     frame.procedure.clone_from(&found.name);
-    frame.module = found.key;
     let mismatch = execution.run_nested_as(&mut frame, found.context).await?;
     if frame.cut_short {
         return Ok(Returned { mismatch, ..Returned::default() });
@@ -245,6 +242,7 @@ async fn parameters(
     execution: &mut Execution<'_>,
     bare: &mut Frame,
     procedure: &Procedure,
+    key: Option<ObjectKey>,
 ) -> Result<Vec<Parameter>, Stop> {
     let mut parameters = Vec::with_capacity(procedure.parameters.len());
     for parameter in &procedure.parameters {
@@ -252,7 +250,7 @@ async fn parameters(
             Some(default) => Some(constant(execution, bare, default).await?),
             None => None,
         };
-        let ty = resolve_type(&parameter.data_type)?;
+        let ty = execution.types(key).of_parameter(parameter)?;
         let name = parameter.name.as_str().into();
         parameters.push(Parameter { name, ty, output: parameter.output, default });
     }

@@ -15,7 +15,7 @@ use crate::value::{SqlType, Value};
 pub(super) async fn set(execution: &mut Execution<'_>, arguments: &[Argument]) -> Result<Returned, Stop> {
     let parameter = |name: &str, length, default| Parameter {
         name: name.into(),
-        ty: SqlType::nvarchar(length),
+        ty: SqlType::nvarchar(length).into(),
         output: false,
         default,
     };
@@ -25,7 +25,7 @@ pub(super) async fn set(execution: &mut Execution<'_>, arguments: &[Argument]) -
         parameter("@stmttype", 50, None),
         parameter("@namespace", 10, Some(Value::Null)),
     ];
-    let bound = bind(parameters, arguments, Callee::Procedure("sp_settriggerorder"))?;
+    let bound = bind(&parameters, arguments, Callee::Procedure("sp_settriggerorder"))?;
     let mut words = Vec::with_capacity(bound.len());
     for bound in bound {
         words.push(to_text(bound.value)?.unwrap_or_default());

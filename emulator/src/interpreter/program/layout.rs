@@ -31,6 +31,8 @@ pub(super) struct Layout {
     pub(super) span: Span,
     /// Temporary tables that the statements so far make.
     pub(super) temporary_tables: Vec<Ident>,
+    /// What the last USE so far names.
+    pub(super) database: Option<Ident>,
 }
 
 /// A WHILE around a place.
@@ -70,6 +72,9 @@ impl Layout {
             }
             kind => {
                 self.note_temporary_table(&kind).map_err(|error| error.at_line(line))?;
+                if let StatementKind::Use(database) = &kind {
+                    self.database = Some(database.clone());
+                }
                 self.push_statement(line, kind);
                 Ok(())
             }
@@ -199,7 +204,13 @@ impl Layout {
             if self.variables.iter().any(|known| known.name == *name) {
                 return Err(errors::variable_declared_twice(name.as_str()).at_line(line));
             }
-            self.variables.push(DeclaredVariable { name: name.clone(), content, step, line });
+            self.variables.push(DeclaredVariable {
+                name: name.clone(),
+                content,
+                step,
+                line,
+                database: self.database.clone(),
+            });
         }
         self.push_statement(line, StatementKind::Declare(declarations));
         Ok(())

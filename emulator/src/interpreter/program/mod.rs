@@ -17,7 +17,7 @@ use crate::error::SqlError;
 use crate::interpreter::errors;
 use crate::tsql::ast::Condition;
 use crate::tsql::ast::ddl::TableElement;
-use crate::tsql::ast::name::{DataTypeName, Span, VariableName};
+use crate::tsql::ast::name::{DataTypeName, Ident, Span, VariableName};
 use crate::tsql::ast::statement::{SetOption, Statement, StatementKind, UndeclaredVariable};
 use crate::tsql::{ParseOptions, parse_batch};
 use compile::Compiled;
@@ -86,6 +86,8 @@ pub(in crate::interpreter) struct DeclaredVariable {
     pub(in crate::interpreter) content: DeclaredContent,
     /// The step that declares it; before that step the name is unknown (137).
     pub(in crate::interpreter) step: usize,
+    /// What the last USE before it names.
+    pub(in crate::interpreter) database: Option<Ident>,
     /// Line of the declaration.
     pub(in crate::interpreter) line: u32,
 }

@@ -8,6 +8,7 @@ use super::Program;
 use super::text_cache::TextCache;
 use crate::error::SqlError;
 use crate::interpreter::procedures::{Parameter, Procedure, declared};
+use crate::relational::{Declared, Types};
 
 /// Batches, procedures and declarations of parameters by their text.
 #[derive(Debug, Default)]
@@ -38,8 +39,20 @@ impl Programs {
     ///
     /// # Errors
     /// What is wrong with the text, and 2715 for an unknown type.
-    pub(in crate::interpreter) fn parameters(&self, text: &str) -> Result<Arc<Vec<Parameter>>, SqlError> {
-        kept_or_made(&self.declarations, text, true, |text, _| declared(text))
+    pub(in crate::interpreter) fn parameters(
+        &self,
+        text: &str,
+        types: &dyn Types,
+    ) -> Result<Arc<Vec<Parameter>>, SqlError> {
+        if let Some(kept) = lock(&self.declarations).get(text, true) {
+            return Ok(kept);
+        }
+        let made = Arc::new(declared(text, types)?);
+        // Any other name means another type in another database, or tomorrow.
+        if made.iter().all(|it| matches!(it.ty, Declared::System(_))) {
+            lock(&self.declarations).insert(text, true, Arc::clone(&made));
+        }
+        Ok(made)
     }
 }
 

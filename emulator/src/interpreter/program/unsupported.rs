@@ -5,7 +5,7 @@
 
 use crate::interpreter::session::options::{Options, refuses_value};
 use crate::tsql::ast::cursor::{CursorDefinition, CursorModel, CursorStatement};
-use crate::tsql::ast::ddl::{AlterDatabase, AlterDatabaseAction, DdlStatement, DropKind, Termination};
+use crate::tsql::ast::ddl::{AlterDatabase, AlterDatabaseAction, DdlStatement, Termination};
 use crate::tsql::ast::dml::InsertSource;
 use crate::tsql::ast::security::{
     ExecuteAsStatement, ImpersonatedPrincipal, LoginDefinition, PermissionStatement, PrincipalSource,
@@ -141,7 +141,7 @@ fn definition(statement: &DdlStatement) -> Option<String> {
             action: AlterDatabaseAction::Set { termination: Some(Termination::RollbackAfter(_)), .. },
             ..
         }) => named("WITH ROLLBACK AFTER"),
-        DdlStatement::Drop(it) if it.kind == DropKind::Type => named("DROP TYPE"),
+
         _ => None,
     }
 }

@@ -117,6 +117,8 @@ fn reach_of(error: &SqlError) -> Reach {
         2714 => Reach::Batch,
         // XML that does not parse, or would not after a change; a change of NULL.
         9400..=9499 | 5302 | 6307 | 6308 | 6320 | 6325 | 6335 => Reach::Batch,
+        // XML that is not valid by its schemas.
+        6901..=6965 => Reach::Batch,
         // JSON that does not parse, and strict paths to something that is not there.
         13606..=13611 | 13623..=13625 => Reach::Batch,
         // An event notification that may not be created, or leads nowhere (M127).

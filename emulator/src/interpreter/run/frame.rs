@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use super::execution::Execution;
 use super::variables::{ParameterValue, Variables};
 use crate::engine::ObjectKey;
 use crate::error::SqlError;
@@ -96,7 +97,7 @@ impl Frame {
         }
     }
 
-    /// A frame at the beginning of `program`.
+    /// A frame at the beginning of `program`, which may be the text of a module.
     ///
     /// # Errors
     /// 40510 when anything but a procedure asks for what is not supported, 137 and 1087 when it uses a
@@ -106,7 +107,8 @@ impl Frame {
         program: Arc<Program>,
         kind: FrameKind,
         parameters: Vec<ParameterValue>,
-        caught_before: usize,
+        module: Option<ObjectKey>,
+        execution: &Execution<'_>,
     ) -> Result<Frame, SqlError> {
         if !kind.is_module() {
             program.check_supported()?;
@@ -115,7 +117,7 @@ impl Frame {
         let added = variables.add_parameters(parameters);
         program.check_variables(|name| variables.find(name, 0).is_some())?;
         added?;
-        variables.add_declared(&program)?;
+        variables.add_declared(&program, execution.types(module))?;
         Ok(Frame {
             program,
             at: 0,
@@ -123,10 +125,10 @@ impl Frame {
             cursors: Cursors::default(),
             temporary_tables: Vec::new(),
             procedure: String::new(),
-            module: None,
+            module,
             firing: None,
             kind,
-            caught_before,
+            caught_before: if kind == FrameKind::Batch { 0 } else { execution.state.caught.len() },
             return_status: 0,
             cut_short: false,
         })

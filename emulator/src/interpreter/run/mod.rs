@@ -11,6 +11,7 @@ pub(super) mod operands;
 mod operation;
 mod plain_steps;
 pub(super) mod scope;
+pub(super) mod types;
 pub(super) mod variables;
 
 use std::future::{Future, ready};

@@ -87,8 +87,7 @@ pub(in crate::interpreter) fn assign(
 ) -> Result<(), SqlError> {
     let ty = declared_type(scope, variable)?;
     let value = convert(value, ty, None, false)?;
-    scope.set_variable(variable, value);
-    Ok(())
+    scope.set_variable(variable, value)
 }
 
 /// Declared type of a variable; 137 when there is none of that name.

@@ -61,6 +61,9 @@ impl Execution<'_> {
         let may = !self.expects_faults() && self.may_go_on();
         let Some((slot, ty)) = slot.zip(ty).filter(|_| may) else { return false };
         let Ok(value) = convert(value, ty, None, false) else { return false };
+        if frame.variables.validate(slot, &value).is_err() {
+            return false;
+        }
         frame.variables.set(slot, value);
         true
     }

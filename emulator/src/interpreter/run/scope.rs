@@ -122,12 +122,14 @@ impl Environment for Scope<'_> {
         Some((ty, assigned.map_or(value, |(_, value)| value)))
     }
 
-    fn set_variable(&mut self, name: &str, value: Value) {
-        let Some(slot) = self.find(name) else { return };
+    fn set_variable(&mut self, name: &str, value: Value) -> Result<(), SqlError> {
+        let Some(slot) = self.find(name) else { return Ok(()) };
+        self.variables.validate(slot, &value)?;
         match self.assigned.iter_mut().find(|(assigned, _)| *assigned == slot) {
             Some((_, earlier)) => *earlier = value,
             None => self.assigned.push((slot, value)),
         }
+        Ok(())
     }
 
     fn table_variable(&self, name: &str) -> Option<&TableVariable> {

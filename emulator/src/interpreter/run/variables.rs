@@ -7,10 +7,11 @@ use std::sync::Arc;
 
 use foldhash::HashMap;
 
+use super::types::SessionTypes;
 use crate::error::SqlError;
 use crate::interpreter::errors;
 use crate::interpreter::program::{DeclaredContent, Program};
-use crate::relational::{TableVariable, resolve_type};
+use crate::relational::{Declared, TableVariable, TypedXml, Types};
 use crate::tsql::ast::name::eq_ignore_case;
 use crate::value::{SqlType, Value};
 
@@ -19,10 +20,8 @@ use crate::value::{SqlType, Value};
 pub(in crate::interpreter) struct ParameterValue {
     /// Its name with the `@`.
     pub(in crate::interpreter) name: Arc<str>,
-    /// Declared type.
-    pub(in crate::interpreter) ty: SqlType,
-    /// Value, already of that type.
-    pub(in crate::interpreter) value: Value,
+    /// What it begins with.
+    pub(in crate::interpreter) content: Content,
 }
 
 /// The variables of a frame.
@@ -42,12 +41,14 @@ struct Slot {
 }
 
 /// What a variable holds.
-enum Content {
-    Scalar(SqlType, Value),
-    Table(TableVariable),
+#[derive(Debug, Clone)]
+pub(in crate::interpreter) enum Content {
+    /// A value, and for typed xml what it has to be valid by.
+    Scalar(SqlType, Value, Option<TypedXml>),
+    Table(Box<TableVariable>),
     Cursor,
     /// A value of a type that is not supported: using it is refused.
-    Refused(SqlError),
+    Refused(Box<SqlError>),
 }
 
 impl Variables {
@@ -60,7 +61,7 @@ impl Variables {
         self.slots.reserve(parameters.len());
         self.places.reserve(parameters.len());
         for parameter in parameters {
-            let added = self.add(parameter.name, 0, Content::Scalar(parameter.ty, parameter.value));
+            let added = self.add(parameter.name, 0, parameter.content);
             outcome = outcome.and(added);
         }
         outcome
@@ -71,9 +72,13 @@ impl Variables {
     /// # Errors
     /// 134 for the name of a parameter, 2715 for an unknown type, and what is wrong with a table variable's
     /// definition.
-    pub(super) fn add_declared(&mut self, program: &Program) -> Result<(), SqlError> {
+    pub(super) fn add_declared(
+        &mut self,
+        program: &Program,
+        types: SessionTypes<'_>,
+    ) -> Result<(), SqlError> {
         for declared in &program.variables {
-            content(&declared.content)
+            content(&declared.content, &types.after_use(declared.database.as_ref()))
                 .and_then(|content| self.add(declared.name.as_str().into(), declared.step, content))
                 .map_err(|error| error.at_line(declared.line))?;
         }
@@ -85,7 +90,7 @@ impl Variables {
         let first = tables.map(|(name, table)| Slot {
             name: name.into(),
             visible_from: 0,
-            content: Content::Table(table),
+            content: Content::Table(Box::new(table)),
         });
         self.places.values_mut().for_each(|place| *place += N);
         for (place, slot) in first.iter().enumerate() {
@@ -98,7 +103,7 @@ impl Variables {
     pub(super) fn empty_first(&mut self, count: usize) {
         for slot in self.slots.iter_mut().take(count) {
             if let Content::Table(table) = &mut slot.content {
-                *table = table.emptied();
+                **table = table.emptied();
             }
         }
     }
@@ -107,7 +112,7 @@ impl Variables {
     pub(super) fn before(&self, declared: usize) -> impl Iterator<Item = (&str, &SqlType)> {
         let count = self.slots.len() - declared;
         self.slots[..count].iter().filter_map(|slot| match &slot.content {
-            Content::Scalar(ty, _) => Some((&*slot.name, ty)),
+            Content::Scalar(ty, ..) => Some((&*slot.name, ty)),
             _ => None,
         })
     }
@@ -139,7 +144,7 @@ impl Variables {
     /// Type and value of a scalar variable.
     pub(in crate::interpreter) fn scalar(&self, slot: usize) -> Option<(&SqlType, &Value)> {
         match &self.slots.get(slot)?.content {
-            Content::Scalar(ty, value) => Some((ty, value)),
+            Content::Scalar(ty, value, _) => Some((ty, value)),
             _ => None,
         }
     }
@@ -153,14 +158,22 @@ impl Variables {
     pub(in crate::interpreter) fn misuse(&self, name: &str, at: usize) -> SqlError {
         match self.find(name, at).map(|slot| &self.slots[slot].content) {
             Some(Content::Cursor) => errors::cursor_variable_as_value(name),
-            Some(Content::Refused(error)) => error.clone(),
+            Some(Content::Refused(error)) => SqlError::clone(error),
             _ => errors::variable_not_declared(name),
+        }
+    }
+
+    /// Checks a value that is meant for a variable of typed xml.
+    pub(super) fn validate(&self, slot: usize, value: &Value) -> Result<(), SqlError> {
+        match &self.slots[slot].content {
+            Content::Scalar(_, _, Some(xml)) => xml.validate(value),
+            _ => Ok(()),
         }
     }
 
     /// Stores a value of the variable's own type.
     pub(in crate::interpreter) fn set(&mut self, slot: usize, new: Value) {
-        if let Some(Slot { content: Content::Scalar(_, value), .. }) = self.slots.get_mut(slot) {
+        if let Some(Slot { content: Content::Scalar(_, value, _), .. }) = self.slots.get_mut(slot) {
             *value = new;
         }
     }
@@ -188,13 +201,17 @@ impl Variables {
     }
 }
 
-fn content(declared: &DeclaredContent) -> Result<Content, SqlError> {
+fn content(declared: &DeclaredContent, types: &dyn Types) -> Result<Content, SqlError> {
     match declared {
-        DeclaredContent::Scalar(data_type) => match resolve_type(data_type) {
-            Err(error) if error.is_unsupported() => Ok(Content::Refused(error)),
-            ty => Ok(Content::Scalar(ty?, Value::Null)),
+        DeclaredContent::Scalar(data_type) => match types.declared(data_type) {
+            Ok(Declared::Table(ty)) => Ok(Content::Table(Box::new(TableVariable::of_type(&ty)))),
+            Ok(ty) => Ok(Content::Scalar(ty.scalar()?, Value::Null, ty.typed_xml())),
+            Err(error) if error.is_unsupported() => Ok(Content::Refused(Box::new(error))),
+            Err(error) => Err(error),
         },
-        DeclaredContent::Table(elements) => TableVariable::define(elements).map(Content::Table),
+        DeclaredContent::Table(elements) => {
+            Ok(Content::Table(Box::new(TableVariable::define(elements, types)?)))
+        }
         DeclaredContent::Cursor => Ok(Content::Cursor),
     }
 }

@@ -2,16 +2,19 @@
 //!
 //! This file must not know how requests arrive.
 
+use std::sync::Arc;
+
 use crate::error::SqlError;
 use crate::faults::Point;
-use crate::interpreter::procedures::{self, Argument, BuiltIn, Returned};
+use crate::interpreter::procedures::{self, Argument, BuiltIn, Returned, TableArgument};
 use crate::interpreter::run::execution::{Execution, Raised, Stop};
 use crate::interpreter::run::frame::{Frame, FrameKind};
 use crate::interpreter::run::run;
 use crate::output::{Command, Event};
 use crate::relational::convert;
 use crate::request::{
-    CallParameter, IsolationLevel, NextTransaction, ProcedureCall, ProcedureName, TransactionRequest,
+    CallParameter, IsolationLevel, NextTransaction, ProcedureCall, ProcedureName, TableParameter,
+    TransactionRequest,
 };
 use crate::value::{SqlType, Value};
 
@@ -29,12 +32,12 @@ impl Execution<'_> {
     }
 
     /// Calls a procedure and reports its return status and OUTPUT parameters.
-    pub(crate) async fn call(&mut self, call: ProcedureCall) {
+    pub(crate) async fn call(&mut self, call: ProcedureCall, tables: Vec<TableParameter>) {
         self.in_procedure = true;
         let text = if self.expects_faults() { described(&call) } else { String::new() };
         let outcome = match self.strike(Point::Request, &text).await {
             Ok(fault_after) => {
-                let outcome = self.run_call(&call).await;
+                let outcome = self.run_call(&call, tables).await;
                 self.follow_up(fault_after).await.and(outcome)
             }
             Err(stop) => Err(stop),
@@ -86,7 +89,7 @@ impl Execution<'_> {
         if self.state.options.parse_only && program.is_ok() {
             return Ok(());
         }
-        let frame = program.and_then(|program| Frame::new(program, FrameKind::Batch, Vec::new(), 0));
+        let frame = program.and_then(|program| Frame::new(program, FrameKind::Batch, Vec::new(), None, self));
         let compiled = frame.map_err(|error| vec![error]).and_then(|mut frame| {
             self.compile(&mut frame)?;
             Ok(frame)
@@ -102,8 +105,14 @@ impl Execution<'_> {
         }
     }
 
-    async fn run_call(&mut self, call: &ProcedureCall) -> Result<(), Stop> {
-        let arguments = call.parameters.iter().map(argument).collect::<Result<Vec<Argument>, SqlError>>()?;
+    async fn run_call(&mut self, call: &ProcedureCall, tables: Vec<TableParameter>) -> Result<(), Stop> {
+        let mut arguments =
+            call.parameters.iter().map(argument).collect::<Result<Vec<Argument>, SqlError>>()?;
+        for table in tables {
+            if let Some(argument) = arguments.get_mut(table.position) {
+                argument.table = Some(Arc::new(TableArgument::Sent(table)));
+            }
+        }
         let returned = match &call.procedure {
             ProcedureName::Name(name) => procedures::call_by_name(self, name, arguments).await?,
             ProcedureName::Number(number) => {
@@ -231,5 +240,5 @@ fn argument(parameter: &CallParameter) -> Result<Argument, SqlError> {
         Value::Xml(text) => Some(convert(Value::Text(text.clone()), SqlType::Xml, None, false)?),
         value => Some(value.clone()),
     };
-    Ok(Argument { name, ty: parameter.ty, value, output: parameter.output })
+    Ok(Argument { name, ty: parameter.ty, value, output: parameter.output, table: None })
 }

@@ -10,7 +10,7 @@ use crate::engine::{
 };
 use crate::error::SqlError;
 use crate::interpreter::errors;
-use crate::interpreter::names::{check_filegroup, object_name, spelled};
+use crate::interpreter::names::{check_filegroup, object_name, quoted, spelled};
 use crate::interpreter::run::error_effects::Origin;
 use crate::interpreter::run::execution::{Done, Execution, Raised, Stop};
 use crate::interpreter::run::frame::Frame;
@@ -178,7 +178,7 @@ fn validation_of(written: &WrittenValidation) -> Validation {
         WrittenValidation::None => Validation::None,
         WrittenValidation::Empty => Validation::Empty,
         WrittenValidation::WellFormedXml => Validation::WellFormedXml,
-        WrittenValidation::ValidXml(collection) => Validation::ValidXml(collection.to_string().into()),
+        WrittenValidation::ValidXml(collection) => Validation::ValidXml(quoted(collection).into()),
     }
 }
 

@@ -10,8 +10,8 @@ use crate::interpreter::errors;
 use crate::interpreter::run::operands::declared_type;
 use crate::interpreter::run::scope::Scope;
 use crate::relational::{
-    check_altered_table, check_delete, check_expression, check_insert, check_merge, check_new_table,
-    check_query, check_update,
+    Environment, check_altered_table, check_delete, check_expression, check_insert, check_merge,
+    check_new_table, check_query, check_update,
 };
 use crate::tsql::ast::broker::{BrokerStatement, EndMode, Related};
 use crate::tsql::ast::cursor::{CursorStatement, FetchDirection};
@@ -92,7 +92,9 @@ fn execute(statement: &Execute, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Op<()
         ExecuteTarget::Procedure(_) | ExecuteTarget::ProcedureVariable(_) => {}
     }
     // What an argument may be is the procedure's to say.
-    values(statement.arguments.iter().filter_map(|argument| argument.value.as_ref()), scope, tx)
+    let given = statement.arguments.iter().filter_map(|argument| argument.value.as_ref());
+    let scalars: Vec<&Expr> = given.filter(|value| scope.table_in(value).is_none()).collect();
+    values(scalars, scope, tx)
 }
 
 fn cursor(statement: &CursorStatement, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Op<()> {
@@ -134,7 +136,7 @@ fn definition(statement: &DdlStatement, scope: &mut Scope<'_>, tx: &mut Tx<'_>) 
         DdlStatement::CreateTable(it) => {
             return check_new_table(it.name.name().as_str(), &it.elements, scope, tx);
         }
-        DdlStatement::AlterTable(it) => check_altered_table(it),
+        DdlStatement::AlterTable(it) => check_altered_table(it, tx),
         DdlStatement::CreateIndex(it) if it.index.unique && it.index.filter.is_some() => {
             Err(SqlError::unsupported("unique filtered index"))
         }

@@ -193,7 +193,8 @@ fn drop_one(kind: DropKind, name: &ObjectName, if_exists: bool, tx: &mut Tx<'_>)
             tx.drop_module(&object_name(name)?, "function", |module| is_function(module.kind))
         }
         DropKind::Trigger => tx.drop_trigger(&object_name(name)?),
-        DropKind::Type => return Err(SqlError::unsupported("DROP TYPE").into()),
+        DropKind::Type => tx.drop_type(&object_name(name)?),
+        DropKind::SchemaCollection => tx.drop_schema_collection(&object_name(name)?),
         DropKind::Synonym => tx.drop_synonym(&object_name(name)?),
         DropKind::Sequence => tx.drop_sequence(&object_name(name)?),
     };
@@ -205,7 +206,7 @@ fn drop_one(kind: DropKind, name: &ObjectName, if_exists: bool, tx: &mut Tx<'_>)
 
 /// The errors that DROP raises for something that does not exist.
 fn is_missing(error: &SqlError) -> bool {
-    matches!(error.number, 3701 | 15151)
+    matches!(error.number, 218 | 3701 | 15151)
 }
 
 fn is_function(kind: ModuleKind) -> bool {

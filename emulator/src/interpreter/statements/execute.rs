@@ -2,16 +2,19 @@
 //!
 //! This file must not know what a procedure does.
 
+use std::sync::Arc;
+
 use crate::error::SqlError;
 use crate::interpreter::errors;
-use crate::interpreter::procedures::{self, Argument, Output, Returned};
+use crate::interpreter::names::quoted;
+use crate::interpreter::procedures::{self, Argument, Output, Returned, TableArgument};
 use crate::interpreter::run::execution::{Done, Execution, Stop};
 use crate::interpreter::run::frame::{Frame, FrameKind};
 use crate::interpreter::run::operands::{assign, declared_type, text, variable_text};
 use crate::output::Event;
 use crate::relational::{Environment, evaluate};
+use crate::tsql::ast::Expr;
 use crate::tsql::ast::statement::{Execute, ExecuteArgument, ExecuteTarget};
-use crate::tsql::ast::{Expr, ObjectName};
 use crate::value::{SqlType, Value};
 
 /// `EXEC ..`
@@ -35,19 +38,12 @@ async fn dynamic(execution: &mut Execution<'_>, frame: &mut Frame, batch: &Expr)
     let batch = execution.operate(frame, |tx, scope| text(batch, scope, tx)).await?.unwrap_or_default();
     let quoted = execution.state.options.quoted_identifier;
     let program = execution.state.instance.programs().batch(&batch, quoted).map_err(Stop::from_callee)?;
-    let caught = execution.state.caught.len();
     let mut dynamic =
-        Frame::new(program, FrameKind::Dynamic, Vec::new(), caught).map_err(Stop::from_callee)?;
+        Frame::new(program, FrameKind::Dynamic, Vec::new(), None, execution).map_err(Stop::from_callee)?;
     match execution.run_nested(&mut dynamic).await? {
         Some(mismatch) => Err(mismatch.into()),
         None => Ok(passed_through(execution)),
     }
-}
-
-/// A written name as text, each part in brackets.
-fn quoted(name: &ObjectName) -> String {
-    let parts = name.parts.iter().map(|part| format!("[{}]", part.as_str().replace(']', "]]")));
-    parts.collect::<Vec<_>>().join(".")
 }
 
 /// The arguments' values. All are evaluated before the call begins.
@@ -60,12 +56,16 @@ async fn evaluated(
         .operate(frame, |tx, scope| {
             let mut arguments = Vec::with_capacity(written.len());
             for argument in written {
+                let table = argument.value.as_ref().and_then(|value| scope.table_in(value));
+                let table = table.map(|table| Arc::new(TableArgument::Variable(table.clone())));
                 let (ty, value) = match &argument.value {
-                    Some(value) => evaluate(value, scope, tx).map(|(ty, value)| (ty, Some(value)))?,
-                    None => (SqlType::Int, None),
+                    Some(value) if table.is_none() => {
+                        evaluate(value, scope, tx).map(|(ty, value)| (ty, Some(value)))?
+                    }
+                    _ => (SqlType::Int, None),
                 };
                 let name = argument.name.as_ref().map(|name| name.as_str().to_owned());
-                arguments.push(Argument { name, ty, value, output: argument.output });
+                arguments.push(Argument { name, ty, value, output: argument.output, table });
             }
             Ok(arguments)
         })
@@ -88,7 +88,7 @@ async fn give_back(
             for output in &outputs {
                 let variable = output_variable(statement, output)?;
                 let value = output.converted(declared_type(scope, variable)?)?;
-                scope.set_variable(variable, value);
+                scope.set_variable(variable, value)?;
             }
             Ok(())
         })

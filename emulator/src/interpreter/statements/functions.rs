@@ -4,13 +4,13 @@
 
 use std::sync::Arc;
 
-use crate::engine::{ModuleDef, ModuleKind, ModuleParameter, Permission};
+use crate::engine::{ModuleDef, ModuleKind, Permission};
 use crate::interpreter::names::object_name;
 use crate::interpreter::procedures;
 use crate::interpreter::program::compile::refuse_nested;
 use crate::interpreter::run::execution::{Done, Execution, Stop};
 use crate::interpreter::run::frame::Frame;
-use crate::relational::{check_function, resolve_type};
+use crate::relational::{Types, check_function};
 use crate::tsql::ast::ddl::{FunctionDefinition, FunctionResult, ModuleAction};
 
 /// `CREATE | ALTER | CREATE OR ALTER FUNCTION`
@@ -32,9 +32,9 @@ pub(in crate::interpreter) async fn define(
         FunctionResult::Query { .. } => ModuleKind::TableFunction,
         FunctionResult::Rows { .. } => ModuleKind::MultiStatementFunction,
     };
-    let mut signature = procedures::module_parameters(&definition.parameters)?;
+    let mut signature = procedures::module_parameters(&definition.parameters, &execution.types(None))?;
     if let FunctionResult::Value(data_type) = &definition.result {
-        signature.push(ModuleParameter { name: "".into(), ty: resolve_type(data_type)?, output: true });
+        signature.push(procedures::module_parameter("", &execution.types(None).declared(data_type)?, true));
     }
     execution
         .operate(frame, |tx, _| {

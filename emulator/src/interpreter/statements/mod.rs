@@ -23,6 +23,7 @@ mod tables;
 mod tcp_endpoints;
 mod transactions;
 mod triggers;
+mod types;
 mod variables;
 pub(super) mod views;
 mod waitfor;
@@ -180,6 +181,8 @@ async fn definition(
         DdlStatement::CreateSynonym { name, base } => {
             databases::create_synonym(execution, frame, name, base).await
         }
+        DdlStatement::CreateType(it) => types::create(execution, frame, it).await,
+        DdlStatement::SchemaCollection(it) => types::define_collection(execution, frame, it).await,
         DdlStatement::CreateSchema(it) => databases::create_schema(execution, frame, it).await,
         DdlStatement::TransferObject { schema, object } => {
             databases::transfer_object(execution, frame, schema, object).await

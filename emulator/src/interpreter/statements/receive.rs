@@ -18,7 +18,7 @@ use crate::interpreter::run::operands::{assign, constant_uuid, declared_type, in
 use crate::interpreter::run::scope::Scope;
 use crate::output::Command;
 use crate::relational::{
-    Environment, KnownNames, Projection, convert, negative_row_count, queue_columns, queue_row,
+    Environment, KnownNames, Projection, negative_row_count, queue_columns, queue_row, store_received,
 };
 use crate::tsql::ast::broker::{GetConversationGroup, Receive, ReceiveFilter};
 use crate::tsql::ast::{Expr, ObjectName, SelectItem};
@@ -169,7 +169,7 @@ impl<'s> Taking<'s> {
             }
         }
         match &statement.into {
-            Some(variable) => store(variable.as_str(), projection.columns().len(), rows, scope)?,
+            Some(variable) => store(variable.as_str(), projection.columns().len(), rows, scope, tx)?,
             None if assigns(statement) => {}
             None => return Ok(Received::Rows { columns: projection.columns(), rows }),
         }
@@ -276,16 +276,15 @@ fn assign_each(items: &[SelectItem], row: Vec<Value>, scope: &mut Scope<'_>) -> 
 }
 
 /// Appends rows to a table variable, column by column as INSERT converts them.
-fn store(variable: &str, width: usize, rows: Vec<Vec<Value>>, scope: &mut Scope<'_>) -> Result<(), SqlError> {
-    let table =
-        scope.table_variable_mut(variable).ok_or_else(|| errors::table_variable_not_declared(variable))?;
-    let types: Vec<SqlType> = table.columns.iter().map(|column| column.column.ty).collect();
-    if types.len() != width {
-        return Err(errors::column_count_differs());
+fn store(
+    variable: &str,
+    width: usize,
+    rows: Vec<Vec<Value>>,
+    scope: &mut Scope<'_>,
+    tx: &mut Tx<'_>,
+) -> Op<()> {
+    if scope.table_variable(variable).is_some_and(|table| table.columns.len() != width) {
+        return Err(errors::column_count_differs().into());
     }
-    for row in rows {
-        let converted = row.into_iter().zip(&types).map(|(value, ty)| convert(value, *ty, None, false));
-        table.insert(converted.collect::<Result<_, _>>()?)?;
-    }
-    Ok(())
+    store_received(variable, rows, scope, tx)
 }

@@ -314,6 +314,9 @@ fn takes(on: Securable, permission: Permission) -> bool {
         }
         Securable::Service(..) => common || matches!(permission, Send | TakeOwnership),
         Securable::Route(..) | Securable::Binding(..) => common || permission == TakeOwnership,
+        Securable::Type(..) | Securable::SchemaCollection(..) => {
+            common || matches!(permission, Execute | References | TakeOwnership)
+        }
         Securable::Certificate(..) => common || matches!(permission, References | TakeOwnership),
         Securable::User(..) => common || matches!(permission, Impersonate | TakeOwnership),
         Securable::Endpoint(_) => common || matches!(permission, Connect | TakeOwnership),

@@ -8,7 +8,7 @@ use crate::interpreter::errors;
 use crate::interpreter::names::object_name;
 use crate::interpreter::run::execution::{Done, Execution, Stop};
 use crate::interpreter::run::frame::Frame;
-use crate::relational::resolve_type;
+use crate::relational::{DatabaseTypes, Types};
 use crate::tsql::ast::ddl::SequenceDefinition;
 use crate::value::SqlType;
 
@@ -22,7 +22,7 @@ pub(super) async fn define(
         .operate(frame, |tx, _| {
             let name = object_name(&written.name)?;
             if written.create {
-                return tx.create_sequence(&name, created(written)?);
+                return tx.create_sequence(&name, created(written, &DatabaseTypes::current(tx))?);
             }
             let (key, old) = tx.resolve_sequence(&name)?;
             tx.alter_sequence(key, altered(old, written)?, written.restart)
@@ -32,8 +32,8 @@ pub(super) async fn define(
 }
 
 /// A new sequence: without a start it begins at the end that it leaves behind.
-fn created(written: &SequenceDefinition) -> Result<SequenceDef, SqlError> {
-    let ty = written.data_type.as_ref().map_or(Ok(SqlType::BigInt), resolve_type)?;
+fn created(written: &SequenceDefinition, types: &dyn Types) -> Result<SequenceDef, SqlError> {
+    let ty = written.data_type.as_ref().map_or(Ok(SqlType::BigInt), |it| types.declared(it)?.scalar())?;
     let (minimum, maximum) = limits(ty).ok_or_else(errors::sequence_type)?;
     let increment = written.increment.unwrap_or(1);
     let plain = SequenceDef {

@@ -76,7 +76,7 @@ async fn compile(
         Ok(def.map(|def| TableVariable::of_rows(&def.columns, Vec::new())))
     };
     let Some(table) = execution.operate(&mut Frame::bare(), table).await? else { return Ok(Vec::new()) };
-    let mut frame = Frame::new(body, FrameKind::Trigger, Vec::new(), execution.state.caught.len())?;
+    let mut frame = Frame::new(body, FrameKind::Trigger, Vec::new(), None, execution)?;
     frame.fired_by(Firing { columns: ChangedColumns::default(), transaction: None }, &table, &table);
     procedures::compile_body(execution, &mut frame, definition.name.name())
 }
@@ -164,10 +164,8 @@ async fn run_one(
     // An earlier trigger of the same change may have dropped this one.
     let Some((name, module, context)) = found else { return Ok(()) };
     let text = execution.state.instance.programs().procedure(&module.text, module.quoted_identifier)?;
-    let caught = execution.state.caught.len();
-    let mut frame = Frame::new(text.body(), FrameKind::Trigger, Vec::new(), caught)?;
+    let mut frame = Frame::new(text.body(), FrameKind::Trigger, Vec::new(), Some(trigger), execution)?;
     frame.procedure = name;
-    frame.module = Some(trigger);
     frame.fired_by(
         Firing { columns: change.columns.clone(), transaction },
         &change.inserted,

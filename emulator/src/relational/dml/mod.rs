@@ -4,6 +4,7 @@
 //! own doing and, where it has to wait, has done nothing yet that would not be undone.
 
 mod delete;
+mod given_rows;
 mod insert;
 mod insert_columns;
 mod matching;
@@ -29,6 +30,7 @@ use new_row::RowMaker;
 use shape::Shape;
 
 pub(crate) use delete::{check_delete, delete};
+pub(crate) use given_rows::{sent_table, store_received};
 pub(crate) use insert::{check_insert, insert, insert_returned};
 pub(crate) use merge::{check_merge, merge};
 pub(crate) use references::check_references;

@@ -12,6 +12,7 @@ use crate::relational::expression::{Binder, Bound, Predicate, holds, value};
 use crate::relational::operators::compare::in_collation;
 use crate::relational::query::CommonTables;
 use crate::relational::tables::stored_expression::{parse_condition, parse_expression};
+use crate::relational::types::declared::DatabaseTypes;
 use crate::relational::types::type_name;
 use crate::value::{SqlType, Value};
 
@@ -129,6 +130,7 @@ impl RowMaker {
     ) -> Op<Vec<Value>> {
         let mut row = self.computed(shape, row, ctx)?;
         stamp(&shape.columns, &mut row, ctx);
+        validate_xml(shape, &row, ctx)?;
         let wrong =
             row.iter().zip(&shape.columns).find(|(value, column)| value.is_null() && !column.column.nullable);
         if let Some((_, column)) = wrong {
@@ -152,6 +154,14 @@ impl RowMaker {
         }
         Ok(row)
     }
+}
+
+fn validate_xml(shape: &Shape, row: &[Value], ctx: &Context<'_, '_>) -> Result<(), SqlError> {
+    let types = match &shape.place {
+        Place::Table(key) => DatabaseTypes(ctx.tx, key.database),
+        Place::Variable(_) => DatabaseTypes::current(ctx.tx),
+    };
+    row.iter().zip(&shape.columns).try_for_each(|(value, column)| types.validate(column.reference, value))
 }
 
 /// Gives a `rowversion` column its next value.

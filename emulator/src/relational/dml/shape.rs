@@ -98,6 +98,9 @@ impl Shape {
         if !name.starts_with('@') {
             return Err(errors::trigger_table_changed());
         }
+        if table.is_parameter() {
+            return Err(errors::table_parameter_changed(name));
+        }
         Ok(Shape {
             place: Place::Variable(name.to_owned()),
             name: name.to_owned(),

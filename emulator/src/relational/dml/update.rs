@@ -240,7 +240,7 @@ pub(super) fn changed(
             new[place] = given.clone();
         }
         if let Some((variable, ty)) = &set.variable {
-            ctx.env.set_variable(variable, convert(given, *ty, None, false)?);
+            ctx.env.set_variable(variable, convert(given, *ty, None, false)?)?;
         }
     }
     maker.updated(&found.shape, new, ctx)

@@ -19,6 +19,7 @@ use crate::relational::operators::arithmetic_types::operation;
 use crate::relational::query::aggregate::Aggregate;
 use crate::relational::query::window::Windows;
 use crate::relational::query::{CommonTables, bind_scalar_subquery};
+use crate::relational::types::declared::{DatabaseTypes, Declared, Types};
 use crate::relational::types::resolve_type::resolve_cast_type;
 use crate::relational::types::{common_type, digit_count, is_integer, is_number, type_name};
 use crate::tsql::ast::expr::{BinaryOp, UnaryOp};
@@ -221,7 +222,11 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
         style: Option<&Expr>,
         is_try: bool,
     ) -> Op<Bound> {
-        let ty = resolve_cast_type(data_type)?;
+        let (ty, valid_by) = match DatabaseTypes::current(self.ctx.tx).declared(data_type)? {
+            Declared::System(_) => (resolve_cast_type(data_type)?, None),
+            Declared::Xml(xml) => (SqlType::Xml, Some(xml)),
+            _ => return Err(errors::no_system_type(&data_type.name.to_string()).into()),
+        };
         let operand = self.expression(operand)?;
         if !operand.is_null_constant() {
             crate::relational::convert::check_allowed(operand.ty, ty, true)?;
@@ -229,7 +234,7 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
         let style = style.map(|style| self.expression(style)).transpose()?;
         let style = style.map(|style| coerce(style, SqlType::Int)).transpose()?;
         let (collating, nullable) = (operand.collating, operand.nullable || is_try);
-        let conversion = Conversion { operand, style, explicit: true, is_try };
+        let conversion = Conversion { operand, style, explicit: true, is_try, valid_by };
         Ok(Bound { node: Node::Convert(Box::new(conversion)), ty, collating, nullable })
     }
 

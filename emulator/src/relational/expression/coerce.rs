@@ -16,7 +16,8 @@ pub(crate) fn coerce(bound: Bound, to: SqlType) -> Result<Bound, SqlError> {
     }
     check_allowed(bound.ty, to, false)?;
     let (collating, nullable) = (bound.collating, bound.nullable);
-    let conversion = Conversion { operand: bound, style: None, explicit: false, is_try: false };
+    let conversion =
+        Conversion { operand: bound, style: None, explicit: false, is_try: false, valid_by: None };
     Ok(Bound { node: Node::Convert(Box::new(conversion)), ty: to, collating, nullable })
 }
 

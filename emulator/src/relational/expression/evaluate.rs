@@ -162,11 +162,15 @@ fn converted(
         },
     };
     let operand = value(&conversion.operand, frame, ctx);
+    let converted = |operand| {
+        let value = convert(operand, ty, style, conversion.explicit)?;
+        conversion.valid_by.iter().try_for_each(|xml| xml.validate(&value)).map(|()| value)
+    };
     if !conversion.is_try {
-        return Ok(convert(operand?, ty, style, conversion.explicit)?);
+        return Ok(converted(operand?)?);
     }
     match operand {
-        Ok(operand) => Ok(convert(operand, ty, style, conversion.explicit).unwrap_or_default()),
+        Ok(operand) => Ok(converted(operand).unwrap_or_default()),
         Err(Interrupt::Error(_)) => Ok(Value::Null),
         Err(blocked) => Err(blocked),
     }

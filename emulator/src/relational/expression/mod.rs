@@ -25,6 +25,7 @@ use crate::relational::errors;
 use crate::relational::functions::Function;
 use crate::relational::operators::like::Pattern;
 use crate::relational::query::Subquery;
+use crate::relational::types::declared::TypedXml;
 use crate::relational::user_functions::UserFunction;
 use crate::tsql::ast::expr::{BinaryOp, CompareOp};
 use crate::value::{Collation, SqlType, Value};
@@ -127,6 +128,8 @@ pub(crate) struct Conversion {
     pub(crate) explicit: bool,
     /// NULL instead of an error.
     pub(crate) is_try: bool,
+    /// The schemas of `xml(collection)`.
+    pub(crate) valid_by: Option<TypedXml>,
 }
 
 /// Something that is true, false or unknown.

@@ -6,10 +6,10 @@ use super::{Call, Function, Parameter, int, of_session, sysname, variant};
 use crate::catalog;
 use crate::engine::{
     Database, DatabaseId, FoldedName, Object, ObjectId, ObjectKey, ObjectKind, ObjectName, Op, Permission,
-    SchemaId, Securable, TableDef, UserAccess,
+    SchemaId, Securable, TableDef, UserAccess, UserType, UserTypeId,
 };
+use crate::name_text::split_name;
 use crate::relational::environment::Context;
-use crate::relational::names::split_name;
 use crate::relational::types::system_types::{by_name, name_of};
 use crate::value::{Length, SqlType, Value};
 
@@ -182,14 +182,15 @@ fn schema_name(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     }
 }
 
-fn type_id(call: &Call<'_>, _: &mut Context<'_, '_>) -> Op<Value> {
-    let parts = split_name(&call.string(0)).unwrap_or_default();
-    let id = parts.last().and_then(|name| by_name(name));
-    Ok(id.map_or(Value::Null, Value::Int))
+fn type_id(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
+    let name = crate::engine::ObjectName::of_text(&call.string(0)).unwrap_or_default();
+    let of_user = || ctx.tx.find_type(ctx.tx.database(), &name).map(|it| it.id.0);
+    Ok(by_name(&name.name).or_else(of_user).into())
 }
 
-fn type_name(call: &Call<'_>, _: &mut Context<'_, '_>) -> Op<Value> {
-    Ok(text_or_null(name_of(call.int(0))))
+fn type_name(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
+    let of_user = ctx.tx.state().entry::<UserType>(ctx.tx.database(), UserTypeId(call.int(0)));
+    Ok(text_or_null(name_of(call.int(0)).or(of_user.map(|it| &*it.name))))
 }
 
 fn table_of(object: &Object) -> Option<&TableDef> {

@@ -133,7 +133,7 @@ fn assign(select: &BoundSelect, ctx: &mut Context<'_, '_>) -> Op<QueryOutcome> {
         for (variable, ty, bound) in assignments {
             let value = value(bound, &frame, ctx)?;
             let value = convert(value, *ty, None, false)?;
-            ctx.env.set_variable(variable, value);
+            ctx.env.set_variable(variable, value)?;
         }
     }
     Ok(QueryOutcome::Assigned { count: rows.len() })

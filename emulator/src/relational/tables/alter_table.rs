@@ -17,7 +17,7 @@ use crate::relational::dml::TableRows;
 use crate::relational::environment::{Context, Environment};
 use crate::relational::errors;
 use crate::relational::names::engine_name;
-use crate::relational::types::resolve_type::resolve_type;
+use crate::relational::types::declared::{DatabaseTypes, Types};
 use crate::tsql::ast::ObjectName;
 use crate::tsql::ast::ddl::{
     AlterTable, AlterTableAction, AlterTableDrop, ColumnContent, ColumnDefinition, ConstraintKind,
@@ -63,11 +63,15 @@ pub(crate) fn alter_table(statement: &AlterTable, env: &mut dyn Environment, tx:
 ///
 /// # Errors
 /// 40510 for what is not supported; any other only means that the table has to be known.
-pub(crate) fn check_altered_table(statement: &AlterTable) -> Result<(), SqlError> {
+pub(crate) fn check_altered_table(statement: &AlterTable, tx: &Tx<'_>) -> Result<(), SqlError> {
     match &statement.action {
-        AlterTableAction::Add { elements, .. } => {
-            extended_definition(TableDef::default(), elements, statement.name.name().as_str()).map(drop)
-        }
+        AlterTableAction::Add { elements, .. } => extended_definition(
+            TableDef::default(),
+            elements,
+            statement.name.name().as_str(),
+            &DatabaseTypes::current(tx),
+        )
+        .map(drop),
         AlterTableAction::Drop(_)
         | AlterTableAction::AlterColumn(_)
         | AlterTableAction::CheckConstraint { .. }
@@ -149,7 +153,7 @@ fn add(
     ctx: &mut Context<'_, '_>,
 ) -> Op<()> {
     let (width, checks) = (old.columns.len(), old.checks.len());
-    let mut def = extended_definition(old, elements, name)?;
+    let mut def = extended_definition(old, elements, name, &DatabaseTypes(ctx.tx, table.database))?;
     type_computed(&mut def, width, elements, name, ctx)?;
     let computed = bind_computed(&def.columns, name, ctx)?;
     let columns = def.columns.clone();
@@ -181,6 +185,8 @@ fn add(
                 _ => Value::Null,
             });
         }
+        let types = DatabaseTypes(ctx.tx, table.database);
+        values.iter().try_for_each(|value| types.validate(column.reference, value))?;
         new.push(values.into_iter());
     }
     let data = ctx.tx.state().tables.get(&table);
@@ -354,7 +360,9 @@ fn alter_column(
     let ColumnContent::Type(data_type) = &written.content else {
         return Err(SqlError::unsupported("computed column").into());
     };
-    let ty = resolve_type(data_type)?;
+    let declared = DatabaseTypes(ctx.tx, table.database).declared(data_type)?;
+    let ty = declared.scalar()?;
+    def.columns[place].reference = declared.reference();
     let column = &mut def.columns[place].column;
     column.ty = ty;
     column.nullable = written.nullable.unwrap_or(true);
@@ -362,6 +370,7 @@ fn alter_column(
     ctx.tx.alter_table(table, def, |row| {
         let mut row = row.to_vec();
         let value = assign(std::mem::take(&mut row[place]), ty, name, column_name)?;
+        declared.validate(&value)?;
         if value.is_null() && !nullable {
             return Err(errors::null_not_allowed(column_name, name, "ALTER TABLE"));
         }

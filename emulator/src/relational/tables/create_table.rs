@@ -5,8 +5,9 @@
 use super::computed::type_computed;
 use super::definition::table_definition;
 use super::foreign_keys::add_foreign_keys;
-use crate::engine::{self, Interrupt, Op, TableDef, Tx};
+use crate::engine::{self, Interrupt, Op, TableDef, Tx, TypeReference};
 use crate::relational::environment::{Context, Environment};
+use crate::relational::types::declared::DatabaseTypes;
 use crate::tsql::ast::ddl::{ColumnContent, TableElement};
 
 /// Makes a table. `nullable` tells whether columns may be NULL of which nothing is said.
@@ -20,7 +21,7 @@ pub(crate) fn create_table(
     env: &mut dyn Environment,
     tx: &mut Tx<'_>,
 ) -> Op<()> {
-    let mut def = table_definition(elements, &name.name)?;
+    let mut def = table_definition(elements, &name.name, &DatabaseTypes(tx, tx.database_of(name)?))?;
     if !nullable {
         refuse_null(&mut def, elements);
     }
@@ -36,6 +37,7 @@ fn refuse_null(def: &mut TableDef, elements: &[TableElement]) {
             && column.nullable.is_none()
             && matches!(column.content, ColumnContent::Type(_))
             && let Some(place) = def.column_index(column.name.as_str())
+            && !matches!(def.columns[place].reference, Some(TypeReference::User(_)))
         {
             def.columns[place].column.nullable = false;
         }
@@ -52,7 +54,7 @@ pub(crate) fn check_new_table(
     env: &mut dyn Environment,
     tx: &mut Tx<'_>,
 ) -> Op<()> {
-    let typed = table_definition(elements, name)
+    let typed = table_definition(elements, name, &DatabaseTypes::current(tx))
         .map_err(Interrupt::from)
         .and_then(|mut def| type_computed(&mut def, 0, elements, name, &mut Context::new(env, tx)));
     match typed {

@@ -6,7 +6,7 @@ use super::expression_text::expression_text;
 use crate::engine::{CheckDef, KeyDef, TableColumn, TableDef};
 use crate::error::SqlError;
 use crate::relational::errors;
-use crate::relational::types::resolve_type::resolve_type;
+use crate::relational::types::declared::{Declared, Types};
 use crate::tsql::ast::Expr;
 use crate::tsql::ast::ddl::{
     ColumnContent, ColumnDefinition, ConstraintKind, Identity, IndexColumn, TableConstraint, TableElement,
@@ -19,8 +19,12 @@ use crate::value::{Collation, Column, SqlType};
 /// # Errors
 /// 2705 for a column name used twice, 8110 for a second primary key, 1911 for a key over an unknown column,
 /// 2715 for unknown types, 2744, 2749 and 8111 for identity columns and keys that cannot be.
-pub(crate) fn table_definition(elements: &[TableElement], table: &str) -> Result<TableDef, SqlError> {
-    extended_definition(TableDef::default(), elements, table)
+pub(crate) fn table_definition(
+    elements: &[TableElement],
+    table: &str,
+    types: &dyn Types,
+) -> Result<TableDef, SqlError> {
+    extended_definition(TableDef::default(), elements, table, types)
 }
 
 /// A definition with more columns and constraints.
@@ -31,12 +35,13 @@ pub(crate) fn extended_definition(
     def: TableDef,
     elements: &[TableElement],
     table: &str,
+    types: &dyn Types,
 ) -> Result<TableDef, SqlError> {
     let known = def.columns.len();
     let mut builder = Builder { table, def, known };
     for element in elements {
         if let TableElement::Column(column) = element {
-            builder.column(column)?;
+            builder.column(column, types)?;
         }
     }
     for element in elements {
@@ -71,7 +76,7 @@ struct Builder<'t> {
 }
 
 impl Builder<'_> {
-    fn column(&mut self, written: &ColumnDefinition) -> Result<(), SqlError> {
+    fn column(&mut self, written: &ColumnDefinition, types: &dyn Types) -> Result<(), SqlError> {
         let name = written.name.as_str();
         if self.def.columns.iter().any(|column| eq_ignore_case(&column.column.name, name)) {
             return Err(errors::column_twice(name, self.table));
@@ -86,8 +91,10 @@ impl Builder<'_> {
                 return Ok(());
             }
         };
-        let ty = resolve_type(data_type)?;
-        let is_sysname = data_type.name.name().is("sysname");
+        let declared = types.declared(data_type)?;
+        let ty = declared.scalar()?;
+        let is_not_null = data_type.name.name().is("sysname")
+            || matches!(declared, Declared::Alias { nullable: false, .. });
         let collation = match &written.collation {
             None => Collation::DEFAULT,
             Some(name) if name.is("database_default") => Collation::DEFAULT,
@@ -101,9 +108,13 @@ impl Builder<'_> {
             return Err(errors::nullable_identity(name, self.table));
         }
         let nullable =
-            written.nullable.unwrap_or(!is_sysname && identity.is_none() && ty != SqlType::RowVersion);
+            written.nullable.unwrap_or(!is_not_null && identity.is_none() && ty != SqlType::RowVersion);
         let column = Column { name: name.to_owned(), ty, nullable, collation };
-        self.def.columns.push(TableColumn { identity, ..TableColumn::new(column) });
+        self.def.columns.push(TableColumn {
+            identity,
+            reference: declared.reference(),
+            ..TableColumn::new(column)
+        });
         Ok(())
     }
 

@@ -78,7 +78,9 @@ fn type_text(data_type: &DataTypeName) -> Result<String, SqlError> {
         TypeArguments::One(length) => format!("{name}({length})"),
         TypeArguments::Two(precision, scale) => format!("{name}({precision}, {scale})"),
         TypeArguments::Max => format!("{name}(max)"),
-        TypeArguments::XmlSchemaCollection(_) => return Err(SqlError::unsupported("DEFAULT with typed xml")),
+        TypeArguments::XmlSchemaCollection { .. } => {
+            return Err(SqlError::unsupported("DEFAULT with typed xml"));
+        }
     })
 }
 

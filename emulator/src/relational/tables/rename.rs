@@ -6,7 +6,7 @@ use super::alter_table::mentions;
 use crate::engine::errors;
 use crate::engine::{ObjectKey, ObjectKind, ObjectName, Op, TableDef, Tx, same_name};
 use crate::error::SqlError;
-use crate::relational::names::split_name;
+use crate::name_text::split_name;
 
 /// Renames a thing; `kind` is the third argument of `sp_rename`.
 ///

@@ -1,27 +1,33 @@
 //! Table variables: rows that belong to a batch and to no transaction.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use super::computed::refuse_computed;
 use super::definition::table_definition;
-use crate::engine::{CheckDef, KeyDef, RowFailure, TableColumn};
+use crate::engine::{CheckDef, KeyDef, RowFailure, TableColumn, TableDef};
 use crate::error::SqlError;
 use crate::relational::convert::display;
 use crate::relational::errors;
 use crate::relational::operators::compare::write_key;
+use crate::relational::types::declared::{TableType, Types};
 use crate::tsql::ast::ddl::TableElement;
 use crate::value::Value;
 
 /// The content of `DECLARE @t TABLE (..)`.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub(crate) struct TableVariable {
     /// The columns.
     pub(crate) columns: Vec<TableColumn>,
     /// The CHECK constraints.
     pub(crate) checks: Vec<CheckDef>,
     keys: Vec<KeyDef>,
-    rows: Vec<Vec<Value>>,
+    /// Shared with the procedures and functions that it is passed to.
+    rows: Arc<Vec<Vec<Value>>>,
     last_identity: Option<i64>,
+    /// The table type that it was declared with.
+    ty: Option<Arc<TableType>>,
+    is_parameter: bool,
 }
 
 impl TableVariable {
@@ -29,27 +35,41 @@ impl TableVariable {
     ///
     /// # Errors
     /// What is wrong with the definition: see `definition`.
-    pub(crate) fn define(elements: &[TableElement]) -> Result<TableVariable, SqlError> {
+    pub(crate) fn define(elements: &[TableElement], types: &dyn Types) -> Result<TableVariable, SqlError> {
         refuse_computed(elements)?;
-        let def = table_definition(elements, "@table")?;
-        Ok(TableVariable {
-            columns: def.columns,
-            checks: def.checks,
-            keys: def.keys,
-            rows: Vec::new(),
-            last_identity: None,
-        })
+        table_definition(elements, "@table", types).map(TableVariable::of_definition)
+    }
+
+    /// An empty table of a table type.
+    pub(crate) fn of_type(ty: &Arc<TableType>) -> TableVariable {
+        TableVariable { ty: Some(Arc::clone(ty)), ..TableVariable::of_definition(TableDef::clone(&ty.def)) }
+    }
+
+    /// A table-valued parameter: the table that is passed, or an empty one.
+    ///
+    /// # Errors
+    /// 206 for a table of another type.
+    pub(crate) fn parameter(
+        ty: &Arc<TableType>,
+        passed: Option<&TableVariable>,
+    ) -> Result<TableVariable, SqlError> {
+        let table = passed.map_or_else(|| TableVariable::of_type(ty), TableVariable::clone);
+        match &table.ty {
+            Some(own) if (own.database, own.id) == (ty.database, ty.id) => {
+                Ok(TableVariable { is_parameter: true, ..table })
+            }
+            own => Err(errors::table_type_clash(own.as_ref().map_or("table", |own| &own.name), &ty.name)),
+        }
+    }
+
+    /// Whether it is a parameter, which is only read.
+    pub(crate) fn is_parameter(&self) -> bool {
+        self.is_parameter
     }
 
     /// A table of those columns with rows that are there already: `inserted` and `deleted` of a trigger.
     pub(crate) fn of_rows(columns: &[TableColumn], rows: Vec<Vec<Value>>) -> TableVariable {
-        TableVariable {
-            columns: columns.to_vec(),
-            checks: Vec::new(),
-            keys: Vec::new(),
-            rows,
-            last_identity: None,
-        }
+        TableVariable { columns: columns.to_vec(), rows: Arc::new(rows), ..TableVariable::default() }
     }
 
     /// The same table without its rows.
@@ -62,36 +82,28 @@ impl TableVariable {
         &self.rows
     }
 
-    /// Adds a complete row of values of the columns' types.
+    /// Adds complete rows of values of the columns' types, all or none.
     ///
     /// # Errors
     /// 515 for NULL where it is not allowed, 2627 or 2601 for a duplicate key.
-    pub(crate) fn insert(&mut self, row: Vec<Value>) -> Result<(), SqlError> {
-        self.insert_all(vec![row]).map_err(|failure| failure.error)
-    }
-
-    /// Adds several rows, all or none.
-    ///
-    /// # Errors
-    /// As [`TableVariable::insert`].
     pub(crate) fn insert_all(&mut self, new: Vec<Vec<Value>>) -> Result<(), RowFailure> {
-        let mut rows = std::mem::take(&mut self.rows);
+        let mut rows = Arc::unwrap_or_clone(std::mem::take(&mut self.rows));
         let before = rows.len();
         rows.extend(new);
         let checked = self.check(&rows).map_err(|error| self.first_failure(&rows, before, error));
         if checked.is_err() {
             rows.truncate(before);
         }
-        self.rows = rows;
+        self.rows = Arc::new(rows);
         checked
     }
 
     /// Gives rows, by their positions, new values, all or none.
     ///
     /// # Errors
-    /// As [`TableVariable::insert`].
+    /// As [`TableVariable::insert_all`].
     pub(crate) fn update(&mut self, changes: Vec<(usize, Vec<Value>)>) -> Result<(), RowFailure> {
-        let mut rows = self.rows.clone();
+        let mut rows = self.rows.to_vec();
         for (place, row) in &changes {
             rows[*place].clone_from(row);
         }
@@ -103,14 +115,14 @@ impl TableVariable {
             rows.extend(changes.into_iter().map(|(_, row)| row));
             return Err(self.first_failure(&rows, before, error));
         }
-        self.rows = rows;
+        self.rows = Arc::new(rows);
         Ok(())
     }
 
     /// Removes rows by their positions.
     pub(crate) fn delete(&mut self, places: &HashSet<usize>) {
         let mut place = 0;
-        self.rows.retain(|_| {
+        Arc::make_mut(&mut self.rows).retain(|_| {
             place += 1;
             !places.contains(&(place - 1))
         });
@@ -122,6 +134,10 @@ impl TableVariable {
         let next = self.last_identity.map_or(seed, |last| last.saturating_add(increment));
         self.last_identity = Some(next);
         Some(next)
+    }
+
+    fn of_definition(def: TableDef) -> TableVariable {
+        TableVariable { columns: def.columns, checks: def.checks, keys: def.keys, ..TableVariable::default() }
     }
 
     /// The first row after those `before` that does not go with the rows ahead of it. All together fail with

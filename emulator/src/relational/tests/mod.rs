@@ -13,9 +13,10 @@ use crate::engine::{Call, Core, CoreOptions, IdSource, Login, LoginInfo, Op, Ses
 use crate::error::SqlError;
 use crate::relational::convert::display;
 use crate::relational::names::engine_name;
+use crate::relational::types::resolve_type::resolve_type;
 use crate::relational::{
-    DmlOutcome, Environment, QueryOutcome, SessionFacts, TableVariable, convert, delete, evaluate, insert,
-    query, resolve_type, table_definition, update,
+    DatabaseTypes, DmlOutcome, Environment, QueryOutcome, SessionFacts, TableVariable, convert, delete,
+    evaluate, insert, query, table_definition, update,
 };
 use crate::tsql::ast::ddl::DdlStatement;
 use crate::tsql::ast::name::eq_ignore_case;
@@ -58,10 +59,11 @@ impl Environment for Variables {
         found.map(|(_, ty, value)| (ty, value))
     }
 
-    fn set_variable(&mut self, name: &str, new: Value) {
+    fn set_variable(&mut self, name: &str, new: Value) -> Result<(), SqlError> {
         if let Some((.., value)) = self.scalars.iter_mut().find(|(known, ..)| eq_ignore_case(known, name)) {
             *value = new;
         }
+        Ok(())
     }
 
     fn table_variable(&self, name: &str) -> Option<&TableVariable> {
@@ -167,7 +169,13 @@ impl Bench {
             }
             StatementKind::Ddl(ddl) => {
                 let DdlStatement::CreateTable(create) = &**ddl else { panic!("not CREATE TABLE") };
-                let def = table_definition(&create.elements, create.name.name().as_str())?;
+                let def = self.operate(|_, tx| {
+                    Ok(table_definition(
+                        &create.elements,
+                        create.name.name().as_str(),
+                        &DatabaseTypes::current(tx),
+                    )?)
+                })?;
                 let name = engine_name(&create.name)?;
                 self.operate(|_, tx| tx.create_table(&name, def))?;
                 Ok(Vec::new())
@@ -186,7 +194,8 @@ impl Bench {
                 self.assign(name.as_str(), value)
             }
             Declaration::Table { name, elements } => {
-                let table = TableVariable::define(elements)?;
+                let table =
+                    self.operate(|_, tx| Ok(TableVariable::define(elements, &DatabaseTypes::current(tx))?))?;
                 self.variables.tables.push((name.as_str().to_owned(), table));
                 Ok(())
             }
@@ -196,7 +205,7 @@ impl Bench {
 
     fn assign(&mut self, name: &str, value: Value) -> Result<(), SqlError> {
         let ty = *self.variables.variable(name).expect("declared before").0;
-        self.variables.set_variable(name, convert(value, ty, None, false)?);
+        self.variables.set_variable(name, convert(value, ty, None, false)?)?;
         Ok(())
     }
 

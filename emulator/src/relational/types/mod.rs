@@ -2,6 +2,8 @@
 //!
 //! Must not convert or compute values.
 
+pub(super) mod create_type;
+pub(super) mod declared;
 pub(super) mod resolve_type;
 pub(super) mod system_types;
 

@@ -1,7 +1,7 @@
 //! Data types as written, resolved to the types of values.
 //!
-//! User-defined types are not built yet and answer 2715 like unknown ones. Must not know where the type
-//! stands, except for the length that goes without saying.
+//! Only types of the system; those of users are `declared`'s. Must not know where the type stands, except for
+//! the length that goes without saying.
 
 use crate::error::SqlError;
 use crate::relational::errors;
@@ -141,8 +141,8 @@ fn scale(name: &str, arguments: &TypeArguments) -> Result<u8, SqlError> {
 fn xml(arguments: &TypeArguments) -> Result<SqlType, SqlError> {
     match arguments {
         TypeArguments::None => Ok(SqlType::Xml),
-        TypeArguments::XmlSchemaCollection(_) => {
-            Err(SqlError::unsupported("xml typed by a schema collection"))
+        TypeArguments::XmlSchemaCollection { .. } => {
+            Err(SqlError::unsupported("xml typed by a schema collection in this place"))
         }
         _ => Err(errors::facets_not_allowed("xml")),
     }

@@ -9,7 +9,7 @@ use crate::error::SqlError;
 use crate::relational::convert::convert;
 use crate::relational::environment::Environment;
 use crate::relational::tables::variable::TableVariable;
-use crate::relational::types::resolve_type::resolve_type;
+use crate::relational::types::declared::{DatabaseTypes, Types};
 use crate::relational::{
     QueryOutcome, changed_xml, condition, delete, errors, evaluate, insert, merge, query, update,
 };
@@ -109,16 +109,14 @@ impl Runner<'_, '_, '_> {
     }
 
     fn declare(&mut self, declaration: &Declaration) -> Op<()> {
+        let types = DatabaseTypes::current(self.tx);
         match declaration {
             Declaration::Scalar { name, data_type, value } => {
-                let is_known = self.locals.variable(name.as_str()).is_some();
-                if !is_known {
-                    self.locals.declare(name.as_str(), resolve_type(data_type)?, Value::Null);
-                }
+                self.locals.declare(name.as_str(), &types.declared(data_type)?)?;
                 value.as_ref().map_or(Ok(()), |value| self.assign(name, AssignOp::Set, value))
             }
             Declaration::Table { name, elements } => {
-                self.locals.declare_table(name.as_str(), TableVariable::define(elements)?);
+                self.locals.declare_table(name.as_str(), TableVariable::define(elements, &types)?);
                 Ok(())
             }
             Declaration::Cursor(_) => Err(SqlError::unsupported("cursors in functions").into()),
@@ -131,7 +129,7 @@ impl Runner<'_, '_, '_> {
             VariableChange::Assign { op, value } => self.assign(variable, *op, value),
             VariableChange::Method { method, arguments } => {
                 let value = changed_xml(variable, method.as_str(), arguments, self.locals, self.tx)?;
-                self.locals.set_variable(variable.as_str(), value);
+                self.locals.set_variable(variable.as_str(), value)?;
                 Ok(())
             }
             VariableChange::Cursor(_) => Err(SqlError::unsupported("cursors in functions").into()),
@@ -149,7 +147,7 @@ impl Runner<'_, '_, '_> {
         };
         let ty = self.locals.variable(variable.as_str()).map(|(ty, _)| *ty);
         let ty = ty.ok_or_else(|| errors::undeclared_variable(variable.as_str()))?;
-        self.locals.set_variable(variable.as_str(), convert(value, ty, None, false)?);
+        self.locals.set_variable(variable.as_str(), convert(value, ty, None, false)?)?;
         Ok(())
     }
 }

@@ -12,7 +12,7 @@ use crate::error::SqlError;
 use crate::relational::environment::{Context, Environment};
 use crate::relational::query::{CommonTables, bind_query};
 use crate::relational::tables::variable::TableVariable;
-use crate::relational::types::resolve_type::resolve_type;
+use crate::relational::types::declared::{DatabaseTypes, Types};
 use crate::relational::{
     check_condition, check_delete, check_expression, check_insert, check_merge, check_query, check_update,
     errors,
@@ -34,12 +34,13 @@ pub(crate) fn check_function(
     tx: &mut Tx<'_>,
 ) -> Op<(Vec<Arc<str>>, Vec<SqlError>)> {
     let mut locals = Locals::new(env)?.of_new_function();
-    for (name, ty) in parameters(definition)? {
-        locals.declare(&name, ty, Value::Null);
+    let types = DatabaseTypes::current(tx);
+    for (name, ty) in parameters(definition, &types)? {
+        locals.pass(&name, &ty, Value::Null)?;
     }
     let mut columns = Vec::new();
     match &definition.result {
-        FunctionResult::Value(data_type) => drop(resolve_type(data_type)?),
+        FunctionResult::Value(data_type) => drop(types.declared(data_type)?.scalar()?),
         FunctionResult::Query { with, query } => {
             let mut ctx = Context::new(&mut locals, tx);
             let plan = bind_query(query, None, CommonTables::of(with), &mut ctx)?;
@@ -47,7 +48,7 @@ pub(crate) fn check_function(
             return Ok((columns, Vec::new()));
         }
         FunctionResult::Rows { variable, elements } => {
-            let table = TableVariable::define(elements)?;
+            let table = TableVariable::define(elements, &types)?;
             columns.extend(table.columns.iter().map(|column| Arc::from(column.column.name.as_str())));
             locals.declare_table(variable.as_str(), table);
         }
@@ -116,11 +117,14 @@ impl Checker<'_, '_, '_> {
             StatementKind::Return(Some(value)) => check_expression(value, None, locals, tx),
             StatementKind::Declare(list) => list.iter().try_for_each(|it| match it {
                 Declaration::Scalar { name, data_type, value } => {
-                    locals.declare(name.as_str(), resolve_type(data_type)?, Value::Null);
+                    locals.declare(name.as_str(), &DatabaseTypes::current(tx).declared(data_type)?)?;
                     value.as_ref().map_or(Ok(()), |value| check_expression(value, None, locals, tx))
                 }
                 Declaration::Table { name, elements } => {
-                    locals.declare_table(name.as_str(), TableVariable::define(elements)?);
+                    locals.declare_table(
+                        name.as_str(),
+                        TableVariable::define(elements, &DatabaseTypes::current(tx))?,
+                    );
                     Ok(())
                 }
                 Declaration::Cursor(_) => Err(SqlError::unsupported("cursors in functions").into()),

@@ -6,6 +6,7 @@ use crate::error::SqlError;
 use crate::relational::environment::{Environment, SessionFacts};
 use crate::relational::errors;
 use crate::relational::tables::variable::TableVariable;
+use crate::relational::types::declared::{Declared, TypedXml};
 use crate::tsql::ast::name::eq_ignore_case;
 use crate::value::{SqlType, Value};
 
@@ -15,7 +16,7 @@ const DEEPEST: usize = 32;
 /// The environment of one call.
 pub(super) struct Locals<'o> {
     outer: &'o mut dyn Environment,
-    scalars: Vec<(String, SqlType, Value)>,
+    scalars: Vec<(String, SqlType, Option<TypedXml>, Value)>,
     tables: Vec<(String, TableVariable)>,
     row_count: usize,
     depth: usize,
@@ -42,12 +43,31 @@ impl<'o> Locals<'o> {
         Locals { is_new: true, ..self }
     }
 
-    /// Adds a variable, or gives it its value again.
-    pub(super) fn declare(&mut self, name: &str, ty: SqlType, value: Value) {
-        match self.scalars.iter().any(|(known, ..)| eq_ignore_case(known, name)) {
-            true => self.set_variable(name, value),
-            false => self.scalars.push((name.to_owned(), ty, value)),
+    /// Adds a variable that is NULL or empty; one that is there stays as it is.
+    pub(super) fn declare(&mut self, name: &str, ty: &Declared) -> Result<(), SqlError> {
+        match ty {
+            Declared::Table(ty) => self.declare_table(name, TableVariable::of_type(ty)),
+            _ if self.variable(name).is_some() => {}
+            _ => self.scalars.push((name.to_owned(), ty.scalar()?, ty.typed_xml(), Value::Null)),
         }
+        Ok(())
+    }
+
+    /// Adds a parameter. That of a table takes the name of the caller's variable as its argument, or NULL.
+    ///
+    /// # Errors
+    /// 206 for a table of another type; those of validation.
+    pub(super) fn pass(&mut self, name: &str, ty: &Declared, argument: Value) -> Result<(), SqlError> {
+        let Declared::Table(ty) = ty else {
+            self.declare(name, ty)?;
+            return self.set_variable(name, argument);
+        };
+        let passed = match argument {
+            Value::Text(variable) => self.outer.table_variable(&variable.to_utf8()),
+            _ => None,
+        };
+        self.declare_table(name, TableVariable::parameter(ty, passed)?);
+        Ok(())
     }
 
     /// Adds a table variable; one that is there keeps its rows.
@@ -71,13 +91,17 @@ impl<'o> Locals<'o> {
 impl Environment for Locals<'_> {
     fn variable(&self, name: &str) -> Option<(&SqlType, &Value)> {
         let found = self.scalars.iter().find(|(known, ..)| eq_ignore_case(known, name));
-        found.map(|(_, ty, value)| (ty, value))
+        found.map(|(_, ty, _, value)| (ty, value))
     }
 
-    fn set_variable(&mut self, name: &str, new: Value) {
-        if let Some((.., value)) = self.scalars.iter_mut().find(|(known, ..)| eq_ignore_case(known, name)) {
+    fn set_variable(&mut self, name: &str, new: Value) -> Result<(), SqlError> {
+        if let Some((.., xml, value)) =
+            self.scalars.iter_mut().find(|(known, ..)| eq_ignore_case(known, name))
+        {
+            xml.iter().try_for_each(|xml| xml.validate(&new))?;
             *value = new;
         }
+        Ok(())
     }
 
     fn table_variable(&self, name: &str) -> Option<&TableVariable> {

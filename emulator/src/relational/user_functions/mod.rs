@@ -14,6 +14,7 @@ mod check;
 mod locals;
 
 use std::rc::Rc;
+use std::sync::Arc;
 
 use crate::engine::{ModuleKind, ObjectKey, ObjectKind, Op, Permission, Securable};
 use crate::error::SqlError;
@@ -25,7 +26,8 @@ use crate::relational::expression::{Binder, Bound, coerce, values};
 use crate::relational::names::engine_name;
 use crate::relational::query::{CommonTables, bind_query};
 use crate::relational::tables::variable::TableVariable;
-use crate::relational::types::resolve_type::resolve_type;
+use crate::relational::types::declared::{DatabaseTypes, Declared, TableType, Types};
+use crate::relational::types::type_name;
 use crate::tsql::ast::ddl::{DdlStatement, FunctionDefinition, FunctionResult};
 use crate::tsql::ast::{Expr, ObjectName, StatementKind};
 use crate::tsql::{ParseOptions, parse_batch};
@@ -39,7 +41,9 @@ pub(crate) use check::check_function;
 pub(crate) struct UserFunction {
     key: ObjectKey,
     definition: FunctionDefinition,
-    parameters: Vec<(String, SqlType)>,
+    parameters: Vec<(String, Declared)>,
+    /// Type of its value; `None` for a function with rows.
+    result: Option<Declared>,
 }
 
 /// A function with rows and its arguments.
@@ -74,19 +78,21 @@ impl UserFunction {
         if !ctes.is_owned_alike(key, ctx.tx) {
             ctx.tx.require(right, Securable::Object(key.database, key.object))?;
         }
-        let parameters = parameters(&definition)?;
-        Ok(Some(Rc::new(UserFunction { key, definition, parameters })))
+        let types = DatabaseTypes(ctx.tx, key.database);
+        let parameters = parameters(&definition, &types)?;
+        let result = match &definition.result {
+            FunctionResult::Value(data_type) => Some(types.declared(data_type)?),
+            _ => None,
+        };
+        Ok(Some(Rc::new(UserFunction { key, definition, parameters, result })))
     }
 
     /// Type of its value; `None` for a function with rows.
     ///
     /// # Errors
-    /// 2715 for a type that is gone.
+    /// 350 for a table type.
     pub(crate) fn value_type(&self) -> Result<Option<SqlType>, SqlError> {
-        match &self.definition.result {
-            FunctionResult::Value(data_type) => resolve_type(data_type).map(Some),
-            _ => Ok(None),
-        }
+        self.result.as_ref().map(Declared::scalar).transpose()
     }
 
     /// Binds the arguments of a call; `None` stands for DEFAULT.
@@ -109,11 +115,15 @@ impl UserFunction {
         for ((parameter, (_, ty)), given) in
             self.definition.parameters.iter().zip(&self.parameters).zip(given)
         {
+            if let Declared::Table(ty) = ty {
+                bound.push(table_argument(given, ty, binder)?);
+                continue;
+            }
             let value = match given.or(parameter.default.as_ref()) {
                 Some(value) => binder.expression(value)?,
                 None => return Err(errors::too_few_arguments(&name).into()),
             };
-            bound.push(coerce(value, *ty)?);
+            bound.push(coerce(value, ty.scalar()?)?);
         }
         Ok(bound)
     }
@@ -129,7 +139,9 @@ impl UserFunction {
         let ty = self.value_type()?.unwrap_or(SqlType::SqlVariant);
         let result =
             self.within(arguments, ctx, |locals, tx| body::run(&self.definition.body, locals, tx))?;
-        Ok(convert(result, ty, None, true)?)
+        let result = convert(result, ty, None, true)?;
+        self.result.iter().try_for_each(|declared| declared.validate(&result))?;
+        Ok(result)
     }
 
     /// Lets something happen where the function's variables are seen and its owner's rights count.
@@ -142,10 +154,13 @@ impl UserFunction {
         let caller = ctx.tx.module();
         let mut locals = Locals::new(&mut *ctx.env)?;
         for ((name, ty), value) in self.parameters.iter().zip(arguments) {
-            locals.declare(name, *ty, value);
+            locals.pass(name, ty, value)?;
         }
         if let FunctionResult::Rows { variable, elements } = &self.definition.result {
-            locals.declare_table(variable.as_str(), TableVariable::define(elements)?);
+            locals.declare_table(
+                variable.as_str(),
+                TableVariable::define(elements, &DatabaseTypes(ctx.tx, self.key.database))?,
+            );
         }
         ctx.tx.run_in_module(Some(self.key));
         let outcome = work(&mut locals, &mut *ctx.tx);
@@ -219,12 +234,23 @@ fn definition(text: &str, quoted_identifier: bool) -> Result<FunctionDefinition,
 }
 
 /// Names and types of the parameters.
-fn parameters(definition: &FunctionDefinition) -> Result<Vec<(String, SqlType)>, SqlError> {
-    let parameter = |parameter: &crate::tsql::ast::ddl::Parameter| {
-        if parameter.read_only {
-            return Err(SqlError::unsupported("table-valued parameters"));
-        }
-        Ok((parameter.name.as_str().to_owned(), resolve_type(&parameter.data_type)?))
+fn parameters(
+    definition: &FunctionDefinition,
+    types: &dyn Types,
+) -> Result<Vec<(String, Declared)>, SqlError> {
+    definition
+        .parameters
+        .iter()
+        .map(|it| Ok((it.name.as_str().to_owned(), types.of_parameter(it)?)))
+        .collect()
+}
+
+/// A table is no value, so its argument is the name of the variable; DEFAULT is NULL.
+fn table_argument(given: Option<&Expr>, ty: &Arc<TableType>, binder: &mut Binder<'_, '_, '_>) -> Op<Bound> {
+    let Some(given) = given else { return Ok(Bound::constant(Value::Null, SqlType::SYSNAME)) };
+    let (Expr::Variable(name), Some(table)) = (given, binder.ctx.env.table_in(given)) else {
+        return Err(errors::table_type_clash(type_name(binder.expression(given)?.ty), &ty.name).into());
     };
-    definition.parameters.iter().map(parameter).collect()
+    TableVariable::parameter(ty, Some(table))?;
+    Ok(Bound::constant(Value::nvarchar(name.as_str()), SqlType::SYSNAME))
 }

@@ -1,12 +1,15 @@
 //! RPC: remote procedure calls, one or several in a message (MS-TDS 2.2.6.6).
 
+mod table;
+
 use bytes::Bytes;
 
 use super::error::ProtocolError;
 use super::headers;
 use super::types::{TypeInfo, read_value};
 use super::wire::WireReader;
-use crate::request::{CallParameter, NotificationRequest, ProcedureCall, ProcedureName};
+use crate::request::{CallParameter, NotificationRequest, ProcedureCall, ProcedureName, TableParameter};
+use crate::value::{SqlType, Value};
 
 /// Stands for the length of a name when the procedure is called by number.
 const BY_NUMBER: u16 = 0xFFFF;
@@ -21,10 +24,11 @@ const BY_REFERENCE: u8 = 0x01;
 const DEFAULT_VALUE: u8 = 0x02;
 const ENCRYPTED: u8 = 0x08;
 
+/// A call, and the tables that are passed to it.
+type Call = (ProcedureCall, Vec<TableParameter>);
+
 /// The calls of a message, in order, and the notification asked for with them.
-pub(crate) fn decode(
-    payload: Bytes,
-) -> Result<(Vec<ProcedureCall>, Option<NotificationRequest>), ProtocolError> {
+pub(crate) fn decode(payload: Bytes) -> Result<(Vec<Call>, Option<NotificationRequest>), ProtocolError> {
     let mut message = WireReader::new(payload);
     let notification = headers::read_headers(&mut message)?;
     let mut calls = Vec::new();
@@ -43,38 +47,49 @@ pub(crate) fn decode(
 }
 
 /// One call, up to the separator or the end.
-fn call(message: &mut WireReader) -> Result<ProcedureCall, ProtocolError> {
+fn call(message: &mut WireReader) -> Result<Call, ProtocolError> {
     let procedure = match message.u16("procedure name length")? {
         BY_NUMBER => ProcedureName::Number(message.u16("procedure number")?),
         length => ProcedureName::Name(message.utf16(usize::from(length), "procedure name")?),
     };
     // Recompilation and reuse of metadata change no answer: metadata is always sent.
     let _options = message.u16("procedure options")?;
-    let mut parameters = Vec::new();
+    let (mut parameters, mut tables) = (Vec::new(), Vec::new());
     loop {
         match message.peek() {
-            None | Some(BATCH_FLAG | OLD_BATCH_FLAG) => return Ok(ProcedureCall { procedure, parameters }),
+            None | Some(BATCH_FLAG | OLD_BATCH_FLAG) => {
+                return Ok((ProcedureCall { procedure, parameters }, tables));
+            }
             Some(NO_EXECUTION_FLAG) => {
                 return Err(ProtocolError::unsupported("a procedure call that is not to be executed"));
             }
-            Some(_) => parameters.push(parameter(message)?),
+            Some(_) => parameters.push(parameter(message, parameters.len(), &mut tables)?),
         }
     }
 }
 
-fn parameter(message: &mut WireReader) -> Result<CallParameter, ProtocolError> {
+fn parameter(
+    message: &mut WireReader,
+    position: usize,
+    tables: &mut Vec<TableParameter>,
+) -> Result<CallParameter, ProtocolError> {
     let name = message.b_varchar("parameter name")?;
     let status = message.u8("parameter status")?;
     if status & ENCRYPTED != 0 {
         return Err(ProtocolError::unsupported(format!("Always Encrypted (parameter '{name}')")));
     }
-    let info = TypeInfo::read(message)?;
-    let value = read_value(message, &info)?;
+    let (ty, value) = if message.peek() == Some(table::TYPE) {
+        tables.push(table::read(message, position)?);
+        (SqlType::Int, Value::Null)
+    } else {
+        let info = TypeInfo::read(message)?;
+        (info.ty, read_value(message, &info)?)
+    };
     Ok(CallParameter {
         name,
         output: status & BY_REFERENCE != 0,
         default: status & DEFAULT_VALUE != 0,
-        ty: info.ty,
+        ty,
         value,
     })
 }

@@ -74,7 +74,7 @@ impl TypeInfo {
             }
             0xF1 => xml_type(message),
             0xF0 => Err(ProtocolError::unsupported("CLR types as parameters")),
-            0xF3 => Err(ProtocolError::unsupported("table-valued parameters")),
+            0xF3 => Err(message.malformed("a table where a value has to be")),
             0xF4 => Err(ProtocolError::unsupported("json as a parameter type; send nvarchar(max)")),
             0xF5 => Err(ProtocolError::unsupported("vector as a parameter type")),
             unknown => Err(message.malformed(format!("unknown data type 0x{unknown:02X}"))),

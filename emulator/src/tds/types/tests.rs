@@ -203,7 +203,6 @@ fn xml_is_read_in_both_encodings_without_its_declaration() {
 #[test]
 fn types_the_emulator_lacks_are_named() {
     let refused = |byte: u8| read(Bytes::copy_from_slice(&[byte, 0, 0, 0, 0])).unwrap_err().to_string();
-    assert!(refused(0xF3).contains("table-valued parameters"));
     assert!(refused(0xF0).contains("CLR types"));
     assert!(refused(0xF4).contains("json"));
     assert!(refused(0x77).contains("unknown data type 0x77"));

@@ -7,6 +7,7 @@ use super::name::{DataTypeName, Ident, ObjectName, Span, VariableName};
 use super::query::{Query, With};
 use super::security::{ExecuteAs, Securable};
 use super::statement::Statement;
+use super::types::{CreateType, SchemaCollectionDefinition};
 
 /// A definition statement.
 #[derive(Debug, Clone, PartialEq)]
@@ -45,6 +46,10 @@ pub(crate) enum DdlStatement {
         /// What it is for.
         base: ObjectName,
     },
+    /// `CREATE TYPE`
+    CreateType(CreateType),
+    /// `CREATE | ALTER XML SCHEMA COLLECTION`
+    SchemaCollection(Box<SchemaCollectionDefinition>),
     /// `CREATE SCHEMA`
     CreateSchema(CreateSchema),
     /// `ALTER SCHEMA schema TRANSFER [class::]object`
@@ -90,6 +95,8 @@ pub(crate) enum DropKind {
     Schema,
     /// `TYPE`
     Type,
+    /// `XML SCHEMA COLLECTION`
+    SchemaCollection,
     /// `SYNONYM`
     Synonym,
     /// `SEQUENCE`

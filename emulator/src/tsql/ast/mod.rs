@@ -24,6 +24,7 @@ pub(crate) mod name;
 pub(crate) mod query;
 pub(crate) mod security;
 pub(crate) mod statement;
+pub(crate) mod types;
 
 pub(crate) use expr::{Condition, Expr, Literal};
 pub(crate) use name::{DataTypeName, Ident, ObjectName, Span, TypeArguments, VariableName};

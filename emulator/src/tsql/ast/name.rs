@@ -165,7 +165,12 @@ pub(crate) enum TypeArguments {
     /// `(max)`.
     Max,
     /// `xml(collection)`, with or without CONTENT or DOCUMENT.
-    XmlSchemaCollection(ObjectName),
+    XmlSchemaCollection {
+        /// The collection.
+        name: ObjectName,
+        /// DOCUMENT.
+        is_document: bool,
+    },
 }
 
 /// Equality under the default collation as far as names need it: Unicode simple case folding.

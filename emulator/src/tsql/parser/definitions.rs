@@ -21,6 +21,9 @@ impl Parser<'_> {
         if self.at_master_key() {
             return self.master_key(Keyword::Create);
         }
+        if self.at_schema_collection() {
+            return self.schema_collection(Keyword::Create);
+        }
         if self.at_symmetric_key() {
             return self.symmetric_key(Keyword::Create);
         }
@@ -62,6 +65,9 @@ impl Parser<'_> {
         if self.take_word("SEQUENCE") {
             return self.sequence(true);
         }
+        if self.take_word("TYPE") {
+            return self.create_type();
+        }
         if self.take_word("SYNONYM") {
             let name = self.object_name_of(2)?;
             self.expect_keyword(Keyword::For)?;
@@ -88,6 +94,9 @@ impl Parser<'_> {
         }
         if self.at_master_key() {
             return self.master_key(Keyword::Alter);
+        }
+        if self.at_schema_collection() {
+            return self.schema_collection(Keyword::Alter);
         }
         if self.take_word("CERTIFICATE") {
             return self.alter_certificate();
@@ -180,6 +189,9 @@ impl Parser<'_> {
         }
         if self.at_master_key() {
             return self.master_key(Keyword::Drop);
+        }
+        if self.at_schema_collection() {
+            return self.schema_collection(Keyword::Drop);
         }
         if self.at_symmetric_key() {
             return self.symmetric_key(Keyword::Drop);

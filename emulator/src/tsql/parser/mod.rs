@@ -58,6 +58,7 @@ mod table_definition;
 mod tables;
 mod transactions;
 mod trigger;
+mod types;
 mod unsupported;
 mod user_function;
 mod variables;

@@ -224,8 +224,8 @@ impl Parser<'_> {
         } else if self.at(TokenKind::Integer) {
             self.numeric_type_arguments()?
         } else {
-            let _ = self.take_word("CONTENT") || self.take_word("DOCUMENT");
-            TypeArguments::XmlSchemaCollection(self.object_name_of(3)?)
+            let is_document = !self.take_word("CONTENT") && self.take_word("DOCUMENT");
+            TypeArguments::XmlSchemaCollection { name: self.object_name_of(3)?, is_document }
         };
         self.expect(TokenKind::CloseParen)?;
         Ok(arguments)

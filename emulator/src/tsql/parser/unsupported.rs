@@ -12,7 +12,7 @@ use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
 /// Kinds of objects that CREATE, ALTER and DROP know by name, in the words that follow those.
-const KNOWN_OBJECTS: [&str; 39] = [
+const KNOWN_OBJECTS: [&str; 37] = [
     "AGGREGATE",
     "APPLICATION ROLE",
     "ASSEMBLY",
@@ -45,13 +45,11 @@ const KNOWN_OBJECTS: [&str; 39] = [
     "SPATIAL INDEX",
     "STATISTICS",
     "SYMMETRIC KEY",
-    "TYPE",
     "UNIQUE CLUSTERED INDEX",
     "UNIQUE INDEX",
     "UNIQUE NONCLUSTERED INDEX",
     "WORKLOAD GROUP",
     "XML INDEX",
-    "XML SCHEMA COLLECTION",
 ];
 
 /// Statements known by their first words.

@@ -16,7 +16,7 @@ use crate::engine::broker::system_messages::{self, BodyProblem};
 use crate::engine::instance::tx::Tx;
 use crate::engine::state::DatabaseState;
 use crate::engine::state::definitions::{
-    Contract, Endpoint, MessageKind, MessageType, PendingSend, Route, Service, UserAccess,
+    Contract, Endpoint, MessageKind, MessageType, PendingSend, Route, SchemaCollection, Service, UserAccess,
 };
 use crate::engine::state::ids::{ContractId, DatabaseId};
 
@@ -93,7 +93,7 @@ impl Tx<'_> {
         let contract = self.state().entry::<Contract>(database, contract);
         let contract = contract.ok_or_else(|| DeliveryFailure::contract_unknown(&sender.contract_name))?;
         check_direction(contract, &message_type, sender.is_initiator)?;
-        match system_messages::validate(&message_type.validation, send.body.as_deref()) {
+        match self.validate(database, &message_type, send.body.as_deref()) {
             Ok(()) => Ok(message_type),
             Err(BodyProblem::NotEmpty) if send.sequence == 0 => Err(DeliveryFailure::body_invalid(name)),
             Err(BodyProblem::NotEmpty) => Err(DeliveryFailure::later_body_invalid(name)),
@@ -105,6 +105,17 @@ impl Tx<'_> {
                 send.sequence,
             )),
         }
+    }
+
+    fn validate(
+        &self,
+        database: DatabaseId,
+        ty: &MessageType,
+        body: Option<&[u8]>,
+    ) -> Result<(), BodyProblem> {
+        system_messages::validate(&ty.validation, body)?;
+        let collection = ty.collection.and_then(|id| self.state().entry::<SchemaCollection>(database, id));
+        collection.zip(body).map_or(Ok(()), |(it, body)| system_messages::validate_by(&it.schemas, body))
     }
 }
 

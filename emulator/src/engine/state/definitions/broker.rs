@@ -5,7 +5,8 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use crate::engine::state::ids::{
-    BindingId, ContractId, MessageTypeId, ObjectId, PrincipalId, PriorityId, RouteId, ServiceId,
+    BindingId, ContractId, MessageTypeId, ObjectId, PrincipalId, PriorityId, RouteId, SchemaCollectionId,
+    ServiceId,
 };
 use crate::value::Timestamp;
 
@@ -18,7 +19,7 @@ pub enum Validation {
     Empty,
     /// Must parse as XML.
     WellFormedXml,
-    /// Must be valid by one schema of the collection; the emulator keeps its name only.
+    /// Must be valid by one schema of the collection, which is given by its name as T-SQL writes it.
     ValidXml(Arc<str>),
 }
 
@@ -53,6 +54,8 @@ pub struct MessageType {
     pub owner: PrincipalId,
     /// Check of the body.
     pub validation: Validation,
+    /// The collection of [`Validation::ValidXml`].
+    pub collection: Option<SchemaCollectionId>,
 }
 
 /// A message type's entry in a contract; `ANY` sets both.

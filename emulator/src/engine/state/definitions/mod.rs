@@ -15,6 +15,7 @@ mod sequences;
 mod synonyms;
 mod tcp_endpoints;
 mod triggers;
+mod types;
 
 pub use broker::{
     BrokerPriority, Contract, ContractUsage, EventNotification, MessageType, NotificationScope,
@@ -41,3 +42,4 @@ pub use sequences::SequenceDef;
 pub use synonyms::SynonymDef;
 pub use tcp_endpoints::TcpEndpoint;
 pub use triggers::{RowAction, TriggerDef, TriggerPlace};
+pub use types::{SchemaCollection, TypeReference, UserType, UserTypeKind};

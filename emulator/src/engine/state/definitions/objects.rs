@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use uuid::Uuid;
 
-use super::{ChangeRetention, TriggerDef};
+use super::{ChangeRetention, TriggerDef, TypeReference};
 use crate::engine::state::ids::{DatabaseId, LoginId, ObjectId, PrincipalId, SchemaId};
 use crate::value::{Column, SqlType, Timestamp};
 
@@ -300,12 +300,22 @@ pub struct TableColumn {
     pub identity: Option<(i64, i64)>,
     /// Text of the expression of a computed column.
     pub computed: Option<Arc<str>>,
+    /// The alias type or schema collection that it was declared with.
+    pub reference: Option<TypeReference>,
 }
 
 impl TableColumn {
     /// A plain column.
     pub fn new(column: Column) -> TableColumn {
-        TableColumn { id: 0, column, default: None, default_name: None, identity: None, computed: None }
+        TableColumn {
+            id: 0,
+            column,
+            default: None,
+            default_name: None,
+            identity: None,
+            computed: None,
+            reference: None,
+        }
     }
 }
 
@@ -386,8 +396,10 @@ impl ModuleKind {
 pub struct ModuleParameter {
     /// Its name with the `@`.
     pub name: Arc<str>,
-    /// Its type.
-    pub ty: SqlType,
+    /// Its type; `None` for a table.
+    pub ty: Option<SqlType>,
+    /// The type of a user or the schema collection that it was declared with.
+    pub reference: Option<TypeReference>,
     /// OUTPUT
     pub output: bool,
 }

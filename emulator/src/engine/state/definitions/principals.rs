@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::engine::state::ids::{
     BindingId, CertificateId, ContractId, DatabaseId, LoginId, MessageTypeId, ObjectId, PrincipalId, RouteId,
-    SchemaId, ServiceId, TcpEndpointId,
+    SchemaCollectionId, SchemaId, ServiceId, TcpEndpointId, UserTypeId,
 };
 use crate::value::Timestamp;
 
@@ -221,7 +221,9 @@ permissions! {
     CreateService "CREATE SERVICE" "CRSV",
     CreateTable "CREATE TABLE" "CRTB",
     CreateTraceEventNotification "CREATE TRACE EVENT NOTIFICATION" "CRTE",
+    CreateType "CREATE TYPE" "CRTY",
     CreateView "CREATE VIEW" "CRVW",
+    CreateXmlSchemaCollection "CREATE XML SCHEMA COLLECTION" "CRXS",
     Delete "DELETE" "DL",
     Execute "EXECUTE" "EX",
     Impersonate "IMPERSONATE" "IM",
@@ -275,6 +277,10 @@ pub enum Securable {
     Binding(DatabaseId, BindingId),
     /// A certificate.
     Certificate(DatabaseId, CertificateId),
+    /// An alias or table type.
+    Type(DatabaseId, UserTypeId),
+    /// An XML schema collection.
+    SchemaCollection(DatabaseId, SchemaCollectionId),
     /// A user or role.
     User(DatabaseId, PrincipalId),
 }
@@ -293,6 +299,8 @@ impl Securable {
             | Securable::Route(database, _)
             | Securable::Binding(database, _)
             | Securable::Certificate(database, _)
+            | Securable::Type(database, _)
+            | Securable::SchemaCollection(database, _)
             | Securable::User(database, _) => Some(database),
         }
     }

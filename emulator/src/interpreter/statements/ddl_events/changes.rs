@@ -84,6 +84,11 @@ pub(super) fn ddl(statement: &DdlStatement) -> Vec<Change> {
             vec![in_schema(verb, "SEQUENCE", &it.name)]
         }
         DdlStatement::CreateSynonym { name, .. } => vec![in_schema(Verb::Create, "SYNONYM", name)],
+        DdlStatement::CreateType(it) => vec![in_schema(Verb::Create, "TYPE", &it.name)],
+        DdlStatement::SchemaCollection(it) => {
+            let verb = if it.create { Verb::Create } else { Verb::Alter };
+            vec![in_schema(verb, "XML SCHEMA COLLECTION", &it.name)]
+        }
         DdlStatement::CreateSchema(it) => {
             let name = it.name.as_ref().or(it.owner.as_ref());
             name.map(|name| schema(Verb::Create, name)).into_iter().collect()
@@ -137,6 +142,7 @@ fn dropped(verb: Verb, kind: DropKind, name: &ast::ObjectName) -> Change {
         DropKind::Function => ("FUNCTION", Place::Schema),
         DropKind::Trigger => ("TRIGGER", Place::Schema),
         DropKind::Type => ("TYPE", Place::Schema),
+        DropKind::SchemaCollection => ("XML SCHEMA COLLECTION", Place::Schema),
         DropKind::Synonym => ("SYNONYM", Place::Schema),
         DropKind::Sequence => ("SEQUENCE", Place::Schema),
         DropKind::Schema => ("SCHEMA", Place::Database),

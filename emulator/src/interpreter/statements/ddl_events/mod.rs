@@ -183,6 +183,7 @@ impl Change {
         let folded = FoldedName::new(&name.name);
         let database = tx.state().database(tx.database());
         Ok(match self.place {
+            Place::Schema if self.kind == "TYPE" => tx.find_type(tx.database(), name).is_some(),
             Place::Schema => tx.find_object(name)?.is_some(),
             Place::Database if self.kind == "SCHEMA" => {
                 database.is_some_and(|it| it.schemas.find(&folded).is_some())

@@ -1,6 +1,7 @@
 //! Whether a changed row satisfies the condition of a watched query, with the parameters it ran with.
 
 use crate::engine::{RowFilter, TableKey, Tx};
+use crate::error::SqlError;
 use crate::relational::environment::{Context, Environment, SessionFacts};
 use crate::relational::expression::scope::{Frame, Qualifier, Scope};
 use crate::relational::expression::{Binder, holds};
@@ -63,7 +64,9 @@ impl Environment for &Remembered {
         found.map(|(_, ty, value)| (ty, value))
     }
 
-    fn set_variable(&mut self, _name: &str, _value: Value) {}
+    fn set_variable(&mut self, _name: &str, _value: Value) -> Result<(), SqlError> {
+        Ok(())
+    }
 
     fn table_variable(&self, _name: &str) -> Option<&TableVariable> {
         None

@@ -30,7 +30,7 @@ fn data_types_are_reduced_to_the_servers_names() {
     for (text, name, arguments) in pairs {
         assert_eq!(data_type(text), (name.to_owned(), arguments), "{text}");
     }
-    assert!(matches!(data_type("xml(dbo.c)").1, TypeArguments::XmlSchemaCollection(_)));
+    assert!(matches!(data_type("xml(dbo.c)").1, TypeArguments::XmlSchemaCollection { .. }));
 }
 
 #[test]

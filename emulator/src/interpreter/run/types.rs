@@ -1,0 +1,49 @@
+//! The types that a program's variables and parameters may have, looked up before anything of it runs.
+//!
+//! This file must not know what is declared.
+
+use super::execution::Execution;
+use crate::engine::ObjectKey;
+use crate::error::SqlError;
+use crate::interpreter::session::state::SessionState;
+use crate::relational::{DatabaseTypes, Declared, Types};
+use crate::tsql::ast::name::{DataTypeName, Ident};
+
+/// The types that a session sees, outside of any operation.
+#[derive(Clone, Copy)]
+pub(in crate::interpreter) struct SessionTypes<'s> {
+    state: &'s SessionState,
+    module: Option<ObjectKey>,
+    /// The database that a USE will have led to.
+    database: Option<&'s Ident>,
+}
+
+impl Execution<'_> {
+    /// The types that the text of a module sees, or a batch.
+    pub(in crate::interpreter) fn types(&self, module: Option<ObjectKey>) -> SessionTypes<'_> {
+        SessionTypes { state: self.state, module, database: None }
+    }
+}
+
+impl<'s> SessionTypes<'s> {
+    /// Those seen behind a USE.
+    pub(super) fn after_use(self, database: Option<&'s Ident>) -> SessionTypes<'s> {
+        SessionTypes { database, ..self }
+    }
+}
+
+impl Types for SessionTypes<'_> {
+    fn defined(&self, name: &DataTypeName) -> Result<Declared, SqlError> {
+        let call = self.state.call();
+        self.state.instance.call(|core| {
+            core.look(&call, |tx| {
+                tx.run_in_module(self.module);
+                let used = self.database.and_then(|name| tx.state().database_by_name(name.as_str()));
+                let types = used.map_or(DatabaseTypes::current(tx), |used| DatabaseTypes(tx, used.def.id));
+                let declared = types.defined(name)?;
+                types.require_use(&declared)?;
+                Ok(declared)
+            })
+        })
+    }
+}
