@@ -55,7 +55,7 @@ pub(crate) use errors::{negative_row_count, table_type_clash};
 pub(crate) use expression::{constant, has_aggregate, plain_condition, plain_value};
 pub(crate) use functions::{ApplicationLock, cut, format_message};
 
-pub(crate) use query::view::{view_columns, view_definition};
+pub(crate) use query::view::{trigger_columns, view_columns, view_definition};
 pub(crate) use query::{
     KnownNames, Picked, Projection, QueryOutcome, TableRowsShown, changeable_rows, check_query, query,
     queue_columns, queue_row, watched_query,

@@ -48,12 +48,10 @@ impl Tx<'_> {
         self.lock_object(key, LockMode::X, LockDuration::Transaction)?;
         self.drop_permissions_on(securable);
         self.put_object(key, Object { schema: target, ..Object::clone(&object) });
-        if let ObjectKind::Table(table) = &object.kind {
-            for trigger in &table.triggers {
-                let key = ObjectKey::new(database, *trigger);
-                let Some(trigger) = self.state().object(key).cloned() else { continue };
-                self.put_object(key, Object { schema: target, ..Object::clone(&trigger) });
-            }
+        for trigger in self.trigger_ids(key) {
+            let key = ObjectKey::new(database, trigger);
+            let Some(trigger) = self.state().object(key).cloned() else { continue };
+            self.put_object(key, Object { schema: target, ..Object::clone(&trigger) });
         }
         Ok(())
     }

@@ -42,11 +42,9 @@ impl Tx<'_> {
     ) -> Op<()> {
         self.require_writable()?;
         let found = self.find_object(table)?;
-        if def.instead_of && found.as_ref().is_some_and(|(_, object)| is_view(object)) {
-            return Err(SqlError::unsupported("triggers ON views").into());
-        }
-        let target = found
-            .filter(|(key, object)| key.database != TEMPDB && matches!(object.kind, ObjectKind::Table(_)));
+        let takes_it =
+            |it: &Object| matches!(it.kind, ObjectKind::Table(_)) || (def.instead_of && is_view(it));
+        let target = found.filter(|(key, object)| key.database != TEMPDB && takes_it(object));
         let (table_key, object) = target.ok_or_else(|| errors::no_trigger_target(&table.to_string()))?;
         self.require(Permission::Alter, Securable::Object(table_key.database, table_key.object))?;
         self.require_schema(name, table_key.database, object.schema)?;
@@ -108,7 +106,7 @@ impl Tx<'_> {
         self.require(Permission::Alter, Securable::Object(table.database, table.object))?;
         self.lock_object(table, LockMode::X, LockDuration::Transaction)?;
         let wanted = match names {
-            None => self.table_def(table).map_or_else(Vec::new, |def| def.triggers.clone()),
+            None => self.trigger_ids(table),
             Some(names) => {
                 let of_table = |name: &ObjectName| match self.find_trigger(name)? {
                     Some((key, trigger)) if trigger.table == table.object => Ok(key.object),

@@ -1,4 +1,4 @@
-//! Triggers of tables: which of them an action fires, and in which order.
+//! Triggers of tables and views: which of them an action fires, and in which order.
 //!
 //! A table's definition lists its triggers, so that a table without any costs nothing. This file must not
 //! know how triggers are defined.
@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use crate::engine::instance::tx::Tx;
 use crate::engine::state::definitions::{Object, ObjectKind, RowAction, TriggerDef};
-use crate::engine::state::ids::{DatabaseId, ObjectKey, TableKey};
+use crate::engine::state::ids::{DatabaseId, ObjectId, ObjectKey, TableKey};
 
 impl Tx<'_> {
     /// Whether any enabled trigger of the table is for the action.
@@ -55,17 +55,27 @@ impl Tx<'_> {
 
     /// Removes the triggers of a table that is dropped.
     pub(in crate::engine) fn remove_triggers(&mut self, table: TableKey) {
-        let triggers = self.table_def(table).map_or_else(Vec::new, |def| def.triggers.clone());
-        for trigger in triggers {
+        for trigger in self.trigger_ids(table) {
             self.remove_object(ObjectKey::new(table.database, trigger));
         }
     }
 
     /// The triggers of a table, in the order of their making.
     pub fn triggers_of(&self, table: TableKey) -> impl Iterator<Item = (ObjectKey, &TriggerDef)> {
-        let triggers = self.table_def(table).map_or(&[][..], |def| &def.triggers);
-        let keys = triggers.iter().map(move |trigger| ObjectKey::new(table.database, *trigger));
+        let keys =
+            self.trigger_ids(table).into_iter().map(move |trigger| ObjectKey::new(table.database, trigger));
         keys.filter_map(|key| Some((key, self.trigger(key)?)))
+    }
+
+    /// A table lists its triggers; those of a view are looked for.
+    pub(in crate::engine) fn trigger_ids(&self, target: ObjectKey) -> Vec<ObjectId> {
+        if let Some(def) = self.table_def(target) {
+            return def.triggers.clone();
+        }
+        let all = self.database_state(target.database).objects.iter();
+        all.filter(|it| trigger_of(it).is_some_and(|def| def.table == target.object))
+            .map(|it| it.id)
+            .collect()
     }
 
     fn enabled_for(

@@ -15,7 +15,7 @@ use crate::interpreter::run::execution::{Done, Execution, Raised, Stop};
 use crate::interpreter::run::frame::{Firing, Frame, FrameKind};
 use crate::interpreter::run::scope::Scope;
 use crate::interpreter::{errors, procedures};
-use crate::relational::{ChangedColumns, TableVariable, TriggeredChange};
+use crate::relational::{ChangedColumns, TableVariable, TriggeredChange, trigger_columns};
 use crate::tsql::ast::ddl::{ModuleAction, SwitchTriggers, TriggerAction, TriggerDefinition};
 
 /// `CREATE | ALTER | CREATE OR ALTER TRIGGER`
@@ -70,10 +70,10 @@ async fn compile(
 ) -> Result<Vec<SqlError>, Stop> {
     let quoted_identifier = execution.state.options.quoted_identifier;
     let body = execution.state.instance.programs().procedure(text, quoted_identifier)?.body();
-    let table = |tx: &mut engine::Tx<'_>, _: &mut Scope<'_>| {
+    let table = |tx: &mut engine::Tx<'_>, scope: &mut Scope<'_>| {
         let found = tx.find_object(&object_name(&definition.table)?)?;
-        let def = found.and_then(|(key, _)| tx.table_def(key));
-        Ok(def.map(|def| TableVariable::of_rows(&def.columns, Vec::new())))
+        let Some((key, _)) = found else { return Ok(None) };
+        Ok(trigger_columns(key, scope, tx)?.map(|columns| TableVariable::of_rows(&columns, Vec::new())))
     };
     let Some(table) = execution.operate(&mut Frame::bare(), table).await? else { return Ok(Vec::new()) };
     let mut frame = Frame::new(body, FrameKind::Trigger, Vec::new(), None, execution)?;
@@ -99,7 +99,7 @@ pub(in crate::interpreter) async fn switch(
         .operate(frame, |tx, _| {
             let table = object_name(&statement.table)?;
             let missing = |name: &engine::ObjectName| errors::object_not_found(&name.to_string());
-            let (key, _) = tx.resolve_table(&table).map_err(|_| missing(&table).state(21))?;
+            let (key, _) = tx.resolve_object(&table).map_err(|_| missing(&table).state(21))?;
             let names = statement.triggers.as_ref().map(|names| names.iter().map(object_name).collect());
             let names: Option<Vec<engine::ObjectName>> = names.transpose()?;
             tx.switch_triggers(key, names.as_deref(), statement.enable, missing)

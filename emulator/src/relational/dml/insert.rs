@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use super::insert_columns::Columns;
+use super::insert_columns::{Columns, target_of};
 use super::new_row::RowMaker;
 use super::output::Outputs;
 use super::references::{self, Change};
 use super::shape::{Place, Shape, is_missing};
 use super::triggers::Triggers;
 use super::{DmlOutcome, changing};
-use crate::engine::{Inserted, Interrupt, Op, Permission, RowAction, RowFailure, Tx};
+use crate::engine::{Inserted, Interrupt, Op, RowAction, RowFailure, Tx};
 use crate::error::SqlError;
 use crate::relational::convert::check_allowed;
 use crate::relational::environment::{Context, Environment};
@@ -28,8 +28,7 @@ use crate::value::{SqlType, Value};
 /// and those of expressions and queries.
 pub(crate) fn insert(statement: &Insert, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<DmlOutcome> {
     let mut ctx = changing(&statement.with, env, tx)?;
-    let shape = Shape::of(&statement.target, Permission::Insert, &ctx)?;
-    let columns = Columns::of(&shape, &statement.columns, &ctx)?;
+    let (shape, columns) = target_of(statement, &mut ctx)?;
     let ctes = CommonTables::of(&statement.with).limited_by(&statement.options);
     let given = match &statement.source {
         InsertSource::DefaultValues => vec![vec![None; shape.columns.len()]],
@@ -54,13 +53,12 @@ pub(crate) fn insert(statement: &Insert, env: &mut dyn Environment, tx: &mut Tx<
 pub(crate) fn check_insert(statement: &Insert, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<()> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let ctes = CommonTables::of(&statement.with).limited_by(&statement.options);
-    let shape = match Shape::of(&statement.target, Permission::Insert, &ctx) {
+    let (shape, columns) = match target_of(statement, &mut ctx) {
         Err(interrupt) if is_missing(&interrupt) => {
             return check_without_target(statement, ctes, interrupt, &mut ctx);
         }
-        shape => shape?,
+        target => target?,
     };
-    let columns = Columns::of(&shape, &statement.columns, &ctx)?;
     match &statement.source {
         InsertSource::Values(rows) => drop(bind_values(rows, &shape, &columns, ctes, &mut ctx)?),
         InsertSource::Query(query) => drop(bind_given(query, &shape, &columns, ctes, &mut ctx)?),
@@ -118,8 +116,7 @@ pub(crate) fn insert_returned(
     tx: &mut Tx<'_>,
 ) -> Op<DmlOutcome> {
     let mut ctx = changing(&statement.with, env, tx)?;
-    let shape = Shape::of(&statement.target, Permission::Insert, &ctx)?;
-    let columns = Columns::of(&shape, &statement.columns, &ctx)?;
+    let (shape, columns) = target_of(statement, &mut ctx)?;
     let mut given = Vec::with_capacity(rows.len());
     for row in rows {
         columns.check_width(row.len())?;

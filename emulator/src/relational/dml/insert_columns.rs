@@ -2,15 +2,65 @@
 //!
 //! This file must not know where the values come from.
 
-use super::shape::{Place, Shape};
+use super::matching::Matching;
+use super::shape::{Place, Shape, is_view};
+use crate::engine::{Op, Permission};
 use crate::error::SqlError;
 use crate::relational::convert::check_allowed;
 use crate::relational::environment::Context;
 use crate::relational::errors;
+use crate::relational::query::CommonTables;
+use crate::tsql::ast::dml::Insert;
 use crate::tsql::ast::expr::{Expr, Literal};
 use crate::tsql::ast::name::Ident;
 use crate::tsql::ast::query::{Query, QueryBody, SelectItem};
 use crate::value::{Column, SqlType, Value};
+
+/// Where the rows of an INSERT go, and the columns that it gives values for. Through a view they go to its
+/// table, unless a trigger takes them.
+///
+/// # Errors
+/// As [`Shape::of`] and [`Columns::of`]; 4406 for a column that a view computes.
+pub(super) fn target_of(statement: &Insert, ctx: &mut Context<'_, '_>) -> Op<(Shape, Columns)> {
+    let (target, permission) = (&statement.target, Permission::Insert);
+    let (shape, mapping) = match Shape::of(target, permission, ctx) {
+        Err(_) if is_view(target, ctx) => {
+            let ctes = CommonTables::NONE;
+            let found =
+                Matching { target, from: &[], filter: None, top: None, ctes, permission }.bind(ctx)?;
+            (found.shape, found.rows.mapping)
+        }
+        shape => (shape?, None),
+    };
+    let columns = match mapping {
+        Some(mapping) => Columns::of(&shape, &names_in_table(&statement.columns, &mapping, &shape)?, ctx)?,
+        None => Columns::of(&shape, &statement.columns, ctx)?,
+    };
+    Ok((shape, columns))
+}
+
+/// What the table calls the columns of a view: those written, or all that take values.
+fn names_in_table(
+    written: &[Ident],
+    view: &[(String, Option<usize>)],
+    table: &Shape,
+) -> Result<Vec<Ident>, SqlError> {
+    let in_table = |(name, place): &(String, Option<usize>)| {
+        let place = place.ok_or_else(|| errors::not_updatable(name))?;
+        Ok(Ident::new(table.columns[place].column.name.clone()))
+    };
+    if written.is_empty() {
+        return view
+            .iter()
+            .filter(|it| !it.1.is_some_and(|place| table.is_generated(place)))
+            .map(in_table)
+            .collect();
+    }
+    let in_view = |name: &Ident| {
+        view.iter().find(|it| name.is(&it.0)).ok_or_else(|| errors::unknown_column(name.as_str()))
+    };
+    written.iter().map(|name| in_table(in_view(name)?)).collect()
+}
 
 /// The columns an INSERT gives values for, in the order of the values.
 pub(super) struct Columns {

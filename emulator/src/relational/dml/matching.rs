@@ -3,16 +3,16 @@
 use std::collections::HashSet;
 
 use super::insert::limit;
-use super::shape::{Place, Shape};
+use super::shape::{Place, Shape, is_view};
 use crate::engine::{Interrupt, LockMode, Op, Permission, ReadHint, RowId};
 use crate::error::SqlError;
 use crate::relational::environment::Context;
-use crate::relational::errors;
 use crate::relational::expression::scope::{Frame, Qualifier, Scope, ScopeColumn};
 use crate::relational::expression::{Binder, Predicate, holds};
 use crate::relational::query::{
     BoundSource, CommonTables, FromBinder, Source, Target, TargetMatch, TargetRows, narrow, rows_of, scan,
 };
+use crate::relational::{errors, trigger_columns};
 use crate::tsql::ast::dml::{DmlFilter, DmlTarget};
 use crate::tsql::ast::query::{TableSource, Top};
 use crate::value::Value;
@@ -53,7 +53,7 @@ impl Found {
         let Source::Join(join) = self.source.source else {
             return Err(errors::not_updatable("target of MERGE"));
         };
-        if self.rows.offset != 0 || self.rows.mapping.is_some() {
+        if self.rows.offset != 0 || self.rows.mapping.is_some() || self.rows.is_chained {
             return Err(errors::not_updatable("target of MERGE"));
         }
         let source = BoundSource { source: Source::Nothing, columns: Vec::new() };
@@ -75,13 +75,19 @@ impl Matching<'_> {
         }
         if bound.1.is_none() {
             // A catalog view or a queue is found here as well, but never becomes a target.
-            Shape::of(self.target, self.permission, ctx)?;
+            if !is_view(self.target, ctx) {
+                Shape::of(self.target, self.permission, ctx)?;
+            }
             let all: Vec<TableSource> = own.iter().chain(self.from).cloned().collect();
             bound = self.bind_sources(&all, TargetMatch::Alias, ctx)?;
         }
         let (source, rows) = bound;
         let rows = rows.ok_or_else(|| errors::not_updatable(&self.name()))?;
         let shape = match rows.table {
+            Some(key) if rows.is_chained => Shape {
+                columns: trigger_columns(key, ctx.env, ctx.tx)?.unwrap_or_default(),
+                ..Shape::known(key, ctx)
+            },
             Some(key) => Shape::of_table(key, self.permission, ctx)?,
             None => Shape::of_variable(&self.variable(), ctx)?,
         };
@@ -187,7 +193,7 @@ impl Matching<'_> {
         by: TargetMatch,
         ctx: &mut Context<'_, '_>,
     ) -> Op<(BoundSource, Option<TargetRows>)> {
-        let target = Some(Target { name: self.target, by, found: None });
+        let target = Some(Target { name: self.target, by, permission: Some(self.permission), found: None });
         let mut binder = FromBinder::new(None, self.ctes, ctx, target);
         let bound = binder.from(sources)?;
         Ok((bound, binder.target.and_then(|target| target.found)))

@@ -1,6 +1,6 @@
 //! The table or table variable a statement writes to: its name and columns, whichever of the two it is.
 
-use crate::engine::{CheckDef, Interrupt, ObjectKind, Op, Permission, TableColumn, TableKey};
+use crate::engine::{CheckDef, Interrupt, ModuleKind, ObjectKind, Op, Permission, TableColumn, TableKey};
 use crate::error::SqlError;
 use crate::relational::environment::Context;
 use crate::relational::errors;
@@ -13,6 +13,13 @@ use crate::value::SqlType;
 /// Whether a statement stopped because a table is not there.
 pub(super) fn is_missing(interrupt: &Interrupt) -> bool {
     matches!(interrupt, Interrupt::Error(error) if error.number == errors::NO_OBJECT)
+}
+
+/// Whether a statement's target is a view.
+pub(super) fn is_view(target: &DmlTarget, ctx: &Context<'_, '_>) -> bool {
+    let DmlTarget::Table { name, .. } = target else { return false };
+    let found = engine_name(name).and_then(|name| ctx.tx.resolve_object(&name));
+    found.is_ok_and(|(_, it)| matches!(&it.kind, ObjectKind::Procedure(def) if def.kind == ModuleKind::View))
 }
 
 /// `inserted` and `deleted` of a trigger are only read.
@@ -62,7 +69,7 @@ impl Shape {
                 match object.kind {
                     ObjectKind::Table(_) => Ok(Shape::of_table(key, permission, ctx)?),
                     ObjectKind::Queue(_) => Err(errors::queue_is_not_written(&name.to_string()).into()),
-                    ObjectKind::Procedure(_) => Err(SqlError::unsupported("INSERT into a view").into()),
+                    ObjectKind::Procedure(_) => Err(SqlError::unsupported("a view as this target").into()),
                     _ => Err(errors::not_updatable(&name.to_string()).into()),
                 }
             }

@@ -22,6 +22,7 @@ use crate::relational::query::{CommonTables, bind_scalar_subquery};
 use crate::relational::types::declared::{DatabaseTypes, Declared, Types};
 use crate::relational::types::resolve_type::resolve_cast_type;
 use crate::relational::types::{common_type, digit_count, is_integer, is_number, type_name};
+use crate::stack::with_room;
 use crate::tsql::ast::expr::{BinaryOp, UnaryOp};
 use crate::tsql::ast::name::{DataTypeName, ObjectName};
 use crate::tsql::ast::{Condition, Expr};
@@ -68,6 +69,10 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
     /// # Errors
     /// Everything that is wrong with names and types; 40510 for what is not built.
     pub(crate) fn expression(&mut self, expr: &Expr) -> Op<Bound> {
+        with_room(|| self.bind_level(expr))
+    }
+
+    fn bind_level(&mut self, expr: &Expr) -> Op<Bound> {
         if let Some(key) = self.grouping_key(expr) {
             return Ok(key);
         }

@@ -11,6 +11,7 @@ use crate::relational::errors;
 use crate::relational::operators::like::Pattern;
 use crate::relational::query::{bind_exists, bind_subquery};
 use crate::relational::types::{common_type, type_name};
+use crate::stack::with_room;
 use crate::tsql::ast::expr::CompareOp;
 use crate::tsql::ast::{Condition, Expr, Ident, Query};
 use crate::value::{Collation, Length, SqlType, Value};
@@ -21,6 +22,10 @@ impl Binder<'_, '_, '_> {
     /// # Errors
     /// As for expressions; 402 for types that do not compare.
     pub(crate) fn condition(&mut self, condition: &Condition) -> Op<Predicate> {
+        with_room(|| self.bind_condition(condition))
+    }
+
+    fn bind_condition(&mut self, condition: &Condition) -> Op<Predicate> {
         match condition {
             Condition::And(list) => Ok(Predicate::And(self.conditions(list)?)),
             Condition::Or(list) => Ok(Predicate::Or(self.conditions(list)?)),

@@ -16,6 +16,7 @@ use crate::relational::operators::arithmetic::{complement, compute, negate};
 use crate::relational::operators::compare::compare;
 use crate::relational::operators::like::Pattern;
 use crate::relational::query::Subquery;
+use crate::stack::with_room;
 use crate::tsql::ast::expr::CompareOp;
 use crate::value::{Collation, SqlType, Value};
 
@@ -24,6 +25,10 @@ use crate::value::{Collation, SqlType, Value};
 /// # Errors
 /// Those of conversions, arithmetic and functions, and whatever subqueries meet.
 pub(crate) fn value(bound: &Bound, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
+    with_room(|| node_value(bound, frame, ctx))
+}
+
+fn node_value(bound: &Bound, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     match &bound.node {
         Node::Constant(constant) => Ok(constant.clone()),
         Node::Column { level, index } => Ok(frame.value(*level, *index).clone()),

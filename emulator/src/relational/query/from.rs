@@ -8,30 +8,26 @@ use super::hints::read_options;
 use super::open_json::OpenJson;
 use super::pivot;
 use super::plan::bind_query;
-use super::recursion::bind_common_table;
 use super::source::{BoundSource, Join, NodesSource, Source};
 use super::source_columns::{
-    check_column_names, cross, derived, hidden_id, qualified, qualifier_of, renamed, shared_column, with_id,
+    check_column_names, cross, derived, qualified, qualifier_of, renamed, shared_column, with_id,
 };
 use super::table_call::TableCall;
 use super::target::{Target, TargetMatch, TargetRows};
 use super::{CommonTables, queue_columns};
 use crate::catalog;
-use crate::engine::{
-    DatabaseId, Interrupt, ModuleDef, ModuleKind, ObjectKind, Op, Permission, Securable, TableKey,
-};
+use crate::engine::{DatabaseId, ModuleKind, ObjectKind, Op};
 use crate::error::SqlError;
 use crate::relational::environment::Context;
+use crate::relational::errors;
 use crate::relational::expression::scope::{Qualifier, Scope, ScopeColumn};
 use crate::relational::expression::{Binder, Bound, coerce, nodes_column, xml_constants};
 use crate::relational::names::engine_name;
 use crate::relational::user_functions::{FunctionRows, UserFunction};
-use crate::relational::{errors, view_definition};
+use crate::stack::with_room;
 use crate::tsql::ast::dml::DmlTarget;
 use crate::tsql::ast::name::{Ident, ObjectName, eq_ignore_case};
-use crate::tsql::ast::query::{
-    ChangeTable, CommonTable, JoinKind, TableAlias, TableFunction, TableHint, TableSource,
-};
+use crate::tsql::ast::query::{ChangeTable, JoinKind, TableAlias, TableFunction, TableHint, TableSource};
 use crate::tsql::ast::{Condition, Expr, Query};
 use crate::value::Column;
 use crate::xquery::Method;
@@ -104,7 +100,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
             }
             TableSource::Values { rows, alias } => self.values(rows, alias),
             TableSource::Join { kind, left, right, on } => {
-                self.join(*kind, left, right, on.as_deref(), offset)
+                with_room(|| self.join(*kind, left, right, on.as_deref(), offset))
             }
             TableSource::Function(function) if function.name.name().is("OPENJSON") => {
                 self.open_json(function)
@@ -166,7 +162,13 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
                 let width = columns.len();
                 let columns = qualified(&qualifier, columns);
                 if is_target {
-                    self.found(TargetRows { table: Some(key), offset, width, mapping: None });
+                    self.found(TargetRows {
+                        table: Some(key),
+                        offset,
+                        width,
+                        mapping: None,
+                        is_chained: false,
+                    });
                 }
                 let source = Source::Table { key, options, access: None, with_ids: is_target };
                 Ok(with_id(BoundSource { source, columns }, is_target))
@@ -194,7 +196,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
 
     /// Whether this source is what the data change is about.
     fn is_target(&self, name: &ObjectName, qualifier: &Qualifier) -> bool {
-        let Some(Target { name: DmlTarget::Table { name: wanted, .. }, by, found: None }) = &self.target
+        let Some(Target { name: DmlTarget::Table { name: wanted, .. }, by, found: None, .. }) = &self.target
         else {
             return false;
         };
@@ -205,75 +207,10 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         eq_ignore_case(wanted.name().as_str(), called)
     }
 
-    fn found(&mut self, rows: TargetRows) {
+    pub(super) fn found(&mut self, rows: TargetRows) {
         if let Some(target) = &mut self.target {
             target.found = Some(rows);
         }
-    }
-
-    /// A view, which is read like a common table expression. Columns that its query has come to have since
-    /// are not seen.
-    fn view(
-        &mut self,
-        key: TableKey,
-        module: &ModuleDef,
-        qualifier: &Qualifier,
-        target: Option<usize>,
-    ) -> Op<BoundSource> {
-        if key.database != self.ctx.tx.database() {
-            return Err(SqlError::unsupported("views of other databases").into());
-        }
-        if !self.ctes.is_owned_alike(key, self.ctx.tx) {
-            self.ctx.tx.require(Permission::Select, Securable::Object(key.database, key.object))?;
-        }
-        let definition = view_definition(module)?;
-        let inside = CommonTables::of_view(&definition.with, self.ctx.tx.owner(key), self.ctes)?;
-        let table = CommonTable {
-            name: Ident::new(qualifier.name.clone()),
-            columns: definition.columns,
-            query: definition.query,
-        };
-        let mut bound =
-            self.common_table(&table, inside, qualifier, target).map_err(|interrupt| match interrupt {
-                Interrupt::Error(error) if target.is_some() && error.number == errors::NOT_UPDATABLE => {
-                    SqlError::unsupported("changes of rows through this view").into()
-                }
-                // A name that the view's query has come to lack.
-                Interrupt::Error(error) if matches!(error.number, 207 | errors::NO_OBJECT) => {
-                    error.at_beginning_of(&qualifier.name).into()
-                }
-                interrupt => interrupt,
-            })?;
-        for column in &mut bound.columns {
-            column.qualifier = qualifier.clone();
-            column.hidden |= !module.columns.iter().any(|known| eq_ignore_case(known, &column.column.name));
-        }
-        Ok(bound)
-    }
-
-    /// A common table expression; as the target of a change, its one table's columns and id follow its own
-    /// columns.
-    fn common_table(
-        &mut self,
-        table: &CommonTable,
-        inside: CommonTables<'_>,
-        qualifier: &Qualifier,
-        target: Option<usize>,
-    ) -> Op<BoundSource> {
-        let alias =
-            TableAlias { name: Some(Ident::new(qualifier.name.clone())), columns: table.columns.clone() };
-        let Some(offset) = target else {
-            return derived(bind_common_table(table, inside, self.ctx)?, &alias);
-        };
-        let (plan, key, mapping) = super::select::bind_updatable(&table.query, inside, self.ctx)?;
-        let own = plan.columns.len();
-        let width = plan.carried - 1;
-        let mut bound = derived(plan, &alias)?;
-        let names = bound.columns.iter().map(|column| column.column.name.clone());
-        let mapping = names.zip(mapping).collect();
-        bound.columns.extend((0..=width).map(|_| hidden_id()));
-        self.found(TargetRows { table: Some(key), offset: offset + own, width, mapping: Some(mapping) });
-        Ok(bound)
     }
 
     fn variable(&mut self, name: &str, alias: Option<&Ident>, offset: usize) -> Op<BoundSource> {
@@ -293,7 +230,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
             _ => false,
         };
         if is_target {
-            self.found(TargetRows { table: None, offset, width, mapping: None });
+            self.found(TargetRows { table: None, offset, width, mapping: None, is_chained: false });
         }
         let source = Source::Variable { name: name.to_owned(), with_ids: is_target };
         Ok(with_id(BoundSource { source, columns: qualified(&qualifier, columns) }, is_target))

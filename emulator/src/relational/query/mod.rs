@@ -31,6 +31,7 @@ mod cursor;
 mod from;
 mod group;
 mod hints;
+mod named_queries;
 mod open_json;
 mod order;
 pub(super) mod other_rows;

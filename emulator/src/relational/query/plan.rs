@@ -15,6 +15,7 @@ use crate::relational::errors;
 use crate::relational::expression::scope::Scope;
 use crate::relational::expression::{Binder, Bound, Predicate, coerce};
 use crate::relational::types::common_type;
+use crate::stack::with_room;
 use crate::tsql::ast::Query;
 use crate::tsql::ast::query::{ForClause, Offset, QueryBody, SetOperator};
 use crate::value::{Collation, Column, SqlType};
@@ -118,6 +119,15 @@ pub(crate) fn bind_query(
     ctes: CommonTables<'_>,
     ctx: &mut Context<'_, '_>,
 ) -> Op<Plan> {
+    with_room(|| bind_level(query, parent, ctes, ctx))
+}
+
+fn bind_level(
+    query: &Query,
+    parent: Option<&Scope<'_>>,
+    ctes: CommonTables<'_>,
+    ctx: &mut Context<'_, '_>,
+) -> Op<Plan> {
     let mut origins = Origins::default();
     let mut plan = match &query.body {
         QueryBody::Select(body) => {
@@ -184,7 +194,7 @@ pub(super) fn bind_body(
             Ok(binder.bind(select, &[])?.plan)
         }
         QueryBody::SetOperation { op, left, right } => {
-            let left = bind_body(left, parent, ctes, ctx)?;
+            let left = with_room(|| bind_body(left, parent, ctes, ctx))?;
             let right = bind_body(right, parent, ctes, ctx)?;
             Ok(combine(*op, left, right)?)
         }

@@ -18,6 +18,7 @@ use crate::relational::expression::scope::Frame;
 use crate::relational::expression::{Bound, Node, Predicate, holds, value, values};
 use crate::relational::operators::compare::{in_collation, uuid_order, write_key};
 use crate::relational::xml;
+use crate::stack::with_room;
 use crate::tsql::ast::query::JoinKind;
 use crate::value::{Collation, SqlType, Value};
 
@@ -62,7 +63,12 @@ pub(crate) fn rows_of(
         Source::Function(call) => call.rows(&Frame::new(&[], outer), ctx),
         Source::Call(call) => call.rows(&Frame::new(&[], outer), ctx),
         Source::Derived(plan) => plan.run(outer, None, ctx),
-        Source::Join(join) => join_rows(join, outer, ctx),
+        Source::Numbered(view) => {
+            let mut rows = rows_of(view, None, outer, ctx)?;
+            (0..).zip(&mut rows).for_each(|(id, row)| row.push(row_id(id)));
+            Ok(rows)
+        }
+        Source::Join(join) => with_room(|| join_rows(join, outer, ctx)),
     }
 }
 

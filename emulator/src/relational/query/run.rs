@@ -17,6 +17,7 @@ use crate::relational::environment::Context;
 use crate::relational::expression::scope::Frame;
 use crate::relational::expression::{holds, value, whole_number};
 use crate::relational::operators::compare::write_key;
+use crate::stack::with_room;
 use crate::tsql::ast::query::SetOperator;
 use crate::value::{Collation, Value};
 
@@ -52,7 +53,7 @@ impl Plan {
         limit: Option<usize>,
         ctx: &mut Context<'_, '_>,
     ) -> Op<Vec<Vec<Value>>> {
-        let mut rows = self.run_whole(outer, limit, ctx)?;
+        let mut rows = with_room(|| self.run_whole(outer, limit, ctx))?;
         let width = self.columns.len() + self.carried;
         for row in &mut rows {
             row.truncate(width);

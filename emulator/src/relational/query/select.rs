@@ -86,7 +86,8 @@ pub(crate) fn expand(
 impl SelectBinder<'_, '_, '_> {
     /// Binds a SELECT with the ORDER BY that belongs to it.
     pub(super) fn bind(&mut self, select: &Select, order_by: &[OrderItem]) -> Op<BoundSelect> {
-        let target = self.updatable.map(|name| Target { name, by: TargetMatch::Alias, found: None });
+        let target =
+            self.updatable.map(|name| Target { name, by: TargetMatch::Alias, permission: None, found: None });
         let mut from = FromBinder::new(self.parent, self.ctes, self.ctx, target);
         let bound = from.from(&select.from)?;
         let (reach, target) = (from.reach, from.target.and_then(|target| target.found));
@@ -222,10 +223,14 @@ pub(super) fn bind_updatable(
     let mut binder = SelectBinder { parent: None, ctes, ctx, updatable: Some(&target) };
     let BoundSelect { mut plan, target: found, .. } = binder.bind(select, &query.order_by)?;
     bind_offset(&mut plan, query.offset.as_ref(), ctes, ctx)?;
-    let table = found.and_then(|found| found.table).ok_or_else(refused)?;
+    let found = found.ok_or_else(refused)?;
+    let table = found.table.ok_or_else(refused)?;
     let Body::Select(body) = &plan.body else { return Err(refused().into()) };
     let mapping = body.items[..plan.columns.len()].iter().map(|item| match item.node {
-        Node::Column { level: 0, index } => Some(index),
+        Node::Column { level: 0, index } => match &found.mapping {
+            Some(inner) => inner.get(index)?.1,
+            None => Some(index),
+        },
         _ => None,
     });
     let mapping = mapping.collect();

@@ -71,6 +71,8 @@ pub(crate) enum Source {
     Call(Box<TableCall>),
     /// A derived table or common table expression.
     Derived(Box<Plan>),
+    /// The rows of a view whose trigger runs instead of a change; they end with their position.
+    Numbered(Box<Source>),
     /// A join.
     Join(Box<Join>),
 }

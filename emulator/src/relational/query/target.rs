@@ -1,6 +1,6 @@
 //! The target of an UPDATE or DELETE among the sources of its statement, and its part of their rows.
 
-use crate::engine::TableKey;
+use crate::engine::{Permission, TableKey};
 use crate::tsql::ast::dml::DmlTarget;
 use crate::tsql::ast::name::eq_ignore_case;
 use crate::value::Value;
@@ -11,6 +11,8 @@ pub(crate) struct Target<'t> {
     pub(crate) name: &'t DmlTarget,
     /// What it is found by.
     pub(crate) by: TargetMatch,
+    /// What the statement does to it; `None` inside a view or common table expression that is the target.
+    pub(crate) permission: Option<Permission>,
     /// What it turned out to be.
     pub(crate) found: Option<TargetRows>,
 }
@@ -27,7 +29,7 @@ pub(crate) enum TargetMatch {
 /// A target found.
 #[derive(Debug, Clone)]
 pub(crate) struct TargetRows {
-    /// The table; `None` for a table variable.
+    /// The table, or the view whose trigger runs instead; `None` for a table variable.
     pub(crate) table: Option<TableKey>,
     /// Where its first column stands in a row.
     pub(crate) offset: usize,
@@ -35,6 +37,8 @@ pub(crate) struct TargetRows {
     pub(crate) width: usize,
     /// For a target seen through a common table expression: which table column each of its columns is.
     pub(crate) mapping: Option<Vec<(String, Option<usize>)>>,
+    /// Whether the right on a view of the same owner stands for that on the table.
+    pub(crate) is_chained: bool,
 }
 
 impl TargetRows {

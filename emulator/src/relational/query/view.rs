@@ -5,7 +5,7 @@
 use std::sync::Arc;
 
 use super::{CommonTables, bind_query};
-use crate::engine::{ModuleDef, Op, Tx};
+use crate::engine::{ModuleDef, ModuleKind, ObjectKey, ObjectKind, Op, TableColumn, Tx};
 use crate::error::SqlError;
 use crate::relational::environment::{Context, Environment};
 use crate::relational::errors;
@@ -13,6 +13,7 @@ use crate::tsql::ast::StatementKind;
 use crate::tsql::ast::ddl::{DdlStatement, ViewDefinition};
 use crate::tsql::ast::name::{Ident, eq_ignore_case};
 use crate::tsql::{ParseOptions, parse_batch};
+use crate::value::Column;
 
 /// Reads the text of a view.
 ///
@@ -62,4 +63,29 @@ pub(crate) fn view_columns(
         }
     }
     Ok(names.into_iter().map(Arc::from).collect())
+}
+
+/// The columns of `inserted` and `deleted` for a table or view; `None` for any other object.
+///
+/// # Errors
+/// Those of a view's query.
+pub(crate) fn trigger_columns(
+    key: ObjectKey,
+    env: &mut dyn Environment,
+    tx: &mut Tx<'_>,
+) -> Op<Option<Vec<TableColumn>>> {
+    let object = tx.state().object(key).cloned();
+    let module = match object.as_ref().map(|object| &object.kind) {
+        Some(ObjectKind::Table(def)) => return Ok(Some(def.columns.clone())),
+        Some(ObjectKind::Procedure(module)) if module.kind == ModuleKind::View => module,
+        _ => return Ok(None),
+    };
+    let definition = view_definition(module)?;
+    let inside = CommonTables::of_view(&definition.with, tx.owner(key), CommonTables::NONE)?;
+    let plan = bind_query(&definition.query, None, inside, &mut Context::new(env, tx))?;
+    let column = |(id, own): (u16, Column)| {
+        let name = definition.columns.get(usize::from(id) - 1).map_or(own.name, |it| it.as_str().to_owned());
+        TableColumn { id, ..TableColumn::new(Column { name, nullable: true, ..own }) }
+    };
+    Ok(Some((1..).zip(plan.columns).map(column).collect()))
 }

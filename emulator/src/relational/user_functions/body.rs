@@ -13,6 +13,7 @@ use crate::relational::types::declared::{DatabaseTypes, Types};
 use crate::relational::{
     QueryOutcome, changed_xml, condition, delete, errors, evaluate, insert, merge, query, update,
 };
+use crate::stack::with_room;
 use crate::tsql::ast::expr::AssignOp;
 use crate::tsql::ast::statement::{Declaration, SetVariable, VariableChange};
 use crate::tsql::ast::{Expr, Statement, StatementKind, VariableName};
@@ -47,7 +48,7 @@ struct Runner<'r, 'o, 't> {
 impl Runner<'_, '_, '_> {
     fn block(&mut self, statements: &[Statement]) -> Op<Flow> {
         for statement in statements {
-            match self.statement(statement)? {
+            match with_room(|| self.statement(statement))? {
                 Flow::Next => {}
                 flow => return Ok(flow),
             }

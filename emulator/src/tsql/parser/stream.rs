@@ -5,6 +5,7 @@
 use super::control_flow::Labels;
 use super::entry::ParseOptions;
 use super::variables::VariableTokens;
+use crate::stack::with_room;
 use crate::tsql::ast::Span;
 use crate::tsql::error::ParseError;
 use crate::tsql::keywords::Keyword;
@@ -26,10 +27,6 @@ pub(super) type Parsed<T> = Result<T, Failure>;
 /// stack; this one keeps the parser and every walk over the tree within a thread of 2 MiB.
 const MAX_DEPTH: u32 = 500;
 
-/// How many bytes of that stack the parser itself may take. Some rules take several times what their cost says when nothing is
-/// optimised.
-const MAX_STACK: usize = 1_700_000;
-
 /// What one level of nesting takes from [`MAX_DEPTH`]: the more rules lie within it, the more stack it uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cost {
@@ -49,8 +46,7 @@ pub(super) struct Parser<'t> {
     lexical_error: Option<ParseError>,
     position: usize,
     depth: u32,
-    /// Where the stack was when parsing began.
-    stack: usize,
+
     /// Labels and GOTOs seen so far.
     pub(super) labels: Labels,
     /// How many WHILE loops are open here.
@@ -71,7 +67,7 @@ impl<'t> Parser<'t> {
             lexical_error: error,
             position: 0,
             depth: 0,
-            stack: stack_position(),
+
             labels: Labels::default(),
             loop_depth: 0,
             in_trigger: false,
@@ -258,11 +254,11 @@ impl<'t> Parser<'t> {
     /// Runs a rule one level deeper.
     pub(super) fn nested<T>(&mut self, cost: Cost, rule: impl FnOnce(&mut Self) -> Parsed<T>) -> Parsed<T> {
         let cost = cost as u32;
-        if self.depth + cost > MAX_DEPTH || self.stack.abs_diff(stack_position()) > MAX_STACK {
+        if self.depth + cost > MAX_DEPTH {
             return fail(ParseError::nested_too_deeply(self.token().line));
         }
         self.depth += cost;
-        let result = rule(self);
+        let result = with_room(|| rule(self));
         self.depth -= cost;
         result
     }
@@ -312,10 +308,4 @@ impl<'t> Parser<'t> {
 /// A rule's answer to text that is no T-SQL.
 pub(super) fn fail<T>(error: ParseError) -> Parsed<T> {
     Err(Failure::Syntax(Box::new(error)))
-}
-
-/// An address in the frame of the caller, or close to it.
-fn stack_position() -> usize {
-    let here = 0_u8;
-    std::ptr::from_ref(&here).addr()
 }

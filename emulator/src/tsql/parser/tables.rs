@@ -16,7 +16,12 @@ impl Parser<'_> {
         if !self.take_keyword(Keyword::From) {
             return Ok(Vec::new());
         }
-        self.comma_separated(Self::table_source)
+        let sources = self.comma_separated(Self::table_source)?;
+        // Each comma is a join.
+        if sources.len() > self.levels_left() {
+            return fail(ParseError::nested_too_deeply(self.token().line));
+        }
+        Ok(sources)
     }
 
     /// One source with all that is joined to it.
