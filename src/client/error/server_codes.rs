@@ -150,7 +150,10 @@ catalogue! {
     INSERT_COLUMNS_MISMATCH = 213, Statement, FixCall, "the values do not match the table";
     ARGUMENT_TYPE = 214, Statement, FixCall, "a procedure expects another type";
     NESTING_TOO_DEEP = 217, Statement, FixCall, "procedures nest too deep";
+    TYPE_NOT_DROPPED = 218, Statement, FixSetup, "the type does not exist, or may not be dropped";
+    TYPE_EXISTS = 219, Statement, FixSetup, "a type of that name exists";
     INTEGER_OVERFLOW = 220, Statement, FixCall, "a number does not fit its type";
+    BASE_TYPE_INVALID = 222, Statement, FixCall, "an alias type cannot have that base";
     NOT_IN_TRANSACTION = 226, Statement, FixCall, "the statement is not allowed inside a transaction";
     XML_METHOD_UNKNOWN = 227, Statement, FixCall, "xml values have no such method";
     PERMISSION_DENIED = 229, PermissionDenied, FixGrant, "permission denied on an object";
@@ -159,6 +162,7 @@ catalogue! {
         "the two parts of a recursive query give a column different types";
     DATE_TEXT_INVALID = 241, Statement, FixCall, "a text is not a date";
     DATE_OUT_OF_RANGE = 242, Statement, FixCall, "a date is out of the range of its type";
+    NO_SYSTEM_TYPE = 243, Statement, FixCall, "CAST and CONVERT take only types of the system";
     CONVERSION_FAILED = 245, Statement, FixCall, "a text cannot be converted to a number";
     RECURSION_NO_ANCHOR = 246, Statement, FixCall, "a recursive query has no part to begin with";
     RECURSION_NO_UNION_ALL = 252, Statement, FixCall,
@@ -185,6 +189,9 @@ catalogue! {
     OUTPUT_INTO_TABLE_WITH_TRIGGERS = 331, Statement, FixCall, "OUTPUT INTO names a table with triggers";
     OUTPUT_OF_TABLE_WITH_TRIGGERS = 334, Statement, FixCall,
         "a change of a table with triggers needs OUTPUT INTO";
+    READONLY_UNEXPECTED = 346, Statement, FixCall, "only a table-valued parameter is READONLY";
+    TABLE_TYPE_UNEXPECTED = 350, Statement, FixCall, "a column cannot be of a table type";
+    READONLY_MISSING = 352, Statement, FixCall, "a table-valued parameter must be READONLY";
     TYPES_INCOMPATIBLE = 402, Statement, FixCall, "two types are incompatible in an operator";
     ORDER_BY_CONSTANT = 408, Statement, FixCall, "ORDER BY names a constant";
     QUEUE_NOT_WRITTEN = 416, Statement, FixCall, "a queue is changed by SEND and RECEIVE only";
@@ -200,6 +207,7 @@ catalogue! {
     RECURSION_AGGREGATE = 467, Statement, FixCall, "a recursive part has GROUP BY, HAVING or an aggregate";
     COLLATION_CONFLICT = 468, Statement, FixCall, "two collations conflict";
     XML_COLUMN_USE = 493, Statement, FixCall, "the column of an xml method is used in another way";
+    TABLE_PARAMETER_WIDTH = 500, Statement, FixCall, "a table does not have the columns of its type";
     ESCAPE_CHARACTER = 506, Statement, FixCall, "the escape character of LIKE is not valid";
     SUBQUERY_ROWS = 512, Statement, FixCall, "a subquery answered more than one row";
     NULL_NOT_ALLOWED = 515, Statement, FixCall, "a column does not take NULL";
@@ -336,6 +344,7 @@ catalogue! {
         "the constraint could not be dropped; the error before says why";
     NOT_A_CONSTRAINT = 3728, Statement, FixSetup, "there is no constraint of that name";
     SCHEMA_NOT_EMPTY = 3729, Statement, FixSetup, "a schema cannot be dropped while objects are in it";
+    TYPE_IN_USE = 3732, Statement, FixSetup, "a column or parameter is of that type";
     KEY_OF_TRACKED_TABLE = 3735, Statement, FixSetup, "change tracking needs the primary key";
     TRANSACTION_MARK_UNNAMED = 3901, Statement, FixCall, "WITH MARK needs the name of the transaction";
     NO_TRANSACTION_TO_COMMIT = 3902, Statement, FixCall, "COMMIT without a transaction";
@@ -416,8 +425,12 @@ catalogue! {
     XQUERY_SYNTAX = 6306, Statement, FixCall, "the XQuery expression is malformed";
     XQUERY_ATTRIBUTE_MISPLACED = 6307, Statement, FixCall, "an attribute stands where no element takes it";
     XQUERY_ATTRIBUTE_TWICE = 6308, Statement, FixCall, "an element would have an attribute twice";
+    COLLECTION_UNKNOWN = 6314, Statement, FixSetup, "the XML schema collection does not exist";
     XQUERY_REPLACED_NODE = 6320, Statement, FixCall, "only one text or attribute can be given a new value";
     XQUERY_NEW_VALUE = 6325, Statement, FixCall, "the new value of a text or attribute is not a single value";
+    COLLECTION_IN_USE = 6328, Statement, FixSetup, "something is typed by that XML schema collection";
+    COLLECTION_NOT_ALTERED = 6347, Statement, FixSetup, "the XML schema collection cannot be altered";
+    COLLECTION_EXISTS = 6348, Statement, FixSetup, "an XML schema collection of that name exists";
     XML_TOO_LONG = 6354, Statement, FixCall, "the text is too short for the xml value";
     XML_STYLE_INVALID = 6358, Statement, FixCall, "the style of a conversion to xml is not valid";
     SAVEPOINT_NOT_FOUND = 6401, TransactionDoomed, RollBack,
@@ -668,6 +681,7 @@ catalogue! {
     OFFSET_INVALID = 9812, Statement, FixCall, "a time zone offset is out of range";
     TIME_ZONE_UNKNOWN = 9820, Statement, FixCall, "a time zone is unknown";
     TRANSLATE_LENGTHS = 9828, Statement, FixCall, "the arguments of TRANSLATE differ in length";
+    TABLE_PARAMETER_CHANGED = 10700, Statement, FixCall, "a table-valued parameter is only read";
     THROW_OUTSIDE_CATCH = 10704, Statement, FixCall, "THROW without arguments stands outside CATCH";
     VALUES_WIDTH = 10709, Statement, FixCall, "rows of VALUES differ in width";
     TOP_WITH_OFFSET = 10741, Statement, FixCall, "TOP and OFFSET exclude each other";
