@@ -50,7 +50,7 @@ impl Embedded {
 
 impl Backend for Embedded {
     fn connection_string(&self) -> String {
-        self.emulator.connection_string("msdb")
+        with_keywords(self.emulator.connection_string("msdb"))
     }
 
     fn manual_clock(&self) -> Option<&ManualClock> {
@@ -79,7 +79,7 @@ impl InDatabase {
 
 impl Backend for InDatabase {
     fn connection_string(&self) -> String {
-        self.embedded.emulator.connection_string(self.name)
+        with_keywords(self.embedded.emulator.connection_string(self.name))
     }
 
     fn manual_clock(&self) -> Option<&ManualClock> {
@@ -88,6 +88,14 @@ impl Backend for InDatabase {
 
     fn describe(&self) -> String {
         format!("database {} of the embedded broker", self.name)
+    }
+}
+
+/// Adds what `SSBROKER_TEST_KEYWORDS` says, as `Direct Requests=false`.
+fn with_keywords(connection: String) -> String {
+    match std::env::var("SSBROKER_TEST_KEYWORDS") {
+        Ok(keywords) => format!("{connection};{keywords}"),
+        Err(_) => connection,
     }
 }
 

@@ -23,7 +23,7 @@ impl Broker {
     ) -> Result<Vec<Message>> {
         let spec = ReceiveSpec { max_messages: most, ..ReceiveSpec::new(queue) };
         let mut session = self.session().await?;
-        let results = session.batch(&statements::receive_at_most_once(&spec, wait)).await?;
-        Ok(Received::read(results)?.messages)
+        let response = session.batch_directly(&statements::receive_at_most_once(&spec, wait)).await?;
+        Ok(Received::of(response)?.messages)
     }
 }

@@ -36,6 +36,8 @@ pub(super) enum Order {
     },
     CommitAndNext {
         max_messages: u32,
+        /// The messages of this batch, for their memory.
+        spent: Vec<Message>,
         answer: oneshot::Sender<Result<Option<Batch>>>,
     },
     GiveBack(oneshot::Sender<()>),
@@ -260,7 +262,8 @@ impl Batch {
     /// Like [`commit_and_next`](Batch::commit_and_next), with another limit of messages.
     pub(crate) async fn commit_and_take(mut self, max_messages: u32) -> Result<Option<Batch>> {
         let afterwards = std::mem::take(&mut self.afterwards);
-        let next = self.decide(|answer| Order::CommitAndNext { max_messages, answer }).await??;
+        let spent = self.take_messages();
+        let next = self.decide(|answer| Order::CommitAndNext { max_messages, spent, answer }).await??;
         afterwards.run();
         Ok(next)
     }

@@ -16,14 +16,13 @@ impl CommitAnswer {
     /// An error that comes behind the marker of the commit is one of the RECEIVE.
     pub(super) fn read(response: Result<Response>) -> Self {
         let nothing = || Ok(Received::default());
-        let Response { results, error } = match response {
+        let response = match response {
             Ok(response) => response,
             Err(error) => return Self { commit: Err(error), received: nothing() },
         };
-        match (committed(&results), error) {
-            (Ok(()), None) => Self { commit: Ok(()), received: Received::read(results) },
-            (Ok(()), Some(error)) => Self { commit: Ok(()), received: Err(error) },
-            (Err(unmarked), error) => Self { commit: Err(error.unwrap_or(unmarked)), received: nothing() },
+        match committed(&response.results) {
+            Ok(()) => Self { commit: Ok(()), received: Received::of(response) },
+            Err(unmarked) => Self { commit: Err(response.error.unwrap_or(unmarked)), received: nothing() },
         }
     }
 }

@@ -1,5 +1,6 @@
 //! What a RECEIVE, or what takes its place, has answered.
 
+use crate::client::connect::Response;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::values::{ConversationHandle, Message, MessageColumns, ResultSet, Results, Row};
 
@@ -35,6 +36,14 @@ pub(crate) struct Earlier {
 }
 
 impl Received {
+    /// The messages of a response, or the error that it ended with.
+    pub(super) fn of(mut response: Response) -> Result<Self> {
+        match (response.messages.take(), response.into_results()?) {
+            (Some(messages), _) => Ok(Self { messages, ..Self::default() }),
+            (None, results) => Self::read(results),
+        }
+    }
+
     /// The messages are the last result set.
     pub(super) fn read(results: Results) -> Result<Self> {
         let rows = results.into_sets().pop().map(ResultSet::into_rows).unwrap_or_default();

@@ -21,6 +21,7 @@ use crate::client::connect::Arrival;
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::statements::{self, ReceiveSpec};
 use crate::client::telemetry::{self, BatchOutcome};
+use crate::client::values::Message;
 
 /// A caller waiting for a batch.
 pub(super) struct Ask {
@@ -129,10 +130,10 @@ impl ReceiverTask {
             };
             session.show_arrival(&self.arrival);
             let outcome = tokio::select! {
-                outcome = session.batch(&text).instrument(span.clone()) => outcome,
+                outcome = session.batch_directly(&text).instrument(span.clone()) => outcome,
                 () = stop.cancelled() => return Err(Failure::Stopped(Stopped)),
             };
-            let received = match outcome.and_then(Received::read) {
+            let received = match outcome.and_then(Received::of) {
                 Ok(received) => self.what_fits(spec, received).await,
                 failed => failed,
             };
@@ -186,9 +187,9 @@ impl ReceiverTask {
             let queue = self.connection.queue().to_owned();
             match noticed(LONG_OUT, self.serve(&mut orders), || warn_of_long_batch(&queue)).await {
                 Served::Decided => return None,
-                Served::CommitAndNext { max_messages, answer } => {
+                Served::CommitAndNext { max_messages, spent, answer } => {
                     spec.max_messages = max_messages;
-                    let next = self.commit_and_next(&spec).await;
+                    let next = self.commit_and_next(&spec, spent).await;
                     let Ok(received) = next else {
                         let _ = answer.send(next.map(|_none| None));
                         return None;
@@ -217,8 +218,8 @@ impl ReceiverTask {
                     let _ = answer.send(self.commit(outcome).await);
                     return Served::Decided;
                 }
-                Order::CommitAndNext { max_messages, answer } => {
-                    return Served::CommitAndNext { max_messages, answer };
+                Order::CommitAndNext { max_messages, spent, answer } => {
+                    return Served::CommitAndNext { max_messages, spent, answer };
                 }
                 Order::GiveBack(answer) => {
                     self.give_back().await;
@@ -248,18 +249,23 @@ impl ReceiverTask {
     async fn commit(&mut self, meaning: BatchOutcome) -> Result<()> {
         let session = self.connection.session().filter(|session| session.is_clean());
         let outcome = match session {
-            Some(session) => session.batch(statements::COMMIT).await.and_then(|results| committed(&results)),
+            Some(session) => {
+                session.batch_directly(statements::COMMIT).await.and_then(|it| committed(&it.into_results()?))
+            }
             None => return self.not_committed(lost()).await,
         };
         self.after_commit(outcome, meaning).await
     }
 
     /// One request: commit, and what is ready without waiting. The commit's own outcome comes first.
-    async fn commit_and_next(&mut self, spec: &ReceiveSpec) -> Result<Received> {
+    async fn commit_and_next(&mut self, spec: &ReceiveSpec, spent: Vec<Message>) -> Result<Received> {
         let text = statements::commit_and_receive(spec);
         let session = self.connection.session().filter(|session| session.is_clean());
         let response = match session {
-            Some(session) => session.batch_response(&text).await,
+            Some(session) => {
+                session.reuse(spent);
+                session.batch_directly(&text).await
+            }
             None => return self.not_committed(lost()).await,
         };
         let answer = CommitAnswer::read(response);
@@ -354,7 +360,7 @@ enum Failure {
 /// What became of a batch.
 enum Served {
     Decided,
-    CommitAndNext { max_messages: u32, answer: oneshot::Sender<Result<Option<Batch>>> },
+    CommitAndNext { max_messages: u32, spent: Vec<Message>, answer: oneshot::Sender<Result<Option<Batch>>> },
 }
 
 /// Answers a caller with an error; gives it back if the caller has gone and asking again would not bring it

@@ -8,7 +8,7 @@
 use tracing::Instrument as _;
 
 use super::outcome::{self, SendAnswer};
-use crate::client::connect::{Connection, Session};
+use crate::client::connect::{Connection, Response, Session};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{self, DialogSpec, Opening, SEND_SIZES, Scope, Statement};
 use crate::client::telemetry;
@@ -189,7 +189,7 @@ async fn run(
     scope: Scope,
     statement: &Statement<'_>,
 ) -> Result<crate::client::values::Results> {
-    let answer = session.execute(statement).await;
+    let answer = session.execute_directly(statement).await.and_then(Response::into_results);
     match scope {
         Scope::Own => answer.map_err(Error::into_commit_outcome),
         Scope::Joined | Scope::Guest => answer,

@@ -182,7 +182,7 @@ mod tests {
     }
 
     fn response(sets: Vec<ResultSet>, error: Option<Error>) -> Response {
-        Response { results: Results::new(sets, Vec::new()), error }
+        Response { messages: None, results: Results::new(sets, Vec::new()), error }
     }
 
     fn numbers(answer: &SendAnswer) -> Vec<Option<u32>> {

@@ -158,9 +158,12 @@ impl<'a> Statement<'a> {
 
     /// The declaration list for `sp_executesql`.
     pub(crate) fn declarations(&self) -> String {
-        let each =
-            self.parameters.iter().map(|parameter| format!("{} {}", parameter.name, parameter.declaration));
-        each.collect::<Vec<_>>().join(", ")
+        let mut list = String::with_capacity(24 * self.parameters.len());
+        for parameter in &self.parameters {
+            let separator = if list.is_empty() { "" } else { ", " };
+            list.extend([separator, &parameter.name, " ", &parameter.declaration]);
+        }
+        list
     }
 }
 

@@ -83,6 +83,7 @@ fn apply(
     match keyword {
         Keyword::Database => options.database = Some(value),
         Keyword::Encrypt => options.encryption = encryption(&written, &value)?,
+        Keyword::DirectRequests => options.direct_requests = flag(&written, &value)?,
         Keyword::TrustServerCertificate => options.trust_server_certificate = flag(&written, &value)?,
         Keyword::ServerCertificate => options.certificate_authority = Some(value.into()),
         Keyword::HostNameInCertificate => options.host_name_in_certificate = Some(value),

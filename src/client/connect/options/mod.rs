@@ -111,6 +111,7 @@ pub struct BrokerOptions {
     pub(crate) min_pool_size: u32,
     pub(crate) connection_lifetime: Option<Duration>,
     pub(crate) max_body: Option<usize>,
+    pub(crate) direct_requests: bool,
     /// What the connection string asked for in vain.
     remarks: Vec<String>,
 }
@@ -151,6 +152,7 @@ impl BrokerOptions {
             min_pool_size: 0,
             connection_lifetime: None,
             max_body: None,
+            direct_requests: true,
             remarks: Vec::new(),
         })
     }
@@ -325,6 +327,15 @@ impl BrokerOptions {
     #[must_use]
     pub fn with_max_body(mut self, bytes: impl Into<Option<usize>>) -> Self {
         self.max_body = bytes.into();
+        self
+    }
+
+    /// Whether the library writes its SEND and reads its RECEIVE itself, which takes a fraction of the
+    /// processor time. That is so with SQL logins and Kerberos tickets. With `false` every request goes through
+    /// the driver, and so does the TLS of a SQL login. In a connection string: `Direct Requests`. Default: `true`.
+    #[must_use]
+    pub fn with_direct_requests(mut self, direct: bool) -> Self {
+        self.direct_requests = direct;
         self
     }
 

@@ -18,10 +18,7 @@ pub(super) fn translate(error: DriverError) -> Error {
             line: token.line(),
             ..ServerError::new(token.code(), token.message())
         }),
-        DriverError::Io { kind, ref message } => {
-            Error::new(ErrorKind::ConnectionLost, "the connection was lost")
-                .with_cause(io::Error::new(kind, message.clone()))
-        }
+        DriverError::Io { kind, ref message } => lost(io::Error::new(kind, message.clone())),
         DriverError::Encoding(_) | DriverError::Conversion(_) | DriverError::BulkInput(_) => {
             Error::new(ErrorKind::Value, "a value cannot be encoded for the server").with_cause(error)
         }
@@ -34,15 +31,10 @@ pub(super) fn translate_connect(error: DriverError) -> Error {
     match error {
         DriverError::Tls(ref reason) => Error::new(ErrorKind::Tls, certificate::explain(reason)),
         // What the TLS library calls an alert is the server's refusal of all that was offered.
-        DriverError::Io { ref message, .. } if message.contains("fatal alert") => Error::new(
-            ErrorKind::Tls,
-            format!("the server refuses the TLS handshake ({message}): {NO_CIPHER}"),
-        ),
-        DriverError::Io { kind, ref message } if message.contains("handshake eof") => Error::new(
-            ErrorKind::Connect,
-            format!("the server broke off the TLS handshake; perhaps {NO_CIPHER}"),
-        )
-        .with_cause(io::Error::new(kind, message.clone())),
+        DriverError::Io { ref message, .. } if message.contains("fatal alert") => handshake_refused(message),
+        DriverError::Io { kind, ref message } if message.contains("handshake eof") => {
+            handshake_broken_off(io::Error::new(kind, message.clone()))
+        }
         DriverError::Io { ref message, .. } if certificate::is_about_files(message) => {
             Error::new(ErrorKind::Tls, certificate::explain_files(message))
         }
@@ -55,6 +47,22 @@ pub(super) fn translate_connect(error: DriverError) -> Error {
         }
         other => translate(other),
     }
+}
+
+/// The error of a socket during a request.
+pub(super) fn lost(cause: io::Error) -> Error {
+    Error::new(ErrorKind::ConnectionLost, "the connection was lost").with_cause(cause)
+}
+
+/// The server has answered the TLS handshake with an alert.
+pub(super) fn handshake_refused(alert: &str) -> Error {
+    Error::new(ErrorKind::Tls, format!("the server refuses the TLS handshake ({alert}): {NO_CIPHER}"))
+}
+
+/// The server has answered the TLS handshake by closing.
+pub(super) fn handshake_broken_off(cause: io::Error) -> Error {
+    Error::new(ErrorKind::Connect, format!("the server broke off the TLS handshake; perhaps {NO_CIPHER}"))
+        .with_cause(cause)
 }
 
 const NO_CIPHER: &str = "it has no version or cipher in common with this program, which needs TLS 1.2 or 1.3 \

@@ -106,7 +106,7 @@ impl Answer {
     }
 
     fn into_response(self, error: Option<Error>) -> Response {
-        Response { results: Results::new(self.sets, self.row_counts), error }
+        Response { results: Results::new(self.sets, self.row_counts), messages: None, error }
     }
 
     /// The driver reports the first server error only after the last token, so a server error means a
@@ -216,12 +216,12 @@ fn moment_from_wire(data: ColumnData<'static>) -> Option<SqlDateTime> {
 }
 
 /// `datetime` and `smalldatetime` count from 1 January 1900.
-fn days_from_1900(days: i32) -> i32 {
+pub(super) fn days_from_1900(days: i32) -> i32 {
     days.saturating_add(693_595)
 }
 
 /// `datetime` counts three hundredths of a second.
-fn ticks_of_300(ticks: u32) -> u64 {
+pub(super) fn ticks_of_300(ticks: u32) -> u64 {
     u64::from(ticks) * 10_000_000 / 3
 }
 

@@ -2,25 +2,30 @@
 
 use tiberius::error::Error as DriverError;
 use tiberius::{AuthMethod, Client, Config, EncryptionLevel};
+use tokio::net::TcpStream;
 use tokio_util::compat::TokioAsyncWriteCompatExt;
 
 use super::super::options::{BrokerOptions, Encryption, Login};
-use super::kerberos::{self, Target};
-use super::stream::Stream;
-use super::{Driver, driver_errors, own_account, socket};
+use super::direct::Direct;
+use super::handshake::{self, Target};
+use super::stream::{Carrier, Stream};
+use super::{Driver, driver_errors, kerberos, own_account, socket};
 use crate::client::error::{Error, ErrorKind, Result};
 
 /// Connects, following at most one redirection (Always On listeners and Azure give one). The caller bounds
 /// the time.
-pub(super) async fn connect(options: &BrokerOptions) -> Result<Driver> {
+pub(super) async fn connect(options: &BrokerOptions) -> Result<Connected> {
     match log_in(options, &Place::of(options)).await? {
-        Outcome::Done(driver) => Ok(*driver),
+        Outcome::Done(connected) => Ok(*connected),
         Outcome::Redirected(place) => match log_in(options, &place).await? {
-            Outcome::Done(driver) => Ok(*driver),
+            Outcome::Done(connected) => Ok(*connected),
             Outcome::Redirected { .. } => Err(Error::new(ErrorKind::Connect, "the server redirected twice")),
         },
     }
 }
+
+/// The driver, and the way past it where there is one.
+type Connected = (Driver, Option<Direct>);
 
 /// Where a server listens.
 struct Place {
@@ -37,7 +42,7 @@ impl Place {
 }
 
 enum Outcome {
-    Done(Box<Driver>),
+    Done(Box<Connected>),
     Redirected(Place),
 }
 
@@ -51,21 +56,11 @@ async fn log_in(options: &BrokerOptions, place: &Place) -> Result<Outcome> {
             (opened, port)
         }
     };
-    let config = || driver_config(options, &place.host, port);
-    let connected = match method {
-        Some(method) => {
-            let mut config = config();
-            config.authentication(method);
-            Client::connect(config, Stream::from(opened).compat_write()).await
-        }
-        None => {
-            let trusts_anybody = trusts_anybody(options, options.encryption);
-            let target = Target { options, host: &place.host, port, trusts_anybody };
-            kerberos::log_in(&target, config, opened).await?
-        }
-    };
-    match connected {
-        Ok(driver) => Ok(Outcome::Done(Box::new(driver))),
+    let trusts_anybody =
+        options.certificate_authority.is_none() && trusts_anybody(options, options.encryption);
+    let target = Target { options, host: &place.host, port, trusts_anybody };
+    match authenticate(&target, method, opened).await? {
+        Ok(connected) => Ok(Outcome::Done(Box::new(connected))),
         Err(DriverError::Routing { host, port }) => {
             tracing::debug!(host, port, "the server sent us on");
             Ok(Outcome::Redirected(Place { host, port, instance: None }))
@@ -75,6 +70,33 @@ async fn log_in(options: &BrokerOptions, place: &Place) -> Result<Outcome> {
         }
         Err(error) => Err(driver_errors::translate_connect(error)),
     }
+}
+
+/// The outer error is ours, the inner one the driver's: what the server refused, or where it sends us.
+async fn authenticate(
+    target: &Target<'_>,
+    method: Option<AuthMethod>,
+    socket: TcpStream,
+) -> Result<tiberius::Result<Connected>> {
+    let options = target.options;
+    let config = || driver_config(options, target.host, target.port);
+    let config_with = |method| {
+        let mut config = config();
+        config.authentication(method);
+        config
+    };
+    let stream = match method {
+        None => kerberos::log_in(target, config(), socket).await?,
+        Some(method) if options.direct_requests && matches!(options.login, Login::Sql { .. }) => {
+            handshake::log_in(target, config_with(method), socket).await?
+        }
+        Some(method) => {
+            let stream = Stream::new(Carrier::Plain(socket)).compat_write();
+            return Ok(Client::connect(config_with(method), stream).await.map(|driver| (driver, None)));
+        }
+    };
+    let direct = options.direct_requests.then(|| Direct::new(stream.clone()));
+    Ok(handshake::hand_over(stream, config_with(AuthMethod::None)).await.map(|driver| (driver, direct)))
 }
 
 /// How the driver logs in; `None` where it cannot, and a Kerberos ticket does. A token is asked for anew with

@@ -8,8 +8,10 @@
 
 mod callers_connection;
 mod certificate;
+mod direct;
 mod driver_errors;
 mod driver_requests;
+mod handshake;
 mod kerberos;
 mod log_in;
 mod own_account;
@@ -28,7 +30,8 @@ use super::options::BrokerOptions;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{self, Statement};
 use crate::client::telemetry;
-use crate::client::values::Results;
+use crate::client::values::{Message, Results};
+use direct::{Direct, Request};
 use stream::Stream;
 
 pub(crate) use callers_connection::Guest;
@@ -65,6 +68,8 @@ enum State {
 #[derive(Debug)]
 pub(crate) struct Response {
     pub(crate) results: Results,
+    /// The rows of the last result set, where they were read as messages and are not in that set.
+    pub(crate) messages: Option<Vec<Message>>,
     pub(crate) error: Option<Error>,
 }
 
@@ -80,7 +85,7 @@ impl Response {
 
 /// Runs statements with parameters: a session of ours, or a caller's connection that we are a guest on.
 pub(crate) trait Connection {
-    /// Runs a statement, keeping what arrived before an error.
+    /// Runs a statement that sends, keeping what arrived before an error.
     fn run(&mut self, statement: &Statement<'_>) -> impl Future<Output = Result<Response>> + Send;
 
     /// The largest body that may be sent on it, in bytes; `None` is as the server takes.
@@ -89,7 +94,7 @@ pub(crate) trait Connection {
 
 impl Connection for Session {
     async fn run(&mut self, statement: &Statement<'_>) -> Result<Response> {
-        self.execute_response(statement).await
+        self.execute_directly(statement).await
     }
 
     fn max_body(&self) -> Option<usize> {
@@ -115,6 +120,7 @@ impl Arrival {
 /// One SQL connection.
 pub(crate) struct Session {
     driver: Driver,
+    direct: Option<Direct>,
     state: State,
     in_transaction: bool,
     is_altered: bool,
@@ -158,8 +164,10 @@ impl Session {
     }
 
     async fn log_in(options: &BrokerOptions, requests: RequestCounter) -> Result<Self> {
+        let (driver, direct) = Box::pin(log_in::connect(options)).await?;
         let mut session = Self {
-            driver: log_in::connect(options).await?,
+            driver,
+            direct,
             state: State::Clean,
             in_transaction: false,
             is_altered: false,
@@ -239,14 +247,9 @@ impl Session {
 
     /// Sends a plain batch: statements in their own scope, where transaction control is allowed.
     pub(crate) async fn batch(&mut self, text: &str) -> Result<Results> {
-        self.batch_response(text).await?.into_results()
-    }
-
-    /// Like [`batch`](Session::batch), keeping what arrived before an error.
-    pub(crate) async fn batch_response(&mut self, text: &str) -> Result<Response> {
-        let timeout = self.start()?;
+        let timeout = self.start_with_driver().await?;
         let outcome = bounded(timeout, driver_requests::batch(&mut self.driver, text, &self.arrival)).await;
-        self.finish(outcome)
+        self.finish(outcome)?.into_results()
     }
 
     /// Runs a statement with parameters through `sp_executesql`.
@@ -254,19 +257,33 @@ impl Session {
     /// The transaction count must be the same at its end as at its beginning, else the server raises error
     /// 266.
     pub(crate) async fn execute(&mut self, statement: &Statement<'_>) -> Result<Results> {
-        self.execute_response(statement).await?.into_results()
+        let timeout = self.start_with_driver().await?;
+        let outcome = bounded(timeout, driver_requests::execute(&mut self.driver, statement)).await;
+        self.finish(outcome)?.into_results()
     }
 
-    /// Like [`execute`](Session::execute), keeping what arrived before an error.
-    pub(crate) async fn execute_response(&mut self, statement: &Statement<'_>) -> Result<Response> {
-        let timeout = self.start()?;
-        let outcome = bounded(timeout, driver_requests::execute(&mut self.driver, statement)).await;
-        self.finish(outcome)
+    /// Like [`batch`](Session::batch), for the library's texts that receive and commit. What arrived before an
+    /// error is kept.
+    pub(crate) async fn batch_directly(&mut self, text: &str) -> Result<Response> {
+        self.run_directly(Request::Batch(text)).await
+    }
+
+    /// Like [`execute`](Session::execute), for the library's statements about conversations. What arrived
+    /// before an error is kept, row counts are not.
+    pub(crate) async fn execute_directly(&mut self, statement: &Statement<'_>) -> Result<Response> {
+        self.run_directly(Request::Statement(statement)).await
+    }
+
+    /// Offers the memory of messages that are done with to those that are received next.
+    pub(crate) fn reuse(&mut self, spent: Vec<Message>) {
+        if let Some(direct) = &mut self.direct {
+            direct.reuse(spent);
+        }
     }
 
     /// Begins a transaction by a transaction-manager request.
     pub(crate) async fn begin(&mut self) -> Result<()> {
-        let timeout = self.start()?;
+        let timeout = self.start_with_driver().await?;
         let outcome = bounded(timeout, driver_requests::acknowledged(self.driver.begin_transaction())).await;
         self.finish(outcome)?.into_results()?;
         self.in_transaction = true;
@@ -280,7 +297,7 @@ impl Session {
 
     /// Commits. When the answer is lost the error is `CommitUnknown`.
     pub(crate) async fn commit(&mut self) -> Result<()> {
-        let timeout = self.start()?;
+        let timeout = self.start_with_driver().await?;
         let outcome = bounded(timeout, driver_requests::acknowledged(self.driver.commit_transaction())).await;
         let committed = self.finish(outcome).and_then(Response::into_results);
         committed.map_err(Error::into_commit_outcome)?;
@@ -298,6 +315,23 @@ impl Session {
     /// Rolls back to a savepoint; the transaction and its conversation group locks stay.
     pub(crate) async fn rollback_to(&mut self, savepoint: &str) -> Result<()> {
         self.batch(&statements::rollback_to(savepoint)).await.map(drop)
+    }
+
+    async fn run_directly(&mut self, request: Request<'_>) -> Result<Response> {
+        let (timeout, driver) = (self.start()?, &mut self.driver);
+        let outcome = match &mut self.direct {
+            Some(direct) => bounded(timeout, direct.run(request, driver, &self.arrival)).await,
+            None => bounded(timeout, request.through(driver, &self.arrival)).await,
+        };
+        self.finish(outcome)
+    }
+
+    async fn start_with_driver(&mut self) -> Result<Option<Duration>> {
+        let timeout = self.start()?;
+        if let Some(direct) = &mut self.direct {
+            direct.hand_back(&mut self.driver).await?;
+        }
+        Ok(timeout)
     }
 
     /// Marks the session busy before anything is written.
@@ -332,7 +366,15 @@ impl Session {
     }
 }
 
-async fn bounded(
+/// The request goes to the heap: the future of every caller up to the user's would hold room for it.
+fn bounded(
+    timeout: Option<Duration>,
+    request: impl Future<Output = Result<Response>>,
+) -> impl Future<Output = Result<Response>> {
+    within(timeout, Box::pin(request))
+}
+
+async fn within(
     timeout: Option<Duration>,
     request: impl Future<Output = Result<Response>>,
 ) -> Result<Response> {

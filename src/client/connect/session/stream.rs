@@ -3,6 +3,7 @@
 use std::collections::VecDeque;
 use std::io;
 use std::pin::Pin;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll};
 
 use bytes::{Buf, Bytes};
@@ -10,18 +11,25 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 use tokio_rustls::client::TlsStream;
 
-use super::kerberos::Tunnel;
+use super::handshake::Tunnel;
 
-/// A connection to a server.
+/// How much is kept of what the driver says in vain: the headers of a packet and of its request.
+const OVERHEARD: usize = 32;
+
+/// A connection to a server; clones are the same connection, used in turn.
 ///
-/// Where the login is already done when the driver comes, the driver still asks for it. It is given the
-/// answers that the server has sent, and what it says until it has read them all is dropped. After that
-/// nothing stands between the two.
-#[derive(Debug)]
-pub(super) struct Stream {
+/// Where a login or request was made without the driver, it can still be given the server's answers: it asks
+/// for something, and what it says until it has read them all is dropped. After that nothing stands between
+/// the two.
+#[derive(Clone)]
+pub(super) struct Stream(Arc<Mutex<Shared>>);
+
+struct Shared {
     carrier: Carrier,
     /// Packets that the driver has yet to read.
     answers: VecDeque<Bytes>,
+    /// The beginning of what was dropped.
+    overheard: Vec<u8>,
 }
 
 /// What carries the bytes.
@@ -32,15 +40,28 @@ pub(super) enum Carrier {
 }
 
 impl Stream {
-    /// Logged in already; `answers` are packets, each with its header.
-    pub(super) fn after_login(carrier: Carrier, answers: impl IntoIterator<Item = Bytes>) -> Self {
-        Self { carrier, answers: answers.into_iter().collect() }
+    pub(super) fn new(carrier: Carrier) -> Self {
+        Self(Arc::new(Mutex::new(Shared { carrier, answers: VecDeque::new(), overheard: Vec::new() })))
     }
-}
 
-impl From<TcpStream> for Stream {
-    fn from(socket: TcpStream) -> Self {
-        Self { carrier: Carrier::Plain(socket), answers: VecDeque::new() }
+    /// Has the driver read these packets, each with its header, as if the server sent them next.
+    pub(super) fn replay(&self, answers: impl IntoIterator<Item = Bytes>) {
+        let mut shared = self.shared();
+        shared.answers.extend(answers);
+        shared.overheard.clear();
+    }
+
+    /// The first bytes that the driver said during the last replay.
+    pub(super) fn overheard(&self) -> Vec<u8> {
+        self.shared().overheard.clone()
+    }
+
+    pub(super) fn is_encrypted(&self) -> bool {
+        matches!(self.shared().carrier, Carrier::Tls(_))
+    }
+
+    fn shared(&self) -> MutexGuard<'_, Shared> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -51,7 +72,7 @@ impl AsyncRead for Stream {
         cx: &mut Context<'_>,
         target: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        let this = self.get_mut();
+        let this = &mut *self.shared();
         let Some(packet) = this.answers.front_mut() else {
             return Pin::new(&mut this.carrier).poll_read(cx, target);
         };
@@ -67,19 +88,20 @@ impl AsyncRead for Stream {
 
 impl AsyncWrite for Stream {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        let this = self.get_mut();
+        let this = &mut *self.shared();
         if this.answers.is_empty() {
             return Pin::new(&mut this.carrier).poll_write(cx, bytes);
         }
+        this.overheard.extend(bytes.iter().take(OVERHEARD - this.overheard.len()));
         Poll::Ready(Ok(bytes.len()))
     }
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.get_mut().carrier).poll_flush(cx)
+        Pin::new(&mut self.shared().carrier).poll_flush(cx)
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.get_mut().carrier).poll_shutdown(cx)
+        Pin::new(&mut self.shared().carrier).poll_shutdown(cx)
     }
 }
 

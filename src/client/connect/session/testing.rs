@@ -6,6 +6,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::super::options::{BrokerOptions, Encryption};
+use super::handshake::packets::{ANSWER, packets};
 use super::{RequestCounter, Session};
 
 /// Answers a batch by the word in it: HANG never, CLOSE by closing, ERROR n class c with that error, anything
@@ -29,6 +30,8 @@ pub(super) enum LoginReply {
 struct Shared {
     reply: LoginReply,
     logins: Mutex<Vec<Vec<u8>>>,
+    next_answer: Mutex<Option<Vec<u8>>>,
+    last_request: Mutex<Vec<Vec<u8>>>,
 }
 
 impl ScriptedServer {
@@ -39,7 +42,12 @@ impl ScriptedServer {
     pub(super) async fn answering(reply: LoginReply) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        let shared = Arc::new(Shared { reply, logins: Mutex::default() });
+        let shared = Arc::new(Shared {
+            reply,
+            logins: Mutex::default(),
+            next_answer: Mutex::default(),
+            last_request: Mutex::default(),
+        });
         let serving = Arc::clone(&shared);
         tokio::spawn(async move {
             while let Ok((socket, _)) = listener.accept().await {
@@ -62,6 +70,16 @@ impl ScriptedServer {
         self.login_messages().len()
     }
 
+    /// Has the next request answered with these tokens, whatever it is.
+    pub(super) fn answer_next(&self, tokens: &[u8]) {
+        *self.shared.next_answer.lock().unwrap() = Some(tokens.to_vec());
+    }
+
+    /// The packets of the last request, without their numbers.
+    pub(super) fn last_request(&self) -> Vec<Vec<u8>> {
+        self.shared.last_request.lock().unwrap().clone()
+    }
+
     /// The LOGIN7 messages received.
     pub(super) fn login_messages(&self) -> Vec<Vec<u8>> {
         self.shared.logins.lock().unwrap().clone()
@@ -70,8 +88,13 @@ impl ScriptedServer {
 
 async fn serve(mut socket: TcpStream, shared: Arc<Shared>) {
     let mut lose_commit = false;
-    while let Some((kind, payload)) = read_message(&mut socket).await {
+    while let Some(request) = read_packets(&mut socket).await {
+        let kind = request[0][0];
+        let payload: Vec<u8> = request.iter().flat_map(|packet| &packet[8..]).copied().collect();
+        *shared.last_request.lock().unwrap() = request;
+        let planned = shared.next_answer.lock().unwrap().take();
         let answer = match kind {
+            _ if planned.is_some() => planned.unwrap(),
             // Version and "encryption not supported".
             0x12 => vec![0, 0, 11, 0, 6, 1, 0, 17, 0, 1, 0xff, 16, 0, 0, 0, 0, 0, 2],
             0x10 => {
@@ -94,11 +117,7 @@ async fn serve(mut socket: TcpStream, shared: Arc<Shared>) {
             }
             _ => done(0),
         };
-        let mut packet = vec![4, 1];
-        packet.extend(u16::try_from(answer.len() + 8).unwrap().to_be_bytes());
-        packet.extend([0, 0, 1, 0]);
-        packet.extend(answer);
-        if socket.write_all(&packet).await.is_err() {
+        if socket.write_all(&packets(ANSWER, &answer).concat()).await.is_err() {
             return;
         }
     }
@@ -122,16 +141,17 @@ fn routed(port: u16) -> Vec<u8> {
     token(0xe3, [vec![20], size, value, vec![0, 0]].concat())
 }
 
-async fn read_message(socket: &mut TcpStream) -> Option<(u8, Vec<u8>)> {
-    let mut payload = Vec::new();
+async fn read_packets(socket: &mut TcpStream) -> Option<Vec<Vec<u8>>> {
+    let mut packets = Vec::new();
     loop {
         let mut header = [0; 8];
         socket.read_exact(&mut header).await.ok()?;
         let mut body = vec![0; usize::from(u16::from_be_bytes([header[2], header[3]])) - 8];
         socket.read_exact(&mut body).await.ok()?;
-        payload.extend(body);
+        header[6] = 0;
+        packets.push([&header, &body[..]].concat());
         if header[1] & 1 != 0 {
-            return Some((header[0], payload));
+            return Some(packets);
         }
     }
 }

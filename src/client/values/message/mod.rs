@@ -97,7 +97,7 @@ impl Message {
         };
         let message_type = row.take_text(at.message_type)?;
         Ok(Self {
-            kind: kind_of(&message_type, &body),
+            kind: MessageKind::of(&message_type, &body),
             conversation: row.get(at.conversation)?,
             group: row.get(at.group)?,
             sequence_number: row.get(at.sequence_number)?,
@@ -153,12 +153,15 @@ impl Message {
     }
 }
 
-fn kind_of(message_type: &str, body: &Body) -> MessageKind {
-    match message_type {
-        MessageTypeName::END_DIALOG => MessageKind::EndDialog,
-        MessageTypeName::DIALOG_TIMER => MessageKind::DialogTimer,
-        MessageTypeName::ERROR => MessageKind::Error(ErrorBody::read(body)),
-        _ => MessageKind::User,
+impl MessageKind {
+    /// What a message of that type is.
+    pub(crate) fn of(message_type: &str, body: &Body) -> Self {
+        match message_type {
+            MessageTypeName::END_DIALOG => MessageKind::EndDialog,
+            MessageTypeName::DIALOG_TIMER => MessageKind::DialogTimer,
+            MessageTypeName::ERROR => MessageKind::Error(ErrorBody::read(body)),
+            _ => MessageKind::User,
+        }
     }
 }
 

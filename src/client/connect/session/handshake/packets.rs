@@ -6,20 +6,22 @@ use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
 /// The kinds of message that a login knows.
-pub(super) const LOGIN: u8 = 0x10;
-pub(super) const TOKEN: u8 = 0x11;
-pub(super) const PRELOGIN: u8 = 0x12;
-pub(super) const ANSWER: u8 = 0x04;
+pub(in super::super) const LOGIN: u8 = 0x10;
+pub(in super::super) const TOKEN: u8 = 0x11;
+pub(in super::super) const PRELOGIN: u8 = 0x12;
+pub(in super::super) const ANSWER: u8 = 0x04;
 
-const HEADER: usize = 8;
+/// Bytes before the content of a packet.
+pub(in super::super) const HEADER: usize = 8;
 /// The size of a packet until both sides have agreed on another.
 const PACKET: usize = 4096;
-const LAST: u8 = 1;
+/// The flag of the packet that ends its message.
+pub(in super::super) const LAST: u8 = 1;
 /// No answer to a login comes near it.
 const LONGEST_MESSAGE: usize = 1 << 20;
 
 /// The packets of a message, each with its header.
-pub(super) fn packets(kind: u8, message: &[u8]) -> Vec<Bytes> {
+pub(in super::super) fn packets(kind: u8, message: &[u8]) -> Vec<Bytes> {
     let count = message.len().div_ceil(PACKET - HEADER).max(1);
     let packet = |number: usize| {
         let start = number * (PACKET - HEADER);
@@ -33,7 +35,9 @@ pub(super) fn packets(kind: u8, message: &[u8]) -> Vec<Bytes> {
 }
 
 /// Reads a message to its end, and nothing beyond it.
-pub(super) async fn read_message(stream: &mut (impl AsyncRead + Unpin)) -> io::Result<(u8, Vec<u8>)> {
+pub(in super::super) async fn read_message(
+    stream: &mut (impl AsyncRead + Unpin),
+) -> io::Result<(u8, Vec<u8>)> {
     let mut message = Vec::new();
     loop {
         let mut header = [0; HEADER];

@@ -1,4 +1,4 @@
-//! TLS as the driver does it, for the logins it cannot do: the same versions, the same certificates trusted.
+//! TLS below the driver, with the same certificates trusted as inside it.
 
 use std::io;
 use std::path::Path;
@@ -16,7 +16,7 @@ use tokio_rustls::rustls::{
     ClientConfig, DigitallySignedStruct, Error as TlsError, RootCertStore, SignatureScheme, version,
 };
 
-use super::super::certificate;
+use super::super::{certificate, driver_errors};
 use super::tunnel::Tunnel;
 use crate::client::error::{Error, ErrorKind, Result};
 
@@ -86,7 +86,7 @@ fn roots(file: Option<&Path>) -> Result<RootCertStore> {
     let unreadable = |reason: String| {
         Error::new(
             ErrorKind::Tls,
-            format!("the certificate file {} cannot be used: {reason}", file.display()),
+            format!("the file in 'ServerCertificate' cannot be used: {}: {reason}", file.display()),
         )
     };
     let bytes = std::fs::read(file).map_err(|error| unreadable(error.to_string()))?;
@@ -107,8 +107,9 @@ fn failed_handshake(error: io::Error) -> Error {
         Some(TlsError::InvalidCertificate(complaint)) => {
             Error::new(ErrorKind::Tls, certificate::explain_complaint(&complaint.to_string()))
         }
+        Some(alert @ TlsError::AlertReceived(_)) => driver_errors::handshake_refused(&alert.to_string()),
         Some(reason) => Error::new(ErrorKind::Tls, certificate::explain(&reason.to_string())),
-        None => Error::new(ErrorKind::Connect, "the server broke off the TLS handshake").with_cause(error),
+        None => driver_errors::handshake_broken_off(error),
     }
 }
 

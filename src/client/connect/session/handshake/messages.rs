@@ -1,4 +1,4 @@
-//! What a login with a ticket changes in the driver's messages, and what it reads in the server's (MS-TDS
+//! What a login changes in the driver's messages, and what it reads in the server's (MS-TDS
 //! 2.2.6.4, 2.2.6.5).
 //!
 //! Pure: messages in and out, without their packets.
@@ -7,7 +7,7 @@ use crate::client::error::{Error, ErrorKind, Result};
 
 /// How a connection is encrypted, as both sides write it in PRELOGIN.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Encryption {
+pub(in super::super) enum Encryption {
     /// The login only.
     Off = 0,
     /// Everything.
@@ -19,7 +19,7 @@ pub(super) enum Encryption {
 }
 
 /// The answer of a server without encryption, for the driver: version, encryption, and the end of the list.
-pub(super) const PRELOGIN_WITHOUT_ENCRYPTION: [u8; 18] =
+pub(in super::super) const PRELOGIN_WITHOUT_ENCRYPTION: [u8; 18] =
     [0, 0, 11, 0, 6, 1, 0, 17, 0, 1, 0xff, 16, 0, 0, 0, 0, 0, Encryption::NotSupported as u8];
 
 const VERSION_OPTION: u8 = 0;
@@ -35,7 +35,7 @@ fn place_of_encryption(prelogin: &[u8]) -> Option<usize> {
 }
 
 /// The driver's PRELOGIN, asking for this encryption.
-pub(super) fn asking_for(mut prelogin: Vec<u8>, encryption: Encryption) -> Vec<u8> {
+pub(in super::super) fn asking_for(mut prelogin: Vec<u8>, encryption: Encryption) -> Vec<u8> {
     if let Some(place) = place_of_encryption(&prelogin) {
         prelogin[place] = encryption as u8;
     }
@@ -43,7 +43,7 @@ pub(super) fn asking_for(mut prelogin: Vec<u8>, encryption: Encryption) -> Vec<u
 }
 
 /// What the server's PRELOGIN answers.
-pub(super) fn encryption_in(prelogin: &[u8]) -> Result<Encryption> {
+pub(in super::super) fn encryption_in(prelogin: &[u8]) -> Result<Encryption> {
     let value = match prelogin.first() {
         Some(&VERSION_OPTION) => place_of_encryption(prelogin).map(|place| prelogin[place]),
         _ => None,
@@ -66,7 +66,7 @@ const LONG_TOKEN_LENGTH: usize = 90;
 const TABLE_END: usize = 94;
 
 /// The driver's LOGIN7 without a user, with the token for the server at its end.
-pub(super) fn with_token(mut login: Vec<u8>, token: &[u8]) -> Result<Vec<u8>> {
+pub(in super::super) fn with_token(mut login: Vec<u8>, token: &[u8]) -> Result<Vec<u8>> {
     let Ok(place) = u16::try_from(login.len()) else {
         return Err(Error::config("the names in the connection string are too long for a login"));
     };
@@ -89,15 +89,15 @@ pub(super) fn with_token(mut login: Vec<u8>, token: &[u8]) -> Result<Vec<u8>> {
 
 /// What the server says to a login, as far as the token matters.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Answer<'a> {
+pub(in super::super) struct Answer<'a> {
     /// The server's own token, by which it proves who it is.
-    pub(super) token: Option<&'a [u8]>,
+    pub(in super::super) token: Option<&'a [u8]>,
     /// Whether the login is decided; otherwise the server waits for another token.
-    pub(super) is_final: bool,
+    pub(in super::super) is_final: bool,
 }
 
 /// Reads the tokens before the decision. All of them begin with their length.
-pub(super) fn answer(message: &[u8]) -> Answer<'_> {
+pub(in super::super) fn answer(message: &[u8]) -> Answer<'_> {
     const SERVER_TOKEN: u8 = 0xed;
     const ENVIRONMENT_CHANGE: u8 = 0xe3;
     const INFO: u8 = 0xab;

@@ -1,0 +1,154 @@
+//! The library's own SEND and RECEIVE, written to the connection and read from it without the driver, which
+//! copies every byte by itself and takes several times as long for a message.
+//!
+//! The driver stays the judge of the protocol. A request has the very content that the driver would send. An
+//! answer is read here only if it holds nothing but rows of a few plain types; any other, one with an error
+//! for instance, is replayed to the driver whole. The two share one fact, the descriptor of the open
+//! transaction, and it changes hands by a replay, too. Nothing here knows the state of a session.
+
+mod answer;
+mod cell;
+mod messages;
+mod payload;
+mod request;
+#[cfg(test)]
+mod tests;
+
+use std::io;
+
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+use super::handshake::packets::{ANSWER, HEADER, packets};
+use super::stream::Stream;
+use super::{Arrival, Driver, Response, driver_errors, driver_requests};
+use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::values::Message;
+use payload::Progress;
+
+pub(super) use request::Request;
+
+/// An answer is held whole before it is read, so a longer one is left to the driver.
+const LONGEST_ANSWER: usize = 4 << 20;
+/// A larger buffer is not kept for the next request.
+const KEPT_BUFFER: usize = 256 << 10;
+/// Room for one read, at least.
+const READ: usize = 2 << 10;
+/// No server agrees to larger packets.
+const LARGEST_PACKET: usize = 32 << 10;
+
+/// What every request has to say of the open transaction (MS-TDS 2.2.5.3.2); zeros without one.
+type Descriptor = [u8; 8];
+
+/// The way past the driver of one connection.
+pub(super) struct Direct {
+    stream: Stream,
+    /// As the server has agreed; asked of the driver at the first request.
+    packet_size: Option<usize>,
+    /// `None` while only the driver knows.
+    transaction: Option<Descriptor>,
+    /// The packets of the request, then those of its answer.
+    buffer: Vec<u8>,
+    /// Messages that are done with, whose memory the next ones take over.
+    spent: Vec<Message>,
+}
+
+impl Direct {
+    pub(super) fn new(stream: Stream) -> Self {
+        Self { stream, packet_size: None, transaction: None, buffer: Vec::new(), spent: Vec::new() }
+    }
+
+    /// Sends a request and reads its answer to the end. Row counts are not kept.
+    pub(super) async fn run(
+        &mut self,
+        request: Request<'_>,
+        driver: &mut Driver,
+        arrival: &Arrival,
+    ) -> Result<Response> {
+        let (packet_size, transaction) = match self.packet_size.zip(self.transaction) {
+            Some(known) => known,
+            None => Box::pin(self.take_over(driver)).await?,
+        };
+        if request.write(transaction, packet_size, &mut self.buffer).is_none() {
+            self.hand_back(driver).await?;
+            return Box::pin(request.through(driver, arrival)).await;
+        }
+        self.send(packet_size).await.map_err(driver_errors::lost)?;
+        let is_whole = self.receive(packet_size, arrival).await.map_err(driver_errors::lost)?;
+        let spent = std::mem::take(&mut self.spent);
+        let Some(answer) = is_whole.then(|| answer::read(&self.buffer, transaction, spent)).flatten() else {
+            return Box::pin(self.leave_answer_to(driver, arrival)).await;
+        };
+        if self.buffer.capacity() > KEPT_BUFFER {
+            self.buffer = Vec::new();
+        }
+        self.transaction = Some(answer.transaction);
+        Ok(answer.into_response())
+    }
+
+    /// Tells the driver which transaction is open, before it is used again.
+    pub(super) async fn hand_back(&mut self, driver: &mut Driver) -> Result<()> {
+        let Some(transaction) = self.transaction.take() else { return Ok(()) };
+        Box::pin(self.rehearse(driver, "", &answer::telling(transaction))).await
+    }
+
+    /// Offers the memory of these messages to those of the next request.
+    pub(super) fn reuse(&mut self, spent: Vec<Message>) {
+        self.spent = spent;
+    }
+
+    /// Learns the transaction from a request that the driver would send, and the first time the size of
+    /// packets, from one that fills a packet.
+    async fn take_over(&mut self, driver: &mut Driver) -> Result<(usize, Descriptor)> {
+        let text = " ".repeat(if self.packet_size.is_none() { LARGEST_PACKET / 2 } else { 0 });
+        self.rehearse(driver, &text, &answer::NOTHING).await?;
+        let (length, transaction) = request::headers_of(&self.stream.overheard())
+            .ok_or_else(|| Error::new(ErrorKind::Protocol, "the driver's request is not understood"))?;
+        Ok((*self.packet_size.get_or_insert(length), *self.transaction.insert(transaction)))
+    }
+
+    /// A request of the driver that the server never hears of.
+    async fn rehearse(&self, driver: &mut Driver, text: &str, answer: &[u8]) -> Result<()> {
+        self.stream.replay(packets(ANSWER, answer));
+        driver_requests::batch(driver, text, &Arrival::default()).await.map(drop)
+    }
+
+    /// The driver reads what has come of the answer, and the rest from the server.
+    async fn leave_answer_to(&mut self, driver: &mut Driver, arrival: &Arrival) -> Result<Response> {
+        self.hand_back(driver).await?;
+        self.stream.replay([std::mem::take(&mut self.buffer).into()]);
+        driver_requests::batch(driver, "", arrival).await
+    }
+
+    /// With TLS each packet begins a record, as it does from the driver.
+    async fn send(&mut self, packet_size: usize) -> io::Result<()> {
+        let at_once = if self.stream.is_encrypted() { packet_size } else { usize::MAX };
+        for part in self.buffer.chunks(at_once) {
+            self.stream.write_all(part).await?;
+            self.stream.flush().await?;
+        }
+        Ok(())
+    }
+
+    /// Reads the answer into the buffer; whether that is all of it. Of one that breaks off the driver may
+    /// still make out the reason.
+    async fn receive(&mut self, packet_size: usize, arrival: &Arrival) -> io::Result<bool> {
+        self.buffer.clear();
+        let mut checked = 0;
+        while self.buffer.len() < LONGEST_ANSWER {
+            self.buffer.reserve(READ);
+            match self.stream.read_buf(&mut self.buffer).await {
+                Ok(0) | Err(_) if self.buffer.len() > HEADER => break,
+                Ok(0) => return Err(io::ErrorKind::UnexpectedEof.into()),
+                read => read?,
+            };
+            match payload::progress(&self.buffer[checked..]) {
+                Progress::Ended => return Ok(true),
+                Progress::Odd => break,
+                Progress::GoesOn { whole_packets } => checked += whole_packets,
+            }
+            // Less than a full packet may come before a WAITFOR begins to wait.
+            arrival.note(checked >= packet_size);
+        }
+        Ok(false)
+    }
+}

@@ -1,0 +1,86 @@
+//! The content of an answer, read where it lies between the headers of its packets (MS-TDS 2.2.3).
+//!
+//! Pure. It must not know tokens.
+
+use super::super::handshake::packets::{ANSWER, HEADER, LAST};
+
+/// How far an answer has come.
+pub(super) enum Progress {
+    /// Its last packet ends with the last byte.
+    Ended,
+    /// So many bytes are whole packets.
+    GoesOn { whole_packets: usize },
+    /// These are not the packets of one answer.
+    Odd,
+}
+
+/// Looks at the headers of the packets that have arrived.
+pub(super) fn progress(arrived: &[u8]) -> Progress {
+    let mut rest = arrived;
+    while let [kind, status, high, low, ..] = *rest {
+        let length = usize::from(u16::from_be_bytes([high, low]));
+        if kind != ANSWER || length < HEADER {
+            return Progress::Odd;
+        }
+        let Some(after) = rest.get(length..) else { break };
+        if status & LAST != 0 {
+            return if after.is_empty() { Progress::Ended } else { Progress::Odd };
+        }
+        rest = after;
+    }
+    Progress::GoesOn { whole_packets: arrived.len() - rest.len() }
+}
+
+/// A place in whole packets. Every read is `None` beyond their end.
+pub(super) struct Payload<'a> {
+    /// What is left of the packet in hand.
+    content: &'a [u8],
+    packets: &'a [u8],
+}
+
+impl<'a> Payload<'a> {
+    pub(super) fn new(packets: &'a [u8]) -> Self {
+        Self { content: &[], packets }
+    }
+
+    pub(super) fn u8(&mut self) -> Option<u8> {
+        self.array().map(u8::from_le_bytes)
+    }
+
+    pub(super) fn u16(&mut self) -> Option<u16> {
+        self.array().map(u16::from_le_bytes)
+    }
+
+    pub(super) fn array<const N: usize>(&mut self) -> Option<[u8; N]> {
+        if let Some((array, rest)) = self.content.split_first_chunk() {
+            self.content = rest;
+            return Some(*array);
+        }
+        let mut joined = Vec::new();
+        self.append(N, &mut joined)?;
+        joined.try_into().ok()
+    }
+
+    /// Adds the next bytes to `target`.
+    pub(super) fn append(&mut self, mut count: usize, target: &mut Vec<u8>) -> Option<()> {
+        while count > self.content.len() {
+            target.extend_from_slice(self.content);
+            count -= self.content.len();
+            self.next_packet()?;
+        }
+        target.extend_from_slice(self.content.split_off(..count)?);
+        Some(())
+    }
+
+    /// No fewer than the bytes that are left.
+    pub(super) fn most_left(&self) -> usize {
+        self.content.len() + self.packets.len()
+    }
+
+    fn next_packet(&mut self) -> Option<()> {
+        let [_, _, high, low, ..] = *self.packets else { return None };
+        self.content =
+            self.packets.split_off(..usize::from(u16::from_be_bytes([high, low])))?.get(HEADER..)?;
+        Some(())
+    }
+}
