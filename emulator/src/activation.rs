@@ -50,7 +50,7 @@ async fn run_in(
     let mut log = Log { procedure: request.procedure.clone(), queue: request.title(), last_error: None };
     let procedure = ProcedureName::Name(request.procedure.clone());
     session.call(ProcedureCall { procedure, parameters: Vec::new() }, &mut log, stop).await;
-    let open = instance.call(|core| core.trancount(id)) > 0;
+    let open = instance.look(|core| core.trancount(id)) > 0;
     drop(session);
     tell_end(instance, request, open, log.last_error.as_ref());
     if log.last_error.is_some() { TaskEnd::NotStarted } else { TaskEnd::Ran }

@@ -115,7 +115,7 @@ impl Session {
     /// Name of the current database.
     pub fn database(&self) -> String {
         let id = self.state.id;
-        self.state.instance.call(|core| database_name(core, id))
+        self.state.instance.look(|core| database_name(core, id))
     }
 
     fn open(instance: &Arc<Instance>, info: &LoginInfo) -> Result<Session, SqlError> {

@@ -75,6 +75,8 @@ pub(crate) struct Waiter {
 pub(crate) struct BrokerState {
     /// Monitors of the queues that have activation or a QUEUE_ACTIVATION notification.
     pub(crate) monitors: BTreeMap<QueueKey, Monitor>,
+    /// The monitored queues that had unread messages when they were last judged; no other has a deadline.
+    pub(crate) monitored_unread: Vec<QueueKey>,
     /// Sessions that wait on a queue, the longest waiting in front.
     pub(crate) waiters: BTreeMap<QueueKey, Vec<Waiter>>,
     /// Consecutive roll backs of transactions that had received from the queue (U-34).

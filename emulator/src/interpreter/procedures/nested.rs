@@ -60,7 +60,7 @@ impl Execution<'_> {
         (principal, fixed): (Principal, bool),
     ) -> Result<Option<SqlError>, Stop> {
         let session = self.state.id;
-        let own = self.state.instance.call(|core| core.principal(session));
+        let own = self.state.instance.look(|core| core.principal(session));
         if fixed {
             self.state.instance.call(|core| core.push_context(session, principal));
         } else if principal.database != own.database {
@@ -89,7 +89,7 @@ impl Execution<'_> {
         let before = Before {
             options: self.state.options.clone(),
             database: self.database_name(),
-            impersonations: self.state.instance.call(|core| core.context_depth(session)),
+            impersonations: self.state.instance.look(|core| core.context_depth(session)),
             in_procedure: self.in_procedure,
             module: std::mem::replace(&mut self.module, frame.module),
             trancount: self.trancount(),
@@ -115,7 +115,7 @@ impl Execution<'_> {
         if self.database_name() != before.database {
             self.change_database(&before.database)?;
         }
-        while self.state.instance.call(|core| core.context_depth(session)) > before.impersonations {
+        while self.state.instance.look(|core| core.context_depth(session)) > before.impersonations {
             self.engine(|core, call| core.revert(call))?;
         }
         Ok(())

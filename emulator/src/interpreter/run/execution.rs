@@ -286,7 +286,7 @@ impl<'a> Execution<'a> {
     /// `@@TRANCOUNT`
     pub(in crate::interpreter) fn trancount(&self) -> i32 {
         let session = self.state.id;
-        self.state.instance.call(|core| core.trancount(session))
+        self.state.instance.look(|core| core.trancount(session))
     }
 
     fn statement_done(&mut self, command: Command, count: Option<u64>, failed: bool) {

@@ -66,7 +66,7 @@ impl Execution<'_> {
     /// Name of the current database.
     pub(in crate::interpreter) fn database_name(&self) -> String {
         let session = self.state.id;
-        self.state.instance.call(|core| database_name(core, session))
+        self.state.instance.look(|core| database_name(core, session))
     }
 
     /// Tells the engine the options it needs.

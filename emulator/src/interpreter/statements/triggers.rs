@@ -159,7 +159,7 @@ async fn run_one(
     change: &TriggeredChange,
 ) -> Result<(), Stop> {
     let session = execution.state.id;
-    let transaction = execution.state.instance.call(|core| core.descriptor(session));
+    let transaction = execution.state.instance.look(|core| core.descriptor(session));
     let found = execution.operate(&mut Frame::bare(), |tx, _| Ok(find(trigger, tx))).await?;
     // An earlier trigger of the same change may have dropped this one.
     let Some((name, module, context)) = found else { return Ok(()) };
@@ -177,7 +177,7 @@ async fn run_one(
     execution.state.triggers = outer;
     // A transaction that the trigger has begun stays open: unlike a procedure's, it is no mistake.
     outcome?;
-    match execution.state.instance.call(|core| core.xact_state(session)) {
+    match execution.state.instance.look(|core| core.xact_state(session)) {
         0 => Err(errors::ended_in_trigger().into()),
         -1 => Err(errors::failed_in_trigger().into()),
         _ => Ok(()),

@@ -17,6 +17,7 @@ use super::event_notifications::QUEUE_ACTIVATION;
 use crate::engine::instance::core::Core;
 use crate::engine::state::ids::{DatabaseId, QueueKey};
 use crate::engine::state::queue::QueueState;
+use crate::stack::with_room;
 use crate::value::Timestamp;
 
 /// A row of `sys.dm_broker_queue_monitors` (spec 5.1).
@@ -71,19 +72,24 @@ impl Core {
     /// was not empty when the monitor was made calls at once.
     pub(super) fn judge_monitors(&mut self, now: Timestamp) {
         let queues: Vec<QueueKey> = self.broker.monitors.keys().copied().collect();
+        self.broker.monitored_unread.clear();
+
         for queue in queues {
             let view = self.queue_view(queue);
+            self.broker.monitored_unread.extend(view.unread.then_some(queue));
             let monitor = self.broker.monitors.get_mut(&queue);
             if monitor.is_some_and(|monitor| monitor.judge(view, now)) {
-                self.call_for_reader(queue, now);
+                // The commit of a notification judges all monitors again, so a burst nests.
+                with_room(|| self.call_for_reader(queue, now));
             }
         }
     }
 
     /// When a monitor has to be judged though nothing happens.
     pub(super) fn monitor_deadline(&self) -> Option<Timestamp> {
-        let monitors = self.broker.monitors.iter();
-        monitors.filter_map(|(queue, monitor)| monitor.deadline(self.queue_view(*queue))).min()
+        let deadline = |queue: &QueueKey| self.broker.monitors.get(queue)?.deadline(self.queue_view(*queue));
+
+        self.broker.monitored_unread.iter().filter_map(deadline).min()
     }
 
     fn call_for_reader(&mut self, queue: QueueKey, now: Timestamp) {
