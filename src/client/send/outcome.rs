@@ -104,10 +104,11 @@ pub(crate) fn decode(count: usize, response: Response) -> Result<SendAnswer> {
 fn read_rows(answer: &mut SendAnswer, results: Results) -> Result<bool> {
     let mut concluded = false;
     for row in results.into_rows() {
-        if let Ok(refused) = row.get::<i32>("refused") {
-            return Err(refusal(refused));
+        let has = |column: &str| row.columns().iter().any(|it| it == column);
+        if has("refused") {
+            return Err(refusal(row.get("refused")?));
         }
-        if row.value("position").is_ok() {
+        if has("position") {
             read_failure(answer, &row)?;
         } else {
             answer.rolled_back = row.get::<i32>("rolled_back")? != 0;

@@ -119,7 +119,8 @@ impl Arrival {
 
 /// One SQL connection.
 pub(crate) struct Session {
-    driver: Driver,
+    /// On the heap, since the pool moves a session several times for each loan.
+    driver: Box<Driver>,
     direct: Option<Direct>,
     state: State,
     in_transaction: bool,
@@ -166,7 +167,7 @@ impl Session {
     async fn log_in(options: &BrokerOptions, requests: RequestCounter) -> Result<Self> {
         let (driver, direct) = Box::pin(log_in::connect(options)).await?;
         let mut session = Self {
-            driver,
+            driver: Box::new(driver),
             direct,
             state: State::Clean,
             in_transaction: false,
