@@ -77,7 +77,7 @@ impl EventType {
             if current == group.number {
                 return true;
             }
-            number = ALL.iter().find(|event| event.number == current).and_then(|event| event.parent);
+            number = by_number(current).and_then(|event| event.parent);
         }
         false
     }
@@ -97,7 +97,7 @@ impl EventType {
             (Watched::Queue, source) => source == Source::Queue,
             (Watched::Server, source) => source != Source::Queue,
             (Watched::Database, Source::Ddl) => {
-                ALL.iter().find(|event| event.number == DATABASE_LEVEL).is_some_and(|group| self.is_in(group))
+                by_number(DATABASE_LEVEL).is_some_and(|group| self.is_in(group))
             }
             (Watched::Database, _) => false,
         }
@@ -105,8 +105,13 @@ impl EventType {
 
     /// The events it stands for: itself, or those of the group.
     pub(crate) fn events(&'static self) -> impl Iterator<Item = &'static EventType> {
-        ALL.iter().filter(|event| !event.is_group() && event.is_in(self))
+        let candidates = if self.is_group() { all() } else { std::slice::from_ref(self) };
+        candidates.iter().filter(|event| !event.is_group() && event.is_in(self))
     }
+}
+
+fn by_number(number: i32) -> Option<&'static EventType> {
+    ALL.binary_search_by_key(&number, |event| event.number).ok().map(|place| &ALL[place])
 }
 
 /// The entries of one line: a group, unless there is none, and what is directly in it.
