@@ -429,3 +429,18 @@ impl LongHandler for Long {
         Ok(())
     }
 }
+
+/// A reader whose transaction was doomed counts on another connection, when the next has the message already.
+#[tokio::test]
+async fn two_who_count_the_first_attempt_at_once_are_both_counted() {
+    let ground = Ground::start().await;
+    let dialog = ground.broker.dialog(&*ground.initiator, &*ground.target).contract(&*ground.contract);
+    let _dialog = dialog.begin_with(&ground.messages(1)).await.unwrap();
+    let message = ground.take(&ground.target_queue).await.remove(0);
+    let inserts = Trigger::statement().containing("INSERT INTO [ssbroker].[attempts]").times(2);
+    ground.embedded.emulator.faults().plan(inserts, Fault::Delay(Duration::from_millis(300)));
+    let count = || ground.broker.count_attempt(&message, "failed");
+    tokio::try_join!(count(), count()).unwrap();
+    let counted = ground.broker.batch("SELECT attempts FROM ssbroker.attempts").await.unwrap();
+    assert_eq!(counted.first_row().unwrap().get::<i32>(0).unwrap(), 2);
+}

@@ -91,15 +91,21 @@ pub(crate) fn exhausted_attempts(most: u32) -> Statement<'static> {
 }
 
 /// Counts one more attempt. One row: how many there are now.
+///
+/// Whoever counts after a roll back holds no lock on the message, so another may make the row in between. A
+/// lock on the range would keep those who count other messages waiting.
 pub(crate) fn count_attempt(message: &Message, reason: &str) -> Statement<'static> {
-    Statement::new(
+    let row = "conversation_handle = @handle AND message_sequence_number = @sequence";
+    let update = format!(
         "UPDATE [ssbroker].[attempts] SET attempts = attempts + 1, last_reason = @reason, last_attempt = \
-         SYSUTCDATETIME() WHERE conversation_handle = @handle AND message_sequence_number = @sequence; IF \
-         @@ROWCOUNT = 0 INSERT INTO [ssbroker].[attempts] (conversation_handle, message_sequence_number, \
-         attempts, last_reason, last_attempt) VALUES (@handle, @sequence, 1, @reason, SYSUTCDATETIME()); \
-         SELECT attempts FROM [ssbroker].[attempts] WHERE conversation_handle = @handle AND \
-         message_sequence_number = @sequence;",
-    )
+         SYSUTCDATETIME() WHERE {row};"
+    );
+    Statement::new(format!(
+        "{update} IF @@ROWCOUNT = 0 BEGIN TRY INSERT INTO [ssbroker].[attempts] (conversation_handle, \
+         message_sequence_number, attempts, last_reason, last_attempt) VALUES (@handle, @sequence, 1, \
+         @reason, SYSUTCDATETIME()); END TRY BEGIN CATCH IF ERROR_NUMBER() <> 2627 THROW; {update} END \
+         CATCH; SELECT attempts FROM [ssbroker].[attempts] WHERE {row};"
+    ))
     .bind_message(message)
     .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
