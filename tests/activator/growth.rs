@@ -8,6 +8,7 @@ use ssbroker::activator::Record;
 use ssbroker::activator::journal::Journal;
 use ssbroker::activator::launch::Outcome;
 use ssbroker::client::QueueName;
+use ssbroker_emulator::{Fault, Trigger};
 use std::time::Duration;
 use tempfile::TempDir;
 
@@ -61,6 +62,19 @@ async fn a_hundred_notifications_are_a_hundred_processes_and_none_is_left_in_the
         replay.running.is_empty() && replay.unfinished.is_empty() && replay.kept.is_empty(),
         "{replay:?}"
     );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_notifications_of_many_queues_share_one_commit() {
+    let queues = ["A", "B", "C", "D"];
+    let (state, site) = (TempDir::new().unwrap(), Site::new(&queues).await);
+    for queue in queues {
+        site.send(queue, 1).await;
+    }
+    site.embedded.emulator.faults().plan(Trigger::commit().nth(2), Fault::Delay(Duration::from_secs(600)));
+    let daemon = site.daemon(state.path(), &queues.map(|it| shell(it, "exec sleep 300", "max = 1")).concat());
+    site.drained("Notifications").await;
+    assert_eq!(daemon.launched(4).await.len(), 4);
 }
 
 /// Case C116: all messages are on one conversation, so a second reader is of no use. One is tried, since the

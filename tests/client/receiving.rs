@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use ssbroker::client::{ErrorKind, QueueName, Receive, Receiver};
+use ssbroker::client::{Broker, ErrorKind, QueueName, Receive, Receiver};
 
 use super::objects::Objects;
 
@@ -49,6 +49,25 @@ async fn a_batch_is_gone_after_its_commit_and_back_after_a_give_back_or_a_drop()
     assert_eq!(texts(&batch), ["0", "1"]);
     batch.commit().await.unwrap();
     assert_eq!(objects.waiting().await, ["2"]);
+}
+
+#[tokio::test]
+async fn further_groups_are_given_back_and_committed_with_their_batch() {
+    let objects = objects().await;
+    objects.send(0, 1).await;
+    objects.send(1, 2).await;
+    let mut receiver = objects.receiver(10).await;
+    for (commits, left) in [(false, 2), (true, 0)] {
+        let mut batch = receiver.next().await.unwrap();
+        assert_ne!(batch.receive_more().await.unwrap()[0].group, batch.messages()[0].group);
+        batch.undo().await.unwrap();
+        assert!(batch.receive_more().await.unwrap().is_empty());
+        if commits { batch.commit().await } else { batch.give_back().await }.unwrap();
+        assert_eq!(objects.waiting().await.len(), left);
+    }
+    objects.send(0, 1).await;
+    let mut limited = objects.receive().max_body(10).open().await.unwrap();
+    assert_eq!(limited.next().await.unwrap().receive_more().await.unwrap_err().kind(), ErrorKind::Config);
 }
 
 #[tokio::test]
@@ -252,5 +271,35 @@ async fn c048_codes_below_one_and_long_texts_are_refused_and_the_rest_arrives_as
         let received = objects.take(&objects.initiator_queue).await;
         let ssbroker::client::MessageKind::Error(error) = &received[0].kind else { panic!("{received:?}") };
         assert_eq!((error.code, error.description.as_str()), (code, text));
+    }
+}
+
+#[tokio::test]
+async fn bodies_arrive_whole_with_and_without_tls_and_direct_requests() {
+    let backend = crate::support::start().await;
+    let objects = Objects::create(backend.clone()).await;
+    let mut sent = objects.messages(6);
+    for (message, length) in sent.iter_mut().zip([0, 1, 8_000, 8_001, 100_000, 7]) {
+        message.body = (0..length).map(|at| (at % 251) as u8).collect::<Vec<_>>().into();
+    }
+    for (encrypt, direct, size) in
+        [(true, true, 512), (true, true, 16_000), (true, false, 4_096), (false, true, 512)]
+    {
+        let keywords = format!(
+            "Encrypt={encrypt};TrustServerCertificate=true;Direct Requests={direct};Packet Size={size}"
+        );
+        let broker = Broker::connect(&format!("{};{keywords}", backend.connection_string())).await.unwrap();
+        let dialog = broker.dialog(&*objects.initiator, &*objects.target).contract(&*objects.contract);
+        let _dialog = dialog.begin_with(&sent).await.unwrap();
+        let mut receiver = broker.receive(objects.queue()).max_messages(2).open().await.unwrap();
+        let mut next = Some(receiver.next().await.unwrap());
+        for pair in sent.chunks(2) {
+            let batch = next.unwrap();
+            assert!(
+                batch.messages().iter().map(|it| &it.body).eq(pair.iter().map(|it| &it.body)),
+                "{keywords}"
+            );
+            next = batch.commit_and_next().await.unwrap();
+        }
     }
 }

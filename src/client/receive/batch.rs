@@ -50,7 +50,7 @@ pub(super) enum Order {
 /// in the transaction is undone.
 #[derive(Debug)]
 pub struct Batch {
-    spec: Box<ReceiveSpec>,
+    pub(super) spec: Box<ReceiveSpec>,
     queue: String,
     messages: Vec<Message>,
     earlier: Earlier,

@@ -10,6 +10,7 @@ mod at_most_once;
 mod batch;
 mod commit_answer;
 mod connection;
+mod more;
 mod overdue;
 mod received;
 mod receiver;

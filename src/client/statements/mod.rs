@@ -53,6 +53,7 @@ pub(crate) use pending::{
 pub(crate) use receiving::{
     BEFORE_HANDLING, Bodies, COMMIT, GIVE_BACK, GIVE_BACK_AND_GO_ON, ROLL_BACK, ReceiveSpec, Selection,
     TRANSACTION_STATE, UNDO_HANDLING, commit_and_receive, receive, receive_at_most_once, receive_fewer,
+    receive_more,
 };
 pub(crate) use requests::{
     Remembered, WAITERS_TABLES, conclude_request, conversation_exists, forget_old_requests, forget_request,

@@ -168,6 +168,15 @@ pub(crate) fn receive(spec: &ReceiveSpec, wait: Option<Duration>) -> String {
     )
 }
 
+/// Takes what else is ready in the transaction that is open, and nothing without one.
+pub(crate) fn receive_more(spec: &ReceiveSpec) -> String {
+    format!(
+        "IF XACT_STATE() = 1 BEGIN SAVE TRANSACTION {BEFORE_HANDLING}; {}; END; SAVE TRANSACTION \
+         {BEFORE_HANDLING};",
+        spec.take(None)
+    )
+}
+
 /// Takes messages, or waits for some, without a transaction that outlives it.
 pub(crate) fn receive_at_most_once(spec: &ReceiveSpec, wait: Duration) -> String {
     format!("{};", spec.take(Some(wait)))

@@ -189,6 +189,7 @@ fn receiving_texts() -> Vec<String> {
         texts.push(commit_and_receive(&spec));
         texts.push(receive_fewer(&spec, group, 1));
     }
+    texts.push(receive_more(&ReceiveSpec::new(queue.clone())));
     texts.push(receive_at_most_once(&ReceiveSpec::new(queue), Duration::from_secs(1)));
     texts.extend([COMMIT, GIVE_BACK, GIVE_BACK_AND_GO_ON, UNDO_HANDLING].map(str::to_owned));
     texts.extend([TRANSACTION_STATE, ROLL_BACK, MESSAGE_TABLES].map(str::to_owned));
@@ -524,7 +525,8 @@ async fn what_is_received_inside_a_transaction_is_not_received_without_one() {
     let (handle, group) =
         (row.get("conversation_handle").unwrap(), row.get("conversation_group_id").unwrap());
     let fewer = receive_fewer(&ReceiveSpec::new(queue.clone()), ConversationGroup::from_uuid(group), 1);
-    for (text, number) in [(fewer, 3903), (take_cause(&queue, handle), 628)] {
+    let more = receive_more(&ReceiveSpec::new(queue.clone()));
+    for (text, number) in [(fewer, 3903), (more, 628), (take_cause(&queue, handle), 628)] {
         assert_eq!(broker.batch(&text).await.unwrap_err().server_number(), Some(number), "{text}");
         assert_eq!(broker.execute(look, &[]).await.unwrap().into_rows().len(), 1, "{text}");
     }

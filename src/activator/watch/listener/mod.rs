@@ -17,6 +17,7 @@ use crate::activator::show::status::{Board, ListenerState};
 use crate::activator::text::errors;
 use crate::client::{self, Backoff, Batch, Connectivity, Error, ErrorKind, QueueName, Receiver, ServiceName};
 use incoming::Incoming;
+use std::collections::VecDeque;
 use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
@@ -29,6 +30,8 @@ const REFUSED: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_sec
 const SETTLED: Duration = Duration::from_secs(1);
 /// Most notifications in one transaction.
 const BATCH: u32 = 32;
+/// A transaction takes no further notifications once it has so many.
+const IN_ONE_TRANSACTION: usize = 256;
 
 /// The task of one notification service.
 #[derive(Debug)]
@@ -110,9 +113,13 @@ impl Listener {
 
     /// Acts on every message and commits. Whatever fails before the commit gives the messages back, and they
     /// come again.
+    ///
+    /// Each queue's notifications are a conversation group of their own, and a commit waits for the disk. So
+    /// all that are ready share one.
     async fn deliver(&self, mut batch: Batch) -> client::Result<()> {
         let mut outcomes = Vec::new();
-        for message in batch.take_messages() {
+        let mut messages = VecDeque::from(batch.take_messages());
+        while let Some(message) = messages.pop_front() {
             match Incoming::read(self.index, message) {
                 Incoming::Event(event) => {
                     outcomes.push(self.events.send(event, Until::Safe).await.map_err(not_handled)?);
@@ -126,6 +133,9 @@ impl Listener {
                     );
                     batch.end(conversation).await?;
                 }
+            }
+            if messages.is_empty() && outcomes.len() < IN_ONE_TRANSACTION {
+                messages = batch.receive_more().await?.into();
             }
         }
         for outcome in outcomes {

@@ -80,8 +80,11 @@ impl Board {
     pub(crate) fn count(&self, supervisor: &Supervisor) {
         let (mut state, now, at) = (self.lock(), SystemTime::now(), Instant::now());
         let mut changed = false;
-        for count in supervisor.counts() {
-            let Some(app) = state.app(count.app) else { continue };
+        for (place, count) in supervisor.counts().enumerate() {
+            // Both have the order of the configuration, and this stands before every launch.
+            let is_in_place = state.apps.get(place).is_some_and(|board| board.app.name == count.app);
+            let app = if is_in_place { state.apps.get_mut(place) } else { state.app(count.app) };
+            let Some(app) = app else { continue };
             let before = app.handlers;
             app.count(&count, now, at);
             changed |= app.handlers != before;

@@ -1,0 +1,37 @@
+//! Several receives in the transaction of one batch.
+
+use super::batch::Batch;
+use super::received::Received;
+use crate::client::error::{Error, Result};
+use crate::client::statements::{self, Bodies};
+use crate::client::telemetry;
+use crate::client::values::Message;
+
+impl Batch {
+    /// Receives once more in the same transaction, without waiting: further messages of this conversation
+    /// group, or those of another; none when nothing is ready. They are committed or given back with the batch,
+    /// so many small groups share one commit. What was done before is beyond [`undo`](Batch::undo).
+    ///
+    /// # Errors
+    /// The server's; [`Config`](crate::client::ErrorKind::Config) for a receiver with
+    /// [`max_body`](crate::client::Receive::max_body). After an error, or when the future was dropped, give the
+    /// batch back: a commit would take messages that nobody has seen.
+    pub async fn receive_more(&mut self) -> Result<Vec<Message>> {
+        if self.spec.bodies != Bodies::All {
+            return Err(Error::config(
+                "a receiver with max_body receives once for each batch: use commit_and_next",
+            ));
+        }
+        let text = statements::receive_more(&self.spec);
+        let received = self
+            .on_session(move |session| {
+                Box::pin(async move { Received::of(session.batch_directly(&text).await?) })
+            })
+            .await?;
+        self.afterwards.keep();
+        if !received.is_empty() {
+            telemetry::received(self.queue(), received.messages.len());
+        }
+        Ok(received.messages)
+    }
+}
