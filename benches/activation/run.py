@@ -107,10 +107,19 @@ def measure_ssbroker(program, places, child, ballast):
         return {**results, "from_send_ms": results["one_ms"], "one_ms": quantiles(one_by_one(tapped))}
 
 
+def table(results, names):
+    lines = ["| | request to main() | to the floor | all of a burst alive | memory, idle |", "|---|---:|---:|---:|---:|"]
+    for name in names:
+        one, every, memory = results[name]["one_ms"]["p50"], results[name]["burst_ms"]["median"], results[name]["idle"]["rss_mib"]
+        lines.append(f"| {name} | {one:.2f} ms | {one / results['floor']['one_ms']['p50']:.2f} | {every:.0f} ms | {memory:.0f} MiB |")
+    return "\n".join(lines)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("ssbroker", type=os.path.abspath)
     parser.add_argument("--places", type=int, default=100, help="queues, programs or watchers (100)")
+    parser.add_argument("--table", action="store_true", help="a table of the medians instead of JSON")
     arguments = parser.parse_args()
     child, ballast, floor = compiled()
     programs = {
@@ -123,7 +132,7 @@ def main():
     for name in ["ssbroker", "floor"]:
         own = results[name]["one_ms"]["p50"]
         results[f"d1_ratio_to_{name}"] = {other: round(results[other]["one_ms"]["p50"] / own, 1) for other in programs}
-    print(json.dumps(results, indent=1))
+    print(table(results, ["ssbroker", *programs]) if arguments.table else json.dumps(results, indent=1))
 
 
 if __name__ == "__main__":

@@ -1,11 +1,12 @@
 //! Messages per second and processor time for each, beside what a user would take instead.
 //!
-//! `cargo bench --bench messages` prints one table of one run: pymssql, python-tds, mssql-python and tedious do the same work
-//! over TCP against the same embedded broker, and a ping-pong of a thousand bytes over loopback is the floor. They are taken
-//! from PyPI and npm into `target`, with pinned versions; without Python or Node.js their rows are missing.
+//! `cargo bench --bench messages` prints the tables of `docs/performance.md`: pymssql, python-tds, mssql-python and tedious do
+//! the same work over TCP against the same embedded broker, and a ping-pong of a thousand bytes over loopback is the floor.
+//! They are taken from PyPI and npm into `target`, with pinned versions; without Python or Node.js their rows are missing.
 //!
-//! Everything measured is a process of its own. They are also what a profiler is given: `serve` prints a connection string,
-//! `one`, `send`, `drain` and `wake` take that string and a number of messages, `pong` and `ping` are the floor.
+//! Everything measured is a process of its own. They are also what a profiler is given: `set-up` takes the connection string
+//! of an `ssbroker emulator`; `one`, `send`, `fill`, `drain`, `cycle` and `wake` take that and a number of messages; `pong`,
+//! `ping` and `ping-idle` are the floor. Activation is measured by `benches/activation`.
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -25,6 +26,10 @@ type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 const ONE_BY_ONE: usize = 20_000;
 const BATCHED: usize = 200_000;
 const WOKEN: usize = 500;
+/// Every figure is the median of so many.
+const ROUNDS: usize = 5;
+
+const PROGRAM: &str = env!("CARGO_BIN_EXE_ssbroker");
 
 const PYTHON: [&str; 3] = ["pymssql", "python-tds", "mssql-python"];
 
@@ -36,72 +41,130 @@ fn main() -> Outcome {
     }
 }
 
-/// Messages per second, and microseconds of processor time for each.
-#[derive(Clone, Copy)]
-struct Measured(f64, f64);
+/// The numbers that a program has printed.
+type Measured = Vec<f64>;
 
 fn compare() -> Outcome {
-    let this = std::env::current_exe()?;
-    let own = |role: &str, to: &str, count: usize| {
-        measured(Command::new(&this).args([role, to, &count.to_string()]))
-    };
+    let floor = Server::start(Command::new(std::env::current_exe()?).arg("pong"))?;
+    let server = Server::broker()?;
+    throughput(&server.address, &floor.address)?;
+    let [wake, ping] =
+        medians(|| Ok([own("wake", &server.address, WOKEN)?, own("ping-idle", &floor.address, WOKEN)?]))?;
     println!(
-        "| 1 KB messages | SEND, one a request | CPU | SEND, 100 a request | CPU | RECEIVE, 100 a request | CPU |"
+        "\nSEND to handler, idle: {:.0} us; a ping-pong after the same pause: {:.0} us",
+        wake[0], ping[0]
     );
-    println!("|---|---:|---:|---:|---:|---:|---:|");
-    let server = Server::start(&this, "serve")?;
-    let one = own("one", &server.address, ONE_BY_ONE)?;
-    let batched = own("send", &server.address, BATCHED)?;
-    row("ssbroker", Some(one), Some(batched), Some(own("drain", &server.address, ONE_BY_ONE + BATCHED)?));
-    for peer in peers()? {
-        let part = |what: &str| measured(peer.command(&server.address, what, ONE_BY_ONE).as_mut());
-        row(peer.name, Some(part("send")?), None, Some(part("drain")?));
+    depth()?;
+    println!();
+    let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("benches/activation/run.py");
+    if !Command::new("python3").arg(script).args([PROGRAM, "--table"]).status().is_ok_and(|it| it.success()) {
+        eprintln!("activation cannot be measured: it takes Linux, Python and a C compiler");
     }
-    let floor = Server::start(&this, "pong")?;
-    row("ping-pong over loopback", Some(own("ping", &floor.address, ONE_BY_ONE)?), None, None);
-    let Measured(median, cpu) = own("wake", &server.address, WOKEN)?;
-    println!("\nSEND to handler, idle: {median:.0} us (median), {cpu:.0} us of processor time");
     Ok(())
 }
 
-fn row(name: &str, one: Option<Measured>, batched: Option<Measured>, received: Option<Measured>) {
-    let cells = [one, batched, received].map(|cell| match cell {
-        Some(Measured(rate, cpu)) => format!("{rate:.0}/s | {cpu:.1} us"),
-        None => " | ".to_owned(),
-    });
-    println!("| {name} | {} |", cells.join(" | "));
+fn throughput(server: &str, floor: &str) -> Outcome {
+    println!(
+        "| 1 KB messages | SEND, one a request | CPU | SEND, 100 a request | CPU | RECEIVE, 100 a request | CPU | allocations |"
+    );
+    println!("|---|---:|---:|---:|---:|---:|---:|---:|");
+    for (name, to) in [
+        ("ssbroker", server),
+        ("ssbroker, `Direct Requests=false`", &format!("{server};Direct Requests=false")),
+    ] {
+        let all = ONE_BY_ONE + BATCHED;
+        row(
+            name,
+            medians(|| Ok([own("one", to, ONE_BY_ONE)?, own("send", to, BATCHED)?, own("drain", to, all)?]))?,
+        );
+    }
+    for peer in peers()? {
+        let part = |what: &str| measured(peer.command(server, what, ONE_BY_ONE).as_mut());
+        row(peer.name, medians(|| Ok([part("send")?, Vec::new(), part("drain")?]))?);
+    }
+    row(
+        "ping-pong over loopback",
+        medians(|| Ok([own("ping", floor, ONE_BY_ONE)?, Vec::new(), Vec::new()]))?,
+    );
+    Ok(())
 }
 
-/// Runs a program that prints two numbers.
+/// What a message costs on its way through a short queue and a long one.
+fn depth() -> Outcome {
+    let (short, long) = (Server::broker()?, Server::broker()?);
+    own("fill", &short.address, 1_000)?;
+    own("fill", &long.address, 1_000_000)?;
+    let rates =
+        medians(|| Ok([own("cycle", &short.address, BATCHED)?, own("cycle", &long.address, BATCHED)?]))?;
+    let [short, long] = rates.map(|rate| 1e6 / rate[0]);
+    println!("A message sent and received: {short:.1} us beside 1,000 others, {long:.1} us beside 1,000,000");
+    Ok(())
+}
+
+fn row(name: &str, parts: [Measured; 3]) {
+    let allocations = parts[2].get(2).map_or_else(String::new, |each| format!("{each:.1}"));
+    let cells = parts.map(|cell| match cell[..] {
+        [rate, cpu, ..] => format!("{rate:.0}/s | {cpu:.1} us"),
+        _ => " | ".to_owned(),
+    });
+    println!("| {name} | {} | {allocations} |", cells.join(" | "));
+}
+
+/// The median of each number of each part of a round.
+fn medians<const N: usize>(round: impl Fn() -> Outcome<[Measured; N]>) -> Outcome<[Measured; N]> {
+    let rounds = (0..ROUNDS).map(|_| round()).collect::<Outcome<Vec<_>>>()?;
+    let median = |part: usize, at: usize| {
+        let mut numbers: Vec<f64> = rounds.iter().map(|round| round[part][at]).collect();
+        numbers.sort_by(f64::total_cmp);
+        numbers[ROUNDS / 2]
+    };
+    Ok(std::array::from_fn(|part| (0..rounds[0][part].len()).map(|at| median(part, at)).collect()))
+}
+
+fn own(role: &str, to: &str, count: usize) -> Outcome<Measured> {
+    measured(Command::new(std::env::current_exe()?).args([role, to, &count.to_string()]))
+}
+
 fn measured(command: &mut Command) -> Outcome<Measured> {
     let output = command.stderr(Stdio::inherit()).output()?;
-    let text = String::from_utf8(output.stdout)?;
-    let mut numbers = text.split_whitespace().map(str::parse::<f64>);
-    match (numbers.next(), numbers.next()) {
-        (Some(Ok(rate)), Some(Ok(cpu))) => Ok(Measured(rate, cpu)),
-        _ => Err(format!("{command:?} printed no two numbers: {text}").into()),
+    if !output.status.success() {
+        return Err(format!("{} has failed", command.get_program().display()).into());
     }
+    Ok(String::from_utf8(output.stdout)?.split_whitespace().map(str::parse).collect::<Result<_, _>>()?)
 }
 
-/// A process that prints where it listens, and ends with its standard input.
+/// A process that prints where it listens.
 struct Server {
     process: Child,
     address: String,
 }
 
 impl Server {
-    fn start(program: &Path, role: &str) -> Outcome<Self> {
-        let mut process =
-            Command::new(program).arg(role).stdin(Stdio::piped()).stdout(Stdio::piped()).spawn()?;
-        let mut address = String::new();
-        BufReader::new(process.stdout.take().ok_or("no output")?).read_line(&mut address)?;
-        Ok(Self { process, address: address.trim().to_owned() })
+    /// The embedded broker as users run it, with the objects that all clients use.
+    fn broker() -> Outcome<Self> {
+        let password = uuid::Uuid::new_v4().to_string();
+        let mut command = Command::new(PROGRAM);
+        command.args(["emulator", "--listen", "127.0.0.1:0"]).env("SSBROKER_EMULATOR_PASSWORD", &password);
+        let mut server = Self::start(&mut command)?;
+        let place = server.address.replace(':', ",");
+        server.address =
+            format!("server=tcp:{place};database=msdb;user id=sa;password={password};encrypt=false");
+        own::run("set-up", &[&server.address])?;
+        Ok(server)
+    }
+
+    fn start(command: &mut Command) -> Outcome<Self> {
+        let mut process = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
+        let mut line = String::new();
+        BufReader::new(process.stdout.as_mut().ok_or("no output")?).read_line(&mut line)?;
+        let address = line.split_whitespace().last().ok_or("no address was printed")?.to_owned();
+        Ok(Self { process, address })
     }
 }
 
 impl Drop for Server {
     fn drop(&mut self) {
-        drop(self.process.stdin.take());
+        let _ = self.process.kill();
         let _ = self.process.wait();
     }
 }

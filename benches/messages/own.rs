@@ -1,5 +1,6 @@
-//! The library's part of the comparison, the embedded broker and the floor. Each role prints what `main.rs` reads.
+//! The library's part of the comparison, and the floor. Each role prints what `main.rs` reads.
 
+use std::alloc::System;
 use std::io::{Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};
 use std::sync::Arc;
@@ -11,10 +12,14 @@ use ssbroker::Delivery;
 use ssbroker::client::{
     Body, Broker, Destination, Error, MessageTypeName, OutgoingMessage, PoolOptions, QueueName,
 };
-use ssbroker_emulator::Emulator;
+use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
+
 use tokio::task::JoinSet;
 
 use super::Outcome;
+
+#[global_allocator]
+static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 
 /// Messages in a request.
 const EACH: usize = 100;
@@ -29,33 +34,28 @@ const OBJECTS: &str = "CREATE MESSAGE TYPE [//b/m] VALIDATION = NONE; CREATE CON
 /// Plays one of the roles.
 pub(super) fn run(role: &str, rest: &[&str]) -> Outcome {
     let mut runtime = match role {
-        "serve" | "wake" => tokio::runtime::Builder::new_multi_thread(),
+        "wake" => tokio::runtime::Builder::new_multi_thread(),
         _ => tokio::runtime::Builder::new_current_thread(),
     };
     let runtime = runtime.enable_all().build()?;
     match (role, rest) {
-        ("serve", []) => runtime.block_on(serve()),
+        ("set-up", [to]) => runtime.block_on(set_up(to)),
         ("one", [to, count]) => runtime.block_on(send(to, count.parse()?, 1, 1)),
         ("send", [to, count]) => runtime.block_on(send(to, count.parse()?, EACH, ABREAST)),
+        ("fill", [to, count]) => runtime.block_on(send(to, count.parse()?, EACH, 1)),
+        ("cycle", [to, count]) => runtime.block_on(cycle(to, count.parse()?)),
         ("drain", [to, count]) => runtime.block_on(drain(to, count.parse()?)),
         ("wake", [to, count]) => runtime.block_on(wake(to, count.parse()?)),
         ("pong", []) => pong(),
         ("ping", [to, count]) => ping(to, count.parse()?),
+        ("ping-idle", [to, count]) => ping_idle(to, count.parse()?),
         _ => Err("a role of this program, as its head says".into()),
     }
 }
 
-async fn serve() -> Outcome {
-    let emulator = Emulator::start().await?;
-    let connection = emulator.connection_string("msdb");
-    Broker::connect(&connection).await?.batch(OBJECTS).await?;
-    println!("{connection}");
-    tokio::task::spawn_blocking(until_input_ends).await?;
+async fn set_up(to: &str) -> Outcome {
+    Broker::connect(to).await?.batch(OBJECTS).await?;
     Ok(())
-}
-
-fn until_input_ends() {
-    let _ = std::io::copy(&mut std::io::stdin(), &mut std::io::sink());
 }
 
 /// Sends in requests of `each` messages, `abreast` of them at a time on one thread.
@@ -115,6 +115,27 @@ async fn drain(from: &str, count: usize) -> Outcome {
     }
 }
 
+/// Sends a hundred and receives a hundred in turn, so that the queue stays as long as it is.
+async fn cycle(to: &str, count: usize) -> Outcome {
+    let broker = Broker::connect(to).await?;
+    let pool = broker.dialog_pool(PoolOptions::default().width(1))?;
+    let destination = Destination::new("//b/i", "//b/t")?.contract("//b/c")?;
+    let messages =
+        vec![OutgoingMessage::new(MessageTypeName::new("//b/m")?, Body::bytes(vec![7u8; BODY])); EACH];
+    let mut receiver = broker.receive(QueueName::new("bt")?).max_messages(EACH as u32).open().await?;
+    let (meter, mut received) = (Meter::start(), 0);
+    while received < count {
+        for outcome in pool.send(&destination, &messages).await? {
+            outcome.into_result()?;
+        }
+        let batch = receiver.next().await?;
+        received += batch.messages().len();
+        batch.commit().await?;
+    }
+    meter.report(received);
+    Ok(())
+}
+
 /// From the call of `send` to the handler of a worker that waits, one message at a time.
 async fn wake(to: &str, count: usize) -> Outcome {
     let broker = Broker::connect(to).await?;
@@ -128,18 +149,17 @@ async fn wake(to: &str, count: usize) -> Outcome {
         }
     });
     let (handle, worker) = (worker.handle(), tokio::spawn(worker.run_forever()));
-    let (used, mut took) = (ProcessTime::now(), Vec::with_capacity(count));
+    let mut took = Vec::with_capacity(count);
     for _ in 0..count {
         tokio::time::sleep(PAUSE).await;
         let begun = Instant::now();
         sender.send("//b/m", Body::bytes(vec![7u8; BODY])).await?;
         took.push(heard.recv().await.ok_or("the worker has stopped")?.duration_since(begun));
     }
-    let used = used.elapsed();
+
     handle.stop();
     worker.await??;
-    took.sort_unstable();
-    println!("{} {}", took[count / 2].as_secs_f64() * 1e6, used.as_secs_f64() * 1e6 / count as f64);
+    report_median(took);
     Ok(())
 }
 
@@ -147,11 +167,13 @@ fn pong() -> Outcome {
     let listener = TcpListener::bind("127.0.0.1:0")?;
     println!("{}", listener.local_addr()?);
     std::io::stdout().flush()?;
-    let (mut stream, _) = listener.accept()?;
-    stream.set_nodelay(true)?;
-    let mut message = [0; BODY];
-    while stream.read_exact(&mut message).is_ok() {
-        stream.write_all(&message[..64])?;
+    for stream in listener.incoming() {
+        let mut stream = stream?;
+        stream.set_nodelay(true)?;
+        let mut message = [0; BODY];
+        while stream.read_exact(&mut message).is_ok() {
+            stream.write_all(&message[..64])?;
+        }
     }
     Ok(())
 }
@@ -169,16 +191,44 @@ fn ping(to: &str, count: usize) -> Outcome {
     Ok(())
 }
 
-/// Time and processor time of this process.
-struct Meter(Instant, ProcessTime);
+/// One ping after each pause: the least that two processes need to wake each other.
+fn ping_idle(to: &str, count: usize) -> Outcome {
+    let mut stream = TcpStream::connect(to)?;
+    stream.set_nodelay(true)?;
+    let mut took = Vec::with_capacity(count);
+    for _ in 0..count {
+        std::thread::sleep(PAUSE);
+        let begun = Instant::now();
+        stream.write_all(&[7; BODY])?;
+        stream.read_exact(&mut [0; 64])?;
+        took.push(begun.elapsed());
+    }
+    report_median(took);
+    Ok(())
+}
+
+fn report_median(mut took: Vec<Duration>) {
+    took.sort_unstable();
+    println!("{}", took[took.len() / 2].as_secs_f64() * 1e6);
+}
+
+/// Time, processor time and allocations of this process.
+struct Meter(Instant, ProcessTime, usize);
 
 impl Meter {
     fn start() -> Self {
-        Self(Instant::now(), ProcessTime::now())
+        Self(Instant::now(), ProcessTime::now(), allocations())
     }
 
+    /// Messages per second; microseconds and allocations for each.
     fn report(&self, count: usize) {
-        let each = self.1.elapsed().as_secs_f64() * 1e6 / count as f64;
-        println!("{} {each}", count as f64 / self.0.elapsed().as_secs_f64());
+        let each = |all: f64| all / count as f64;
+        let (time, used) = (self.0.elapsed().as_secs_f64(), self.1.elapsed().as_secs_f64());
+        println!("{} {} {}", 1.0 / each(time), each(used * 1e6), each((allocations() - self.2) as f64));
     }
+}
+
+fn allocations() -> usize {
+    let counted = ALLOCATOR.stats();
+    counted.allocations + counted.reallocations
 }
