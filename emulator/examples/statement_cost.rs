@@ -2,7 +2,7 @@
 //!
 //! `cargo run --release -p ssbroker-emulator --example statement_cost KIND ROWS STATEMENTS` runs so many statements of one
 //! kind (`select`, `insert`, `procedure`) on a table with so many rows. Counted instructions tell more than time does:
-//! those of `valgrind --tool=callgrind` with and without statements differ by what the statements cost.
+//! those of `valgrind --tool=callgrind` for two numbers of statements differ by what the further ones cost.
 #![allow(clippy::print_stdout, reason = "printing the number is what this program is for")]
 
 use std::error::Error;

@@ -3,7 +3,7 @@
 //! | module | holds |
 //! |---|---|
 //! | `common_tables` | the common table expressions in sight |
-//! | `from`, `hints`, `target` | binding of FROM |
+//! | `from`, `hints`, `named_queries`, `target` | binding of FROM |
 //! | `cursor` | rows through which a cursor changes a table |
 //! | `select` | binding of one SELECT |
 //! | `order` | binding of ORDER BY |
