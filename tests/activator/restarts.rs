@@ -23,6 +23,13 @@ async fn replay(state: &Path) -> Replay {
     open(state).await.1
 }
 
+/// The process id of each run in the file of the history.
+fn history(state: &Path) -> Vec<u64> {
+    let text = std::fs::read_to_string(state.join("history.jsonl")).unwrap_or_default();
+    let pid = |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["pid"].as_u64().unwrap();
+    text.lines().map(pid).collect()
+}
+
 fn target(queue: &str) -> Target {
     Target { server: "S".into(), database: "Sales".into(), schema: "dbo".into(), queue: queue.into() }
 }
@@ -83,6 +90,24 @@ async fn a_handler_that_ended_while_no_daemon_ran_is_not_counted() {
 }
 
 #[tokio::test]
+async fn a_run_is_in_the_history_once_when_the_daemon_dies_before_it_journals_the_end() {
+    let state = TempDir::new().unwrap();
+    let config = config(state.path(), &shell("orders", "exit 0", ""));
+    let first = Daemon::start(config.clone());
+    first.notify("orders").await.unwrap();
+    first.outcomes(1).await;
+    let mut ran = pids(&first.stop().await);
+    let path = state.path().join("journal.jsonl");
+    let journal = std::fs::read_to_string(&path).unwrap();
+    std::fs::write(&path, journal.split_once("{\"entry\":\"ended\"").unwrap().0).unwrap();
+
+    let second = Daemon::start(config);
+    second.outcomes(1).await;
+    ran.extend(pids(&second.stop().await));
+    assert_eq!(history(state.path()), ran.into_iter().map(u64::from).collect::<Vec<_>>());
+}
+
+#[tokio::test]
 async fn handlers_that_are_told_to_end_with_their_daemon_are_started_by_the_next_one() {
     let state = TempDir::new().unwrap();
     let config = config(state.path(), &shell("orders", SLEEPER, ""));
@@ -109,6 +134,7 @@ async fn a_handler_of_an_application_that_is_gone_is_ended_by_the_next_daemon() 
     assert_eq!(second.outcomes(1).await, [Outcome::Unknown]);
     assert!(!is_running(pid));
     second.stop().await;
+    assert_eq!(history(state.path()), [u64::from(pid)]);
     let replay = replay(state.path()).await;
     assert!(replay.running.is_empty() && replay.kept.is_empty(), "{replay:?}");
 }

@@ -24,6 +24,7 @@ use crate::activator::state::pauses::Pauses;
 use crate::activator::state::run_table::RunTable;
 use crate::activator::supervisor::{Action, Event, LaunchOrder, Record, Supervisor};
 use crate::activator::text::errors;
+use crate::activator::text::moments::rfc3339;
 use crate::activator::watch::listener::Listeners;
 use crate::activator::watch::reenabling::Reenabling;
 use std::collections::VecDeque;
@@ -150,6 +151,8 @@ impl EventLoop {
     pub(super) async fn take_in(&mut self, Input { event, receipt }: Input) {
         let report = self.take_report(&event);
         let mut actions = self.supervisor.handle(event, Instant::now());
+        // Before the journal forgets a launch: whenever the daemon dies, one of the two knows of it.
+        actions.iter().for_each(|action| self.note_run(action));
         let all_kept = self.journal_report(report, &mut actions);
         self.carry_out_all(actions, receipt, all_kept).await;
     }
@@ -320,7 +323,6 @@ impl EventLoop {
     fn log(&self, record: &Record) {
         log_lines::write(record);
         self.board.record(record);
-        self.note_run(record);
         if matches!(record, Record::QueueDisabled { .. }) {
             // Pain 27: the warning with the cure follows from a look.
             self.listeners.looks().soon();
@@ -333,17 +335,16 @@ impl EventLoop {
         self.history.note(run);
     }
 
-    fn note_run(&self, record: &Record) {
-        let Record::Exited { launch, app, pid, outcome, lasted, .. } = record else { return };
-        let Some(exit) = self.board.last_exit(app) else { return };
+    fn note_run(&self, action: &Action) {
+        let Action::Log(Record::Exited { launch, app, pid, outcome, lasted, .. }) = action else { return };
         self.keep_run(Run {
             app: app.clone(),
             launch_id: *launch,
             pid: *pid,
-            ended: exit.at,
+            ended: rfc3339(SystemTime::now()),
             seconds: lasted.map(|lasted| lasted.as_secs_f64()),
             outcome: *outcome,
-            stderr_tail: exit.stderr_tail,
+            stderr_tail: self.board.tail(app, *launch),
         });
     }
 

@@ -121,6 +121,10 @@ impl EventLoop {
             _ => return,
         };
         let Some((app, pid)) = known.get(&launch).cloned() else { return };
+        // Its daemon died between the line of the history and that of the journal.
+        if self.history.has(launch) {
+            return;
+        }
         let ended = rfc3339(SystemTime::now());
         self.keep_run(Run {
             app,

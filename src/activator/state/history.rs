@@ -10,7 +10,7 @@ use crate::activator::platform;
 use serde::{Deserialize, Serialize};
 use std::collections::VecDeque;
 use std::fs::{self, File, OpenOptions};
-use std::io::{self, Write};
+use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -48,6 +48,8 @@ struct Book {
     runs: VecDeque<Run>,
     /// Lines in the file.
     lines: usize,
+    /// Whether the file may end within a line, which would spoil the next one.
+    is_torn: bool,
     /// Whether the last attempt to write failed, which is told once.
     is_failing: bool,
 }
@@ -56,17 +58,23 @@ impl History {
     /// Reads what earlier daemons kept. Blocks for the time of reading a file.
     pub(crate) fn open(state_dir: &Path) -> Self {
         let path = state_dir.join("history.jsonl");
-        let text = fs::read_to_string(&path).unwrap_or_default();
+        let bytes = fs::read(&path).unwrap_or_default();
+        let is_torn = bytes.last().is_some_and(|last| *last != b'\n');
+        let text = String::from_utf8_lossy(&bytes);
         let lines = text.lines().count();
         let read: Vec<Run> = text.lines().filter_map(|line| serde_json::from_str(line).ok()).collect();
         let runs = read[read.len().saturating_sub(KEEP)..].iter().cloned().collect();
-        Self(Arc::new(Mutex::new(Book { path, runs, lines, is_failing: false })))
+        Self(Arc::new(Mutex::new(Book { path, runs, lines, is_torn, is_failing: false })))
     }
 
-    /// Adds a run; the file is written on a thread for blocking work, and nobody waits for it.
+    /// Adds a run, which the death of this process cannot take back. Does not wait for the disk.
     pub(crate) fn note(&self, run: Run) {
-        let book = Arc::clone(&self.0);
-        tokio::task::spawn_blocking(move || lock(&book).note(run));
+        lock(&self.0).note(run);
+    }
+
+    /// Whether the run of this launch is among those that are kept.
+    pub(crate) fn has(&self, launch: LaunchId) -> bool {
+        lock(&self.0).runs.iter().any(|run| run.launch_id == launch)
     }
 
     /// The newest runs of all applications, newest first.
@@ -103,7 +111,9 @@ impl Book {
     fn append(&mut self, line: &str) -> io::Result<()> {
         let mut file =
             platform::for_own_user(OpenOptions::new().append(true).create(true)).open(&self.path)?;
-        file.write_all(format!("{line}\n").as_bytes())?;
+        let start = if std::mem::replace(&mut self.is_torn, true) { "\n" } else { "" };
+        file.write_all(format!("{start}{line}\n").as_bytes())?;
+        self.is_torn = false;
         self.lines += 1;
         Ok(())
     }
@@ -111,14 +121,14 @@ impl Book {
     /// Writes all that is kept to a new file, which then takes the place of the old one.
     fn rewrite(&mut self) -> io::Result<()> {
         let fresh = self.path.with_extension("jsonl.new");
-        let mut file = create(&fresh)?;
+        let mut file = BufWriter::new(create(&fresh)?);
         for run in &self.runs {
             let line = serde_json::to_string(run).expect("a run is plain text and numbers");
             file.write_all(format!("{line}\n").as_bytes())?;
         }
-        drop(file);
+        drop(file.into_inner()?);
         fs::rename(&fresh, &self.path)?;
-        self.lines = self.runs.len();
+        (self.lines, self.is_torn) = (self.runs.len(), false);
         Ok(())
     }
 }
@@ -133,7 +143,7 @@ fn lock(book: &Mutex<Book>) -> MutexGuard<'_, Book> {
 
 #[cfg(test)]
 mod tests {
-    use super::{History, KEEP, Run, lock};
+    use super::{History, KEEP, Run};
     use crate::activator::launch::{LaunchId, Outcome};
 
     fn run(app: &str, number: u128) -> Run {
@@ -153,7 +163,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let history = History::open(folder.path());
         for number in 0..(3 * KEEP as u128) {
-            lock(&history.0).note(run(if number % 2 == 0 { "a" } else { "b" }, number));
+            history.note(run(if number % 2 == 0 { "a" } else { "b" }, number));
         }
         let path = folder.path().join("history.jsonl");
         let lines = std::fs::read_to_string(&path).unwrap().lines().count();
@@ -164,9 +174,20 @@ mod tests {
     }
 
     #[test]
+    fn a_run_is_in_the_file_as_soon_as_it_is_noted_also_after_a_last_line_cut_within_a_character() {
+        let folder = tempfile::tempdir().unwrap();
+        History::open(folder.path()).note(run("a", 1));
+        let path = folder.path().join("history.jsonl");
+        let whole = std::fs::read(&path).unwrap();
+        std::fs::write(&path, [&whole[..], b"{\"app\":\"\xC3"].concat()).unwrap();
+        History::open(folder.path()).note(run("a", 2));
+        assert_eq!(History::open(folder.path()).last("a", 9), [run("a", 2), run("a", 1)]);
+    }
+
+    #[test]
     fn a_line_that_was_cut_costs_itself_only() {
         let folder = tempfile::tempdir().unwrap();
-        lock(&History::open(folder.path()).0).note(run("a", 1));
+        History::open(folder.path()).note(run("a", 1));
         let path = folder.path().join("history.jsonl");
         let text = std::fs::read_to_string(&path).unwrap();
         std::fs::write(&path, format!("{}\n{text}", &text[..40])).unwrap();

@@ -11,7 +11,7 @@ pub(crate) use app::{Handlers, Silence, Work};
 
 use super::progress::FeedProgress;
 use super::view;
-use super::view::{AppStatus, LastExit, ListenerState, PairRole, PairStatus, QueueStatus, Status};
+use super::view::{AppStatus, ListenerState, PairRole, PairStatus, QueueStatus, Status};
 use super::warnings::Found;
 use crate::activator::config::{Config, QueueAddress};
 use crate::activator::launch::{LaunchId, Target};
@@ -127,9 +127,9 @@ impl Board {
         self.lock().app(app).map(|app| app.handlers).unwrap_or_default()
     }
 
-    /// The last exit of an application.
-    pub(crate) fn last_exit(&self, app: &str) -> Option<LastExit> {
-        self.lock().app(app).and_then(|app| app.last_exit.clone())
+    /// The last lines on standard error of a process whose end is not recorded yet.
+    pub(crate) fn tail(&self, app: &str, launch: LaunchId) -> String {
+        self.lock().app(app).and_then(|app| app.tails.get(&launch).cloned()).unwrap_or_default()
     }
 
     /// The applications' names.
