@@ -160,21 +160,18 @@ impl EventLoop {
     /// Does what is to be done, in order. The receipt is given if everything is kept, which `all_kept` says
     /// of what was done before.
     async fn carry_out_all(&mut self, actions: Vec<Action>, receipt: Receipt, mut all_kept: bool) {
-        // Before any record of it is shown, and again for applications that a new configuration puts on the
-        // board.
+        // Before any record of it is shown.
         self.board.count(&self.supervisor);
         let mut orders = Vec::new();
         for action in actions {
             all_kept &= self.carry_out(action, &receipt, &mut orders);
         }
-        self.board.count(&self.supervisor);
-        // Whatever becomes of the launches, their intents are journalled: the server can be told while they
-        // start.
-        if all_kept {
-            self.journal.give_when_safe(receipt);
-        }
         for (order, receipt) in orders {
             self.start(&order, receipt).await;
+        }
+        // Last, so that neither the disk nor the commit takes a processor from a process that starts.
+        if all_kept {
+            self.journal.give_when_safe(receipt);
         }
     }
 
@@ -257,6 +254,7 @@ impl EventLoop {
             Ok(links) => {
                 self.launcher.rebind(&config, &links);
                 self.board.configure(&config, &links.iter().map(Link::address).collect::<Vec<_>>());
+                self.board.count(&self.supervisor);
                 self.listeners.configure(Arc::clone(&config));
                 if let Some(pair) = &mut self.pair {
                     pair.configure(&config);

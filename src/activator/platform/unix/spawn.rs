@@ -12,7 +12,7 @@ use std::ffi::{CString, OsStr, OsString};
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
-use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 /// The environment of this process, for those it starts.
@@ -69,10 +69,8 @@ fn attributes(leads_session: bool) -> io::Result<PosixSpawnAttr> {
 }
 
 fn variable((name, value): &(OsString, OsString)) -> io::Result<CString> {
-    let mut text = name.clone();
-    text.push("=");
-    text.push(value);
-    Ok(CString::new(text.into_vec())?)
+    let text = [name.as_bytes(), b"=", value.as_bytes(), b"\0"].concat();
+    CString::from_vec_with_nul(text).map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))
 }
 
 fn c_string(text: &OsStr) -> io::Result<CString> {

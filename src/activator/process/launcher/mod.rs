@@ -172,7 +172,7 @@ impl Starter {
         let owner = identity.as_ref().map(|identity| (identity.uid, identity.gid));
         let files = self.runs.create(launch, owner).map_err(failed("create the output files"))?;
         let surroundings = plan.surroundings(identity.as_ref(), files.err_path);
-        let environment = plan.environment(platform::own_environment(), identity.as_ref());
+        let environment = || plan.environment(platform::own_environment(), identity.as_ref());
         let (feed, input, output) = match plan.assignment(owner) {
             Some(assignment) => {
                 let (pipes, input, output) = pipes().map_err(failed("make the pipes of the handler"))?;
@@ -182,7 +182,7 @@ impl Starter {
         };
         let mut streams = Streams { input, output, errors: files.err.into() };
         let is_plain = !platform::HAS_HELPER || (directly && surroundings.are_plain());
-        let handler = is_plain.then(|| plan.handler(&environment, Path::is_file)).flatten();
+        let handler = is_plain.then(|| plan.handler(environment(), Path::is_file)).flatten();
         let started = handler.map(|handler| self.spawn(&handler, launch, &surroundings, &streams));
         let (pid, status) = match started {
             Some(Ok(pid)) => (pid, None),
@@ -194,7 +194,7 @@ impl Starter {
             _ => {
                 let (ours, theirs) = platform::helper_report().map_err(failed("make the status channel"))?;
                 streams.errors = theirs;
-                let trampoline = plan.trampoline(&self.program, &surroundings, environment);
+                let trampoline = plan.trampoline(&self.program, &surroundings, environment());
                 let pid = self.spawn(&trampoline, launch, &surroundings, &streams);
                 (pid.map_err(failed("start the helper process"))?, Some(ours))
             }

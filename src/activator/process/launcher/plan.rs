@@ -59,7 +59,7 @@ impl Plan {
     /// handler's `PATH` with `is_there`; `None` if it is not there.
     pub(super) fn handler(
         &self,
-        environment: &[(OsString, OsString)],
+        environment: Vec<(OsString, OsString)>,
         is_there: impl Fn(&Path) -> bool,
     ) -> Option<Program> {
         let command = &self.order.app.command;
@@ -68,13 +68,13 @@ impl Plan {
             path: if command.is_absolute() {
                 command.clone()
             } else {
-                look_up(command, environment, is_there)?
+                look_up(command, &environment, is_there)?
             },
             arguments: name
                 .into_iter()
                 .chain(self.order.arguments().into_iter().map(OsString::from))
                 .collect(),
-            environment: environment.to_vec(),
+            environment,
             leads_session: true,
         })
     }
@@ -281,7 +281,7 @@ mod tests {
     fn a_program_is_started_by_its_path_and_a_bare_name_is_looked_up_on_the_path_of_the_handler() {
         let path = if HAS_DRIVES { "C:/bin/a.exe" } else { "/bin/a" };
         let by_path = plan(&format!("command = \"{path}\"\nargs = [\"%queue%\"]"));
-        let by_path = by_path.handler(&[], |_| false).unwrap();
+        let by_path = by_path.handler(Vec::new(), |_| false).unwrap();
         assert_eq!((by_path.path.as_path(), by_path.leads_session), (Path::new(path), true));
         assert_eq!(by_path.arguments, [path, "q"]);
         if HAS_DRIVES {
@@ -290,10 +290,10 @@ mod tests {
 
         let by_name = plan("command = \"a\"");
         let environment = [(OsString::from("PATH"), OsString::from("here:/opt/x:/usr/bin"))];
-        let found = by_name.handler(&environment, |place| place.starts_with("/usr")).unwrap();
+        let found = by_name.handler(environment.to_vec(), |place| place.starts_with("/usr")).unwrap();
         assert_eq!((found.path.as_path(), &*found.arguments), (Path::new("/usr/bin/a"), &["a".into()][..]));
-        assert!(by_name.handler(&environment, |_| false).is_none());
-        assert!(by_name.handler(&[], |_| true).is_none());
+        assert!(by_name.handler(environment.to_vec(), |_| false).is_none());
+        assert!(by_name.handler(Vec::new(), |_| true).is_none());
     }
 
     #[test]

@@ -16,6 +16,7 @@ use crate::activator::inbox::{EventSender, Until};
 use crate::activator::show::status::{Board, ListenerState};
 use crate::activator::text::errors;
 use crate::client::{self, Backoff, Batch, Connectivity, Error, ErrorKind, QueueName, Receiver, ServiceName};
+use futures_util::future::try_join_all;
 use incoming::Incoming;
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -115,9 +116,10 @@ impl Listener {
     /// come again.
     ///
     /// Each queue's notifications are a conversation group of their own, and a commit waits for the disk. So
-    /// all that are ready share one.
+    /// all that are ready share one. Mostly there is a single one, whose process starts sooner if the question for
+    /// more comes after it.
     async fn deliver(&self, mut batch: Batch) -> client::Result<()> {
-        let mut outcomes = Vec::new();
+        let (mut outcomes, mut is_first) = (Vec::new(), true);
         let mut messages = VecDeque::from(batch.take_messages());
         while let Some(message) = messages.pop_front() {
             match Incoming::read(self.index, message) {
@@ -135,12 +137,13 @@ impl Listener {
                 }
             }
             if messages.is_empty() && outcomes.len() < IN_ONE_TRANSACTION {
+                if std::mem::take(&mut is_first) {
+                    try_join_all(outcomes.drain(..)).await.map_err(not_handled)?;
+                }
                 messages = batch.receive_more().await?.into();
             }
         }
-        for outcome in outcomes {
-            outcome.await.map_err(not_handled)?;
-        }
+        try_join_all(outcomes).await.map_err(not_handled)?;
         // Should it fail now, the same notifications come again and launch, at worst, a handler that finds
         // nothing to do.
         batch.commit().await

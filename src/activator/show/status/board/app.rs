@@ -24,7 +24,7 @@ pub(super) struct AppBoard {
     children: Vec<ChildStatus>,
     pub(super) last_exit: Option<LastExit>,
     /// Why it cannot be launched, until it can.
-    pub(super) obstacle: Option<String>,
+    obstacle: Option<String>,
     has_given_up: bool,
     /// Failures in a row, until when they stand, and when it is launched again if that waits for a pause.
     failures: u32,
@@ -125,6 +125,12 @@ impl AppBoard {
             self.failures = 0;
             self.warn(now);
         }
+    }
+
+    /// Why the last launch failed, or that it did not.
+    pub(super) fn set_obstacle(&mut self, reason: Option<String>, now: SystemTime) {
+        self.obstacle = reason;
+        self.warn(now);
     }
 
     /// A process runs.

@@ -359,14 +359,14 @@ impl State {
             }
             Record::Launched { launch, app, pid, .. } => self.with(app, |board| {
                 board.handlers.launches += 1;
-                board.obstacle = None;
+                board.set_obstacle(None, now);
                 board.begin(*launch, *pid, now);
             }),
             Record::Adopted { launch, app, pid } => self.with(app, |board| board.begin(*launch, *pid, now)),
             Record::LaunchFailed { launch, app, reason, .. } => self.with(app, |board| {
                 board.forget(*launch);
                 board.failed_launches += 1;
-                board.obstacle = Some(reason.clone());
+                board.set_obstacle(Some(reason.clone()), now);
             }),
             Record::Exited { launch, app, outcome, .. } => {
                 self.with(app, |board| board.end(*launch, *outcome, now));
