@@ -6,7 +6,8 @@
 //!
 //! Everything measured is a process of its own. They are also what a profiler is given: `set-up` takes the connection string
 //! of an `ssbroker emulator`; `one`, `send`, `fill`, `drain`, `cycle` and `wake` take that and a number of messages; `pong`,
-//! `ping` and `ping-idle` are the floor. Activation is measured by `benches/activation`.
+//! `ping` and `ping-idle` are the floor, `pong-async` and `ping-async` that of tokio.
+//! Activation is measured by `benches/activation`.
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -82,10 +83,11 @@ fn throughput(server: &str, floor: &str) -> Outcome {
         let part = |what: &str| measured(peer.command(server, what, ONE_BY_ONE).as_mut());
         row(peer.name, medians(|| Ok([part("send")?, Vec::new(), part("drain")?]))?);
     }
-    row(
-        "ping-pong over loopback",
-        medians(|| Ok([own("ping", floor, ONE_BY_ONE)?, Vec::new(), Vec::new()]))?,
-    );
+    let waiting = Server::start(Command::new(std::env::current_exe()?).arg("pong-async"))?;
+    let [plain, with_tokio] =
+        medians(|| Ok([own("ping", floor, ONE_BY_ONE)?, own("ping-async", &waiting.address, ONE_BY_ONE)?]))?;
+    row("ping-pong over loopback", [plain, Vec::new(), Vec::new()]);
+    row("the same with tokio on both sides", [with_tokio, Vec::new(), Vec::new()]);
     Ok(())
 }
 

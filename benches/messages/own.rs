@@ -14,6 +14,7 @@ use ssbroker::client::{
 };
 use stats_alloc::{INSTRUMENTED_SYSTEM, StatsAlloc};
 
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinSet;
 
 use super::Outcome;
@@ -48,6 +49,8 @@ pub(super) fn run(role: &str, rest: &[&str]) -> Outcome {
         ("wake", [to, count]) => runtime.block_on(wake(to, count.parse()?)),
         ("pong", []) => pong(),
         ("ping", [to, count]) => ping(to, count.parse()?),
+        ("pong-async", []) => runtime.block_on(pong_async()),
+        ("ping-async", [to, count]) => runtime.block_on(ping_async(to, count.parse()?)),
         ("ping-idle", [to, count]) => ping_idle(to, count.parse()?),
         _ => Err("a role of this program, as its head says".into()),
     }
@@ -186,6 +189,35 @@ fn ping(to: &str, count: usize) -> Outcome {
     for _ in 0..count {
         stream.write_all(&message)?;
         stream.read_exact(&mut answer)?;
+    }
+    meter.report(count);
+    Ok(())
+}
+
+async fn pong_async() -> Outcome {
+    let listener = tokio::net::TcpListener::bind("127.0.0.1:0").await?;
+    println!("{}", listener.local_addr()?);
+    loop {
+        let (mut stream, _) = listener.accept().await?;
+        stream.set_nodelay(true)?;
+        // With room to spare, a read tells that nothing more is there.
+        let mut message = [0; 2 * BODY];
+        while stream.read(&mut message).await? == BODY {
+            stream.write_all(&message[..64]).await?;
+        }
+    }
+}
+
+/// The ping-pong of two programs that wait as client and broker do, and do nothing else.
+async fn ping_async(to: &str, count: usize) -> Outcome {
+    let mut stream = tokio::net::TcpStream::connect(to).await?;
+    stream.set_nodelay(true)?;
+    let meter = Meter::start();
+    for _ in 0..count {
+        stream.write_all(&[7; BODY]).await?;
+        if stream.read(&mut [0; 128]).await? != 64 {
+            return Err("a message did not arrive in one piece".into());
+        }
     }
     meter.report(count);
     Ok(())
