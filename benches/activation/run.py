@@ -16,6 +16,7 @@ The floor is a C program that does nothing but spawn when it reads a line. Print
 """
 
 import argparse
+import contextlib
 import json
 import os
 import pathlib
@@ -53,15 +54,20 @@ def compiled():
     return child, ballast, floor
 
 
+def in_turns(contestants):
+    """D1: the delays of each in milliseconds, sorted. In turns, so that a slow minute of the machine is one for all."""
+    delays = [[] for _ in contestants]
+    for place in range(contestants[0].places):
+        for contestant, own in zip(contestants, delays):
+            begun = contestant.start_one(place)
+            until(f"process {place}", lambda: len(contestant.starts()) > place)
+            own.append((contestant.starts()[place] - begun) / 1e6)
+            time.sleep(0.02)
+    return [sorted(own) for own in delays]
+
+
 def one_by_one(contestant):
-    """D1: the delays in milliseconds, sorted."""
-    delays = []
-    for place in range(contestant.places):
-        begun = contestant.start_one(place)
-        until(f"process {place}", lambda: len(contestant.starts()) > place)
-        delays.append((contestant.starts()[place] - begun) / 1e6)
-        time.sleep(0.02)
-    return sorted(delays)
+    return in_turns([contestant])[0]
 
 
 def burst(contestant):
@@ -100,11 +106,14 @@ def quantiles(delays):
     return {"p50": round(statistics.median(delays), 2), "p99": round(delays[int(len(delays) * 0.99) - 1], 2)}
 
 
-def measure_ssbroker(program, places, child, ballast):
-    """With a tap where single notifications are timed; without one where it would be in the way."""
-    results = measure(Ssbroker, program, places, child, ballast)
-    with tempfile.TemporaryDirectory() as folder, TappedSsbroker(program, folder, child, places, 0, ballast) as tapped:
-        return {**results, "from_send_ms": results["one_ms"], "one_ms": quantiles(one_by_one(tapped))}
+def side_by_side(programs, places, child, ballast):
+    """D1 of all, by name."""
+    with contextlib.ExitStack() as stack:
+        contestants = []
+        for make, program in programs.values():
+            folder = stack.enter_context(tempfile.TemporaryDirectory())
+            contestants.append(stack.enter_context(make(program, folder, child, places, 0, ballast)))
+        return dict(zip(programs, map(quantiles, in_turns(contestants))))
 
 
 def table(results, names):
@@ -128,7 +137,12 @@ def main():
         "circusd": (Circusd, str(VENV / "bin" / "circusd")),
     }
     results = {name: measure(*program, arguments.places, child, ballast) for name, program in programs.items()}
-    results["ssbroker"] = measure_ssbroker(arguments.ssbroker, arguments.places, child, ballast)
+    results["ssbroker"] = measure(Ssbroker, arguments.ssbroker, arguments.places, child, ballast)
+    results["ssbroker"]["from_send_ms"] = results["ssbroker"]["one_ms"]
+    # With a tap only where single notifications are timed: elsewhere it would be in the way.
+    everyone = {"ssbroker": (TappedSsbroker, arguments.ssbroker), **programs}
+    for name, delays in side_by_side(everyone, arguments.places, child, ballast).items():
+        results[name]["one_ms"] = delays
     for name in ["ssbroker", "floor"]:
         own = results[name]["one_ms"]["p50"]
         results[f"d1_ratio_to_{name}"] = {other: round(results[other]["one_ms"]["p50"] / own, 1) for other in programs}

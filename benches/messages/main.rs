@@ -64,31 +64,49 @@ fn compare() -> Outcome {
     Ok(())
 }
 
+/// The clients take turns within each round, so that a slow minute of the machine is one for all of them.
 fn throughput(server: &str, floor: &str) -> Outcome {
+    let waiting = Server::start(Command::new(std::env::current_exe()?).arg("pong-async"))?;
+    let peers = peers()?;
+    let rounds =
+        (0..ROUNDS).map(|_| round(server, &peers, floor, &waiting.address)).collect::<Outcome<Vec<_>>>()?;
     println!(
         "| 1 KB messages | SEND, one a request | CPU | SEND, 100 a request | CPU | RECEIVE, 100 a request | CPU | allocations |"
     );
     println!("|---|---:|---:|---:|---:|---:|---:|---:|");
+    for (place, (name, _)) in rounds[0].iter().enumerate() {
+        let measured: Vec<_> = rounds.iter().map(|round| round[place].1.clone()).collect();
+        row(name, medians_of(&measured));
+    }
+    Ok(())
+}
+
+/// Each row of the table, measured once.
+fn round(
+    server: &str,
+    peers: &[Peer],
+    floor: &str,
+    waiting: &str,
+) -> Outcome<Vec<(&'static str, [Measured; 3])>> {
+    let mut rows = Vec::new();
     for (name, to) in [
         ("ssbroker", server),
         ("ssbroker, `Direct Requests=false`", &format!("{server};Direct Requests=false")),
     ] {
         let all = ONE_BY_ONE + BATCHED;
-        row(
-            name,
-            medians(|| Ok([own("one", to, ONE_BY_ONE)?, own("send", to, BATCHED)?, own("drain", to, all)?]))?,
-        );
+        rows.push((name, [own("one", to, ONE_BY_ONE)?, own("send", to, BATCHED)?, own("drain", to, all)?]));
     }
-    for peer in peers()? {
+    for peer in peers {
         let part = |what: &str| measured(peer.command(server, what, ONE_BY_ONE).as_mut());
-        row(peer.name, medians(|| Ok([part("send")?, Vec::new(), part("drain")?]))?);
+        rows.push((peer.name, [part("send")?, Vec::new(), part("drain")?]));
     }
-    let waiting = Server::start(Command::new(std::env::current_exe()?).arg("pong-async"))?;
-    let [plain, with_tokio] =
-        medians(|| Ok([own("ping", floor, ONE_BY_ONE)?, own("ping-async", &waiting.address, ONE_BY_ONE)?]))?;
-    row("ping-pong over loopback", [plain, Vec::new(), Vec::new()]);
-    row("the same with tokio on both sides", [with_tokio, Vec::new(), Vec::new()]);
-    Ok(())
+    for (name, role, to) in [
+        ("ping-pong over loopback", "ping", floor),
+        ("the same with tokio on both sides", "ping-async", waiting),
+    ] {
+        rows.push((name, [own(role, to, ONE_BY_ONE)?, Vec::new(), Vec::new()]));
+    }
+    Ok(rows)
 }
 
 /// What a message costs on its way through a short queue and a long one.
@@ -114,13 +132,16 @@ fn row(name: &str, parts: [Measured; 3]) {
 
 /// The median of each number of each part of a round.
 fn medians<const N: usize>(round: impl Fn() -> Outcome<[Measured; N]>) -> Outcome<[Measured; N]> {
-    let rounds = (0..ROUNDS).map(|_| round()).collect::<Outcome<Vec<_>>>()?;
+    Ok(medians_of(&(0..ROUNDS).map(|_| round()).collect::<Outcome<Vec<_>>>()?))
+}
+
+fn medians_of<const N: usize>(rounds: &[[Measured; N]]) -> [Measured; N] {
     let median = |part: usize, at: usize| {
         let mut numbers: Vec<f64> = rounds.iter().map(|round| round[part][at]).collect();
         numbers.sort_by(f64::total_cmp);
         numbers[ROUNDS / 2]
     };
-    Ok(std::array::from_fn(|part| (0..rounds[0][part].len()).map(|at| median(part, at)).collect()))
+    std::array::from_fn(|part| (0..rounds[0][part].len()).map(|at| median(part, at)).collect())
 }
 
 fn own(role: &str, to: &str, count: usize) -> Outcome<Measured> {
