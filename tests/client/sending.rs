@@ -106,6 +106,31 @@ async fn a_message_refused_among_many_of_one_type_has_its_own_outcome_too() {
     assert_eq!(objects.waiting().await, ["0", "1", "3", "4", "5", "6"]);
 }
 
+/// A message that goes alone has a text of its own.
+#[tokio::test]
+async fn a_single_message_is_refused_repeated_or_left_in_doubt_as_one_among_many_is() {
+    let stage = Stage::start().await;
+    let (objects, faults) = (&stage.objects, stage.backend.embedded.emulator.faults());
+    let pool = objects.broker.dialog_pool(PoolOptions::default().width(1)).unwrap();
+    let sender = pool.sender(&*objects.initiator, &*objects.target).contract(&*objects.contract);
+    let send = async |text| sender.send(&*objects.request, Body::utf8(text)).await;
+    send("begins the dialog").await.unwrap();
+
+    let refused = sender.send_all([(&*objects.reply, Body::utf8("refused"))]).await.unwrap();
+    assert_eq!(refused[0].error().unwrap().server_number(), Some(server_codes::TYPE_SENT_BY_TARGET));
+
+    let before = objects.broker.requests_sent();
+    faults.plan(Trigger::statement().containing("SEND ON"), Fault::Deadlock);
+    send("repeated").await.unwrap();
+    assert_eq!(objects.broker.requests_sent() - before, 2);
+
+    for (fault, text) in [(Fault::CutAfter, "committed"), (Fault::CutBefore, "rolled back")] {
+        faults.plan(Trigger::commit(), fault);
+        assert_eq!(send(text).await.unwrap_err().kind(), ErrorKind::CommitUnknown);
+    }
+    assert_eq!(objects.waiting().await, ["begins the dialog", "repeated", "committed"]);
+}
+
 #[tokio::test]
 async fn a_dialog_that_cannot_be_begun_names_the_missing_object() {
     let objects = objects().await;

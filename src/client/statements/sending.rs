@@ -168,6 +168,11 @@ pub(crate) fn send_batch<'a>(
     opening: Opening<'a>,
     messages: &[&'a OutgoingMessage],
 ) -> Statement<'a> {
+    if let (Scope::Own, Opening::Existing(handle), [message]) = (scope, opening, messages)
+        && !message.body.is_empty()
+    {
+        return bind_message(Statement::new(SEND_ALONE).bind_handle("@handle", handle), message);
+    }
     let slots = SEND_SIZES.iter().copied().find(|size| *size >= messages.len()).unwrap_or(messages.len());
     let mut text = String::with_capacity(slots * 420 + 800);
     text.push_str("SET NOCOUNT ON; DECLARE @position int;");
@@ -196,6 +201,14 @@ pub(crate) fn send_batch<'a>(
         false => bind_slots(statement, messages, slots),
     }
 }
+
+/// The most frequent batch: one message with a body, on a dialog that exists, in a transaction of its own. Its
+/// answer is that of any batch, from four statements when all goes well.
+const SEND_ALONE: &str = "BEGIN TRY BEGIN TRANSACTION; SEND ON CONVERSATION @handle MESSAGE TYPE @type (@body); \
+     END TRY BEGIN CATCH SELECT 0 AS position, ERROR_NUMBER() AS error_number, ERROR_MESSAGE() AS \
+     error_message; IF XACT_STATE() <> 1 BEGIN IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION; SELECT 1 AS \
+     rolled_back, @handle AS conversation_handle; RETURN; END; END CATCH; COMMIT TRANSACTION; SELECT 0 AS \
+     rolled_back, @handle AS conversation_handle;";
 
 /// The state is read from the catalog without a lock: two guests who each hold a dialog would wait for each
 /// other. Another who is just ending the dialog, and may not, is believed; SEND would have waited for that
