@@ -5,6 +5,7 @@
 
 #[cfg(any(windows, test))]
 mod batch_line;
+mod environment;
 #[cfg(any(all(unix, not(target_os = "linux")), test))]
 mod property_list;
 pub mod trampoline;
@@ -18,6 +19,7 @@ use unix as system;
 #[cfg(windows)]
 use windows as system;
 
+pub(crate) use environment::Environment;
 pub(crate) use system::{
     Caller, ChildSignals, ControlChannel, HAS_DRIVES, HAS_HELPER, HelperReport, ReloadSignals, STATE_FOLDER,
     StopSignals, StreamEnd, accounts, ask_to_end, call, control_path, doubtful_readers, end_child, ended,
@@ -60,7 +62,7 @@ pub(crate) struct Program {
     pub(crate) path: PathBuf,
     /// Its name as it is told, and what follows.
     pub(crate) arguments: Vec<OsString>,
-    pub(crate) environment: Vec<(OsString, OsString)>,
+    pub(crate) environment: Environment,
     /// Whether it leads a session of its own. On Windows each does what comes nearest.
     #[cfg_attr(windows, allow(dead_code, reason = "there are no sessions to choose from"))]
     pub(crate) leads_session: bool,

@@ -5,10 +5,10 @@
 //! handlers.
 
 use super::system::SPAWN_SETSID;
-use crate::activator::platform::{Program, Streams};
+use crate::activator::platform::{Environment, Program, Streams};
 use nix::spawn::{PosixSpawnAttr, PosixSpawnFileActions, PosixSpawnFlags, posix_spawn};
 use nix::sys::signal::{SigSet, Signal};
-use std::ffi::{CString, OsStr, OsString};
+use std::ffi::{CStr, CString, OsStr, OsString};
 use std::fs::File;
 use std::io;
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
@@ -28,7 +28,8 @@ pub(crate) fn own_environment() -> impl Iterator<Item = (OsString, OsString)> {
 pub(crate) fn spawn(program: &Program, streams: &Streams) -> io::Result<u32> {
     let path = c_string(program.path.as_os_str())?;
     let arguments = program.arguments.iter().map(|one| c_string(one)).collect::<io::Result<Vec<_>>>()?;
-    let environment = program.environment.iter().map(variable).collect::<io::Result<Vec<_>>>()?;
+    let mut block = Vec::new();
+    let environment = variables(&program.environment, &mut block)?;
     let mut actions = PosixSpawnFileActions::init()?;
     for (stream, number) in [(&streams.input, 0), (&streams.output, 1), (&streams.errors, 2)] {
         actions.add_dup2(stream.as_raw_fd(), number)?;
@@ -45,7 +46,7 @@ pub(crate) fn spawn_guard(program: &Path, arguments: &[OsString]) -> io::Result<
     let guard = Program {
         path: program.to_owned(),
         arguments: name.iter().chain(arguments).cloned().collect(),
-        environment: Vec::new(),
+        environment: Environment::default(),
         leads_session: true,
     };
     let (input, pipe) = io::pipe()?;
@@ -68,9 +69,20 @@ fn attributes(leads_session: bool) -> io::Result<PosixSpawnAttr> {
     Ok(attributes)
 }
 
-fn variable((name, value): &(OsString, OsString)) -> io::Result<CString> {
-    let text = [name.as_bytes(), b"=", value.as_bytes(), b"\0"].concat();
-    CString::from_vec_with_nul(text).map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))
+/// Each as `NAME=value`, all of them written into `block`.
+fn variables<'b>(environment: &Environment, block: &'b mut Vec<u8>) -> io::Result<Vec<&'b CStr>> {
+    let variables = environment.variables();
+    block.reserve(variables.iter().map(|(name, value)| name.len() + value.len() + 2).sum());
+    let write = |(name, value): (&OsString, &OsString)| {
+        let start = block.len();
+        for part in [name.as_bytes(), b"=", value.as_bytes(), b"\0"] {
+            block.extend_from_slice(part);
+        }
+        start..block.len()
+    };
+    let places: Vec<_> = variables.into_iter().map(write).collect();
+    let texts = places.into_iter().map(|place| CStr::from_bytes_with_nul(&block[place]));
+    texts.collect::<Result<_, _>>().map_err(|error| io::Error::new(io::ErrorKind::InvalidInput, error))
 }
 
 fn c_string(text: &OsStr) -> io::Result<CString> {
@@ -81,7 +93,7 @@ fn c_string(text: &OsStr) -> io::Result<CString> {
 mod tests {
     use super::spawn;
     use crate::activator::launch::Outcome;
-    use crate::activator::platform::{self, Program, Streams};
+    use crate::activator::platform::{self, Environment, Program, Streams};
     use std::ffi::OsString;
     use std::fs::File;
     use std::io::{Read, Seek};
@@ -91,7 +103,7 @@ mod tests {
         let program = Program {
             path: "/bin/sh".into(),
             arguments: ["sh", "-c", script, "name", "an argument"].map(OsString::from).to_vec(),
-            environment: vec![("PATH".into(), "/usr/bin:/bin".into()), ("A".into(), "b=c".into())],
+            environment: Environment::from_iter([("PATH", "/usr/bin:/bin"), ("A", "b=c")]),
             leads_session,
         };
         let mut output = tempfile::tempfile().unwrap();
@@ -128,7 +140,7 @@ mod tests {
         let program = |path: &Path, argument: &str| Program {
             path: path.to_owned(),
             arguments: vec!["name".into(), argument.into()],
-            environment: Vec::new(),
+            environment: Environment::default(),
             leads_session: true,
         };
         let error = spawn(&program(Path::new("/nowhere/at-all"), ""), &streams).unwrap_err();
@@ -136,6 +148,10 @@ mod tests {
         let error = spawn(&program(Path::new("/etc/passwd"), ""), &streams).unwrap_err();
         assert_eq!(error.kind(), std::io::ErrorKind::PermissionDenied);
         let error = spawn(&program(Path::new("/bin/true"), "a\0b"), &streams).unwrap_err();
+        assert_eq!(error.kind(), std::io::ErrorKind::InvalidInput);
+        let environment = Environment::from_iter([("A", "a\0B=b")]);
+        let error =
+            spawn(&Program { environment, ..program(Path::new("/bin/true"), "") }, &streams).unwrap_err();
         assert_eq!(error.kind(), std::io::ErrorKind::InvalidInput);
     }
 }

@@ -72,7 +72,7 @@ pub(crate) fn spawn(
         image: &image,
         line: &line,
         folder: surroundings.work_dir.as_deref(),
-        environment: &program.environment,
+        environment: &program.environment.variables(),
         streams: [&streams.input, &streams.output, &streams.errors],
     };
     let (pid, process) = system_calls::start(&process, &job)?;

@@ -12,7 +12,7 @@ use crate::activator::config::Config;
 use crate::activator::connections::Link;
 use crate::activator::launch::LaunchId;
 use crate::activator::platform::trampoline::Surroundings;
-use crate::activator::platform::{self, HelperReport, Program, StreamEnd, Streams};
+use crate::activator::platform::{self, Environment, HelperReport, Program, StreamEnd, Streams};
 use crate::activator::process::accounts::{self, AccountError};
 use crate::activator::process::output::Runs;
 use crate::activator::process::programs;
@@ -37,7 +37,9 @@ pub(crate) struct Launcher {
     endpoints: Vec<Arc<Endpoint>>,
     /// Variables of the daemon's environment that are not for handlers. A variable once named stays one of
     /// them: the secret is in the daemon's environment whatever its configuration says later.
-    secret_variables: Arc<BTreeSet<String>>,
+    secret_variables: BTreeSet<String>,
+    /// The others, as they were when the configuration was read.
+    inherited: Environment,
     /// Programs whose start without a trampoline has not come back yet. The loop starts one after the other,
     /// so one that is here when it is to be started again is on a drive that does not answer: it is left to
     /// the trampoline, which can be given up.
@@ -102,7 +104,8 @@ impl Launcher {
         Self {
             starter: Starter { program, runs, reaper },
             endpoints: plan::endpoints(config, links),
-            secret_variables: Arc::new(config.secret_variables.clone()),
+            secret_variables: config.secret_variables.clone(),
+            inherited: plan::inherited(platform::own_environment(), &config.secret_variables),
             starting: Arc::default(),
         }
     }
@@ -110,7 +113,8 @@ impl Launcher {
     /// From the next launch on, tells handlers of the notification services of `config`.
     pub(crate) fn rebind(&mut self, config: &Config, links: &[Link]) {
         self.endpoints = plan::endpoints(config, links);
-        Arc::make_mut(&mut self.secret_variables).extend(config.secret_variables.iter().cloned());
+        self.secret_variables.extend(config.secret_variables.iter().cloned());
+        self.inherited = plan::inherited(platform::own_environment(), &self.secret_variables);
     }
 
     /// A launch that was not made: its files go.
@@ -130,7 +134,7 @@ impl Launcher {
         let endpoint = self.endpoints.get(order.listener).ok_or(StartError::NoListener(order.listener))?;
         let (launch, program) = (order.launch, order.app.command.clone());
         let (order, endpoint) = (order.clone(), Arc::clone(endpoint));
-        let plan = Plan { order, endpoint, secret_variables: Arc::clone(&self.secret_variables) };
+        let plan = Plan { order, endpoint, inherited: self.inherited.clone() };
         let directly = lock(&self.starting).insert(program.clone());
         let (report, reported) = oneshot::channel();
         let (starter, starting) = (self.starter.clone(), Arc::clone(&self.starting));
@@ -172,7 +176,7 @@ impl Starter {
         let owner = identity.as_ref().map(|identity| (identity.uid, identity.gid));
         let files = self.runs.create(launch, owner).map_err(failed("create the output files"))?;
         let surroundings = plan.surroundings(identity.as_ref(), files.err_path);
-        let environment = || plan.environment(platform::own_environment(), identity.as_ref());
+        let environment = || plan.environment(identity.as_ref());
         let (feed, input, output) = match plan.assignment(owner) {
             Some(assignment) => {
                 let (pipes, input, output) = pipes().map_err(failed("make the pipes of the handler"))?;

@@ -8,12 +8,12 @@ use crate::activator::config::{Config, ConnectionString, NotificationService};
 use crate::activator::connections::Link;
 use crate::activator::feed::Assignment;
 use crate::activator::platform::trampoline::Surroundings;
-use crate::activator::platform::{self, Program};
+use crate::activator::platform::{self, Environment, Program};
 use crate::activator::process::accounts::Identity;
 use crate::activator::supervisor::LaunchOrder;
 use crate::client::BrokerOptions;
-use std::collections::{BTreeMap, BTreeSet};
-use std::ffi::OsString;
+use std::collections::BTreeSet;
+use std::ffi::{OsStr, OsString};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -45,13 +45,26 @@ pub(super) fn endpoints(config: &Config, links: &[Link]) -> Vec<Arc<Endpoint>> {
     services.map(endpoint).map(Arc::new).collect()
 }
 
+/// What handlers inherit of the daemon's variables, of which those named in `secrets` are not for them.
+pub(super) fn inherited<N, V>(
+    own: impl IntoIterator<Item = (N, V)>,
+    secrets: &BTreeSet<String>,
+) -> Environment
+where
+    N: AsRef<OsStr> + Into<OsString>,
+    V: Into<OsString>,
+{
+    let is_withheld = |name: &str| secrets.contains(name) || is_reserved(name);
+    own.into_iter().filter(|(name, _)| !name.as_ref().to_str().is_some_and(is_withheld)).collect()
+}
+
 /// What is to be started, and for whom.
 #[derive(Debug)]
 pub(super) struct Plan {
     pub(super) order: LaunchOrder,
     pub(super) endpoint: Arc<Endpoint>,
-    /// Variables of the daemon's environment that are not for handlers.
-    pub(super) secret_variables: Arc<BTreeSet<String>>,
+    /// What every handler has of the daemon's environment.
+    pub(super) inherited: Environment,
 }
 
 impl Plan {
@@ -59,7 +72,7 @@ impl Plan {
     /// handler's `PATH` with `is_there`; `None` if it is not there.
     pub(super) fn handler(
         &self,
-        environment: Vec<(OsString, OsString)>,
+        environment: Environment,
         is_there: impl Fn(&Path) -> bool,
     ) -> Option<Program> {
         let command = &self.order.app.command;
@@ -84,7 +97,7 @@ impl Plan {
         &self,
         own_program: &Path,
         surroundings: &Surroundings,
-        environment: Vec<(OsString, OsString)>,
+        environment: Environment,
     ) -> Program {
         let called = surroundings.call(&self.order.app.command, self.order.arguments());
         Program {
@@ -96,29 +109,17 @@ impl Plan {
         }
     }
 
-    /// The handler's environment, from that of the daemon.
-    pub(super) fn environment(
-        &self,
-        own: impl IntoIterator<Item = (OsString, OsString)>,
-        identity: Option<&Identity>,
-    ) -> Vec<(OsString, OsString)> {
+    /// The handler's environment.
+    pub(super) fn environment(&self, identity: Option<&Identity>) -> Environment {
         let app = &self.order.app;
-        let mut all: BTreeMap<OsString, OsString> = own.into_iter().collect();
-        all.retain(|name, _| !name.to_str().is_some_and(|name| self.secret_variables.contains(name)));
-        if let Some((name, home)) = identity.and_then(|identity| identity.entry.as_ref()) {
-            // The daemon's own would be those of another user.
-            all.extend([("HOME", home), ("USER", name), ("LOGNAME", name)].map(owned));
-        }
-        all.extend(app.environment.iter().map(|(name, value)| (platform::variable(name), value.into())));
-        all.extend(self.variables().iter().map(|(name, value)| owned((name, value))));
-        // The daemon may have got its own connection in the variable that is a handler's.
-        SERVICE_MANAGER.iter().chain([&CONNECTION]).for_each(|name| {
-            all.remove(&OsString::from(name));
-        });
-        if app.pass_connection {
-            all.extend([owned((CONNECTION, self.endpoint.connection.expose()))]);
-        }
-        all.into_iter().collect()
+        // The daemon's own would be those of another user.
+        let user = identity.and_then(|identity| identity.entry.as_ref()).into_iter();
+        let user =
+            user.flat_map(|(name, home)| [("HOME", home), ("USER", name), ("LOGNAME", name)].map(owned));
+        let configured = app.environment.iter().map(|(name, value)| (platform::variable(name), value.into()));
+        let configured = configured.filter(|(name, _)| !name.to_str().is_some_and(is_reserved));
+        let connection = app.pass_connection.then(|| owned((CONNECTION, self.endpoint.connection.expose())));
+        self.inherited.with(user.chain(configured).chain(self.variables().map(owned)).chain(connection))
     }
 
     /// What has to be set up. Pain 17: a handler that runs in another folder than configured.
@@ -174,31 +175,31 @@ impl Plan {
 
 /// The first folder of `PATH` that has a program. What is no bare name and no path from the root is left
 /// alone.
-fn look_up(
-    name: &Path,
-    environment: &[(OsString, OsString)],
-    is_there: impl Fn(&Path) -> bool,
-) -> Option<PathBuf> {
-    let (_, folders) = environment.iter().find(|(variable, _)| variable == "PATH")?;
+fn look_up(name: &Path, environment: &Environment, is_there: impl Fn(&Path) -> bool) -> Option<PathBuf> {
+    let folders = environment.get("PATH")?;
     let is_bare = name.components().count() == 1;
     let mut places = platform::program_files(folders, name);
     places.find(|place| is_bare && place.is_absolute() && is_there(place))
 }
 
-fn owned((name, value): (impl AsRef<str>, impl AsRef<str>)) -> (OsString, OsString) {
-    (name.as_ref().into(), value.as_ref().into())
+/// The daemon may have got its own connection in the variable that is a handler's.
+fn is_reserved(name: &str) -> bool {
+    name == CONNECTION || SERVICE_MANAGER.contains(&name)
+}
+
+fn owned((name, value): (&str, impl Into<OsString>)) -> (OsString, OsString) {
+    (name.into(), value.into())
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Plan, endpoints};
+    use super::{Plan, endpoints, inherited};
     use crate::activator::config::{Config, Resolver, parse};
     use crate::activator::connections;
     use crate::activator::launch::{LaunchId, Target};
-    use crate::activator::platform::HAS_DRIVES;
+    use crate::activator::platform::{Environment, HAS_DRIVES};
     use crate::activator::process::accounts::Identity;
     use crate::activator::supervisor::LaunchOrder;
-    use std::ffi::OsString;
     use std::io;
     use std::path::Path;
     use std::sync::Arc;
@@ -216,6 +217,10 @@ mod tests {
     }
 
     fn plan(app: &str) -> Plan {
+        plan_in(app, &[])
+    }
+
+    fn plan_in(app: &str, own: &[(&str, &str)]) -> Plan {
         let text = format!(
             "[[notification]]\nname = \"//n\"\nconnection = \"server=x;user id=u;password=${{env:EA_PW}}\"\n\
              [[app]]\nname = \"a\"\n{app}\non = {{ database = \"D\", schema = \"s\", queue = \"q\" }}\n"
@@ -228,19 +233,21 @@ mod tests {
         Plan {
             order: LaunchOrder { launch: LaunchId::from_u128(1), app, listener: 0, target },
             endpoint: endpoints(&config, &connections::all(&config).unwrap()).remove(0),
-            secret_variables: Arc::new(config.secret_variables),
+            inherited: inherited(own.iter().copied(), &config.secret_variables),
         }
     }
 
-    fn environment(plan: &Plan, own: &[(&str, &str)], identity: Option<&Identity>) -> Vec<String> {
-        let own = own.iter().map(|(name, value)| (OsString::from(name), OsString::from(value)));
-        let all = plan.environment(own, identity);
-        all.iter().map(|(name, value)| format!("{}={}", name.display(), value.display())).collect()
+    fn environment(app: &str, own: &[(&str, &str)], identity: Option<&Identity>) -> Vec<String> {
+        let all = plan_in(app, own).environment(identity);
+        all.variables()
+            .iter()
+            .map(|(name, value)| format!("{}={}", name.display(), value.display()))
+            .collect()
     }
 
     #[test]
     fn the_environment_is_the_daemons_without_secrets_and_with_what_the_handler_is_told() {
-        let plan = plan("command = \"/bin/a\"\nenv = { TZ = \"UTC\", LANG = \"C\" }");
+        let app = "command = \"/bin/a\"\nenv = { TZ = \"UTC\", LANG = \"C\" }";
         let own = [
             ("EA_PW", "s3cret"),
             ("LANG", "de"),
@@ -262,15 +269,15 @@ mod tests {
             "SSBROKER_SERVER_NAME=S",
             "TZ=UTC",
         ];
-        assert_eq!(environment(&plan, &own, None), expected);
+        assert_eq!(environment(app, &own, None), expected);
     }
 
     #[test]
     fn a_handler_that_asks_for_it_gets_the_connection_and_one_of_another_user_that_users_home() {
-        let plan = plan("command = \"/bin/a\"\npass_connection = true");
+        let app = "command = \"/bin/a\"\npass_connection = true";
         let entry = Some(("ea".to_owned(), "/home/ea".to_owned()));
         let identity = Identity { uid: 7, gid: 7, groups: vec![7], entry };
-        let all = environment(&plan, &[("HOME", "/root")], Some(&identity));
+        let all = environment(app, &[("HOME", "/root")], Some(&identity));
         for expected in ["HOME=/home/ea", "USER=ea", "SSBROKER_CONNECTION=server=x;user id=u;password=s3cret"]
         {
             assert!(all.iter().any(|one| one == expected), "{all:?}");
@@ -281,7 +288,7 @@ mod tests {
     fn a_program_is_started_by_its_path_and_a_bare_name_is_looked_up_on_the_path_of_the_handler() {
         let path = if HAS_DRIVES { "C:/bin/a.exe" } else { "/bin/a" };
         let by_path = plan(&format!("command = \"{path}\"\nargs = [\"%queue%\"]"));
-        let by_path = by_path.handler(Vec::new(), |_| false).unwrap();
+        let by_path = by_path.handler(Environment::default(), |_| false).unwrap();
         assert_eq!((by_path.path.as_path(), by_path.leads_session), (Path::new(path), true));
         assert_eq!(by_path.arguments, [path, "q"]);
         if HAS_DRIVES {
@@ -289,11 +296,11 @@ mod tests {
         }
 
         let by_name = plan("command = \"a\"");
-        let environment = [(OsString::from("PATH"), OsString::from("here:/opt/x:/usr/bin"))];
-        let found = by_name.handler(environment.to_vec(), |place| place.starts_with("/usr")).unwrap();
+        let environment = Environment::from_iter([("PATH", "here:/opt/x:/usr/bin")]);
+        let found = by_name.handler(environment.clone(), |place| place.starts_with("/usr")).unwrap();
         assert_eq!((found.path.as_path(), &*found.arguments), (Path::new("/usr/bin/a"), &["a".into()][..]));
-        assert!(by_name.handler(environment.to_vec(), |_| false).is_none());
-        assert!(by_name.handler(Vec::new(), |_| true).is_none());
+        assert!(by_name.handler(environment, |_| false).is_none());
+        assert!(by_name.handler(Environment::default(), |_| true).is_none());
     }
 
     #[test]

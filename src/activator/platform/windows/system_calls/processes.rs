@@ -125,7 +125,7 @@ pub(in super::super) struct NewProcess<'a> {
     /// Its name and its arguments in one text.
     pub(in super::super) line: &'a str,
     pub(in super::super) folder: Option<&'a Path>,
-    pub(in super::super) environment: &'a [(OsString, OsString)],
+    pub(in super::super) environment: &'a [(&'a OsString, &'a OsString)],
     pub(in super::super) streams: [&'a OwnedHandle; 3],
 }
 
@@ -220,7 +220,7 @@ fn resume(thread: &OwnedHandle) -> io::Result<()> {
 }
 
 /// `NAME=value` one after the other, each with its zero, and one more at the end.
-fn environment_block(variables: &[(OsString, OsString)]) -> Vec<u16> {
+fn environment_block(variables: &[(&OsString, &OsString)]) -> Vec<u16> {
     let mut block: Vec<u16> = Vec::new();
     for (name, value) in variables {
         block.extend(name.encode_wide().chain([u16::from(b'=')]).chain(value.encode_wide()).chain([0]));
