@@ -444,3 +444,37 @@ async fn two_who_count_the_first_attempt_at_once_are_both_counted() {
     let counted = ground.broker.batch("SELECT attempts FROM ssbroker.attempts").await.unwrap();
     assert_eq!(counted.first_row().unwrap().get::<i32>(0).unwrap(), 2);
 }
+
+#[tokio::test]
+async fn other_readers_do_not_try_a_message_that_was_rolled_back_before_its_attempt_is_counted() {
+    rolled_back_message_is_tried_three_times(1, 8, PoisonPolicy::default()).await;
+}
+
+#[tokio::test]
+async fn with_a_ledger_other_workers_know_of_an_attempt_that_was_rolled_back() {
+    rolled_back_message_is_tried_three_times(8, 1, PoisonPolicy::default().with_ledger()).await;
+}
+
+/// The message is back on the queue while its handler still runs, and readers wait for one.
+async fn rolled_back_message_is_tried_three_times(workers: usize, readers: usize, policy: PoisonPolicy) {
+    let ground = Ground::start().await;
+    let _dialog = ground.begin_with(&["a"]).await;
+    let calls = Arc::new(AtomicUsize::new(0));
+    let run = |_| {
+        let calls = Arc::clone(&calls);
+        let handler = handler_fn(move |delivery| {
+            calls.fetch_add(1, Ordering::SeqCst);
+            Box::pin(async move {
+                let outcome = delivery.execute("SET XACT_ABORT ON; SELECT 1 / 0 AS n", &[]).await;
+                tokio::time::sleep(Duration::from_millis(100)).await;
+                Ok(outcome.map(drop)?)
+            })
+        });
+        let worker = ground.broker.worker(ground.queue(), handler).readers(readers).poison(policy);
+        worker.drain_then_exit(IDLE).run(tokio::time::sleep(Duration::from_secs(30)))
+    };
+    futures_util::future::try_join_all((0..workers).map(run)).await.unwrap();
+    assert_eq!((calls.load(Ordering::SeqCst), ground.is_on().await), (3, true));
+    let parked = ground.broker.batch("SELECT attempts FROM ssbroker.dead_letters").await.unwrap();
+    assert_eq!(parked.first_row().unwrap().get::<i32>("attempts").unwrap(), 3);
+}

@@ -95,6 +95,10 @@ impl PoisonPolicy {
     /// Counts an attempt before the handler runs, on a second connection, so that the death of the whole
     /// process counts too. Costs one request more for each batch. Without it a message that kills its process
     /// is tried for ever, until the server's own rule of five roll backs switches the queue off.
+    ///
+    /// Use it, too, where several workers read one queue. A message whose transaction the server rolls back
+    /// goes to the next of them at once, and only the ledger has counted the attempt by then. The readers of one
+    /// worker need no ledger for that.
     #[must_use]
     pub fn with_ledger(mut self) -> Self {
         self.ledger = true;

@@ -12,6 +12,7 @@ mod batch_size;
 mod borrowed_delivery;
 mod broker_errors;
 mod circuit_breaker;
+mod claims;
 mod cleanup;
 mod control;
 mod dead_letters;

@@ -124,6 +124,7 @@ impl<H: Handler> Reader<H> {
     /// is taken.
     async fn process(&mut self, batch: Batch) -> Result<Option<Batch>> {
         let _in_hand = InHand::new(&self.shared.control);
+        let _claim = self.shared.claims.claim(batch.messages()).await;
         let begun = Instant::now();
         let mut taken = Taken::default();
         let outcome = self.shared.work_on(batch, &mut taken).await;

@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 
 use super::circuit_breaker::Breaker;
+use super::claims::Claims;
 use super::control::Control;
 use super::routes::Routes;
 use super::settings::Settings;
@@ -26,6 +27,7 @@ pub(super) struct Shared<H> {
     pub(super) routes: Routes<H>,
     pub(super) settings: Settings,
     pub(super) failed: FailedMessages,
+    pub(super) claims: Claims,
     pub(super) breaker: Option<Breaker>,
     pub(super) control: std::sync::Arc<Control>,
     /// A message of ours was put off, and that is committed: before, nobody sees when it is due.
@@ -71,6 +73,7 @@ impl<H> Shared<H> {
             routes,
             settings,
             failed: FailedMessages::default(),
+            claims: Claims::default(),
             breaker: settings.breaker.map(Breaker::new),
             control,
             put_off: Notify::new(),
