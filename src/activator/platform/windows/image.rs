@@ -49,5 +49,5 @@ pub(crate) fn program_files(folders: &OsStr, name: &Path) -> impl Iterator<Item 
 
 /// The name of a variable of the environment, as the system compares it: without regard to case.
 pub(crate) fn variable(name: &str) -> OsString {
-    name.to_uppercase().into()
+    name.to_ascii_uppercase().into()
 }

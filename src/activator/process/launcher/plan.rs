@@ -46,16 +46,12 @@ pub(super) fn endpoints(config: &Config, links: &[Link]) -> Vec<Arc<Endpoint>> {
 }
 
 /// What handlers inherit of the daemon's variables, of which those named in `secrets` are not for them.
-pub(super) fn inherited<N, V>(
-    own: impl IntoIterator<Item = (N, V)>,
+pub(super) fn inherited(
+    own: impl Iterator<Item = (OsString, OsString)>,
     secrets: &BTreeSet<String>,
-) -> Environment
-where
-    N: AsRef<OsStr> + Into<OsString>,
-    V: Into<OsString>,
-{
-    let is_withheld = |name: &str| secrets.contains(name) || is_reserved(name);
-    own.into_iter().filter(|(name, _)| !name.as_ref().to_str().is_some_and(is_withheld)).collect()
+) -> Environment {
+    let secrets: Vec<_> = secrets.iter().map(|name| platform::variable(name)).collect();
+    own.filter(|(name, _)| !secrets.contains(name) && !is_reserved(name)).collect()
 }
 
 /// What is to be started, and for whom.
@@ -117,7 +113,7 @@ impl Plan {
         let user =
             user.flat_map(|(name, home)| [("HOME", home), ("USER", name), ("LOGNAME", name)].map(owned));
         let configured = app.environment.iter().map(|(name, value)| (platform::variable(name), value.into()));
-        let configured = configured.filter(|(name, _)| !name.to_str().is_some_and(is_reserved));
+        let configured = configured.filter(|(name, _)| !is_reserved(name));
         let connection = app.pass_connection.then(|| owned((CONNECTION, self.endpoint.connection.expose())));
         self.inherited.with(user.chain(configured).chain(self.variables().map(owned)).chain(connection))
     }
@@ -183,8 +179,8 @@ fn look_up(name: &Path, environment: &Environment, is_there: impl Fn(&Path) -> b
 }
 
 /// The daemon may have got its own connection in the variable that is a handler's.
-fn is_reserved(name: &str) -> bool {
-    name == CONNECTION || SERVICE_MANAGER.contains(&name)
+fn is_reserved(name: &OsStr) -> bool {
+    name == CONNECTION || SERVICE_MANAGER.iter().any(|reserved| name == *reserved)
 }
 
 fn owned((name, value): (&str, impl Into<OsString>)) -> (OsString, OsString) {
@@ -193,11 +189,11 @@ fn owned((name, value): (&str, impl Into<OsString>)) -> (OsString, OsString) {
 
 #[cfg(test)]
 mod tests {
-    use super::{Plan, endpoints, inherited};
+    use super::{Plan, endpoints, inherited, owned};
     use crate::activator::config::{Config, Resolver, parse};
     use crate::activator::connections;
     use crate::activator::launch::{LaunchId, Target};
-    use crate::activator::platform::{Environment, HAS_DRIVES};
+    use crate::activator::platform::{self, Environment, HAS_DRIVES};
     use crate::activator::process::accounts::Identity;
     use crate::activator::supervisor::LaunchOrder;
     use std::io;
@@ -233,7 +229,7 @@ mod tests {
         Plan {
             order: LaunchOrder { launch: LaunchId::from_u128(1), app, listener: 0, target },
             endpoint: endpoints(&config, &connections::all(&config).unwrap()).remove(0),
-            inherited: inherited(own.iter().copied(), &config.secret_variables),
+            inherited: inherited(own.iter().copied().map(owned), &config.secret_variables),
         }
     }
 
@@ -270,6 +266,13 @@ mod tests {
             "TZ=UTC",
         ];
         assert_eq!(environment(app, &own, None), expected);
+    }
+
+    /// Windows has the names in upper case, however the configuration spells them.
+    #[test]
+    fn a_secret_is_withheld_by_the_name_that_the_system_has_for_it() {
+        let own = [(platform::variable("Ea_Pw"), "s3cret".into())];
+        assert!(inherited(own.into_iter(), &["Ea_Pw".to_owned()].into()).variables().is_empty());
     }
 
     #[test]
