@@ -473,8 +473,9 @@ async fn rolled_back_message_is_tried_three_times(workers: usize, readers: usize
         let worker = ground.broker.worker(ground.queue(), handler).readers(readers).poison(policy);
         worker.drain_then_exit(IDLE).run(tokio::time::sleep(Duration::from_secs(30)))
     };
-    futures_util::future::try_join_all((0..workers).map(run)).await.unwrap();
+    let ended = futures_util::future::try_join_all((0..workers).map(run)).await.unwrap();
     assert_eq!((calls.load(Ordering::SeqCst), ground.is_on().await), (3, true));
+    assert_eq!((ended, ground.waiting().await.len()), (vec![StopReason::Idle; workers], 0));
     let parked = ground.broker.batch("SELECT attempts FROM ssbroker.dead_letters").await.unwrap();
     assert_eq!(parked.first_row().unwrap().get::<i32>("attempts").unwrap(), 3);
 }
