@@ -202,8 +202,8 @@ pub(crate) fn send_batch<'a>(
     }
 }
 
-/// The most frequent batch: one message with a body, on a dialog that exists, in a transaction of its own. Its
-/// answer is that of any batch, from four statements when all goes well.
+/// The most frequent batch: one message with a body, on a dialog that exists, in a transaction of its own. Four
+/// statements when all goes well. It answers as any batch does, without the column `transaction_state`.
 const SEND_ALONE: &str = "BEGIN TRY BEGIN TRANSACTION; SEND ON CONVERSATION @handle MESSAGE TYPE @type (@body); \
      END TRY BEGIN CATCH SELECT 0 AS position, ERROR_NUMBER() AS error_number, ERROR_MESSAGE() AS \
      error_message; IF XACT_STATE() <> 1 BEGIN IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION; SELECT 1 AS \
