@@ -1,5 +1,5 @@
 # Handlers in pods of their own, from zero: KEDA starts the deployment `orders` when its queue has messages. It needs KEDA 2
-# in the cluster and no activator. docs/kubernetes.md says more.
+# in the cluster and no activator. docs/activator/kubernetes.md says more.
 #
 #   kubectl create secret generic ssbroker-scaler \
 #     --from-literal=SSBROKER_CONNECTION='server=tcp:db1,1433;database=Orders;user id=scaler;password=...;encrypt=true'

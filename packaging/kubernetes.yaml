@@ -1,5 +1,5 @@
 # Two activators as a pair, with the image of Containerfile or one that is made from it and holds your handlers: one
-# stands by and takes over within three seconds. docs/kubernetes.md says more.
+# stands by and takes over within three seconds. docs/activator/kubernetes.md says more.
 #
 # First run sql/14-leases.sql in the database of the notification service; then:
 #

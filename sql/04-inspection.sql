@@ -12,7 +12,7 @@ FROM sys.service_queues WHERE is_ms_shipped = 0;
 SELECT to_service_name, message_type_name, enqueue_time, transmission_status
 FROM sys.transmission_queue WITH (NOLOCK);
 -- Are conversations left open? DISCONNECTED_INBOUND and ERROR wait for our END CONVERSATION. That statement deletes a
--- conversation's unread and pending messages; docs/diagnosis.md shows the safe order.
+-- conversation's unread and pending messages; docs/operations/troubleshooting.md shows the safe order.
 SELECT state_desc, is_initiator, COUNT(*) AS conversations
 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE is_system = 0 GROUP BY state_desc, is_initiator;
 -- Does the queue monitor wait for a RECEIVE that never came (state NOTIFIED)?

@@ -91,7 +91,7 @@
 //! # Working
 //!
 //! A [`Worker`] hands each message to a closure or a [`Handler`]. It retries failed messages, pauses during an
-//! outage, and ends conversations once they are finished. `docs/delivery.md` describes every state of a message.
+//! outage, and ends conversations once they are finished. `docs/library/failure-handling.md` describes every state of a message.
 //!
 //! Messages of one type can have a handler of their own ([`Worker::on`]), and
 //! [`UnknownType`](client::UnknownType) says what happens to the others. A handler that returns

@@ -1,5 +1,5 @@
 # The tests that need nothing but a server, on every SQL Server there is an image of. What the servers said is kept with the
-# run: verified.tsv and answers.tsv, for tests/conformance. See docs/real-servers.md.
+# run: verified.tsv and answers.tsv, for tests/conformance. See docs/contributing/real-servers.md.
 name: real servers
 
 on:

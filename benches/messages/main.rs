@@ -1,6 +1,6 @@
 //! Messages per second and processor time for each, beside what a user would take instead.
 //!
-//! `cargo bench --bench messages` prints the tables of `docs/performance.md`: pymssql, python-tds, mssql-python and tedious do
+//! `cargo bench --bench messages` prints the tables of `docs/operations/performance.md`: pymssql, python-tds, mssql-python and tedious do
 //! the same work over TCP against the same embedded broker, and a ping-pong of a thousand bytes over loopback is the floor.
 //! They are taken from PyPI and npm into `target`, with pinned versions; without Python or Node.js their rows are missing.
 //!

@@ -10,7 +10,7 @@ use crate::client::BrokerOptions;
 
 /// Old configurations log in as the account of their service, which has no counterpart here.
 const NO_KEYTAB: &str = "connection string: 'Integrated Security' logs in with a Kerberos ticket: name the \
-                         keytab of the account in the variable KRB5_CLIENT_KTNAME (docs/windows-login.md), \
+                         keytab of the account in the variable KRB5_CLIENT_KTNAME (docs/operations/windows-login.md), \
                          or run 'kinit' as the user of the activator";
 
 /// Environment variables. `Debug` shows nothing, since values may be secrets.

@@ -240,7 +240,7 @@ pub(super) fn unexplained(facts: &Facts<'_>, found: &mut Sightings) {
                     age(it.seconds)
                 ),
                 format!("sys.transmission_queue.transmission_status: {}", it.status),
-                "look for that text in sys.messages; its number is explained in docs/service-broker.md",
+                "look for that text in sys.messages; its number is explained in docs/contributing/service-broker.md",
             );
         }
     }

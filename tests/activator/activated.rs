@@ -1,4 +1,4 @@
-//! `samples/activated` and `docs/moving.md`: the commands of the pages, run as they stand there, one block after the other.
+//! `samples/activated` and `docs/activator/migration.md`: the commands of the pages, run as they stand there, one block after the other.
 
 use super::daemon::{program, signal, within};
 use ssbroker::client::{Broker, Message};
@@ -124,7 +124,7 @@ async fn the_day_of_moving_goes_as_its_page_says_and_back() {
     // The server that is there, and the login of the activator.
     place.run(&setting[2]);
     place.run(setting[3].lines().next().unwrap());
-    let day: Vec<_> = blocks("docs/moving.md", "sh").collect();
+    let day: Vec<_> = blocks("docs/activator/migration.md", "sh").collect();
     let [look, convert, ask, start, see, stop] = &day[..] else { panic!("the page has other blocks") };
     assert!(place.run(look).0.contains("valid"));
     place.run(convert);
@@ -142,7 +142,7 @@ async fn the_day_of_moving_goes_as_its_page_says_and_back() {
         .await
         .unwrap();
     assert_eq!(within(server.execute(lost, &[])).await.unwrap().into_rows().len(), 1);
-    let wake = blocks("docs/moving.md", "sql").next().unwrap();
+    let wake = blocks("docs/activator/migration.md", "sql").next().unwrap();
     server.batch(&wake).await.unwrap();
     assert_eq!(
         within(server.execute(lost, &[])).await.unwrap().into_rows().len(),

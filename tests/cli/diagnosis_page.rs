@@ -1,4 +1,4 @@
-//! `docs/diagnosis.md`: its commands run, and what it names exists.
+//! `docs/operations/troubleshooting.md`: its commands run, and what it names exists.
 
 use ssbroker::diagnosis::CHECKS;
 
@@ -12,7 +12,8 @@ CREATE SERVICE [//web] ON QUEUE dbo.Web; CREATE SERVICE [//orders] ON QUEUE dbo.
 const EXAMPLE: &str = "5d1f7a52-0f3e-4c58-9f43-2f0f6f0f9c11";
 
 fn page() -> String {
-    std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/diagnosis.md")).unwrap()
+    std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/operations/troubleshooting.md"))
+        .unwrap()
 }
 
 #[tokio::test]

@@ -1,5 +1,5 @@
 //! What the library's tables keep, by `dlq`, `unsent`, `retries`, `requests`, `drain`; and the first five commands of
-//! `docs/commands.md`.
+//! `docs/reference/commands.md`.
 
 use std::path::Path;
 use std::time::Duration;
@@ -38,7 +38,8 @@ async fn refuse_until(server: &AtServer, count: usize) {
 }
 
 fn page_commands() -> Vec<String> {
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/commands.md")).unwrap();
+    let page =
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/reference/commands.md")).unwrap();
     let block = page.split("```sh\n").nth(1).unwrap().split("```").next().unwrap();
     block.lines().filter(|line| line.starts_with("ssbroker ")).map(str::to_owned).collect()
 }

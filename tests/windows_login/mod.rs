@@ -1,5 +1,5 @@
 //! Logins of Windows accounts by Kerberos, through a real KDC, to the embedded broker: from the library, the
-//! activator and the command line. The page `docs/windows-login.md` is followed as it stands.
+//! activator and the command line. The page `docs/operations/windows-login.md` is followed as it stands.
 //!
 //! Kerberos' library is set up by variables of the process, so everything that logs in is a process of its
 //! own.
@@ -191,7 +191,8 @@ fn the_page_leads_to_a_daemon_that_logs_in_as_a_windows_account() {
     let Some(domain) = Domain::start() else { return };
     let server = Server::start(&domain);
     let page =
-        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/windows-login.md")).unwrap();
+        std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/operations/windows-login.md"))
+            .unwrap();
     let page = page.replace("db.corp.example:1433", &format!("localhost:{}", server.port));
     let page = page.replace("Server=db.corp.example;", &format!("Server=localhost,{};", server.port));
     let blocks: Vec<&str> =

@@ -2,7 +2,7 @@
 //! committed, retried, dead-lettered and ended.
 //!
 //! Workers, long workers, requesters, the activator's feeds and `ssbroker receive` are all [`Consumer`]s of
-//! this engine. `docs/delivery.md` describes the rules that it enforces.
+//! this engine. `docs/library/failure-handling.md` describes the rules that it enforces.
 //!
 //! - `reader.rs` finds the next batch, and `chores.rs` does the periodic work between batches.
 //! - `turn` processes one batch: it calls the consumer, undoes failed work and commits the rest.

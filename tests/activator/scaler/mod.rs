@@ -144,7 +144,7 @@ fn manifest() -> (Vec<String>, Vec<(String, String)>) {
     )
 }
 
-/// The manifest and the statements of docs/kubernetes.md as a person would use them.
+/// The manifest and the statements of docs/activator/kubernetes.md as a person would use them.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_manifest_for_keda_and_its_page_wake_a_deployment() {
     let site = Site::new(&[]).await;
@@ -152,7 +152,7 @@ async fn the_manifest_for_keda_and_its_page_wake_a_deployment() {
         "CREATE QUEUE dbo.OrderQueue; CREATE SERVICE [//OrderQueue] ON QUEUE dbo.OrderQueue ([DEFAULT]);",
     )
     .await;
-    let page = include_str!("../../../docs/kubernetes.md");
+    let page = include_str!("../../../docs/activator/kubernetes.md");
     for statement in page.split("```sql\n").nth(1).unwrap().split("```").next().unwrap().split(';') {
         site.run(statement).await;
     }

@@ -1,4 +1,4 @@
-//! The rules of the delivery engine (`docs/delivery.md`), one by one and with default settings. The simulation
+//! The rules of the delivery engine (`docs/library/failure-handling.md`), one by one and with default settings. The simulation
 //! in `tests/delivery` combines them at random.
 
 mod batches;
