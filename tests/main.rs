@@ -21,6 +21,8 @@ mod delivery;
 #[cfg(test)]
 mod diagnosis;
 #[cfg(test)]
+mod entra;
+#[cfg(test)]
 #[cfg(unix)]
 mod foreign;
 #[cfg(test)]

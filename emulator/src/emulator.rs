@@ -18,11 +18,12 @@ use crate::clock::Clock;
 use crate::engine::{BrokerCounters, CoreOptions, IdSource, Secret};
 use crate::faults::{Faults, Gate};
 use crate::instance::Instance;
-use crate::request::Keytab;
+use crate::request::{DEFAULT_TOKEN_AUTHORITY, Keytab};
 use crate::server::{self, Encryption, ServerCounters, ServerOptions};
 use crate::session::Logins;
 use crate::size_limit::SizeLimit;
 use crate::tls::{ServerTls, TlsError};
+use crate::tokens::AccessTokens;
 
 /// Bytes that an in-memory connection holds in each direction before its writer waits.
 const MEMORY_PIPE: usize = 64 << 10;
@@ -55,6 +56,7 @@ pub struct EmulatorBuilder {
     ids: Box<dyn IdSource + Send>,
     core: CoreOptions,
     keytab: Option<PathBuf>,
+    token_authority: String,
     size_limit: SizeLimit,
 }
 
@@ -76,6 +78,7 @@ impl Emulator {
             ids: Box::new(RandomIds),
             core: CoreOptions::default(),
             keytab: None,
+            token_authority: DEFAULT_TOKEN_AUTHORITY.to_owned(),
             size_limit: SizeLimit::DEFAULT,
         }
     }
@@ -88,6 +91,11 @@ impl Emulator {
     /// Password of the login `sa`.
     pub fn password(&self) -> &str {
         &self.password
+    }
+
+    /// The access tokens that log in, in place of tokens from Microsoft Entra ID. There are none at first.
+    pub fn access_tokens(&self) -> AccessTokens {
+        self.logins.access_tokens().clone()
     }
 
     /// The server's certificate in PEM form, for clients that are to trust it.
@@ -206,6 +214,13 @@ impl EmulatorBuilder {
         self
     }
 
+    /// Sets the URL, ending in the tenant, that the emulator names when a client asks where to get an access
+    /// token. Default: `https://login.invalid/emulator`, which leads nowhere.
+    pub fn token_authority(mut self, url: impl Into<String>) -> Self {
+        self.token_authority = url.into();
+        self
+    }
+
     /// Sets the size in bytes of the largest request, and of the largest value that T-SQL may compute. Text
     /// counts two bytes for each character, and a batch may have one token for every 64 bytes of this size.
     /// Default: 256 MiB. The emulator never takes more than 2 GiB less one byte.
@@ -236,7 +251,7 @@ impl EmulatorBuilder {
         };
         let instance = Instance::with_size_limit(core, self.clock, self.ids, self.size_limit);
         let stop = CancellationToken::new();
-        let logins = Logins::new(Arc::clone(&instance));
+        let logins = Logins::new(Arc::clone(&instance)).with_token_authority(self.token_authority);
         let emulator = Emulator {
             logins: Arc::new(match keytab {
                 Some(keytab) => logins.with_keytab(keytab),

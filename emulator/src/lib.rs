@@ -54,6 +54,7 @@ mod stack;
 mod tds;
 #[cfg(test)]
 mod testing;
+mod tokens;
 mod tsql;
 mod x509;
 mod xml;
@@ -63,3 +64,4 @@ pub use clock::{Clock, ManualClock};
 pub use emulator::{Emulator, EmulatorBuilder, StartError};
 pub use engine::{BrokerCounters, CoreOptions, IdSource, LoginId};
 pub use faults::{Fault, Faults, PlannedFault, Trigger};
+pub use tokens::AccessTokens;

@@ -243,4 +243,23 @@ pub trait LoginHandler: Send + Sync + 'static {
         );
         async move { Err(refused) }
     }
+
+    /// The URL, ending in the tenant, that is named to a client that asks where to get an access token.
+    fn token_authority(&self) -> &str {
+        DEFAULT_TOKEN_AUTHORITY
+    }
+
+    /// Logs in the bearer of an access token, whatever user `request` holds. The default rejects it.
+    fn login_with_token(
+        &self,
+        token: &str,
+        request: LoginRequest,
+        sink: &mut dyn ResultSink,
+    ) -> impl Future<Output = Result<Self::Session, SqlError>> + Send {
+        let _ = (token, request, sink);
+        async { Err(crate::tokens::rejection("this server accepts no access tokens")) }
+    }
 }
+
+/// No host has a name in `.invalid`, so a client that follows this URL sends its credentials nowhere.
+pub(crate) const DEFAULT_TOKEN_AUTHORITY: &str = "https://login.invalid/emulator";

@@ -12,9 +12,10 @@ use crate::instance::Instance;
 use crate::interpreter::{Execution, SessionState, database_context, database_name};
 use crate::output::{Change, Event, ResultSink};
 use crate::request::{
-    Keytab, LoginHandler, LoginRequest, NotificationRequest, ProcedureCall, RequestHandler, TableParameter,
-    TransactionRequest,
+    DEFAULT_TOKEN_AUTHORITY, Keytab, LoginHandler, LoginRequest, NotificationRequest, ProcedureCall,
+    RequestHandler, TableParameter, TransactionRequest,
 };
+use crate::tokens::{self, AccessTokens};
 
 /// A session of an [`Instance`]. Dropping it closes it: its open transaction is rolled back.
 pub struct Session {
@@ -26,12 +27,26 @@ pub struct Session {
 pub struct Logins {
     instance: Arc<Instance>,
     keytab: Option<Keytab>,
+    tokens: AccessTokens,
+    token_authority: String,
 }
 
 impl Logins {
     /// Logins of that instance.
     pub fn new(instance: Arc<Instance>) -> Logins {
-        Logins { instance, keytab: None }
+        let tokens = AccessTokens::new(instance.clock().clone());
+        Logins { instance, keytab: None, tokens, token_authority: DEFAULT_TOKEN_AUTHORITY.to_owned() }
+    }
+
+    /// The access tokens that log in.
+    pub fn access_tokens(&self) -> &AccessTokens {
+        &self.tokens
+    }
+
+    /// The same, naming this URL to clients that ask where to get an access token.
+    pub(crate) fn with_token_authority(mut self, url: String) -> Logins {
+        self.token_authority = url;
+        self
     }
 
     /// The same, checking tickets of Windows accounts with these keys.
@@ -77,6 +92,22 @@ impl LoginHandler for Logins {
         sink: &mut dyn ResultSink,
     ) -> Result<Session, SqlError> {
         let login = self.instance.call(|core| core.login_of_account(account))?;
+        self.open(login, request, sink)
+    }
+
+    fn token_authority(&self) -> &str {
+        &self.token_authority
+    }
+
+    async fn login_with_token(
+        &self,
+        token: &str,
+        request: LoginRequest,
+        sink: &mut dyn ResultSink,
+    ) -> Result<Session, SqlError> {
+        let name = self.tokens.login_of(token)?;
+        let missing = || tokens::rejection(&format!("the login '{name}' does not exist or is disabled"));
+        let login = self.instance.look(|core| core.enabled_login(&name)).ok_or_else(missing)?;
         self.open(login, request, sink)
     }
 }

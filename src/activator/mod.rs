@@ -78,5 +78,7 @@ pub use show::control::{ReloadHandle, Reloaded};
 pub use show::{control, status};
 pub use state::history::Run;
 pub use state::journal;
+#[cfg(all(feature = "cli", feature = "emulator"))]
+pub(crate) use state::state_file::replace as replace_private_file;
 pub use supervisor::{ProcessRecord, Record, slots};
 pub use watch::live_check::{LiveFinding, Severity, check_live};

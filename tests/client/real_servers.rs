@@ -42,7 +42,7 @@ async fn an_access_token_goes_to_a_server_with_a_checked_certificate_only() {
         assert_eq!(error.kind(), ErrorKind::Tls, "{rest}: {error}");
         assert!(error.to_string().contains("'ServerCertificate'"), "{error}");
     }
-    // With the certificate at hand it is the login that fails: this server knows no tokens.
+    // With the certificate at hand it is the login that fails: this server does not know the token.
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("server.pem");
     std::fs::write(&file, embedded.emulator.certificate_pem()).unwrap();

@@ -58,13 +58,16 @@ fn principal_row(tx: &Tx<'_>, it: &User, database_owner: LoginId) -> Vec<Value> 
         UserKind::WithoutLogin | UserKind::Role => None,
     };
     let is_windows = login.is_some_and(|login| login.is_windows());
+    let is_external = login.is_some_and(|login| login.is_external());
     let (code, description) = match it.kind {
         UserKind::Role => ("R", "DATABASE_ROLE"),
         _ if is_windows => ("U", "WINDOWS_USER"),
+        _ if is_external => ("E", "EXTERNAL_USER"),
         UserKind::Login(_) | UserKind::WithoutLogin => ("S", "SQL_USER"),
     };
     let authentication = match login {
         Some(_) if is_windows => (3, "WINDOWS"),
+        Some(_) if is_external => (4, "EXTERNAL"),
         Some(_) => (1, "INSTANCE"),
         None => (0, "NONE"),
     };
@@ -157,7 +160,11 @@ fn server_role_members(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>
 }
 
 fn login_row(it: &Login) -> Vec<Value> {
-    let (code, description) = if it.is_windows() { ("U", "WINDOWS_LOGIN") } else { ("S", "SQL_LOGIN") };
+    let (code, description) = match it {
+        _ if it.is_windows() => ("U", "WINDOWS_LOGIN"),
+        _ if it.is_external() => ("E", "EXTERNAL_LOGIN"),
+        _ => ("S", "SQL_LOGIN"),
+    };
     vec![
         name(&it.name),
         it.id.0.into(),

@@ -12,6 +12,7 @@ use super::counters::count;
 use super::encryption::{self, Agreed};
 use super::options::ServerOptions;
 use super::phase::Phase;
+use super::token_login;
 use super::transport::Transport;
 use super::windows;
 use crate::error::SqlError;
@@ -20,6 +21,7 @@ use crate::request::LoginHandler;
 use crate::tds::buffer::OutputBuffer;
 use crate::tds::encoder::TokenEncoder;
 use crate::tds::error::ProtocolError;
+use crate::tds::federated::TokenLogin;
 use crate::tds::login::{Login, TDS_7_4};
 use crate::tds::packet::{
     DEFAULT_PACKET_SIZE, Message, MessageReader, MessageWriter, PACKET_SIZES, PacketType, ReadError,
@@ -128,6 +130,13 @@ async fn answer_prelogin<S: AsyncWrite + Unpin>(
     MessageWriter::new(stream).write_end(PacketType::TabularResult, &mut bytes).await
 }
 
+/// How a client proves its identity.
+enum Proof {
+    Password,
+    AccessToken(String),
+    Ticket(Result<windows::Account, SqlError>),
+}
+
 async fn answer_login<L, S>(
     mut transport: Transport<S>,
     message: Message,
@@ -139,22 +148,31 @@ where
     L: LoginHandler,
     S: AsyncRead + AsyncWrite + Unpin + Send,
 {
-    let login = Login::decode(message.payload);
-    let account = match &login {
-        Ok(Login { ticket: Some(ticket), .. }) => {
-            Some(windows::check(&mut transport, logins.keytab(), ticket.clone()).await?)
+    let decoded = Login::decode(message.payload).and_then(|it| Ok((TokenLogin::among(&it.features)?, it)));
+    let (by_token, login) = match decoded {
+        Ok(decoded) => decoded,
+        Err(error) => {
+            let reply = reply_sink(&mut transport, options, closed, DEFAULT_PACKET_SIZE);
+            return refuse(reply, error.to_sql_error()).await;
         }
-        _ => None,
+    };
+    let proof = match (by_token, &login.ticket) {
+        (Some(by_token), _) => {
+            let token = token_login::receive(&mut transport, by_token, logins.token_authority()).await?;
+            let Some(token) = token else { return Ok(None) };
+            Proof::AccessToken(token)
+        }
+        (None, Some(ticket)) => {
+            Proof::Ticket(windows::check(&mut transport, logins.keytab(), ticket.clone()).await?)
+        }
+        (None, None) => Proof::Password,
     };
     let mut reply = reply_sink(&mut transport, options, closed, DEFAULT_PACKET_SIZE);
-    let login = match login {
-        Ok(login) => login,
-        Err(error) => return refuse(reply, error.to_sql_error()).await,
-    };
-    let opened = match account {
-        None => logins.login(login.request.clone(), &mut reply).await,
-        Some(Err(error)) => Err(error),
-        Some(Ok(account)) => {
+    let opened = match proof {
+        Proof::Password => logins.login(login.request.clone(), &mut reply).await,
+        Proof::AccessToken(token) => logins.login_with_token(&token, login.request.clone(), &mut reply).await,
+        Proof::Ticket(Err(error)) => Err(error),
+        Proof::Ticket(Ok(account)) => {
             write_authentication(reply.encoder().buffer().tail(), &account.answer);
             logins.login_with_ticket(&account.name, login.request.clone(), &mut reply).await
         }

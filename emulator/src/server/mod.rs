@@ -16,6 +16,7 @@ mod handshake;
 mod options;
 mod phase;
 mod reader;
+mod token_login;
 mod transport;
 mod tunnel;
 mod windows;

@@ -17,6 +17,8 @@ pub(super) enum Phase {
     Login,
     /// The login goes on with another token of integrated authentication.
     Token,
+    /// The login goes on with an access token.
+    AccessToken,
     /// Logged in; requests may be as long as this.
     Requests {
         /// Longest request in bytes.
@@ -29,7 +31,7 @@ impl Phase {
     pub(super) fn max_message(self) -> usize {
         match self {
             Phase::PreLogin => MAX_PRELOGIN,
-            Phase::Login | Phase::Token => MAX_LOGIN,
+            Phase::Login | Phase::Token | Phase::AccessToken => MAX_LOGIN,
             Phase::Requests { max_message } => max_message,
         }
     }
@@ -40,6 +42,7 @@ impl Phase {
             Phase::PreLogin => kind == PacketType::PreLogin,
             Phase::Login => kind == PacketType::Login7,
             Phase::Token => kind == PacketType::Sspi,
+            Phase::AccessToken => kind == PacketType::FederatedAuthentication,
             Phase::Requests { .. } => matches!(
                 kind,
                 PacketType::SqlBatch

@@ -35,12 +35,19 @@ enum Field {
 }
 
 /// A feature a client asks for (FeatureExt, MS-TDS 2.2.6.4).
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Clone, PartialEq, Eq)]
 pub(crate) struct Feature {
     /// Its number.
     pub(crate) id: u8,
     /// Its data.
     pub(crate) data: Bytes,
+}
+
+/// Without the data, which can be an access token.
+impl std::fmt::Debug for Feature {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Feature").field("id", &self.id).finish_non_exhaustive()
+    }
 }
 
 impl Feature {
@@ -68,8 +75,7 @@ pub(crate) struct Login {
 }
 
 impl Login {
-    /// Decodes the message. Versions before 7.4, federated authentication and a change of password are
-    /// refused by name.
+    /// Decodes the message. Versions before 7.4 and a change of password are refused by name.
     pub(crate) fn decode(payload: Bytes) -> Result<Login, ProtocolError> {
         let mut fixed = WireReader::new(payload.clone());
         let length = fixed.u32("LOGIN7 length")? as usize;
@@ -86,9 +92,6 @@ impl Login {
         let fields = Fields { bytes: payload.slice(..length) };
         fields.refuse_new_password()?;
         let features = fields.features()?;
-        if features.iter().any(|feature| feature.id == Feature::FEDERATED_AUTHENTICATION) {
-            return Err(ProtocolError::unsupported("federated authentication; use SQL authentication"));
-        }
         Ok(Login { tds_version, packet_size, features, ticket: fields.ticket()?, request: fields.request()? })
     }
 }
@@ -275,16 +278,13 @@ mod tests {
     }
 
     #[test]
-    fn old_versions_and_other_authentication_are_refused_by_name() {
+    fn old_versions_are_refused_by_name() {
         let refused = |change: &dyn Fn(&mut BytesMut)| {
             let mut bytes = encoded(&sample());
             change(&mut bytes);
             Login::decode(bytes.freeze()).unwrap_err().to_string()
         };
         assert!(refused(&|b| b[4..8].copy_from_slice(&0x7100_0001u32.to_le_bytes())).contains("TDS 7.4"));
-        let features = vec![Feature { id: Feature::FEDERATED_AUTHENTICATION, data: Bytes::new() }];
-        let bytes = encoded(&Login { features, ..sample() }).freeze();
-        assert!(Login::decode(bytes).unwrap_err().to_string().contains("federated authentication"));
     }
 
     #[test]

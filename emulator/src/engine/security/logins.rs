@@ -73,6 +73,9 @@ impl Tx<'_> {
         if old.is_windows() && change.password.is_some() {
             return Err(SqlError::unsupported("ALTER LOGIN WITH PASSWORD for a Windows account").into());
         }
+        if old.is_external() && change.password.is_some() {
+            return Err(SqlError::unsupported("ALTER LOGIN WITH PASSWORD for an external login").into());
+        }
         let mut login = Login::clone(&old);
         login.name = change.name.map_or(login.name, Into::into);
         login.password = change.password.unwrap_or(login.password);

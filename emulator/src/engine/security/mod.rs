@@ -5,6 +5,7 @@
 
 mod certificate_errors;
 pub(super) mod certificates;
+mod external_logins;
 pub(super) mod grants;
 pub(super) mod logins;
 mod master_key_errors;

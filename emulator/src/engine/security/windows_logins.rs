@@ -10,7 +10,7 @@ use crate::error::SqlError;
 impl Login {
     /// Whether it is that of a Windows account.
     pub fn is_windows(&self) -> bool {
-        self.password.is_absent()
+        self.password.is_windows()
     }
 }
 
@@ -24,7 +24,7 @@ impl Tx<'_> {
             Some((domain, user)) if !domain.is_empty() && !user.is_empty() => {}
             _ => return Err(errors::no_windows_name(name).into()),
         }
-        self.create_login(name, Secret::absent(), default_database)
+        self.create_login(name, Secret::windows(), default_database)
     }
 }
 

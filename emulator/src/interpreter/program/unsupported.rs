@@ -110,9 +110,9 @@ fn security(statement: &SecurityStatement) -> Option<String> {
 
 fn login_source(login: &LoginDefinition) -> Option<String> {
     match (&login.source, &login.password) {
-        (None, Some(_)) | (Some(PrincipalSource::Windows), _) => None,
+        (None, Some(_)) | (Some(PrincipalSource::Windows | PrincipalSource::External), _) => None,
         (None, None) => named("CREATE LOGIN with a hashed password"),
-        (Some(_), _) => named("CREATE LOGIN FROM EXTERNAL PROVIDER, CERTIFICATE or ASYMMETRIC KEY"),
+        (Some(_), _) => named("CREATE LOGIN FROM CERTIFICATE or ASYMMETRIC KEY"),
     }
 }
 

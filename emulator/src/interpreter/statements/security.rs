@@ -179,7 +179,7 @@ fn change_owner(written: &Written, owner: Option<&str>, tx: &mut Tx<'_>) -> Op<(
 }
 
 /// What a login cannot be made from.
-const OTHER_LOGINS: &str = "CREATE LOGIN FROM EXTERNAL PROVIDER, CERTIFICATE or ASYMMETRIC KEY";
+const OTHER_LOGINS: &str = "CREATE LOGIN FROM CERTIFICATE or ASYMMETRIC KEY";
 
 fn create_login(login: &LoginDefinition, tx: &mut Tx<'_>) -> Op<()> {
     match (&login.source, &login.password) {
@@ -189,6 +189,10 @@ fn create_login(login: &LoginDefinition, tx: &mut Tx<'_>) -> Op<()> {
         }
         (Some(PrincipalSource::Windows), _) => {
             tx.create_windows_login(login.name.as_str(), login.default_database.as_ref().map(Ident::as_str))
+        }
+        (Some(PrincipalSource::External), _) => {
+            let default_database = login.default_database.as_ref().map(Ident::as_str);
+            tx.create_login(login.name.as_str(), Secret::external(), default_database)
         }
         (None, None) => Err(SqlError::unsupported("CREATE LOGIN with a hashed password").into()),
         (Some(_), _) => Err(SqlError::unsupported(OTHER_LOGINS).into()),

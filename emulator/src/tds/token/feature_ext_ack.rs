@@ -1,22 +1,27 @@
 //! FEATUREEXTACK: which of the features asked for the server has (MS-TDS 2.2.7.11).
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{BufMut, BytesMut};
 
 use crate::tds::login::Feature;
 
 const TOKEN: u8 = 0xAE;
+/// The features of the server, each with the data of its acknowledgement.
+const SUPPORTED: [(u8, &[u8]); 2] = [(Feature::FEDERATED_AUTHENTICATION, &[]), (Feature::UTF8_SUPPORT, &[1])];
 
-/// Writes the token, or nothing if nothing is acknowledged. Only UTF8_SUPPORT ever is: a feature that is not
-/// named counts as lacking, and all clients accept that.
+/// Writes the token, or nothing if nothing is acknowledged. Only FEDAUTH and UTF8_SUPPORT ever are: a feature
+/// that is not named counts as lacking, and all clients accept that.
 pub(crate) fn write_feature_ext_ack(target: &mut BytesMut, asked: &[Feature]) {
-    if !asked.iter().any(|feature| feature.id == Feature::UTF8_SUPPORT) {
+    let is_asked = |(id, _): &&(u8, &[u8])| asked.iter().any(|feature| feature.id == *id);
+    let mut acknowledged = SUPPORTED.iter().filter(is_asked).peekable();
+    if acknowledged.peek().is_none() {
         return;
     }
     target.put_u8(TOKEN);
-    let supported = Feature { id: Feature::UTF8_SUPPORT, data: Bytes::from_static(&[1]) };
-    target.put_u8(supported.id);
-    target.put_u32_le(supported.data.len() as u32);
-    target.put_slice(&supported.data);
+    for (id, data) in acknowledged {
+        target.put_u8(*id);
+        target.put_u32_le(data.len() as u32);
+        target.put_slice(data);
+    }
     target.put_u8(Feature::TERMINATOR);
 }
 

@@ -12,27 +12,43 @@ use crate::value::Timestamp;
 /// A password, or that there is none. It has no `Debug` output and compares in a time that depends on lengths
 /// only.
 #[derive(Clone)]
-pub struct Secret(Option<Arc<[u8]>>);
+pub struct Secret(Proof);
+
+/// How a login proves its identity.
+#[derive(Clone)]
+enum Proof {
+    Password(Arc<[u8]>),
+    Ticket,
+    AccessToken,
+}
 
 impl Secret {
     /// Keeps `password`.
     pub fn new(password: &str) -> Secret {
-        Secret(Some(password.as_bytes().into()))
+        Secret(Proof::Password(password.as_bytes().into()))
     }
 
-    /// No password: nothing matches it.
-    pub(crate) fn absent() -> Secret {
-        Secret(None)
+    /// No password, for a Windows account.
+    pub(crate) fn windows() -> Secret {
+        Secret(Proof::Ticket)
     }
 
-    /// Whether there is none.
-    pub(crate) fn is_absent(&self) -> bool {
-        self.0.is_none()
+    /// No password, for a principal of Microsoft Entra ID.
+    pub(crate) fn external() -> Secret {
+        Secret(Proof::AccessToken)
+    }
+
+    pub(crate) fn is_windows(&self) -> bool {
+        matches!(self.0, Proof::Ticket)
+    }
+
+    pub(crate) fn is_external(&self) -> bool {
+        matches!(self.0, Proof::AccessToken)
     }
 
     /// Whether `password` is the one kept; case counts.
     pub fn matches(&self, password: &str) -> bool {
-        let (Some(kept), given) = (&self.0, password.as_bytes()) else { return false };
+        let (Proof::Password(kept), given) = (&self.0, password.as_bytes()) else { return false };
         let differing = kept.iter().zip(given).fold(0, |bits, (left, right)| bits | (left ^ right));
         differing == 0 && kept.len() == given.len()
     }

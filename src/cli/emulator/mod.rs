@@ -1,5 +1,7 @@
 //! `emulator`: the embedded broker alone, for any SQL Server client.
 
+mod token_files;
+
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
@@ -13,6 +15,7 @@ use super::stop::StopSignals;
 use super::terminal;
 use crate::activator::config::parse_size;
 use crate::client::Broker;
+use token_files::TokenArguments;
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -36,6 +39,8 @@ pub(super) struct Arguments {
     #[arg(long, value_name = "SIZE", value_parser = parse_size, default_value = "256MiB")]
     max_size: u64,
     #[command(flatten)]
+    tokens: TokenArguments,
+    #[command(flatten)]
     input: InputArguments,
 }
 
@@ -56,6 +61,8 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
         std::fs::write(file, emulator.certificate_pem())
             .map_err(|error| CliError::usage(format!("cannot write {}", file.display())).because(error))?;
     }
+    let tokens = emulator.access_tokens();
+    arguments.tokens.write(&tokens)?;
     if let Err(error) = prepare(&emulator, &arguments).await {
         emulator.shutdown().await;
         return Err(error);
@@ -64,9 +71,12 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
         terminal::remark(format_args!("user sa, password {}", emulator.password()));
     }
     terminal::say(format_args!("listening on {}", emulator.address()));
-    signals.next().await;
+    let outcome = tokio::select! {
+        _ = signals.next() => Ok(ExitStatus::Done),
+        Err(error) = arguments.tokens.renew(&tokens) => Err(error),
+    };
     emulator.shutdown().await;
-    Ok(ExitStatus::Done)
+    outcome
 }
 
 fn cannot_start(arguments: &Arguments, error: StartError) -> CliError {
