@@ -43,6 +43,21 @@ pub(super) fn first_rows(
     }
 }
 
+/// The rows of one conversation, found by its handle; `None` if `rows` names no handle.
+pub(super) fn rows_of_conversation(tx: &Tx<'_>, rows: BrokerRows) -> Option<Vec<Vec<Value>>> {
+    match rows {
+        BrokerRows::Endpoints(database, Some(handle)) => {
+            let endpoint = tx.state().endpoints.get(handle).filter(|it| it.database == database);
+            Some(endpoint.into_iter().map(|endpoint| endpoint_row(endpoint)).collect())
+        }
+        BrokerRows::Transmission(database, Some(handle)) if tx.is_db_owner(database) => {
+            let rows = tx.state().transmission.of_handle(handle).filter(|row| row.database == database);
+            Some(rows.map(|row| transmission_row(row)).collect())
+        }
+        _ => None,
+    }
+}
+
 const ENDPOINTS: &[ViewColumn] = &[
     required("conversation_handle", SqlType::UniqueIdentifier),
     required("conversation_id", SqlType::UniqueIdentifier),

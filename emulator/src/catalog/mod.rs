@@ -71,6 +71,16 @@ impl View {
         Ok(rows.into_iter().map(|row| self.completed(row)).collect())
     }
 
+    /// Those of these rows that `rows` selects, and possibly others.
+    pub(crate) fn selected_rows(
+        &self,
+        tx: &Tx<'_>,
+        database: DatabaseId,
+        rows: BrokerRows,
+    ) -> Op<Vec<Vec<Value>>> {
+        conversations::rows_of_conversation(tx, rows).map_or_else(|| self.rows(tx, database), Ok)
+    }
+
     /// The first of these rows, where that saves making the others.
     pub(crate) fn first_rows(&self, tx: &Tx<'_>, database: DatabaseId, limit: usize) -> Op<Vec<Vec<Value>>> {
         match conversations::first_rows(self.name, tx, database, limit) {

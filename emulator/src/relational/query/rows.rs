@@ -94,7 +94,7 @@ fn view_rows(
         }
         (rows, _) => rows,
     };
-    ctx.tx.read_broker(rows, hint, |tx| view.rows(tx, database))
+    ctx.tx.read_broker(rows, hint, |tx| view.selected_rows(tx, database, rows))
 }
 
 /// The rows of a single table for which `filter` holds, no more than `limit`, each followed by its id. Rows
