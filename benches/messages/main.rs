@@ -93,8 +93,10 @@ fn round(
         ("ssbroker", server),
         ("ssbroker, `Direct Requests=false`", &format!("{server};Direct Requests=false")),
     ] {
-        let all = ONE_BY_ONE + BATCHED;
-        rows.push((name, [own("one", to, ONE_BY_ONE)?, own("send", to, BATCHED)?, own("drain", to, all)?]));
+        // The single sends are drained first, so that each receiver then has one dialog of the same length.
+        let one = own("one", to, ONE_BY_ONE)?;
+        own("drain", to, ONE_BY_ONE)?;
+        rows.push((name, [one, own("send", to, BATCHED)?, own("drain", to, BATCHED)?]));
     }
     for peer in peers {
         let part = |what: &str| measured(peer.command(server, what, ONE_BY_ONE).as_mut());
