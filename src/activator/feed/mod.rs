@@ -180,6 +180,7 @@ async fn run(
     let halt = feeder.run(&mut reader).await;
     feeder.finish();
     let _ = tokio::time::timeout(FINISHING, reader.finish()).await;
+    reader.close().await;
     halt
 }
 

@@ -97,6 +97,7 @@ pub(in crate::cli) async fn receive(
         return Err(CliError::interrupted());
     }
     reader.finish().await;
+    reader.close().await;
     Ok(ExitStatus::Done)
 }
 

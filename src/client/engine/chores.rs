@@ -11,7 +11,7 @@ use super::lock;
 use super::reader::Reader;
 use super::settings::Source;
 use super::shared::{Engine, guarded_end};
-use crate::client::connect::{PooledSession, Session};
+use crate::client::connect::{PooledSession, Session, SessionPool};
 use crate::client::conversation::guard::EndRule;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{Selection, consuming};
@@ -64,6 +64,62 @@ impl Engine {
             self.changed.notify_waiters();
         }
     }
+
+    /// Ends the conversations whose check is due, unless that would delete a message.
+    pub(super) async fn end_due_conversations(&self, sessions: &SessionPool) {
+        self.log_failure(self.end_conversations(sessions, ENDINGS_AT_ONCE).await);
+    }
+
+    async fn end_conversations(&self, sessions: &SessionPool, most: usize) -> Result<()> {
+        let due = lock(&self.endings).take_due(Instant::now(), most);
+        if due.is_empty() {
+            return Ok(());
+        }
+        let mut session = session(sessions).await?;
+        for (conversation, rule) in due {
+            match self.end_conversation(&mut session, conversation, &rule).await {
+                // Another reader has the group, and checks the conversation itself.
+                Err(error) if error.kind() == ErrorKind::Transient => {}
+                ended => ended?,
+            }
+        }
+        Ok(())
+    }
+
+    /// A session that is dropped inside its transaction is closed, so the lock timeout never reaches the pool.
+    async fn end_conversation(
+        &self,
+        session: &mut Session,
+        conversation: ConversationHandle,
+        rule: &EndRule,
+    ) -> Result<()> {
+        let settings = &self.settings;
+        session.begin().await?;
+        session.batch(consuming::DO_NOT_WAIT_FOR_LOCKS).await?;
+        let ended =
+            guarded_end(session, (&settings.queue, settings.waiting_table()), conversation, rule).await;
+        session.batch(consuming::WAIT_FOR_LOCKS).await?;
+        match ended {
+            Ok(report) => session.commit().await.map(|()| self.note_ending(conversation, report)),
+            Err(error) => session.rollback_if_open().await.and(Err(error)),
+        }
+    }
+
+    fn log_failure(&self, outcome: Result<()>) {
+        let (queue, Err(error)) = (&*self.queue, outcome) else { return };
+        if error.is_retryable() || error.is_connection_lost() || error.queue_is_disabled() {
+            tracing::debug!(queue, %error, "a periodic check failed and will be repeated");
+        } else {
+            tracing::warn!(queue, %error, "a periodic check failed and will be repeated");
+        }
+    }
+}
+
+async fn session(sessions: &SessionPool) -> Result<PooledSession> {
+    match tokio::time::timeout(CONNECTION_WAIT, sessions.get()).await {
+        Ok(session) => session,
+        Err(_elapsed) => Err(Error::new(ErrorKind::PoolExhausted, "no pooled connection was free")),
+    }
 }
 
 impl Reader {
@@ -84,12 +140,11 @@ impl Reader {
             if self.is_idle {
                 self.sweep().await?;
             }
-            let now = Instant::now();
-            lock(&self.engine.endings).make_all_due(now);
-            self.end_conversations(now, MOST_ENDINGS).await
+            lock(&self.engine.endings).make_all_due(Instant::now());
+            self.engine.end_conversations(&self.sessions, MOST_ENDINGS).await
         };
         let finished = finished.await;
-        self.log_failure(finished);
+        self.engine.log_failure(finished);
     }
 
     pub(super) fn next_chore(&self) -> Option<Instant> {
@@ -110,13 +165,13 @@ impl Reader {
         let takes_requeued = self.engine.settings.takes_requeued;
         if takes_requeued && take_turn(&mut lock(&self.engine.schedule).tables, CHECK_TABLES, now) {
             let checked = self.check_tables().await;
-            self.log_failure(checked.map(drop));
+            self.engine.log_failure(checked.map(drop));
         }
         if self.is_idle && take_turn(&mut lock(&self.engine.schedule).sweep, SWEEP, now) {
-            self.log_failure(self.sweep().await);
+            self.engine.log_failure(self.sweep().await);
         }
         if lock(&self.engine.endings).next_due().is_some_and(|due| due <= now) {
-            self.log_failure(self.end_conversations(now, ENDINGS_AT_ONCE).await);
+            self.engine.end_due_conversations(&self.sessions).await;
         }
     }
 
@@ -124,7 +179,7 @@ impl Reader {
     async fn check_tables(&mut self) -> Result<bool> {
         let is_first = !lock(&self.engine.schedule).has_checked_tables;
         let statement = consuming::next_due(&self.engine.settings.receive_spec(), is_first);
-        let results = self.session().await?.execute(&statement).await?;
+        let results = session(&self.sessions).await?.execute(&statement).await?;
         let Some(row) = results.first_row() else { return Ok(false) };
         let (retry, requeued) = (row.get::<Option<i64>>("retry")?, row.get::<Option<i64>>("requeued")?);
         lock(&self.engine.schedule).has_checked_tables = requeued.is_none();
@@ -146,7 +201,7 @@ impl Reader {
             _ => {
                 let statement =
                     consuming::finished_conversations(&settings.queue, settings.own_group(), MOST_ENDINGS);
-                let rows = self.session().await?.execute(&statement).await?.into_rows();
+                let rows = session(&self.sessions).await?.execute(&statement).await?.into_rows();
                 rows.iter().map(|row| row.get("conversation_handle")).collect::<Result<_>>()?
             }
         };
@@ -155,56 +210,5 @@ impl Reader {
             endings.add(conversation, WantedEnd::by(EndRule::IfFinished), now);
         }
         Ok(())
-    }
-
-    async fn end_conversations(&self, due: Instant, most: usize) -> Result<()> {
-        let due = lock(&self.engine.endings).take_due(due, most);
-        if due.is_empty() {
-            return Ok(());
-        }
-        let mut session = self.session().await?;
-        for (conversation, rule) in due {
-            match self.end_conversation(&mut session, conversation, &rule).await {
-                // Another reader has the group, and checks the conversation itself.
-                Err(error) if error.kind() == ErrorKind::Transient => {}
-                ended => ended?,
-            }
-        }
-        Ok(())
-    }
-
-    /// A session that is dropped inside its transaction is closed, so the lock timeout never reaches the pool.
-    async fn end_conversation(
-        &self,
-        session: &mut Session,
-        conversation: ConversationHandle,
-        rule: &EndRule,
-    ) -> Result<()> {
-        let settings = &self.engine.settings;
-        session.begin().await?;
-        session.batch(consuming::DO_NOT_WAIT_FOR_LOCKS).await?;
-        let ended =
-            guarded_end(session, (&settings.queue, settings.waiting_table()), conversation, rule).await;
-        session.batch(consuming::WAIT_FOR_LOCKS).await?;
-        match ended {
-            Ok(report) => session.commit().await.map(|()| self.engine.note_ending(conversation, report)),
-            Err(error) => session.rollback_if_open().await.and(Err(error)),
-        }
-    }
-
-    async fn session(&self) -> Result<PooledSession> {
-        match tokio::time::timeout(CONNECTION_WAIT, self.sessions.get()).await {
-            Ok(session) => session,
-            Err(_elapsed) => Err(Error::new(ErrorKind::PoolExhausted, "no pooled connection was free")),
-        }
-    }
-
-    fn log_failure(&self, outcome: Result<()>) {
-        let (queue, Err(error)) = (&*self.engine.queue, outcome) else { return };
-        if error.is_retryable() || error.is_connection_lost() || error.queue_is_disabled() {
-            tracing::debug!(queue, %error, "a periodic check failed and will be repeated");
-        } else {
-            tracing::warn!(queue, %error, "a periodic check failed and will be repeated");
-        }
     }
 }

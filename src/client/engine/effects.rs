@@ -124,6 +124,18 @@ impl Effects {
         lock(&self.0).last_writer.is_some_and(|last| last >= position)
     }
 
+    /// Whether a handler has sent, or may have sent, a message on this conversation.
+    pub(super) fn has_sent_on(&self, conversation: ConversationHandle) -> bool {
+        let recorded = lock(&self.0);
+        let sends = |done: &Done| match &*done.action {
+            Action::Send(on, _) | Action::Reply(Reply { conversation: on, .. }) => *on == conversation,
+            Action::Run(_) => false,
+        };
+        recorded.unrecorded.is_some()
+            || recorded.done.iter().any(sends)
+            || recorded.deferred.iter().any(|(_, reply)| reply.conversation == conversation)
+    }
+
     /// The ends that the first `count` messages requested.
     pub(super) fn ends(&self, count: usize) -> Vec<(usize, ConversationHandle, EndRule)> {
         lock(&self.0).ends.iter().filter(|(position, ..)| *position < count).cloned().collect()

@@ -42,7 +42,7 @@ impl WantedEnd {
     /// Combines two reasons to end the same conversation. Among equals the earlier one wins.
     pub(super) fn merge(&mut self, other: Self) {
         let rank = |rule: &EndRule| match rule {
-            EndRule::WithError { .. } => 4,
+            EndRule::WithError { .. } | EndRule::BeforeError { .. } => 4,
             EndRule::Failed(_) | EndRule::RequestFailed(_) => 3,
             EndRule::PeerEnded => 2,
             EndRule::Requested | EndRule::IfDelivered => 1,

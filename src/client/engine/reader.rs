@@ -174,6 +174,15 @@ impl Reader {
         }
     }
 
+    /// Returns the messages that this reader holds or is just receiving to the queue, and closes its connections.
+    pub(crate) async fn close(self) {
+        drop(self.prefetched);
+        self.receiver.close().await;
+        if let Some(spare) = self.spare {
+            spare.close().await;
+        }
+    }
+
     /// Only a plain RECEIVE is safe behind a commit: one that names a group would keep it locked while idle.
     fn may_prefetch(&self, selection: Selection) -> bool {
         let now = Instant::now();

@@ -140,8 +140,8 @@ impl Receive {
 
 /// Hands out batches of messages.
 ///
-/// Dropping it stops the wait by closing its connection, unless a batch is still in somebody's hands: that
-/// one can be decided first.
+/// Dropping it cancels the wait and closes its connection in the background. A batch that is still in flight can
+/// be committed first. Call [`close`](Receiver::close) before the program exits.
 #[derive(Debug)]
 pub struct Receiver {
     asks: mpsc::Sender<Ask>,
@@ -193,6 +193,17 @@ impl Receiver {
     #[must_use]
     pub fn connectivity(&self) -> watch::Receiver<Connectivity> {
         self.connectivity.clone()
+    }
+
+    /// Cancels the wait, returns messages that no caller has taken to the queue, and closes the connection. Waits
+    /// until a batch that is still in flight has been committed, given back or dropped.
+    ///
+    /// A program that exits while a receiver waits can roll back a RECEIVE. No message is lost then, but the
+    /// server disables a queue after five rollbacks in a row.
+    pub async fn close(self) {
+        let mut connectivity = self.connectivity();
+        drop(self);
+        while connectivity.changed().await.is_ok() {}
     }
 
     /// At most so many messages in the batches that are asked for from now on.

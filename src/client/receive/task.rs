@@ -2,8 +2,8 @@
 //!
 //! The receive protocol: `BEGIN; SAVE before_receive; RECEIVE; SAVE before_handling`, then orders of the
 //! batch, then commit, or give-back (roll back to `before_receive`, commit). A full roll back happens only
-//! when the transaction is doomed. The task never gives up a request half-way, except by stopping, which
-//! closes the socket. `connection.rs` holds the connection.
+//! when the transaction is doomed. The task abandons a request only when it is stopped; it then cancels
+//! the request and gives back what it took. `connection.rs` holds the connection.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -41,8 +41,8 @@ pub(super) enum Waiting {
 /// A batch that is out for longer is warned of in the log: its transaction keeps locks that others wait for.
 const LONG_OUT: Duration = Duration::from_secs(30);
 
-/// The receiver was dropped: nobody will ask again.
-struct Stopped;
+/// How long a stopped receiver waits for the server to cancel its RECEIVE.
+const CANCELLING: Duration = Duration::from_secs(2);
 
 /// Messages whose caller has gone, kept for the next one who asks for the same.
 struct Held {
@@ -84,13 +84,20 @@ impl ReceiverTask {
                     let _ = ask.answer.send(Ok(None));
                 }
                 Ok(received) => held = self.hand_out(received, ask).await,
-                Err(Failure::Stopped(Stopped)) => return,
+                Err(Failure::Stopped) => return self.cancel().await,
                 Err(Failure::Error(error)) => untaken = answer(ask, error),
             }
         }
         if held.is_some() {
             self.give_back().await;
         }
+    }
+
+    /// Ends a RECEIVE that may have just taken messages. Closing the socket instead would roll it back, and the
+    /// server disables a queue after five rollbacks in a row: one shutdown of five readers is enough.
+    async fn cancel(&mut self) {
+        let Some(session) = self.connection.session() else { return };
+        let _ = tokio::time::timeout(CANCELLING, session.cancel_and_run(statements::GIVE_BACK)).await;
     }
 
     /// The next caller. Messages that nobody asks for go back after the hold time.
@@ -127,12 +134,12 @@ impl ReceiverTask {
             let span = telemetry::receive_span(self.connection.queue());
             let session = tokio::select! {
                 session = self.connection.connected() => session.map_err(Failure::Error)?,
-                () = stop.cancelled() => return Err(Failure::Stopped(Stopped)),
+                () = stop.cancelled() => return Err(Failure::Stopped),
             };
             session.show_arrival(&self.arrival);
             let outcome = tokio::select! {
                 outcome = session.batch_directly(&text).instrument(span.clone()) => outcome,
-                () = stop.cancelled() => return Err(Failure::Stopped(Stopped)),
+                () = stop.cancelled() => return Err(Failure::Stopped),
             };
             let received = match outcome.and_then(Received::of) {
                 Ok(received) => self.what_fits(spec, received).await,
@@ -360,7 +367,8 @@ fn warn_of_long_batch(queue: &str) {
 
 /// Why there are no messages.
 enum Failure {
-    Stopped(Stopped),
+    /// The receiver was dropped or closed.
+    Stopped,
     Error(Error),
 }
 

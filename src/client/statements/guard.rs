@@ -21,6 +21,8 @@ pub(crate) enum EndRule {
     IfDelivered,
     /// With an error for the peer. Unread messages move to the dead letters if that table exists.
     WithError { code: i32, description: String },
+    /// Does everything that `WithError` does except END CONVERSATION, which follows in another transaction.
+    BeforeError { description: String },
 }
 
 impl EndRule {
@@ -44,9 +46,10 @@ impl EndRule {
 
 /// Reads the state before the queue is checked, because nothing arrives any more in the states DI and ER. A
 /// conversation of another queue counts as active: RECEIVE would not show its unread messages (M053).
-const READ_STATE: &str = "SELECT @state = CASE WHEN s.service_queue_id <> OBJECT_ID(@queue) THEN 'CO' ELSE \
-     e.state END FROM sys.conversation_endpoints AS e WITH (NOLOCK) LEFT JOIN sys.services AS s WITH (NOLOCK) \
-     ON s.service_id = e.service_id WHERE e.conversation_handle = @handle;";
+const READ_STATE: &str = "DECLARE @service int; SELECT @state = state, @service = service_id FROM \
+     sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle; IF EXISTS (SELECT 1 FROM \
+     sys.services WITH (NOLOCK) WHERE service_id = @service AND service_queue_id <> OBJECT_ID(@queue)) SET \
+     @state = 'CO';";
 
 const READ_ENDPOINT: &str = "SELECT @state = state, @sent = send_sequence FROM sys.conversation_endpoints WITH \
      (NOLOCK) WHERE conversation_handle = @handle;";
@@ -61,6 +64,8 @@ pub(super) const COUNT_PENDING: &str = "IF IS_MEMBER(N'db_owner') = 1 SELECT @pe
 /// conversation has not failed and the server reports no waiting message.
 const INFER_PENDING: &str = "IF @pending IS NULL AND (@sent = 0 OR (@state <> 'ER' AND \
      GET_TRANSMISSION_STATUS(@handle) = N'')) SET @pending = 0;";
+
+const END_WITH_ERROR: &str = "END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text;";
 
 const UNREAD_TABLE: &str = "DECLARE @unread TABLE (conversation_group_id uniqueidentifier, \
      message_sequence_number bigint, service_name nvarchar(512), service_contract_name nvarchar(256), \
@@ -86,9 +91,13 @@ pub(crate) fn end_guarded<'a>(
 ) -> Statement<'a> {
     let queue = queue.quoted();
     let read_state = if *rule == EndRule::IfFinished { READ_STATE } else { "" };
-    let count_pending = if pending_are_kept { "SET @pending = 0;".to_owned() } else { count_pending(rule) };
+    let keeps_pending = pending_are_kept || matches!(rule, EndRule::BeforeError { .. });
+    let count_pending = if keeps_pending { "SET @pending = 0;".to_owned() } else { count_pending(rule) };
     let (declare, check_unread, end) = match rule {
-        EndRule::WithError { .. } => (UNREAD_TABLE, take_unread(&queue), end_with_error()),
+        EndRule::WithError { .. } => {
+            (UNREAD_TABLE, take_unread(&queue), format!("{END_WITH_ERROR} {}", dead_letter_unread()))
+        }
+        EndRule::BeforeError { .. } => (UNREAD_TABLE, take_unread(&queue), dead_letter_unread()),
         _ => ("", check_unread(&queue), "END CONVERSATION @handle;".to_owned()),
     };
     let if_not_finished = match rule {
@@ -115,6 +124,9 @@ pub(crate) fn end_guarded<'a>(
     match rule {
         EndRule::WithError { code, description } => {
             statement.bind_int("@code", *code).bind("@text", "nvarchar(3000)", Argument::Text(description))
+        }
+        EndRule::BeforeError { description } => {
+            statement.bind("@text", "nvarchar(3000)", Argument::Text(description))
         }
         _ => statement,
     }
@@ -146,9 +158,9 @@ fn take_unread(queue: &str) -> String {
     )
 }
 
-fn end_with_error() -> String {
+fn dead_letter_unread() -> String {
     format!(
-        "END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text; IF @keeps = 1 BEGIN INSERT INTO \
+        "IF @keeps = 1 BEGIN INSERT INTO \
          [ssbroker].[dead_letters] (parked, queue_name, conversation_handle, attempts, cause, reason, \
          {UNREAD_COLUMNS}) SELECT SYSUTCDATETIME(), @queue, @handle, 0, N'conversation_ended', LEFT(N'its \
          conversation was ended with an error: ' + @text, 2000), {UNREAD_COLUMNS} FROM @unread WHERE \

@@ -376,7 +376,8 @@ fn no_look_counts_or_reads_a_queue() {
 fn guard_texts() -> Vec<String> {
     let (queue, handle) = (QueueName::new("dbo.q").unwrap(), received().conversation);
     let with_error = guard::EndRule::WithError { code: 1, description: "no".into() };
-    let rules = [guard::EndRule::IfFinished, guard::EndRule::Requested, with_error];
+    let before_error = guard::EndRule::BeforeError { description: "no".into() };
+    let rules = [guard::EndRule::IfFinished, guard::EndRule::Requested, with_error, before_error];
     let text = |rule, kept| guard::end_guarded(&queue, handle, rule, kept).text().to_owned();
     rules.iter().flat_map(|rule| [text(rule, false), text(rule, true)]).collect()
 }

@@ -57,7 +57,7 @@ pub(super) async fn next_batch(
     // The first step ends early, so that the worker knows that its queue has existed.
     let is_first = !reader.has_looked();
     let limit = if is_first { Some(Duration::ZERO) } else { idle.map(|idle| control.time_until_idle(idle)) };
-    let next = tokio::select! {
+    Ok(tokio::select! {
         biased;
         () = control.stop.cancelled() => Next::End(Ended::Stopped),
         batch = reader.next(limit) => match batch? {
@@ -67,11 +67,7 @@ pub(super) async fn next_batch(
         },
         () = control.until_paused() => Next::Interrupted,
         () = control.drained.cancelled() => Next::End(Ended::Idle),
-    };
-    if matches!(next, Next::End(Ended::Stopped)) {
-        reader.release().await?;
-    }
-    Ok(next)
+    })
 }
 
 impl<H: Handler> Step for QueueReader<H> {
@@ -94,6 +90,10 @@ impl<H: Handler> Step for QueueReader<H> {
             Next::Interrupted => Ok(None),
             Next::End(ended) => Ok(Some(ended)),
         }
+    }
+
+    async fn close(self) {
+        self.reader.close().await;
     }
 }
 

@@ -38,9 +38,14 @@ pub(super) enum Ended {
 }
 
 /// What a task of a worker does again and again.
-pub(super) trait Step: Send {
+pub(super) trait Step: Send + Sized {
     /// Takes one step; answers why the task ends, if it does.
     fn step(&mut self) -> impl Future<Output = Result<Option<Ended>>> + Send;
+
+    /// Closes the task's connections after its last step.
+    fn close(self) -> impl Future<Output = ()> + Send {
+        async {}
+    }
 }
 
 /// Takes step after step: until one answers that the task ends, or until a failure that trying again does not
@@ -57,6 +62,7 @@ pub(super) async fn repeat(mut task: impl Step, control: Arc<Control>, settings:
             Err(error) => control.wait_after(error, &mut errors, &settings).await?,
         };
         if let Some(ended) = ended {
+            task.close().await;
             return Ok(ended);
         }
     }

@@ -1,10 +1,13 @@
 //! Rules 1, 4 and 5: when a worker ends a conversation, and replies to a peer that has ended.
 
+use std::time::Duration;
+
 use ssbroker::Delivery;
 use ssbroker::client::{DeadLetterCause, ErrorKind, UnknownType};
+use ssbroker_emulator::{Fault, Trigger};
 
 use super::super::work::{IDLE, drain};
-use super::{ALL_TABLES, DEAD_LETTERS, NO_TABLES, numbers, shop, store, text_of};
+use super::{ALL_TABLES, DEAD_LETTERS, NO_TABLES, emulated_shop, numbers, shop, store, text_of};
 
 #[tokio::test]
 async fn an_error_that_overtook_a_backlog_deletes_none_of_it() {
@@ -64,6 +67,43 @@ async fn without_the_table_ending_with_an_error_stops_the_worker_before_it_delet
     assert_eq!((shop.stored().await, shop.waiting().await), (numbers(0..10), numbers(10..200)));
     shop.broker.worker(shop.queue(), UnknownType::EndWithError).run_forever().await.unwrap_err();
     assert_eq!(shop.waiting().await, numbers(10..200));
+}
+
+#[tokio::test]
+async fn a_reply_and_an_error_both_arrive_and_the_unread_messages_become_dead_letters() {
+    let shop = shop(DEAD_LETTERS).await;
+    shop.backlog(20).await;
+    let reply = shop.reply.clone();
+    drain(shop.broker.worker(shop.queue(), move |delivery| replies_and_ends(delivery, reply.clone()))).await;
+    assert_eq!((shop.stored().await, shop.open_at_target().await), (numbers(0..1), 0));
+    assert_eq!(shop.rows("dead_letters WHERE cause = 'conversation_ended'").await, 19);
+    assert_eq!(shop.take(&shop.initiator_queue).await.len(), 2);
+}
+
+async fn replies_and_ends(delivery: Delivery, reply: String) -> ssbroker::HandlerResult {
+    store(&delivery).await?;
+    delivery.reply(&*reply, b"yours").await?;
+    delivery.end_with_error(9, "enough").await
+}
+
+#[tokio::test]
+async fn ending_with_an_error_keeps_a_reply_that_becomes_pending_only_at_the_commit() {
+    let (shop, server) = emulated_shop(NO_TABLES).await;
+    shop.backlog(1).await;
+    let (reply, faults) = (shop.reply.clone(), server.emulator.faults());
+    let slow_commit = Trigger::request().containing("COMMIT TRANSACTION; SELECT");
+    let committing = faults.plan(slow_commit, Fault::Delay(Duration::from_millis(300)));
+    let worker = shop.broker.worker(shop.queue(), move |delivery| replies_and_ends(delivery, reply.clone()));
+    let (handle, running) = (worker.handle(), tokio::spawn(worker.run_forever()));
+    committing.strike().await;
+    faults.disable_queue("msdb", &shop.initiator_queue).unwrap();
+    shop.until_number("SELECT COUNT(*) AS n FROM dbo.Stored", 1).await;
+
+    faults.enable_queue("msdb", &shop.initiator_queue).unwrap();
+
+    shop.until_number(&format!("SELECT COUNT(*) AS n FROM [{}]", shop.initiator_queue), 2).await;
+    handle.stop();
+    running.await.unwrap().unwrap();
 }
 
 #[tokio::test]

@@ -6,13 +6,16 @@ mod endings;
 mod outages;
 mod poison;
 mod requests;
+mod stopping;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use ssbroker::client::{Dialog, Table};
 use ssbroker::{Delivery, HandlerResult};
 
 use super::objects::Objects;
+use crate::support::{Backend, Embedded};
 
 const NO_TABLES: &[Table] = &[];
 const DEAD_LETTERS: &[Table] = &[Table::DeadLetters];
@@ -20,7 +23,17 @@ const ALL_TABLES: &[Table] = &[Table::DeadLetters, Table::Retries, Table::Sendin
 
 /// The usual objects with these tables of the library, and a table in which handlers store their messages.
 async fn shop(tables: &[Table]) -> Objects {
-    let objects = Objects::create(crate::support::start().await).await;
+    shop_on(crate::support::start().await, tables).await
+}
+
+/// The same on the emulator, for tests that inject faults.
+async fn emulated_shop(tables: &[Table]) -> (Objects, Arc<Embedded>) {
+    let embedded = Arc::new(Embedded::start().await);
+    (shop_on(embedded.clone(), tables).await, embedded)
+}
+
+async fn shop_on(backend: Arc<dyn Backend>, tables: &[Table]) -> Objects {
+    let objects = Objects::create(backend).await;
     objects.broker.ensure_tables(tables).await.unwrap().into_result().unwrap();
     objects
         .broker

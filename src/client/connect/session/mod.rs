@@ -279,6 +279,28 @@ impl Session {
         self.run_directly(Request::Statement(statement)).await
     }
 
+    /// Cancels a request whose future was dropped, and runs one last batch. A transaction that the request has
+    /// opened is still open for that batch (M063).
+    pub(crate) async fn cancel_and_run(&mut self, last: &str) -> Result<()> {
+        /// The driver stops reading after one message. If the acknowledgement is a second one, the driver takes it
+        /// for the answer to the batch, and the server needs some time before the socket may be closed.
+        const UNCONFIRMED_BATCH: Duration = Duration::from_millis(250);
+        let mut is_acknowledged = true;
+        if self.state == State::Busy {
+            match self.direct.as_mut().filter(|direct| direct.is_reading()) {
+                Some(direct) => direct.cancel(&mut self.driver).await?,
+                None => is_acknowledged = self.driver.cancel_query().await.is_ok(),
+            }
+            self.state = State::Clean;
+        }
+        let outcome = self.batch(last).await;
+        self.condemn();
+        if outcome.is_ok() && !is_acknowledged {
+            tokio::time::sleep(UNCONFIRMED_BATCH).await;
+        }
+        outcome.map(drop)
+    }
+
     /// Offers the memory of messages that are done with to those that are received next.
     pub(crate) fn reuse(&mut self, spent: Vec<Message>) {
         if let Some(direct) = &mut self.direct {

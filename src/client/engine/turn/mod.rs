@@ -125,7 +125,9 @@ impl<C: Consumer> Turn<'_, C> {
         let largest_body = self.messages.iter().map(|message| message.body.len()).max().unwrap_or(0);
         let size =
             next_size(Measured { received: self.messages.len(), handled: self.held, time, largest_body });
-        let is_usual = self.held > 0 && self.failure.is_none() && self.blocked.is_none();
+        let ends_after_commit = self.ended.iter().any(|ended| ended.after_commit.is_some());
+        let is_usual =
+            self.held > 0 && self.failure.is_none() && self.blocked.is_none() && !ends_after_commit;
         let committed = match size.filter(|_| is_usual && self.consumer.wants_more()) {
             Some(size) => batch.commit_and_take(size).await,
             None if self.held == 0 => batch.commit_returned().await.map(|()| None),
@@ -134,6 +136,9 @@ impl<C: Consumer> Turn<'_, C> {
         match committed {
             Ok(next) => {
                 self.committed();
+                if ends_after_commit {
+                    self.engine.end_due_conversations(self.sessions).await;
+                }
                 Ok(next)
             }
             Err(error) => self.commit_failed(error).await.map(|()| None),
@@ -197,7 +202,12 @@ impl<C: Consumer> Turn<'_, C> {
             Some(failure) => self.failure_committed(failure),
             None => self.note_successes(),
         }
-        self.ended.iter().for_each(|ended| engine.note_ending(ended.conversation, ended.report));
+        for Ended { conversation, report, after_commit, .. } in &self.ended {
+            engine.note_ending(*conversation, *report);
+            if let Some(wanted) = after_commit {
+                lock(&engine.endings).add(*conversation, wanted.clone(), Instant::now());
+            }
+        }
         let undelivered = self.effects.take_undelivered();
         if let Some(first) = undelivered.first() {
             let replies = undelivered.len() as u64;

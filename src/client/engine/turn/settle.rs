@@ -32,6 +32,8 @@ pub(super) struct Ended {
     pub(super) report: EndReport,
     /// Whether this batch has added it to the engine's list of conversations to end.
     pub(super) is_new: bool,
+    /// The end that follows right after the commit.
+    pub(super) after_commit: Option<WantedEnd>,
 }
 
 /// Why a batch has to be settled again with fewer messages.
@@ -185,10 +187,19 @@ impl<C: Consumer> Turn<'_, C> {
     async fn end_conversations(&mut self, batch: &mut Batch) -> Result<Option<Setback>> {
         let settings = &self.engine.settings;
         for (conversation, (wanted, depends)) in self.wanted_ends() {
+            // Ending with an error deletes pending messages. Only the commit shows whether those that this
+            // transaction has sent are delivered or pending.
+            let rule = match &wanted.rule {
+                EndRule::WithError { description, .. } if self.effects.has_sent_on(conversation) => {
+                    EndRule::BeforeError { description: description.clone() }
+                }
+                rule => rule.clone(),
+            };
+            let ends_after_commit = rule != wanted.rule;
             let request = EndRequest {
                 batch,
                 conversation,
-                rule: wanted.rule.clone(),
+                rule,
                 last_message: wanted.last_message.as_ref(),
                 queue: &settings.queue,
                 waiting_table: settings.waiting_table(),
@@ -202,10 +213,11 @@ impl<C: Consumer> Turn<'_, C> {
             {
                 return Ok(Some(Setback::Blocked(position, description.clone())));
             }
+            let after_commit = ends_after_commit.then(|| wanted.clone());
             // Before the commit, because another reader may get the next batch of the conversation at once.
             let is_new = report.ending != Ending::Ended
                 && lock(&self.engine.endings).postpone(conversation, wanted, Instant::now());
-            self.ended.push(Ended { conversation, report, is_new });
+            self.ended.push(Ended { conversation, report, is_new, after_commit });
         }
         Ok(None)
     }

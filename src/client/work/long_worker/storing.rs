@@ -40,4 +40,8 @@ impl Step for Storer {
             Next::End(ended) => Ok(Some(ended)),
         }
     }
+
+    async fn close(self) {
+        self.reader.close().await;
+    }
 }

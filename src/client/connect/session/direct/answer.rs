@@ -125,3 +125,9 @@ fn is_last_done(payload: &mut Payload<'_>) -> Option<bool> {
     let _command_and_count = payload.array::<10>()?;
     (flags & !(MORE | IN_TRANSACTION | COUNTED) == 0).then_some(flags & MORE == 0)
 }
+
+/// Whether a message ends with the DONE token that acknowledges a cancellation (MS-TDS 2.2.7.6).
+pub(super) fn acknowledges_attention(message: &[u8]) -> bool {
+    const ATTENTION: u8 = 0x20;
+    matches!(message.last_chunk::<13>(), Some([0xFD, status, ..]) if status & ATTENTION != 0)
+}

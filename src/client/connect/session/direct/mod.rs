@@ -18,7 +18,7 @@ use std::io;
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
-use super::handshake::packets::{ANSWER, HEADER, packets};
+use super::handshake::packets::{ANSWER, HEADER, packets, read_message};
 use super::stream::Stream;
 use super::{Arrival, Driver, Response, driver_errors, driver_requests};
 use crate::client::error::{Error, ErrorKind, Result};
@@ -36,6 +36,9 @@ const READ: usize = 2 << 10;
 /// No server agrees to larger packets.
 const LARGEST_PACKET: usize = 32 << 10;
 
+/// The type of the packet that cancels a request (MS-TDS 2.2.1.7).
+const ATTENTION: u8 = 0x06;
+
 /// What every request has to say of the open transaction (MS-TDS 2.2.5.3.2); zeros without one.
 type Descriptor = [u8; 8];
 
@@ -48,13 +51,22 @@ pub(super) struct Direct {
     transaction: Option<Descriptor>,
     /// The packets of the request, then those of its answer.
     buffer: Vec<u8>,
+    /// Whether a request was sent and `buffer` holds the part of its answer that has arrived.
+    is_reading: bool,
     /// Messages that are done with, whose memory the next ones take over.
     spent: Vec<Message>,
 }
 
 impl Direct {
     pub(super) fn new(stream: Stream) -> Self {
-        Self { stream, packet_size: None, transaction: None, buffer: Vec::new(), spent: Vec::new() }
+        Self {
+            stream,
+            packet_size: None,
+            transaction: None,
+            buffer: Vec::new(),
+            is_reading: false,
+            spent: Vec::new(),
+        }
     }
 
     /// Sends a request and reads its answer to the end. Row counts are not kept.
@@ -73,7 +85,9 @@ impl Direct {
             return Box::pin(request.through(driver, arrival)).await;
         }
         self.send(packet_size).await.map_err(driver_errors::lost)?;
+        self.is_reading = true;
         let is_whole = self.receive(packet_size, arrival).await.map_err(driver_errors::lost)?;
+        self.is_reading = false;
         let spent = std::mem::take(&mut self.spent);
         let Some(answer) = is_whole.then(|| answer::read(&self.buffer, transaction, spent)).flatten() else {
             return Box::pin(self.leave_answer_to(driver, arrival)).await;
@@ -83,6 +97,28 @@ impl Direct {
         }
         self.transaction = Some(answer.transaction);
         Ok(answer.into_response())
+    }
+
+    /// Whether a request was abandoned while its answer was awaited here rather than by the driver.
+    pub(super) fn is_reading(&self) -> bool {
+        self.is_reading
+    }
+
+    /// Cancels an abandoned request and discards its answer. The driver reads that answer, so it knows afterwards
+    /// which transaction is open. If the request had already finished, the acknowledgement is a second message.
+    pub(super) async fn cancel(&mut self, driver: &mut Driver) -> Result<()> {
+        let arrived = std::mem::replace(&mut self.buffer, packets(ATTENTION, &[]).concat());
+        self.is_reading = false;
+        self.send(HEADER).await.map_err(driver_errors::lost)?;
+        self.hand_back(driver).await?;
+        let mut wire = arrived.as_slice().chain(self.stream.clone());
+        loop {
+            let (_, message) = read_message(&mut wire).await.map_err(driver_errors::lost)?;
+            self.rehearse(driver, "", &message).await?;
+            if answer::acknowledges_attention(&message) {
+                return Ok(());
+            }
+        }
     }
 
     /// Tells the driver which transaction is open, before it is used again.
