@@ -54,6 +54,13 @@ impl Broker {
     /// cannot be made. That one attempt is not repeated, so that wrong settings show at once.
     ///
     /// Dropping the future closes the half-made connection.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example() -> ssbroker::Result<()> {
+    /// let broker = ssbroker::Broker::connect("Server=db1;Database=Shop;User ID=shop;Password=secret").await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn connect(connection_string: &str) -> Result<Self> {
         let options = BrokerOptions::from_connection_string(connection_string)?;
         options.remarks().iter().for_each(|remark| tracing::warn!("{remark}"));
@@ -85,6 +92,16 @@ impl Broker {
     /// committed.
     ///
     /// Dropping the future leaves it open whether the statement was run; its connection is closed.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let results = broker.execute("SELECT item FROM dbo.Orders WHERE number = @P1", &[7.into()]).await?;
+    /// for row in results.into_rows() {
+    ///     println!("{}", row.get::<String>("item")?);
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn execute(&self, sql: &str, values: &[SqlValue]) -> Result<Results> {
         let mut session = self.session().await?;
         if statements::may_outlive_statement(sql) {
@@ -110,6 +127,13 @@ impl Broker {
     /// As [`execute`](Self::execute).
     ///
     /// Dropping the future leaves it open how far the batch was run; its connection is closed.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// broker.batch("CREATE QUEUE dbo.WebQueue; CREATE SERVICE [//shop/web] ON QUEUE dbo.WebQueue;").await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn batch(&self, sql: &str) -> Result<Results> {
         let mut session = self.session().await?;
         if statements::may_alter_session(sql) {

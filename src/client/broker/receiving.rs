@@ -11,6 +11,13 @@ use crate::client::work::{self, DeadLetters, Handler, LongHandler, LongWorker, W
 
 impl Broker {
     /// Receives from a queue. An invalid name is reported when the receiver is opened.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let mut receiver = broker.receive("dbo.OrderQueue").max_messages(10).open().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn receive<Q>(&self, queue: Q) -> Receive
     where
         Q: TryInto<QueueName>,
@@ -37,6 +44,17 @@ impl Broker {
     /// Works on a queue with a handler: a closure that takes a [`Delivery`](crate::Delivery), a [`Handler`] or
     /// an [`UnknownType`](crate::client::UnknownType). It gets every message type that has no handler of its own
     /// from [`Worker::on`]. An invalid name is reported when the worker runs.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let worker = broker.worker("dbo.OrderQueue", |delivery: ssbroker::Delivery| async move {
+    ///     println!("order: {}", delivery.message().body.to_text()?);
+    ///     Ok(())
+    /// });
+    /// worker.run_until(tokio::signal::ctrl_c()).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn worker<Q, H>(&self, queue: Q, handler: H) -> Worker<H>
     where
         Q: TryInto<QueueName>,
@@ -58,6 +76,15 @@ impl Broker {
     }
 
     /// The dead letters of the database.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// for letter in broker.dead_letters().list(None, 0, 100).await? {
+    ///     println!("{} from {}: {}", letter.id, letter.queue, letter.reason);
+    /// }
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn dead_letters(&self) -> DeadLetters {
         DeadLetters::new(self.sessions().clone())

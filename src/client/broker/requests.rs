@@ -51,6 +51,17 @@ impl Broker {
     /// the last of its conversation, the handler should end the conversation; otherwise that happens when the
     /// peer ends its side or the dialog's lifetime runs out.
     /// [`DiscardReplies`](crate::client::DiscardReplies) is for programs that need no late replies.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// use ssbroker::client::DiscardReplies;
+    ///
+    /// let requester = broker.requester("//shop/web", DiscardReplies).open().await?;
+    /// let request = requester.request("//shop/orders", "//shop/new-order", b"one teapot");
+    /// let reply = request.contract("//shop/order").await?;
+    /// # Ok(()) }
+    /// ```
     pub fn requester<S, H>(&self, service: S, recovery: H) -> RequesterBuilder<H>
     where
         S: TryInto<ServiceName>,

@@ -19,6 +19,15 @@ impl Broker {
     /// [`sender`](DialogPool::sender).
     ///
     /// Names may be texts or checked names; a faulty one is reported when something is sent.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let orders = broker.sender("//shop/web", "//shop/orders").contract("//shop/order");
+    /// orders.send("//shop/new-order", b"one teapot").await?;
+    /// orders.close().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn sender<F, T>(&self, from: F, to: T) -> Sender
     where
         F: TryInto<ServiceName>,
@@ -31,6 +40,14 @@ impl Broker {
     /// Starts describing a new dialog from one of our services to another service.
     ///
     /// Names may be texts or checked names; a faulty one is reported when the dialog is begun.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let dialog = broker.dialog("//shop/web", "//shop/orders").contract("//shop/order").begin().await?;
+    /// dialog.send("//shop/new-order", b"one teapot").await?;
+    /// # Ok(()) }
+    /// ```
     #[must_use = "a dialog is begun by calling `begin` on the builder"]
     pub fn dialog<F, T>(&self, from: F, to: T) -> DialogBuilder
     where
@@ -82,6 +99,16 @@ impl Broker {
     ///
     /// # Errors
     /// [`Config`](crate::client::ErrorKind::Config) when the options contradict each other.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// use ssbroker::client::PoolOptions;
+    ///
+    /// let pool = broker.dialog_pool(PoolOptions::default().width(16))?;
+    /// let orders = pool.sender("//shop/web", "//shop/orders").contract("//shop/order");
+    /// # Ok(()) }
+    /// ```
     pub fn dialog_pool(&self, options: PoolOptions) -> Result<DialogPool> {
         DialogPool::new(self.sessions().clone(), options)
     }

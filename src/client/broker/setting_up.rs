@@ -29,6 +29,18 @@ impl Broker {
     /// # Cancellation
     /// Dropping the future gives up the connection, and the server rolls back, unless the commit was on its
     /// way.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// use ssbroker::client::{QueueSettings, Topology};
+    ///
+    /// let topology = Topology::new()
+    ///     .queue("dbo.OrderQueue", QueueSettings::default())
+    ///     .service("//shop/orders", "dbo.OrderQueue", ["DEFAULT"]);
+    /// broker.ensure_objects(&topology).await?.into_result()?;
+    /// # Ok(()) }
+    /// ```
     pub async fn ensure_objects(&self, topology: &Topology) -> Result<Verification> {
         topology.check()?;
         create::ensure_objects(&mut *self.session().await?, topology).await
@@ -51,6 +63,15 @@ impl Broker {
     ///
     /// # Cancellation
     /// As [`ensure_objects`](Self::ensure_objects).
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// use ssbroker::client::Table;
+    ///
+    /// broker.ensure_tables(&[Table::DeadLetters, Table::Sending]).await?.into_result()?;
+    /// # Ok(()) }
+    /// ```
     pub async fn ensure_tables(&self, tables: &[Table]) -> Result<Verification> {
         create::ensure_tables(&mut *self.session().await?, tables).await
     }

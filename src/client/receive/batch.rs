@@ -102,6 +102,14 @@ impl Batch {
     ///
     /// # Cancellation
     /// Safe: the statement runs to its end, its results are thrown away.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(mut batch: ssbroker::Batch) -> ssbroker::Result<()> {
+    /// batch.execute("INSERT INTO dbo.Orders (item) VALUES (@P1)", &["teapot".into()]).await?;
+    /// batch.commit().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn execute(&mut self, sql: impl Into<String>, values: &[SqlValue]) -> Result<Results> {
         self.run(Statement::with_values(&sql.into(), values).into_owned()).await
     }
@@ -144,6 +152,20 @@ impl Batch {
     ///
     /// # Errors
     /// The server's. Cancelling is safe.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(mut batch: ssbroker::Batch) -> ssbroker::Result<()> {
+    /// let messages = batch.take_messages();
+    /// for message in &messages {
+    ///     println!("{:?}: {} bytes", message.kind, message.body.len());
+    /// }
+    /// for message in &messages {
+    ///     batch.end_if_finished(message.conversation).await?;
+    /// }
+    /// batch.commit().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn end_if_finished(&mut self, conversation: ConversationHandle) -> Result<Ending> {
         self.end_guarded(conversation, EndRule::IfFinished).await.map(|report| report.ending)
     }
@@ -200,6 +222,17 @@ impl Batch {
     }
 
     /// Commits: the messages are gone, what was sent leaves, the group is unlocked.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(mut receiver: ssbroker::Receiver) -> ssbroker::Result<()> {
+    /// let batch = receiver.next().await?;
+    /// for message in batch.messages() {
+    ///     println!("{}", message.message_type);
+    /// }
+    /// batch.commit().await?;
+    /// # Ok(()) }
+    /// ```
     ///
     /// ```compile_fail,E0382
     /// # async fn example(batch: ssbroker::client::Batch) -> Result<(), ssbroker::client::Error> {

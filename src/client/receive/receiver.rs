@@ -165,6 +165,15 @@ impl Receiver {
     /// [`ErrorKind::BodyTooLarge`] if a limit is set; after a lost connection a refused login,
     /// [`ErrorKind::BrokerDisabled`], or once [`ErrorKind::BrokerChanged`] when another broker answers under
     /// the same name. The receiver can be asked again.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(mut receiver: ssbroker::Receiver) -> ssbroker::Result<()> {
+    /// let batch = receiver.next().await?;
+    /// println!("received {} messages", batch.messages().len());
+    /// batch.give_back().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn next(&mut self) -> Result<Batch> {
         let batch = self.ask(self.spec.clone(), Waiting::ForMessages).await?;
         batch.ok_or_else(|| Error::new(ErrorKind::Protocol, "a wait for messages ended without any"))
@@ -176,6 +185,16 @@ impl Receiver {
     ///
     /// # Errors
     /// As [`next`](Receiver::next).
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(mut receiver: ssbroker::Receiver) -> ssbroker::Result<()> {
+    /// match receiver.next_within(std::time::Duration::from_secs(5)).await? {
+    ///     Some(batch) => batch.give_back().await?,
+    ///     None => println!("no message arrived"),
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn next_within(&mut self, limit: Duration) -> Result<Option<Batch>> {
         let arrival = self.arrival.clone();
         let (mut next, mut limit) = (std::pin::pin!(self.next()), limit);

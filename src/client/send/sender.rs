@@ -63,6 +63,15 @@ impl Sender {
 
     /// For messages that belong together, as those about one customer: the same key, the same dialog, hence
     /// the order of sending. See [`Destination::key`].
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(orders: ssbroker::Sender) -> ssbroker::Result<()> {
+    /// let customer = orders.key("customer 7");
+    /// customer.send("//shop/new-order", b"arrives first").await?;
+    /// customer.send("//shop/new-order", b"arrives second").await?;
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn key(&self, key: impl ToString) -> Self {
         Self {
@@ -78,6 +87,13 @@ impl Sender {
     /// message; what [`DialogPool::send`] may answer.
     ///
     /// Dropping the future leaves it open whether the message was sent.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(orders: ssbroker::Sender) -> ssbroker::Result<()> {
+    /// orders.send("//shop/new-order", ssbroker::Body::utf8("one teapot")).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn send<M>(&self, message_type: M, body: impl Into<Body>) -> Result<()>
     where
         M: TryInto<MessageTypeName>,
@@ -94,6 +110,16 @@ impl Sender {
     /// A faulty name; what concerns the whole call, as [`DialogPool::send`] says.
     ///
     /// Dropping the future leaves it open whether the messages were sent.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(orders: ssbroker::Sender) -> ssbroker::Result<()> {
+    /// let messages = ["teapot", "cup"].map(|item| ("//shop/new-order", item.as_bytes()));
+    /// for outcome in orders.send_all(messages).await? {
+    ///     outcome.into_result()?;
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn send_all<M, B>(&self, messages: impl IntoIterator<Item = (M, B)>) -> Result<Vec<SendOutcome>>
     where
         M: TryInto<MessageTypeName>,
@@ -113,6 +139,14 @@ impl Sender {
     ///
     /// # Errors
     /// As [`DialogPool::close`]: messages were not delivered, and the error says how many.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(orders: ssbroker::Sender) -> ssbroker::Result<()> {
+    /// orders.send("//shop/new-order", b"the last order").await?;
+    /// orders.close().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn close(&self) -> Result<()> {
         match &self.destination {
             Ok(destination) => self.pool.close_destination(destination).await,

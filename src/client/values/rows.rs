@@ -115,6 +115,14 @@ impl Row {
     /// # Errors
     /// [`ErrorKind::Value`](crate::client::ErrorKind::Value) when there is no such column or its value has
     /// another type. The text names the column.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(row: ssbroker::client::Row) -> ssbroker::Result<()> {
+    /// let number: i32 = row.get(0)?;
+    /// let note: Option<String> = row.get("note")?;
+    /// # Ok(()) }
+    /// ```
     pub fn get<T: FromSqlValue>(&self, column: impl ColumnIndex) -> Result<T> {
         let position = column.position(&self.columns)?;
         T::from_sql_value(&self.values[position])

@@ -66,6 +66,18 @@ impl Delivery {
     ///
     /// # Errors
     /// A body that is no such JSON; a worker does not try its message again.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(delivery: ssbroker::Delivery) -> ssbroker::HandlerResult {
+    /// #[derive(serde::Deserialize)]
+    /// struct Order {
+    ///     item: String,
+    /// }
+    ///
+    /// let order: Order = delivery.json()?;
+    /// # Ok(()) }
+    /// ```
     #[cfg(feature = "json")]
     pub fn json<T: serde::de::DeserializeOwned>(&self) -> HandlerResult<T> {
         Ok(self.message.read_body(Body::to_json)?)
@@ -78,6 +90,13 @@ impl Delivery {
     ///
     /// # Errors
     /// A faulty name; what the server answered. Cancelling is safe.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(delivery: ssbroker::Delivery) -> ssbroker::HandlerResult {
+    /// delivery.reply("//shop/confirmed", ssbroker::Body::utf8("yours")).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn reply<M>(&self, message_type: M, body: impl Into<Body>) -> HandlerResult
     where
         M: TryInto<MessageTypeName>,
@@ -108,6 +127,14 @@ impl Delivery {
     ///
     /// # Errors
     /// What the server answered. Cancelling is safe: the statement runs to its end.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(delivery: ssbroker::Delivery) -> ssbroker::HandlerResult {
+    /// let item = delivery.message().body.to_text()?;
+    /// delivery.execute("INSERT INTO dbo.Orders (item) VALUES (@P1)", &[item.into()]).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn execute(&self, sql: impl Into<String>, values: &[SqlValue]) -> HandlerResult<Results> {
         Ok(self.scope()?.run(Statement::with_values(&sql.into(), values)).await?)
     }
@@ -117,6 +144,15 @@ impl Delivery {
     ///
     /// # Errors
     /// [`ErrorKind::Closed`] if the handler has returned. Cancelling is safe.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(delivery: ssbroker::Delivery) -> ssbroker::HandlerResult {
+    /// if delivery.message().message_type == "//shop/end-of-stream" {
+    ///     delivery.end().await?;
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn end(&self) -> HandlerResult {
         Ok(self.scope()?.end(self.message.conversation, EndRule::Requested)?)
     }

@@ -111,6 +111,15 @@ impl<H: Handler> Worker<H> {
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for a faulty name.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker, confirm: impl ssbroker::Handler) -> ssbroker::Result<()> {
+    /// use ssbroker::client::UnknownType;
+    ///
+    /// let worker = broker.worker("dbo.OrderQueue", UnknownType::Refuse).on("//shop/new-order", confirm)?;
+    /// # Ok(()) }
+    /// ```
     pub fn on<M>(mut self, message_type: M, handler: impl Handler) -> Result<Self>
     where
         M: TryInto<MessageTypeName>,
@@ -145,6 +154,13 @@ impl<H: Handler> Worker<H> {
 
     /// How many conversation groups are worked on at the same time, each on a connection of its own; 1 if not
     /// set.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker, confirm: impl ssbroker::Handler) -> ssbroker::Result<()> {
+    /// broker.worker("dbo.OrderQueue", confirm).readers(4).run_forever().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn readers(mut self, count: usize) -> Self {
         self.settings.readers = count.max(1);
         self
@@ -165,6 +181,15 @@ impl<H: Handler> Worker<H> {
     /// In a database without that table ([`Table::DeadLetters`](crate::client::Table::DeadLetters)), a
     /// conversation that has carried only the failed message is ended with an error. On any other conversation
     /// the message stays queued and the worker stops with an error.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker, confirm: impl ssbroker::Handler) -> ssbroker::Result<()> {
+    /// use ssbroker::client::{PoisonAction, PoisonPolicy};
+    ///
+    /// let worker = broker.worker("dbo.OrderQueue", confirm).poison(PoisonPolicy::new(2, PoisonAction::Park));
+    /// # Ok(()) }
+    /// ```
     pub fn poison(mut self, policy: PoisonPolicy) -> Self {
         self.settings.poison = policy;
         self.settings.poison_is_chosen = true;

@@ -74,6 +74,13 @@ impl<H: Handler> Worker<H> {
     ///
     /// # Cancellation
     /// As [`run`](Worker::run).
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker, confirm: impl ssbroker::Handler) -> ssbroker::Result<()> {
+    /// broker.worker("dbo.OrderQueue", confirm).run_until(tokio::signal::ctrl_c()).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn run_until<S: IntoFuture>(self, shutdown: S) -> Result<StopReason> {
         self.run(async { drop(shutdown.await) }).await
     }

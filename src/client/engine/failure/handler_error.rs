@@ -24,12 +24,33 @@ impl HandlerError {
     /// groups are handled. That needs no table and counts no attempt, so the message is never given up for it.
     /// With a [`RetrySchedule`](crate::client::RetrySchedule) it waits in the retry table instead: later
     /// messages overtake it, and the schedule's limits apply.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(is_reachable: bool) -> ssbroker::HandlerResult {
+    /// use std::time::Duration;
+    /// use ssbroker::HandlerError;
+    ///
+    /// if !is_reachable {
+    ///     return Err(HandlerError::retry_after(Duration::from_secs(30), "the warehouse is unreachable"));
+    /// }
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn retry_after(delay: Duration, cause: impl Into<Box<dyn StdError + Send + Sync>>) -> Self {
         Self { cause: cause.into(), kind: FailureKind::RetryAfter(delay) }
     }
 
     /// Trying again is of no use: the message becomes a dead letter, or its conversation is ended, at once.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(quantity: i32) -> ssbroker::HandlerResult {
+    /// if quantity < 1 {
+    ///     return Err(ssbroker::HandlerError::refuse("the quantity must be at least 1"));
+    /// }
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn refuse(cause: impl Into<Box<dyn StdError + Send + Sync>>) -> Self {
         Self { cause: cause.into(), kind: FailureKind::Refused }

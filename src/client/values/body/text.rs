@@ -36,12 +36,22 @@ impl Body {
 
     /// Text as T-SQL sends an `nvarchar`: UTF-16LE without a byte order mark.
     /// `CAST(message_body AS nvarchar(max))` reads it.
+    ///
+    /// # Examples
+    /// ```
+    /// assert_eq!(ssbroker::Body::utf16("hi").as_bytes(), b"h\0i\0");
+    /// ```
     #[must_use]
     pub fn utf16(text: &str) -> Self {
         Self::text(text, TextEncoding::Utf16)
     }
 
     /// Text as UTF-8.
+    ///
+    /// # Examples
+    /// ```
+    /// assert_eq!(ssbroker::Body::utf8("hi").as_bytes(), b"hi");
+    /// ```
     #[must_use]
     pub fn utf8(text: impl Into<String>) -> Self {
         Self(text.into().into_bytes())
