@@ -32,7 +32,7 @@
 //! }
 //! ```
 //!
-//! Ask, and wait for the reply:
+//! Send a request and wait for the reply:
 //!
 //! ```no_run
 //! use ssbroker::{Broker, Result};
@@ -47,10 +47,9 @@
 //! }
 //! ```
 //!
-//! The services and queues are made by a script (`sql/` has some) or by [what a program declares](#set-up);
-//! the library creates nothing by itself. Without a SQL Server these programs run on the embedded broker, a
-//! server inside the process: `Emulator::start().await?.connection_string("msdb")` is the connection string
-//! of one.
+//! Create the services and queues with a script, or [declare them in your program](#creating-objects). Without
+//! SQL Server, use the emulator (embedded broker) in the crate `ssbroker-emulator`. The manual in `docs/` has a
+//! guide to each topic below.
 //!
 //! # Sending
 //!
@@ -88,15 +87,15 @@
 //! # Ok(()) }
 //! ```
 //!
-//! # Working
+//! # Workers
 //!
 //! A [`Worker`] hands each message to a closure or a [`Handler`]. It retries failed messages, pauses during an
 //! outage, and ends conversations once they are finished. `docs/library/failure-handling.md` describes every state of a message.
 //!
 //! Messages of one type can have a handler of their own ([`Worker::on`]), and
 //! [`UnknownType`](client::UnknownType) says what happens to the others. A handler that returns
-//! [`HandlerError::retry_after`] gets its message again later. [`HandlerError::refuse`] rejects the message for
-//! good, as does a body that is not in the form that the handler asks for. Delivery is at least once;
+//! [`HandlerError::retry_after`] gets its message again later. [`HandlerError::refuse`] dead-letters the message
+//! immediately, as does a body that is not in the form that the handler asks for. Delivery is at least once;
 //! [`Worker::skip_repeated`] adds deduplication. For handlers that run too long for an open transaction there
 //! is [`Broker::long_worker`].
 //!
@@ -105,22 +104,22 @@
 //! Without the table, the worker ends the message's conversation with an error if it has carried no other
 //! message. Otherwise the message stays in the queue and the worker stops with an error.
 //!
-//! # Asking
+//! # Request and reply
 //!
 //! Each request has a dialog of its own. The callers in one process share a reader that takes only their
 //! replies, so replicas and workers can use the same queue. A [`Requester`](client::Requester) gives late
 //! replies to a handler, exactly once, and with [`remember_as`](client::RequesterBuilder::remember_as) its
 //! requests survive a restart of the program.
 //!
-//! # Activate
+//! # Activation
 //!
 //! The activator launches handler processes when messages arrive:
 //! `ssbroker activator run --config activator.toml`, or [`activator::Activator`] inside another program.
 //!
-//! # Set up
+//! # Creating objects
 //!
-//! The library creates nothing unasked. Asked to, it creates what a [`Topology`](client::Topology) declares
-//! and the database lacks, and names every difference with the statement that mends it.
+//! The library creates nothing unless you ask it to. [`Broker::ensure_objects`] creates the missing objects of a
+//! [`Topology`](client::Topology), and reports every other difference with the statement that fixes it.
 //!
 //! ```
 //! # use ssbroker_emulator::Emulator;
@@ -140,47 +139,17 @@
 //! # Ok(()) }
 //! ```
 //!
-//! # Observe
+//! # Metrics and tracing
 //!
-//! Spans of `tracing`: `ssbroker.send` (`conversation`, `messages`, `bytes`), `ssbroker.receive` (`queue`,
-//! `messages`) and `ssbroker.handle` (`queue`, `conversation`, `message_type`, `sequence`). The SQL driver
-//! logs every server error at ERROR, also those that are handled here: let a filter such as
-//! `info,tiberius=off` silence it.
-//!
-//! Numbers through the `metrics` facade, with the feature `metrics` and once the program has installed a
-//! recorder (constants in [`client::telemetry`]):
-//!
-//! | name | kind | labels | what |
-//! |---|---|---|---|
-//! | `ssbroker_sent_messages_total` | counter | | messages the server took |
-//! | `ssbroker_sent_bytes_total` | counter | | bytes of their bodies |
-//! | `ssbroker_received_messages_total` | counter | `queue` | messages received; one given back counts again |
-//! | `ssbroker_batch_messages` | histogram | `queue` | messages of each batch |
-//! | `ssbroker_batches_total` | counter | `queue`, `outcome` | batches `committed`, `given_back`, `rolled_back`, `failed` |
-//! | `ssbroker_handle_seconds` | histogram | `queue`, `outcome` | time of a handler: `ok`, `failed` |
-//! | `ssbroker_message_age_seconds` | histogram | `queue` | from coming into the queue to the call of the handler |
-//! | `ssbroker_active_handlers` | gauge | `queue` | handlers at work |
-//! | `ssbroker_repeated_messages_total` | counter | `queue` | skipped because they were handled before |
-//! | `ssbroker_leases_lost_total` | counter | `queue` | leases of long workers lost to somebody else |
-//! | `ssbroker_breakers_opened_total` | counter | `queue` | handlers of a message type that only failed |
-//! | `ssbroker_parked_messages_total` | counter | `queue`, `action` | put aside: `parked`, `conversation_ended` |
-//! | `ssbroker_retried_messages_total` | counter | `queue` | failed attempts that are tried again |
-//! | `ssbroker_undelivered_replies_total` | counter | `queue` | replies to a peer that had already ended |
-//! | `ssbroker_outages_total` | counter | `queue` | pauses because different messages failed in a row |
-//! | `ssbroker_connections_opened_total` | counter | | connections made |
-//! | `ssbroker_connect_failures_total` | counter | `kind` | attempts to connect that failed |
-//! | `ssbroker_connections_lost_total` | counter | `queue` | receivers that lost their connection |
-//! | `ssbroker_reconnects_total` | counter | `queue` | receivers connected again |
-//! | `ssbroker_pool_connections` | gauge | `state` | connections of the pool: `idle`, `lent` |
-//! | `ssbroker_pool_dialogs_total` | counter | `event` | dialogs `begun`, `reused`, `retired`, `replaced`, `ended_by_peer` |
+//! The library logs through `tracing`. The SQL driver logs every server error at ERROR, including those that
+//! ssbroker handles; the filter `info,tiberius=off` silences it. With the feature `metrics`, the library records
+//! the metrics in [`client::telemetry`]. `docs/library/observability.md` lists all spans, metrics and labels.
 //!
 //! # Features
 //!
-//! `activator`, `cli`, `emulator` and `metrics` are on by default. With `default-features = false` only
-//! [`client`] is left, without their dependencies; `json` adds typed JSON bodies to it. Off by default:
-//! `ntlm` (`Integrated Security=true` with `User ID=DOMAIN\user` and a password), which doubles the
-//! dependencies and has not been tried against a domain. `kerberos` is without effect: `Integrated
-//! Security=true` logs in by a Kerberos ticket in every build.
+//! The default features `activator`, `cli`, `emulator`, `entra`, `metrics` and `scaler` build the whole program.
+//! With `default-features = false` only [`client`] remains, and `json` adds typed JSON bodies to it.
+//! `docs/reference/features.md` describes every feature.
 
 pub mod client;
 
@@ -206,12 +175,33 @@ pub mod logging;
 #[cfg(feature = "json")]
 mod printable;
 
-/// The examples of the README are compiled with the tests.
+/// The Rust examples of these pages are doctests. `tests/manual` fails if a page with an example is missing here.
 #[cfg(doctest)]
-#[doc = include_str!("../README.md")]
-struct Readme;
-
-/// So are those of the recipes.
-#[cfg(doctest)]
-#[doc = include_str!("../samples/recipes.md")]
-struct Recipes;
+mod pages {
+    #[doc = include_str!("../README.md")]
+    struct Readme;
+    #[doc = include_str!("../samples/recipes.md")]
+    struct Recipes;
+    #[doc = include_str!("../docs/getting-started.md")]
+    struct GettingStarted;
+    #[doc = include_str!("../docs/activator/handlers.md")]
+    struct Handlers;
+    #[doc = include_str!("../docs/library/connecting.md")]
+    struct Connecting;
+    #[doc = include_str!("../docs/library/sending.md")]
+    struct Sending;
+    #[doc = include_str!("../docs/library/receiving.md")]
+    struct Receiving;
+    #[doc = include_str!("../docs/library/workers.md")]
+    struct Workers;
+    #[doc = include_str!("../docs/library/failure-handling.md")]
+    struct FailureHandling;
+    #[doc = include_str!("../docs/library/request-reply.md")]
+    struct RequestReply;
+    #[doc = include_str!("../docs/library/creating-objects.md")]
+    struct CreatingObjects;
+    #[doc = include_str!("../docs/library/testing.md")]
+    struct Testing;
+    #[doc = include_str!("../docs/library/observability.md")]
+    struct Observability;
+}

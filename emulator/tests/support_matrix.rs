@@ -1,4 +1,4 @@
-//! The support matrix of the README, checked by running its examples.
+//! The support matrix of the manual, checked by running its examples.
 
 use std::sync::Arc;
 
@@ -46,8 +46,9 @@ async fn errors(session: &mut Session, batch: &str) -> Vec<i32> {
 
 /// Family, example and level of every row.
 fn rows() -> Vec<[&'static str; 3]> {
-    let rows =
-        include_str!("../README.md").lines().filter(|line| line.starts_with("| ") && line.contains('`'));
+    let rows = include_str!("../../docs/reference/emulator.md")
+        .lines()
+        .filter(|line| line.starts_with("| ") && line.contains('`'));
     rows.map(|line| {
         let mut cells = line.trim_matches('|').split(" | ").map(str::trim);
         let mut next = || cells.next().unwrap_or_default();

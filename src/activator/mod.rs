@@ -37,6 +37,7 @@
 //! | `show` | log, [`status`], [`control`] socket, monitoring |
 //! | `feed` | passing messages to handlers that do not receive by themselves |
 //! | `process` | handlers on this machine: start, output, end |
+//! | `alerts` | reports warnings to a program or a webhook |
 //! | `pair` | which of two activators is the active one |
 //! | `scaler` | for KEDA, which starts handlers in pods of their own |
 //! | `watch` | what the servers say: notifications, and what looks at them find |

@@ -1,6 +1,6 @@
 //! What comments and names of tests cite is in the repository: sections, scenarios and open questions of
 //! `docs/contributing/service-broker.md`, facts of `docs/contributing/measured.md`, reports of `docs/contributing/reports.md`, promises of `docs/contributing/promises.md`, and
-//! the complaints of `activator-config/README.md`.
+//! the complaints of `docs/contributing/complaints.md`.
 
 use std::collections::BTreeSet;
 use std::fs;

@@ -124,12 +124,13 @@ fn spans_stand_around_sending_receiving_and_handling_with_stable_fields() {
     assert_eq!(fields("ssbroker.handle"), "queue conversation message_type sequence ");
 }
 
-/// The table of the crate page is the documentation of the names; it must not lag behind.
+/// The table in the manual is the documentation of the names; it must not lag behind.
 #[test]
-fn the_crate_page_names_every_metric() {
+fn the_manual_names_every_metric() {
     let source =
         std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/src/client/telemetry/mod.rs")).unwrap();
-    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/src/lib.rs")).unwrap();
+    let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/library/observability.md"))
+        .unwrap();
     let metrics: Vec<&str> = source.split('"').filter(|text| text.starts_with("ssbroker_")).collect();
     assert!(metrics.len() > 10);
     let unnamed: Vec<&&str> = metrics.iter().filter(|name| !page.contains(&format!("`{name}`"))).collect();

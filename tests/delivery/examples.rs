@@ -1,4 +1,4 @@
-//! The examples of the README and of the crate page, run together as one application.
+//! The examples of "Getting started" and of the crate page, run together as one application.
 //!
 //! `documented` holds their statements unchanged, and a test compares them with the pages. Three names mean something
 //! else there: `Broker::connect` returns the application's connection to the emulator, `ctrl_c` is a signal of the
@@ -31,7 +31,7 @@ const LATE_ORDERS: i32 = 50;
 /// Orders of a sender that stays open while requests are made from the same service.
 const BULK_ORDERS: i32 = 400;
 const REQUESTS: i32 = 20;
-/// The README's tour sends one order and one request.
+/// The tour in "Getting started" sends one order and one request.
 const TOUR_ORDERS: i32 = 2;
 
 /// What the examples get in place of a server, a terminal and Ctrl-C.
@@ -109,7 +109,7 @@ mod documented {
     }
 
     pub(super) async fn tour() -> Result<()> {
-        let broker = Broker::connect("Server=tcp:db1,1433;Database=Shop;User ID=shop;Password=secret").await?;
+        let broker = Broker::connect("Server=127.0.0.1,14330;Database=Shop;User ID=sa;Password=Try-it-2024;TrustServerCertificate=true").await?;
 
         let worker = broker.worker("dbo.OrderQueue", |delivery: Delivery| async move {
             println!("order: {}", delivery.message().body.to_text()?);
@@ -143,9 +143,9 @@ fn examples_of(page: &str) -> Vec<String> {
 }
 
 #[test]
-fn the_examples_here_are_those_of_the_readme_and_the_crate_page() {
+fn the_examples_here_are_those_of_getting_started_and_the_crate_page() {
     let copies: String = include_str!("examples.rs").lines().map(str::trim).collect();
-    let pages = [include_str!("../../README.md"), include_str!("../../src/lib.rs")];
+    let pages = [include_str!("../../docs/getting-started.md"), include_str!("../../src/lib.rs")];
     let examples: Vec<String> = pages.into_iter().flat_map(examples_of).collect();
     assert_eq!(examples.len(), 4, "`documented` has four examples; add or remove the one that changed");
     for example in examples {
