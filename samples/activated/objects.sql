@@ -1,5 +1,5 @@
 -- What the old installation has in its database already: a queue of orders, and the event notification for it. Only the
--- sample needs this script. Run it in a database called Orders, and ../../sql/05-dead-letters.sql after it.
+-- sample needs this script. Run it in a database called Orders, and the scripts that rights.sql names after it.
 CREATE MESSAGE TYPE [//orders/Order] VALIDATION = NONE;
 CREATE MESSAGE TYPE [//orders/Receipt] VALIDATION = NONE;
 GO

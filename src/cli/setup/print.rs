@@ -100,6 +100,7 @@ fn values(arguments: &Arguments, topology: &Topology) -> Value {
         messages => topology.messages.clone(),
         replies => topology.replies.clone(),
         activator => Serde(&topology.activator),
+        activator_receives => topology.activator_receives(),
         one_database => topology.from.database == topology.to.database,
         one_server => arguments.side.is_none(),
         at_from => side(SideName::From),

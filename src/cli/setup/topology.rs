@@ -116,7 +116,7 @@ pub(super) struct TopologyArguments {
     /// Message type that --to sends; can be repeated
     #[arg(long = "reply", value_name = "NAME")]
     replies: Vec<String>,
-    /// Login of an external activator
+    /// Login of an external activator; without --to-user it may also receive, as feed-mode handlers need
     #[arg(long, value_name = "LOGIN")]
     activator_login: Option<String>,
     /// Notification service of the external activator
@@ -178,6 +178,14 @@ impl TopologyArguments {
 }
 
 impl Topology {
+    /// Whether the activator's login receives the messages of `to`. A service has only one owner, so it does
+    /// unless another receiver is named.
+    pub(super) fn activator_receives(&self) -> bool {
+        let Side { user, login, .. } = &self.to;
+        let receiver = login.as_ref().or(user.as_ref());
+        self.activator.login.as_ref().is_some_and(|own| receiver.is_none_or(|receiver| receiver == own))
+    }
+
     fn check(&self) -> Result<(), CliError> {
         // sqlcmd reads a script line by line, so a line break in a name could start a command.
         let (from, to, activator) = (&self.from, &self.to, &self.activator);

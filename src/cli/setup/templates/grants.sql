@@ -4,8 +4,10 @@
 -- Needs ALTER ANY USER, and CONTROL on queues and services. Whoever works as a user owns the service of its side: END
 -- CONVERSATION is for the owner of a conversation, and the target asks whether the owner of the service may send.
 --
--- Run sql/07-sending.sql first. Without its procedure count_pending, a program cannot see that a failed conversation has no
--- pending messages, and leaves it open.
+-- Run the script of `ssbroker setup print tables` first. Without its procedure count_pending, a program cannot see that a
+-- failed conversation has no pending messages, and leaves it open.
+{% set activator_user = to.user if to.user and activator_receives else activator.login %}
+{% set receiver = to.user or (activator_user if activator_receives else none) %}
 {% macro count_pending(user) %}
 IF OBJECT_ID(N'ssbroker.count_pending', N'P') IS NOT NULL GRANT EXECUTE ON [ssbroker].[count_pending] TO {{ user|name }};
 {% endmacro %}
@@ -20,14 +22,15 @@ GRANT REFERENCES ON CONTRACT::{{ (contract or "DEFAULT")|name }} TO {{ from.user
 {{ count_pending(from.user) }}
 GO
 {% endif %}
-{% if to.user and at_to %}
+{% if receiver and at_to %}
 {{ in_database(to.database) }}
--- Receives and replies.
-{{ user(to.user, to.login) }}
+-- Receives, replies and ends conversations, and keeps attempts, retries and dead letters in the schema ssbroker.
+{{ user(receiver, activator.login if activator_receives else to.login) }}
+IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 GO
-{{ owner(to.service, to.user) }}
-GRANT RECEIVE ON {{ to.queue|queue }} TO {{ to.user|name }};
-{{ count_pending(to.user) }}
+{{ owner(to.service, receiver) }}
+GRANT RECEIVE ON {{ to.queue|queue }} TO {{ receiver|name }};
+GRANT SELECT, INSERT, UPDATE, DELETE, EXECUTE ON SCHEMA::[ssbroker] TO {{ receiver|name }};
 GO
 {% endif %}
 {% if from.user and one_database and one_server %}
@@ -37,12 +40,20 @@ GO
 {% endif %}
 {% if activator.login and at_to %}
 {{ in_database(to.database) }}
--- Hears of messages, and sees whether a queue is off or holds messages. It receives none of them.
-{{ user(activator.login, activator.login) }}
+-- The activator receives notifications, and polls the queue and its dead letters.
+{{ user(activator_user, activator.login) }}
 GO
-GRANT RECEIVE ON {{ (activator.queue or "NotificationQueue")|queue }} TO {{ activator.login|name }};
-GRANT SELECT ON {{ to.queue|queue }} TO {{ activator.login|name }};
-GRANT VIEW DEFINITION TO {{ activator.login|name }};
-GRANT VIEW DATABASE STATE TO {{ activator.login|name }};
+GRANT RECEIVE ON {{ (activator.queue or "NotificationQueue")|queue }} TO {{ activator_user|name }};
+GRANT SELECT ON {{ to.queue|queue }} TO {{ activator_user|name }};
+GRANT VIEW DEFINITION TO {{ activator_user|name }};
+GRANT VIEW DATABASE STATE TO {{ activator_user|name }};
+IF OBJECT_ID(N'ssbroker.dead_letters') IS NOT NULL GRANT SELECT ON [ssbroker].[dead_letters] TO {{ activator_user|name }};
+-- For [history] and [pair].
+IF OBJECT_ID(N'ssbroker.runs') IS NOT NULL GRANT SELECT, INSERT, DELETE ON [ssbroker].[runs] TO {{ activator_user|name }};
+IF OBJECT_ID(N'ssbroker.leases') IS NOT NULL GRANT SELECT, INSERT, UPDATE ON [ssbroker].[leases] TO {{ activator_user|name }};
+-- Optional: `reenable` needs ALTER on the queue, and the queue monitor needs VIEW SERVER STATE in master.
+{% if not activator_receives %}
+-- This login cannot receive for a feed-mode handler. For that, print this script without --to-user.
+{% endif %}
 GO
 {% endif %}

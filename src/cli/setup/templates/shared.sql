@@ -15,9 +15,19 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_principals WHERE name = {{ name|text }
 {% endif %}
 {% endmacro %}
 
+{# Declares a variable, so a batch can use it only once. #}
 {% macro owner(service, user) %}
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }} AND principal_id <> USER_ID({{ user|text }}))
+BEGIN
+    -- Changing the owner drops the permissions on the service, so SEND is granted again.
+    DECLARE @senders nvarchar(max) = N'';
+    SELECT @senders += CASE p.state WHEN 'D' THEN N'DENY' ELSE N'GRANT' END + N' SEND ON SERVICE::' + {{ service|name|text }}
+        + N' TO ' + QUOTENAME(USER_NAME(p.grantee_principal_id)) + N';'
+    FROM sys.database_permissions AS p JOIN sys.services AS s ON s.service_id = p.major_id
+    WHERE p.class = 17 AND p.type = 'SN' AND s.name = {{ service|text }} AND p.grantee_principal_id <> USER_ID({{ user|text }});
     ALTER AUTHORIZATION ON SERVICE::{{ service|name }} TO {{ user|name }};
+    EXEC (@senders);
+END;
 {% endmacro %}
 
 {% macro master_key() %}
