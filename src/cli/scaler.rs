@@ -9,7 +9,7 @@ use super::exit::{CliError, ExitStatus};
 use super::server::ServerArguments;
 use super::stop::StopSignals;
 use crate::activator::scaler;
-use crate::client::ServiceName;
+use crate::client::{Error, ErrorKind, ServiceName};
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
@@ -25,7 +25,18 @@ pub(super) struct Arguments {
 }
 
 pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
-    let options = arguments.server.options(environment)?;
+    let (server, environment) = (arguments.server, environment.clone());
+    let fixed = server.with_secret_files(&environment)?.options(&environment)?;
+    // A password file is read again for each new connection. Without one, nobody is asked for a password twice.
+    let options = move || match server.has_secret_files(&environment) {
+        true => server
+            .with_secret_files(&environment)
+            .and_then(|server| server.options(&environment))
+            .map_err(|error| {
+                Error::new(ErrorKind::LoginFailed, "cannot read the connection string").with_cause(error)
+            }),
+        false => Ok(fixed.clone()),
+    };
     let service = arguments.service.map(ServiceName::new).transpose()?;
     let mut signals = StopSignals::listen()?;
     let listen = arguments.listen;
@@ -34,7 +45,7 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
     let address = listener.local_addr().map_err(failed)?;
     tracing::info!(target: "scaler", "listening on {address}");
     tokio::select! {
-        () = scaler::serve(listener, options, service) => {}
+        () = scaler::serve_with(listener, options, service) => {}
         () = signals.next() => {}
     }
     Ok(ExitStatus::Done)

@@ -97,6 +97,25 @@ impl ServerArguments {
         Ok(options)
     }
 
+    /// Whether a connection string is used that contains a `${file:PATH}`.
+    #[cfg(feature = "scaler")]
+    pub(super) fn has_secret_files(&self, environment: &Environment) -> bool {
+        self.server.is_none()
+            && self.connection_string(environment).is_ok_and(|text| text.contains("${file:"))
+    }
+
+    /// The same arguments with the current content of each `${file:PATH}` in the connection string.
+    #[cfg(feature = "scaler")]
+    pub(super) fn with_secret_files(&self, environment: &Environment) -> Result<Self, CliError> {
+        if !self.has_secret_files(environment) {
+            return Ok(self.clone());
+        }
+        let written = self.connection_string(environment)?;
+        let resolved = crate::activator::config::resolve_secrets(written, "".as_ref(), environment);
+        let resolved = resolved.map_err(|reason| CliError::usage(format!("connection string: {reason}")))?;
+        Ok(Self { connection: Some(resolved.expose().to_owned()), ..self.clone() })
+    }
+
     /// The values of these options appear in prompts, errors and the server's log.
     fn reject_misplaced_connection(&self) -> Result<(), CliError> {
         let is_whole_string =

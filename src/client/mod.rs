@@ -34,6 +34,8 @@ pub mod telemetry;
 mod values;
 mod work;
 
+#[cfg(feature = "activator")]
+pub(crate) use broker::activator_checks::Ownership;
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use connect::Interface;
 #[cfg(feature = "cli")]

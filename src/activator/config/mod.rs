@@ -41,6 +41,8 @@ pub(crate) use quantity::{parse_duration, write_duration};
 #[cfg(feature = "cli")]
 pub(crate) use quantity::{parse_size, write_size};
 pub use reading::Reading;
+#[cfg(all(feature = "cli", feature = "scaler"))]
+pub(crate) use secret::resolve as resolve_secrets;
 pub use secret::{ConnectionString, Resolver};
 #[cfg(feature = "cli")]
 pub(crate) use source::MAX_CONFIGURATION;

@@ -4,12 +4,13 @@
 //! `watcher` looks at the queues, `service` answers in the protocol of `externalscaler.proto`. Launches nothing,
 //! and shares nothing with a running activator but the words.
 
+mod backlog;
 mod metadata;
 pub mod protocol;
 mod service;
 mod watcher;
 
-use crate::client::{BrokerOptions, ServiceName};
+use crate::client::{self, BrokerOptions, ServiceName};
 use hyper::server::conn::http2;
 use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
 use hyper_util::service::TowerToHyperService;
@@ -33,10 +34,20 @@ const KEEP_ALIVE: Duration = Duration::from_secs(30);
 /// `service` is a Service Broker service of its own for event notifications QUEUE_ACTIVATION; without one a
 /// queue is looked at twice a second. A server that is away is tried for ever.
 pub async fn serve(listener: TcpListener, options: BrokerOptions, service: Option<ServiceName>) {
+    serve_with(listener, move || Ok(options.clone()), service).await;
+}
+
+/// Like [`serve`], but calls `options` each time it connects anew, for example after a failed login. A rotated
+/// password is therefore used within a second.
+pub async fn serve_with(
+    listener: TcpListener,
+    options: impl Fn() -> client::Result<BrokerOptions> + Send + Sync + 'static,
+    service: Option<ServiceName>,
+) {
     let (questions, asked) = mpsc::channel(CAPACITY);
     let server = ExternalScalerServer::new(Scaler { questions });
     let mut tasks = JoinSet::new();
-    tasks.spawn(Watcher::new(options, service, asked).run());
+    tasks.spawn(Watcher::new(Box::new(options), service, asked).run());
     loop {
         match listener.accept().await {
             Ok((stream, _)) => drop(tasks.spawn(converse(stream, server.clone()))),

@@ -24,12 +24,14 @@ pub(super) struct Scaler {
 }
 
 impl Scaler {
-    async fn look(&self, object: &ScaledObjectRef) -> Result<Seen, Status> {
-        let Wanted { queue, .. } = wanted(object)?;
+    /// Returns the state of the queue and the activation threshold.
+    async fn look(&self, object: &ScaledObjectRef) -> Result<(Seen, u64), Status> {
+        let Wanted { queue, activation_threshold: threshold, .. } = wanted(object)?;
         let (answer, answered) = oneshot::channel();
         let gone = || Status::unavailable("the scaler ends");
-        self.questions.send(Question { queue, answer }).await.map_err(|_| gone())?;
-        answered.await.map_err(|_| gone())?.map_err(|error| status(&error))
+        self.questions.send(Question { queue, threshold, answer }).await.map_err(|_| gone())?;
+        let seen = answered.await.map_err(|_| gone())?.map_err(|error| status(&error))?;
+        Ok((seen, threshold))
     }
 }
 
@@ -55,7 +57,8 @@ impl ExternalScaler for Scaler {
         &self,
         request: Request<ScaledObjectRef>,
     ) -> Result<Response<IsActiveResponse>, Status> {
-        let result = *self.look(request.get_ref()).await?.is_active.borrow();
+        let (seen, threshold) = self.look(request.get_ref()).await?;
+        let result = *seen.messages.borrow() > threshold;
         Ok(Response::new(IsActiveResponse { result }))
     }
 
@@ -65,13 +68,13 @@ impl ExternalScaler for Scaler {
         &self,
         request: Request<ScaledObjectRef>,
     ) -> Result<Response<Self::StreamIsActiveStream>, Status> {
-        let mut is_active = self.look(request.get_ref()).await?.is_active;
-        is_active.mark_changed();
-        let states = futures_util::stream::unfold(is_active, |mut is_active| async {
-            is_active.changed().await.ok()?;
-            let result = *is_active.borrow_and_update();
-            Some((Ok(IsActiveResponse { result }), is_active))
-        });
+        let (seen, threshold) = self.look(request.get_ref()).await?;
+        let states =
+            futures_util::stream::unfold((seen.messages, None), move |(mut messages, last)| async move {
+                let result =
+                    *messages.wait_for(|count| Some(*count > threshold) != last).await.ok()? > threshold;
+                Some((Ok(IsActiveResponse { result }), (messages, Some(result))))
+            });
         Ok(Response::new(Box::pin(states)))
     }
 
@@ -80,6 +83,10 @@ impl ExternalScaler for Scaler {
         request: Request<ScaledObjectRef>,
     ) -> Result<Response<GetMetricSpecResponse>, Status> {
         let target_size = wanted(request.get_ref())?.messages_per_replica;
+        let ScaledObjectRef { name, namespace, scaler_metadata } = request.get_ref();
+        for key in metadata::unknown_keys(scaler_metadata) {
+            tracing::warn!(target: "scaler", "ignoring the unknown metadata key {key:?} of {namespace:?}/{name:?}");
+        }
         let spec = MetricSpec {
             metric_name: METRIC.to_owned(),
             target_size,
@@ -96,7 +103,7 @@ impl ExternalScaler for Scaler {
         let request = request.into_inner();
         let object =
             request.scaled_object_ref.ok_or_else(|| Status::invalid_argument("no ScaledObject is named"))?;
-        let depth = match self.look(&object).await?.depth {
+        let depth = match self.look(&object).await?.0.depth {
             Visible::Known(depth) => depth,
             Visible::Hidden(right) => {
                 let text =

@@ -1,8 +1,9 @@
 //! Looks at all queues over one database session, however many are asked about, and hears of messages at once.
 //!
 //! One after the other: wait a moment for notifications, ask in one request which queues have messages, look
-//! closer at those somebody asks about. Decides what "active" means and nothing else.
+//! closer at those somebody asks about. `backlog` decides which messages count.
 
+use super::backlog;
 use crate::activator::connections::Health;
 use crate::activator::notification::{Notice, QueueEvent};
 use crate::activator::text::errors;
@@ -30,21 +31,26 @@ const RETRY: Duration = Duration::from_secs(1);
 /// Somebody asks about a queue.
 pub(super) struct Question {
     pub(super) queue: QueueLocation,
+    /// The activation threshold of the ScaledObject.
+    pub(super) threshold: u64,
     pub(super) answer: oneshot::Sender<client::Result<Seen>>,
 }
 
 /// What a look at a queue showed.
 #[derive(Debug, Clone)]
 pub(super) struct Seen {
-    /// Whether it has messages, also such as somebody is working on.
-    pub(super) is_active: watch::Receiver<bool>,
-    /// Messages in it, approximately.
+    /// The number of messages that need a handler, now and whenever it changes.
+    pub(super) messages: watch::Receiver<u64>,
+    /// The same number for the metric, which is hidden if the login cannot see messages in flight.
     pub(super) depth: Visible<u64>,
 }
 
+/// Returns the options for each new connection.
+pub(super) type Options = Box<dyn Fn() -> client::Result<BrokerOptions> + Send + Sync>;
+
 /// The task.
 pub(super) struct Watcher {
-    options: BrokerOptions,
+    options: Options,
     /// Where notifications come; without one there are looks only.
     service: Option<ServiceName>,
     questions: mpsc::Receiver<Question>,
@@ -60,18 +66,20 @@ struct Watched {
     queue: QueueLocation,
     /// Database, schema and name as notifications have them, in small letters.
     names: [String; 3],
-    is_active: watch::Sender<bool>,
+    messages: watch::Sender<u64>,
+    is_enabled: bool,
+    /// The highest activation threshold of the ScaledObjects that have asked.
+    threshold: u64,
     asked_at: Instant,
     looked_at: Instant,
 }
 
 impl Watcher {
     pub(super) fn new(
-        options: BrokerOptions,
+        options: Options,
         service: Option<ServiceName>,
         questions: mpsc::Receiver<Question>,
     ) -> Self {
-        let options = options.with_max_pool_size(1);
         Self {
             options,
             service,
@@ -103,7 +111,7 @@ impl Watcher {
     }
 
     async fn watch(&mut self) -> Result<std::convert::Infallible, Error> {
-        let broker = Broker::with_options(self.options.clone()).await?;
+        let broker = Broker::with_options((self.options)()?.with_max_pool_size(1)).await?;
         let notifications = match &self.service {
             Some(service) => Some((service.clone(), broker.queue_of(service).await?)),
             None => None,
@@ -164,7 +172,7 @@ impl Watcher {
             );
         } else if let Some(names) = activated(message) {
             for watched in self.queues.values().filter(|watched| watched.names == names) {
-                watched.tell(true);
+                watched.has_a_message();
             }
         }
     }
@@ -177,8 +185,9 @@ impl Watcher {
         }
     }
 
-    async fn answer(&mut self, broker: &Broker, Question { queue, answer }: Question) -> client::Result<()> {
-        let seen = self.look(broker, &queue).await;
+    async fn answer(&mut self, broker: &Broker, question: Question) -> client::Result<()> {
+        let Question { queue, threshold, answer } = question;
+        let seen = self.look(broker, &queue, threshold).await;
         let fault = seen.as_ref().err().filter(|error| concerns_all(error)).cloned();
         // Who has gone needs no answer.
         let _ = answer.send(seen);
@@ -186,7 +195,7 @@ impl Watcher {
     }
 
     /// Looks closely at a queue, which is looked at from now on.
-    async fn look(&mut self, broker: &Broker, queue: &QueueLocation) -> client::Result<Seen> {
+    async fn look(&mut self, broker: &Broker, queue: &QueueLocation, threshold: u64) -> client::Result<Seen> {
         let key = queue.quoted().to_lowercase();
         let state = match broker.inspect_queue(queue).await.and_then(|state| visible(queue, state)) {
             Ok(state) => state,
@@ -195,38 +204,44 @@ impl Watcher {
                 return Err(error);
             }
         };
-        let is_active = has_messages(&state);
+        let messages = backlog::count(broker, queue, &state).await?;
         let (now, names) = (Instant::now(), names(&state));
         let watched = self.queues.entry(key).or_insert_with(|| Watched {
             queue: queue.clone(),
             names,
-            is_active: watch::Sender::new(is_active),
+            messages: watch::Sender::new(messages),
+            is_enabled: true,
+            threshold,
             asked_at: now,
             looked_at: now,
         });
         (watched.asked_at, watched.looked_at) = (now, now);
-        watched.tell(is_active);
-        Ok(Seen { is_active: watched.is_active.subscribe(), depth: state.depth })
+        (watched.is_enabled, watched.threshold) =
+            (backlog::is_enabled(&state), watched.threshold.max(threshold));
+        watched.messages.send_if_modified(|before| std::mem::replace(before, messages) != messages);
+        let depth = state.depth.missing().map_or(Visible::Known(messages), Visible::Hidden);
+        Ok(Seen { messages: watched.messages.subscribe(), depth })
     }
 
     /// One request for all: which queues have messages that nobody works on?
     async fn sweep(&mut self, broker: &Broker) -> client::Result<()> {
-        self.queues.retain(|_, one| one.is_active.receiver_count() > 0 || one.asked_at.elapsed() < KEEP);
+        self.queues.retain(|_, one| one.messages.receiver_count() > 0 || one.asked_at.elapsed() < KEEP);
         let queues: Vec<QueueLocation> = self.queues.values().map(|one| one.queue.clone()).collect();
-        match broker.ready_queues(&queues).await {
-            Ok(ready) => {
-                for (watched, ready) in self.queues.values().zip(ready) {
-                    if ready {
-                        watched.tell(true);
-                    }
-                }
-            }
+        let ready = match broker.ready_queues(&queues).await {
+            Ok(ready) => ready,
             Err(error) if concerns_all(&error) => return Err(error),
             // One of them is gone, or the right to see it: those that can be seen stay.
             Err(_) => return self.look_again(broker, queues).await,
+        };
+        let mut due = Vec::new();
+        for (watched, is_ready) in self.queues.values().zip(ready) {
+            if is_ready {
+                watched.has_a_message();
+            }
+            if watched.needs_counting(is_ready) {
+                due.push(watched.queue.clone());
+            }
         }
-        let is_due = |one: &&Watched| *one.is_active.borrow() && one.looked_at.elapsed() > CLOSE_LOOK;
-        let due = self.queues.values().filter(is_due).map(|one| one.queue.clone()).collect();
         self.look_again(broker, due).await
     }
 
@@ -234,7 +249,7 @@ impl Watcher {
         for queue in queues {
             let key = queue.quoted().to_lowercase();
             let asked_at = self.queues.get(&key).map(|one| one.asked_at);
-            match self.look(broker, &queue).await {
+            match self.look(broker, &queue, 0).await {
                 Err(error) if concerns_all(&error) => return Err(error),
                 Err(error) => {
                     let reason = errors::chain(&error);
@@ -253,9 +268,18 @@ impl Watcher {
 }
 
 impl Watched {
-    /// Only a change wakes whoever listens.
-    fn tell(&self, is_active: bool) {
-        self.is_active.send_if_modified(|before| std::mem::replace(before, is_active) != is_active);
+    /// Reports the first message at once, without counting.
+    fn has_a_message(&self) {
+        if self.is_enabled && *self.messages.borrow() == 0 {
+            self.messages.send_replace(1);
+        }
+    }
+
+    /// A queue that could pass a threshold is counted often. One that could become empty or be enabled again can wait.
+    fn needs_counting(&self, is_ready: bool) -> bool {
+        let (messages, elapsed) = (*self.messages.borrow(), self.looked_at.elapsed());
+        let could_activate = is_ready && self.is_enabled && messages <= self.threshold;
+        (could_activate && elapsed >= WAIT) || ((is_ready || messages > 0) && elapsed > CLOSE_LOOK)
     }
 }
 
@@ -270,11 +294,6 @@ fn names(state: &QueueState) -> [String; 3] {
     let name = state.details.as_ref().known().and_then(Option::as_ref).map(|details| &details.name);
     let schema = name.and_then(QueueName::schema).unwrap_or_default();
     [&state.database.database, schema, name.map(QueueName::name).unwrap_or_default()].map(str::to_lowercase)
-}
-
-/// Messages that somebody works on are locked and count: their handler must not be scaled away.
-fn has_messages(state: &QueueState) -> bool {
-    state.ready == Visible::Known(true) || state.depth.known().is_some_and(|depth| depth > 0)
 }
 
 /// The queue, if it is there and the login may look into it.
@@ -300,5 +319,5 @@ fn visible(queue: &QueueLocation, state: Option<QueueState>) -> client::Result<Q
 
 /// Whether the connection is the reason, and not one of the queues.
 fn concerns_all(error: &Error) -> bool {
-    error.is_retryable() || error.is_connection_lost()
+    error.is_retryable() || error.is_connection_lost() || error.kind() == ErrorKind::LoginFailed
 }

@@ -3,6 +3,8 @@
 //! This is the top layer of the client. Its methods are in one file for each subject. They hand the connection
 //! pool to the lower modules, which never name [`Broker`].
 
+#[cfg(feature = "activator")]
+pub(super) mod activator_checks;
 mod activator_tables;
 #[cfg(feature = "cli")]
 mod ending;

@@ -6,6 +6,8 @@
 //! connection; the others are named for what their texts are about, most of them as the file that runs them.
 //! Nothing here sends anything.
 
+#[cfg(feature = "activator")]
+pub(crate) mod activator_checks;
 mod attempts;
 pub(crate) mod consuming;
 mod dead_letters;

@@ -319,6 +319,10 @@ fn table_texts() -> Vec<String> {
 fn activator_texts() -> Vec<String> {
     let queue = QueueName::in_schema("dbo", "a ]queue").unwrap();
     vec![
+        activator_checks::unlocked_rows(&QueueLocation::from(&queue), false, 10).text().to_owned(),
+        activator_checks::object_permission("ssbroker.runs", "INSERT").text().to_owned(),
+        activator_checks::ownership(&queue).text().to_owned(),
+        activator_checks::DATABASE_USER.to_owned(),
         stored_messages::summary("other ] database").text().to_owned(),
         notification_queue::survey(&queue, &["a".to_owned(), "b".to_owned()]).text().to_owned(),
         #[cfg(feature = "scaler")]

@@ -1,6 +1,7 @@
 //! The scaler for KEDA, asked by a gRPC client as KEDA asks, on the embedded broker.
 
 mod client;
+mod operation;
 
 use super::daemon::program;
 use super::shared_queue;

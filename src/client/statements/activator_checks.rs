@@ -1,0 +1,53 @@
+//! The queries with which the activator and the scaler count the rows of a queue and check their permissions.
+
+use super::{Argument, Statement};
+use crate::client::values::{QueueLocation, QueueName};
+
+/// How many conversations [`ownership`] examines; a database may have millions.
+const CONVERSATION_SAMPLE: u32 = 10_000;
+
+/// Counts up to `most` rows that no transaction has locked: the ready messages, or all other rows. The status
+/// leads the queue's clustered index, so neither count reads the rows of the other. Returns one row: `messages`.
+pub(crate) fn unlocked_rows(location: &QueueLocation, ready: bool, most: u32) -> Statement<'static> {
+    Statement::look(format!(
+        "SELECT COUNT_BIG(*) AS messages FROM (SELECT TOP ({most}) status FROM {} WITH (READPAST, \
+         READCOMMITTEDLOCK) WHERE status {} 1) AS f;",
+        location.quoted(),
+        if ready { "=" } else { "<>" }
+    ))
+}
+
+/// Whether the login has a permission on an object. Returns one row: `id`, which is NULL if the object is missing
+/// or hidden, and `granted`.
+pub(crate) fn object_permission<'a>(object: &'a str, permission: &'a str) -> Statement<'a> {
+    Statement::look(
+        "SELECT OBJECT_ID(@object) AS id, HAS_PERMS_BY_NAME(@object, N'OBJECT', @permission) AS granted;",
+    )
+    .bind("@object", "nvarchar(300)", Argument::Text(object))
+    .bind("@permission", "nvarchar(128)", Argument::Text(permission))
+}
+
+/// Who the login is in this database. Returns one row: `database_name`, `user_name`, `is_db_owner` and
+/// `sees_definitions`.
+pub(crate) const DATABASE_USER: &str = "SELECT DB_NAME() AS database_name, USER_NAME() AS user_name, \
+     IS_MEMBER(N'db_owner') AS is_db_owner, \
+     HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') AS sees_definitions;";
+
+/// The visible services of a queue. Each row has `name`, `is_owned`, and the number of open `conversations` of the
+/// service that belong to another user. That `principal_id` names the owner of a conversation is assumed.
+pub(crate) fn ownership(queue: &QueueName) -> Statement<'static> {
+    let is_ours = |owner: &str| {
+        format!(
+            "CASE WHEN USER_NAME({owner}) = USER_NAME() OR IS_MEMBER(USER_NAME({owner})) = 1 THEN 1 ELSE 0 END"
+        )
+    };
+    Statement::look(format!(
+        "SELECT s.name AS name, {} AS is_owned, (SELECT COUNT_BIG(*) FROM (SELECT TOP ({CONVERSATION_SAMPLE}) \
+         service_id, principal_id, state FROM sys.conversation_endpoints WITH (NOLOCK)) AS e WHERE e.service_id \
+         = s.service_id AND e.state NOT IN ('CD', 'DO') AND {} = 0) AS conversations FROM sys.services AS s WITH \
+         (NOLOCK) WHERE s.service_queue_id = OBJECT_ID(@queue);",
+        is_ours("s.principal_id"),
+        is_ours("e.principal_id")
+    ))
+    .bind("@queue", "nvarchar(300)", Argument::Value(queue.quoted().into()))
+}
