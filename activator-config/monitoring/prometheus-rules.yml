@@ -20,7 +20,7 @@ groups:
           description: Notifications wait at the server. See whether it runs, and `ssbroker activator status` for the reason.
 
       - alert: ActivatorWarning
-        expr: ssbroker_activator_warning{id!~"dead-letters|consumer-paused|consumer-blocked"} > 0
+        expr: ssbroker_activator_warning{id!~"dead-letters|consumer-paused|consumer-blocked|message-held"} > 0
         for: 1m
         labels: { severity: warning }
         annotations:
@@ -66,6 +66,22 @@ groups:
         annotations:
           summary: "The oldest message of {{ $labels.app }} has waited {{ $value | humanizeDuration }}."
           description: Its handlers do not keep up, or do not receive.
+
+      - alert: MessagesHeld
+        expr: ssbroker_activator_queue_oldest_held_seconds > 600
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "An open transaction has held messages of {{ $labels.app }} for {{ $value | humanizeDuration }}."
+          description: The server may still have the session of a lost connection. Find it with `ssbroker doctor` and KILL it.
+
+      - alert: ConfigurationRejected
+        expr: ssbroker_activator_daemon_warning{id="config-rejected"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has rejected its changed configuration."
+          description: It runs with the previous one, and its next start will fail. `ssbroker activator check` lists the errors.
 
       - alert: HandlersFail
         expr: increase(ssbroker_activator_handler_failures_total[10m]) > 5

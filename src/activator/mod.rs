@@ -74,6 +74,8 @@ pub use pair::guard;
 pub use platform::trampoline;
 pub(crate) use platform::{output_pipe, own_program, unbuffered_output};
 pub use process::accounts::AccountError;
+#[cfg(feature = "cli")]
+pub(crate) use process::output::keep_output;
 pub(crate) use process::programs;
 pub use show::control::{ReloadHandle, Reloaded};
 pub use show::{control, status};

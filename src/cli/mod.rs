@@ -122,6 +122,9 @@ enum Command {
     /// Guard of a pair's activator: end its handlers when it is dead or stuck
     #[command(hide = true)]
     GuardHandlers(activator::GuardArguments),
+    /// Copy the output of running handlers to their files after the activator has exited
+    #[command(hide = true)]
+    KeepOutput(activator::KeeperArguments),
 }
 
 /// Parses a command line, whose first word is the program, and runs it. No error repeats a word of it that may
@@ -212,6 +215,7 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         }
         Command::LaunchHandler(arguments) => Ok(activator::launch(arguments)),
         Command::GuardHandlers(arguments) => Ok(activator::guard(&arguments)),
+        Command::KeepOutput(arguments) => Ok(activator::keep_output(&arguments)),
     }
 }
 

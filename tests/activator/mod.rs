@@ -23,10 +23,20 @@ mod limits;
 mod listeners;
 #[cfg(unix)]
 mod operation;
+#[cfg(target_os = "linux")]
+mod output;
 #[cfg(unix)]
 mod pains;
 #[cfg(unix)]
 mod pair;
+#[cfg(unix)]
+mod passwords;
+#[cfg(unix)]
+mod permissions;
+#[cfg(unix)]
+mod process;
+#[cfg(unix)]
+mod readiness;
 mod reconcile;
 mod reenabling;
 #[cfg(unix)]
@@ -42,6 +52,8 @@ mod shared_queue;
 pub(crate) mod site;
 #[cfg(unix)]
 mod soak;
+#[cfg(unix)]
+mod standing_warnings;
 #[cfg(unix)]
 mod stopping;
 #[cfg(unix)]

@@ -314,6 +314,12 @@ async fn what_a_fed_handler_takes_is_checked_where_there_is_one() {
     assert!(code == 1 && text.contains(&format!("lacks RECEIVE on {queue}")), "{code}\n{text}");
     place.run(&cure(&text, "right-receive")).await;
     let (code, text) = place.check_as(&connection, &fed).await;
+    assert!(
+        code == 1 && text.contains("lacks INSERT, UPDATE, DELETE ON ssbroker.attempts"),
+        "{code}\n{text}"
+    );
+    place.run(&cure(&text, "right-tables")).await;
+    let (code, text) = place.check_as(&connection, &fed).await;
     assert_eq!(code, 0, "{text}");
 }
 

@@ -9,7 +9,7 @@ use serde::Serialize;
 pub(super) struct Alert {
     /// Whether it begins or ends.
     pub(super) event: Event,
-    /// Whose warning it is: an application, or a notification service at its server.
+    /// Whose warning it is: an application, a notification service at its server, or `activator`.
     pub(super) subject: String,
     #[serde(flatten)]
     pub(super) warning: Warning,
@@ -50,7 +50,8 @@ pub(super) fn standing(status: &Status) -> Vec<Alert> {
         let found: Vec<_> = listener.warnings.iter().cloned().chain(unheard(listener)).collect();
         found.into_iter().map(move |warning| of(&subject, &warning))
     });
-    apps.chain(listeners).collect()
+    let own = status.warnings.iter().map(|warning| of("activator", warning));
+    own.chain(apps).chain(listeners).collect()
 }
 
 fn unheard(listener: &ListenerStatus) -> Option<Warning> {

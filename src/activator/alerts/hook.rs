@@ -10,11 +10,13 @@ use crate::activator::text::errors::chain;
 use bytes::Bytes;
 use http_body_util::Full;
 use hyper::header::CONTENT_TYPE;
-use hyper::{Method, Request};
+use hyper::http::uri::Scheme;
+use hyper::{Method, Request, Uri};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder};
 use hyper_util::client::legacy::Client;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::rt::TokioExecutor;
+use rustls::{ClientConfig, RootCertStore};
 use std::collections::BTreeSet;
 use std::io;
 use std::process::Stdio;
@@ -46,7 +48,7 @@ impl Hook {
     /// same.
     pub(crate) fn new(settings: &AlertSettings, secrets: &BTreeSet<String>, reaper: Reaper) -> Option<Self> {
         let AlertSettings { command, url } = settings.clone();
-        let address = url.and_then(|url| match client() {
+        let address = url.and_then(|url| match client(&url) {
             Ok(client) => Some((url, client)),
             Err(error) => {
                 tracing::error!(
@@ -140,9 +142,17 @@ async fn hand_over(mut child: Child, body: &[u8]) -> Result<(), String> {
     Err(format!("it ended with {}: {said}", output.status))
 }
 
-fn client() -> io::Result<Https> {
+/// Only an `https` address needs the system's CA certificates.
+fn client(url: &AlertUrl) -> io::Result<Https> {
     let provider = rustls::crypto::aws_lc_rs::default_provider();
-    let connector = HttpsConnectorBuilder::new().with_provider_and_native_roots(provider)?;
+    let is_plain = url.expose().parse::<Uri>().is_ok_and(|uri| uri.scheme() == Some(&Scheme::HTTP));
+    let connector = if is_plain {
+        let tls = ClientConfig::builder_with_provider(provider.into()).with_safe_default_protocol_versions();
+        let tls = tls.map_err(io::Error::other)?.with_root_certificates(RootCertStore::empty());
+        HttpsConnectorBuilder::new().with_tls_config(tls.with_no_client_auth())
+    } else {
+        HttpsConnectorBuilder::new().with_provider_and_native_roots(provider)?
+    };
     let connector = connector.https_or_http().enable_http1().build();
     Ok(Client::builder(TokioExecutor::new()).build(connector))
 }
@@ -253,6 +263,7 @@ mod tests {
             listener.local_addr().unwrap()
         );
         let hook = Hook::new(&settings(&alerts), &Default::default(), Reaper::default()).unwrap();
+        assert!(hook.address.is_some());
         let alert = alert();
         let server = async { (serve(&listener, "503 Busy").await, serve(&listener, "204 Done").await) };
         let ((), (first, second)) = tokio::join!(hook.tell(&alert), server);
@@ -260,6 +271,19 @@ mod tests {
         assert_eq!((first.as_str(), second.as_str()), (expected.as_str(), expected.as_str()));
         let told = std::fs::read_to_string(&file).unwrap();
         assert_eq!(told, format!("{expected}\nbegun orders; rm -rf"));
+    }
+
+    /// The variables apply to a whole process, so the test above runs again in one of its own.
+    #[test]
+    fn an_http_address_needs_no_ca_certificates() {
+        let empty = tempfile::TempDir::new().unwrap();
+        let file = empty.path().join("none.pem");
+        std::fs::write(&file, "").unwrap();
+        let mut test = std::process::Command::new(std::env::current_exe().unwrap());
+        test.arg("the_program_and_the_address_get_the_same_object");
+        let ended = test.env("SSL_CERT_DIR", empty.path()).env("SSL_CERT_FILE", &file).output().unwrap();
+        let said = String::from_utf8_lossy(&ended.stdout);
+        assert!(ended.status.success() && said.contains("1 passed"), "{said}");
     }
 
     #[test]

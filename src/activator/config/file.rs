@@ -4,9 +4,12 @@ use super::fault::LoadError;
 use super::reading::Reading;
 use super::secret::Resolver;
 use super::{Loaded, load_with};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
 use std::fmt;
+use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 /// Where a configuration comes from. Cheap to clone.
 #[derive(Clone)]
@@ -14,6 +17,8 @@ pub struct ConfigFile {
     path: PathBuf,
     reading: Reading,
     resolver: Arc<dyn Resolver + Send + Sync>,
+    /// The secret files that the last load read or tried to read.
+    secret_files: Arc<Mutex<BTreeSet<PathBuf>>>,
 }
 
 impl ConfigFile {
@@ -23,7 +28,7 @@ impl ConfigFile {
         reading: Reading,
         resolver: impl Resolver + Send + Sync + 'static,
     ) -> Self {
-        Self { path: path.into(), reading, resolver: Arc::new(resolver) }
+        Self { path: path.into(), reading, resolver: Arc::new(resolver), secret_files: Arc::default() }
     }
 
     /// Its path as it was given.
@@ -37,7 +42,40 @@ impl ConfigFile {
     /// # Errors
     /// As for [`load`](super::load).
     pub fn load(&self) -> Result<Loaded, LoadError> {
-        load_with(&self.path, self.reading, self.resolver.as_ref())
+        let resolver = Recording { resolver: self.resolver.as_ref(), files: RefCell::default() };
+        let loaded = load_with(&self.path, self.reading, &resolver);
+        *self.secret_files.lock().unwrap_or_else(PoisonError::into_inner) = resolver.files.into_inner();
+        loaded
+    }
+
+    /// The secret files that the last [`load`](Self::load) read or tried to read.
+    pub(crate) fn secret_files(&self) -> BTreeSet<PathBuf> {
+        self.secret_files.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+}
+
+/// A resolver that records which files it is asked for.
+struct Recording<'a> {
+    resolver: &'a dyn Resolver,
+    files: RefCell<BTreeSet<PathBuf>>,
+}
+
+impl Resolver for Recording<'_> {
+    fn environment(&self, name: &str) -> Option<String> {
+        self.resolver.environment(name)
+    }
+
+    fn file(&self, path: &Path) -> io::Result<String> {
+        self.files.borrow_mut().insert(path.to_owned());
+        self.resolver.file(path)
+    }
+
+    fn doubt_about_file(&self, path: &Path) -> Option<String> {
+        self.resolver.doubt_about_file(path)
+    }
+
+    fn check_connection(&self, connection: &str) -> Result<Option<String>, String> {
+        self.resolver.check_connection(connection)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Notices that a configuration file may have changed, however it was saved.
+//! Notices that a configuration file or one of its secret files may have changed, however it was saved.
 //!
 //! Editors write into a file or rename another one over it; a mounted configuration map swaps a symbolic link
 //! somewhere on the way to the file. So it is the folders that are watched: those of every link on that way,
@@ -25,9 +25,10 @@ const SLOW_LOOK: Duration = Duration::from_secs(30);
 /// More symbolic links than this are a circle.
 const MOST_LINKS: u32 = 40;
 
-/// Watches one file.
+/// Watches one file, and the files that it refers to.
 pub(crate) struct FileWatch {
     path: PathBuf,
+    included: BTreeSet<PathBuf>,
     shared: Arc<Shared>,
     /// `None` where the system offers no watches.
     watcher: Option<RecommendedWatcher>,
@@ -58,11 +59,26 @@ impl FileWatch {
             Err(error) => (None, Some(error)),
         };
         let next_look = Instant::now() + SLOW_LOOK;
-        let mut watch = Self { path, shared, watcher, folders: BTreeSet::new(), next_look };
+        let mut watch =
+            Self { path, included: BTreeSet::new(), shared, watcher, folders: BTreeSet::new(), next_look };
         if let Err(error) = watch.follow() {
             problem.get_or_insert(error);
         }
         Ok((watch, problem))
+    }
+
+    /// Also watches these files, instead of those that were included before.
+    pub(crate) fn include(&mut self, files: BTreeSet<PathBuf>) {
+        if files != self.included {
+            self.included = files;
+            // The slow poll notices changes in a folder that cannot be watched.
+            let _ = self.follow();
+        }
+    }
+
+    /// Makes [`changed`](Self::changed) return, for a change that happened before the watch began.
+    pub(crate) fn mark_changed(&self) {
+        self.shared.changed.notify_one();
     }
 
     /// Waits until the file may have changed and nothing more happens to it. Dropping the future may lose a
@@ -89,7 +105,9 @@ impl FileWatch {
 
     /// Watches the folders the file is in by now.
     fn follow(&mut self) -> Result<(), notify::Error> {
-        let trail = trail(&self.path);
+        let included = self.included.iter().filter_map(|file| std::path::absolute(file).ok());
+        let trail: BTreeSet<PathBuf> =
+            included.flat_map(|file| trail(&file)).chain(trail(&self.path)).collect();
         let folders: BTreeSet<PathBuf> =
             trail.iter().filter_map(|entry| entry.parent()).map(Path::to_owned).collect();
         *self.shared.trail.lock().unwrap_or_else(PoisonError::into_inner) = trail;

@@ -33,6 +33,11 @@ impl Link {
         self.broker.get_or_try_init(|| Broker::with_options(options())).await
     }
 
+    /// Whether both are clones of one link.
+    pub(crate) fn is_same(&self, other: &Self) -> bool {
+        Arc::ptr_eq(&self.broker, &other.broker)
+    }
+
     /// How it connects; the limit of its own pool is not in it.
     pub(crate) fn options(&self) -> &BrokerOptions {
         &self.options

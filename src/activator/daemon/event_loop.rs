@@ -30,7 +30,7 @@ use crate::activator::watch::reenabling::Reenabling;
 use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Instant, SystemTime};
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 
 /// Who is shown every record, besides the log.
 pub(crate) type Observer = Box<dyn Fn(&Record) + Send + Sync>;
@@ -38,6 +38,8 @@ pub(crate) type Observer = Box<dyn Fn(&Record) + Send + Sync>;
 /// Everything the loop works with.
 pub(crate) struct EventLoop {
     pub(crate) config: Arc<Config>,
+    /// Passes each new configuration to other tasks.
+    pub(crate) configs: watch::Sender<Arc<Config>>,
     pub(crate) supervisor: Supervisor,
     pub(crate) journal: JournalWriter,
     pub(crate) launcher: Launcher,
@@ -266,6 +268,7 @@ impl EventLoop {
                 );
             }
         }
+        self.configs.send_replace(Arc::clone(&config));
         self.config = config;
     }
 

@@ -7,6 +7,7 @@ mod event_loop;
 pub(crate) mod milestone;
 mod recovery;
 mod reload;
+mod self_check;
 mod startable;
 
 pub use error::ActivatorError;
@@ -44,7 +45,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Duration, Instant, SystemTime};
 use tokio::net::TcpListener;
-use tokio::sync::mpsc;
+use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
 /// How often, and how far apart, a lock that is taken is looked at again.
@@ -104,6 +105,9 @@ impl Activator {
 
     /// The program that offers the subcommand of [`trampoline`](crate::activator::platform::trampoline), and
     /// that of [`guard`](crate::activator::guard) where the configuration has a `[pair]`; this one if not set.
+    ///
+    /// If it is set, handlers on Linux write through pipes, so their output files never exceed the size limit.
+    /// The program's subcommand `keep-output`, which `ssbroker` has, drains the pipes after this process exits.
     #[must_use]
     pub fn program(mut self, program: impl Into<PathBuf>) -> Self {
         self.program = Some(program.into());
@@ -139,13 +143,13 @@ impl Activator {
         self
     }
 
-    /// Reads its configuration again from `file`, where it came from, whenever that is changed or a
-    /// [`ReloadHandle`] asks.
+    /// Reads its configuration again from `file`, where it came from, whenever that or one of its secret files
+    /// is changed, or a [`ReloadHandle`] asks.
     ///
     /// A change is in effect as soon as it is read: notification services are listened on or no more, an
     /// application that is gone has its processes asked to end, and what else differs counts from the next
     /// launch on. Changes of `[log]`, `[state]` and `[metrics]` wait for the next start, and the log says so.
-    /// A file that cannot be used changes nothing.
+    /// A file that cannot be used changes nothing, and raises the warning `config-rejected` until it is fixed.
     #[must_use]
     pub fn reload_from(mut self, file: ConfigFile) -> Self {
         self.file = Some(file);
@@ -179,7 +183,7 @@ impl Activator {
     /// with the same state folder takes them up again. They stay children of this process, so those that end
     /// are left to it to reap.
     pub async fn run(mut self, shutdown: mpsc::Receiver<()>) -> Result<(), ActivatorError> {
-        let (reloading, milestones) = (self.reloading(), self.milestones.clone());
+        let (reloading, milestones) = (self.take_reloading(), self.milestones.clone());
         let (events, reload) = (self.event_sender(), self.reload_handle());
         let (state_dir, metrics) = (self.config.state.dir.clone(), bind(self.config.metrics.listen).await?);
         let reaper = Reaper::default();
@@ -191,7 +195,11 @@ impl Activator {
         let hook = Hook::new(&self.config.alerts, &self.config.secret_variables, reaper.clone());
         let mut event_loop = self.prepare(reaper).await?;
         event_loop.listen_to_all();
-        helpers.spawn(reloading);
+        if let Some((file, requests)) = reloading {
+            let (config, board) = (Arc::clone(&event_loop.config), event_loop.board.clone());
+            helpers.spawn(Reloader::new(file, config, events.clone(), board).run(requests));
+        }
+        helpers.spawn(self_check::start(event_loop.configs.subscribe(), event_loop.board.clone()).await);
         helpers.spawn(event_loop.control_server(events.clone(), reload).run(state_dir));
         helpers.spawn(milestones.clone().beat(events.clone()));
         if let Some(listener) = metrics {
@@ -213,17 +221,11 @@ impl Activator {
         Ok(())
     }
 
-    /// What reads the configuration again; without a file nothing does.
-    fn reloading(&mut self) -> impl Future<Output = ()> + Send + 'static {
-        let events = self.event_sender();
+    /// The file to reload and the requests to do so. Without a file, the requests are rejected.
+    fn take_reloading(&mut self) -> Option<(ConfigFile, mpsc::Receiver<ReloadRequest>)> {
         let (_, unused) = ReloadHandle::new();
         let requests = std::mem::replace(&mut self.reload_requests, unused);
-        let reloader = self.file.take().map(|file| Reloader::new(file, Arc::clone(&self.config), events));
-        async move {
-            if let Some(reloader) = reloader {
-                reloader.run(requests).await;
-            }
-        }
+        Some((self.file.take()?, requests))
     }
 
     /// The loop with everything an earlier daemon left taken up.
@@ -231,12 +233,17 @@ impl Activator {
         let links = startable(&self.config)?;
         let addresses: Vec<String> = links.iter().map(Link::address).collect();
         let board = Board::new(&self.config, &addresses, SystemTime::now());
+        let has_keeper = self.program.is_some();
         let program = self.program.map_or_else(platform::own_program, Ok).map_err(ActivatorError::System)?;
         platform::identify(std::process::id()).map_err(ActivatorError::System)?;
         let dir = &self.config.state.dir;
         let (journal, replay) = open_journal(dir).await.map_err(ActivatorError::Journal)?;
         let output = |source| ActivatorError::Output { dir: dir.clone(), source };
-        let runs = Arc::new(Runs::open(dir).map_err(output)?);
+        let runs = match has_keeper {
+            true => Runs::open_with_pipes(dir, program.clone(), reaper.clone()),
+            false => Runs::open(dir),
+        };
+        let runs = Arc::new(runs.map_err(output)?);
         let feeds = Arc::new(feed::Shared::open(dir).map_err(output)?);
         let reenabling = Reenabling::open(dir, Instant::now(), SystemTime::now());
         let (config, sender, ids) = (Arc::clone(&self.config), self.inbox.sender(), Arc::clone(&runs));
@@ -251,6 +258,7 @@ impl Activator {
             pauses: Pauses::open(dir),
             history: History::open(dir),
             config: Arc::clone(&self.config),
+            configs: watch::Sender::new(Arc::clone(&self.config)),
             run_table: table
                 .map(|service| RunTable::of(service, listeners.links(), platform::host_name()))
                 .unwrap_or_default(),

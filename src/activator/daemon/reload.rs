@@ -1,6 +1,8 @@
-//! Takes up a changed configuration while the daemon runs: when its file is saved, and when somebody asks.
+//! Takes up a changed configuration while the daemon runs: when its file or one of its secret files is saved,
+//! and when somebody asks.
 //!
 //! A file that cannot be used changes nothing and is reported with every fault, once for each set of faults.
+//! The warning `config-rejected` stays until it is fixed.
 //! It is read again a few times before that, since a save may be half done. What a change means is planned
 //! and decided in `config::diff` and the [`supervisor`](crate::activator::supervisor).
 
@@ -9,9 +11,12 @@ use crate::activator::config::watch::FileWatch;
 use crate::activator::config::{Config, ConfigFile, LoadError, Loaded};
 use crate::activator::inbox::{EventSender, Until};
 use crate::activator::show::control::{ReloadRequest, Reloaded};
+use crate::activator::show::status::Board;
+use crate::activator::show::status::warnings::Found;
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::blocking::blocking;
 use crate::activator::text::errors;
+use crate::printable::shell_word;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -20,6 +25,8 @@ use tokio::sync::mpsc;
 /// reported.
 const ATTEMPTS: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(200);
+/// How many errors of a rejected file the warning repeats.
+const SHOWN_ERRORS: usize = 3;
 
 /// Why the file is read again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -37,18 +44,27 @@ pub(crate) struct Reloader {
     /// What the file said when it was last accepted.
     current: Arc<Config>,
     events: EventSender,
+    board: Board,
     /// Faults that were reported last, and not yet mended.
     reported: Vec<String>,
 }
 
 impl Reloader {
-    pub(crate) fn new(file: ConfigFile, current: Arc<Config>, events: EventSender) -> Self {
-        Self { file, current, events, reported: Vec::new() }
+    pub(crate) fn new(file: ConfigFile, current: Arc<Config>, events: EventSender, board: Board) -> Self {
+        Self { file, current, events, board, reported: Vec::new() }
     }
 
     /// Watches the file and answers requests until dropped.
     pub(crate) async fn run(mut self, mut requests: mpsc::Receiver<ReloadRequest>) {
         let mut watch = self.watch();
+        if let Some(watch) = &mut watch {
+            // The first read names the secret files. The second finds what changed before they were watched.
+            drop(self.read_once().await);
+            watch.include(self.file.secret_files());
+            if !self.read_once().await.is_ok_and(|loaded| loaded.config == *self.current) {
+                watch.mark_changed();
+            }
+        }
         loop {
             tokio::select! {
                 Some(reply) = requests.recv() => {
@@ -59,6 +75,9 @@ impl Reloader {
                 () = changed(watch.as_mut()) => {
                     self.reload(Cause::Changed).await;
                 }
+            }
+            if let Some(watch) = &mut watch {
+                watch.include(self.file.secret_files());
             }
         }
     }
@@ -88,13 +107,31 @@ impl Reloader {
             Cause::Asked => 1,
             Cause::Changed => ATTEMPTS,
         };
-        match self.read(attempts).await {
+        let read = self.read(attempts).await;
+        self.board.set_config_warning(read.as_ref().err().map(|errors| self.rejected(errors)));
+        match read {
             Ok(loaded) if loaded.config == *self.current => {
                 self.reported.clear();
                 Reloaded::Unchanged
             }
             Ok(loaded) => self.apply(loaded).await,
             Err(faults) => self.refuse(faults, cause).await,
+        }
+    }
+
+    fn rejected(&self, errors: &[String]) -> Found {
+        let path = self.file.path().display();
+        let mut shown = errors[..errors.len().min(SHOWN_ERRORS)].join("; ");
+        if errors.len() > SHOWN_ERRORS {
+            shown += &format!("; and {} more", errors.len() - SHOWN_ERRORS);
+        }
+        Found {
+            id: "config-rejected",
+            text: format!(
+                "the configuration was rejected, so the previous one stays in effect and the next start will \
+                 fail: {shown}"
+            ),
+            cure: format!("fix the file; `ssbroker activator check {}` lists every error", shell_word(path)),
         }
     }
 

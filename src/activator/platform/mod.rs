@@ -41,6 +41,9 @@ pub(crate) use system::{
     stop_service,
 };
 
+// For the output of handlers.
+pub(crate) use system::{make_named_pipe, wait_for_lock, wait_until_readable};
+
 // For the guard of a pair.
 pub(crate) use system::{ignore_polite_signals, kill, kill_group, spawn_guard, uptime, wait_for_child};
 

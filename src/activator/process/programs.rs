@@ -6,9 +6,28 @@
 use crate::activator::config::{Application, MacroValues};
 use crate::activator::platform;
 use std::ffi::OsString;
-use std::fs;
-use std::io;
+use std::fs::{self, File};
+use std::io::{self, Read};
 use std::path::{Path, PathBuf};
+
+/// How much of a program is read to find its `#!` line, in bytes.
+const LONGEST_FIRST_LINE: u64 = 256;
+/// Interpreters, without their version, and the extensions of their scripts.
+const SCRIPTS: [(&str, &[&str]); 7] = [
+    ("bash", &["sh"]),
+    ("node", &["js", "mjs", "cjs"]),
+    ("perl", &["pl"]),
+    ("php", &["php"]),
+    ("python", &["py"]),
+    ("ruby", &["rb"]),
+    ("sh", &["sh"]),
+];
+/// Options after which the next argument is still the script, whatever the interpreter.
+const HARMLESS_OPTIONS: [&str; 3] = ["-u", "-B", "-O"];
+/// Shows which arguments contain a macro, whose value is known only at the launch.
+const MACRO_MARK: &str = "\0";
+const MARKED_VALUES: MacroValues<'static> =
+    MacroValues { server: MACRO_MARK, database: MACRO_MARK, schema: MACRO_MARK, queue: MACRO_MARK };
 
 /// What keeps the handlers of an application from starting.
 ///
@@ -27,20 +46,55 @@ pub(crate) fn not_on_path(app: &Application) -> String {
 fn program(app: &Application) -> Option<String> {
     let command = &app.command;
     if command.components().count() > 1 || command.is_absolute() {
-        return file(command);
+        return file(command).or_else(|| interpreter(app, command)).or_else(|| script(app));
     }
-    let Some(found) = on_path(app) else {
+    let Some(found) = on_path(app, command) else {
         return Some(not_on_path(app));
     };
     // A library of .NET is the first argument of the program that starts it.
-    let first = app.arguments_for(NO_VALUES).into_iter().next().map(PathBuf::from);
+    let first = app.arguments_for(MARKED_VALUES).into_iter().next();
+    let first = first.filter(|first| !first.contains(MACRO_MARK)).map(PathBuf::from);
     let library =
         first.filter(|first| first.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("dll")));
-    file(&found).or_else(|| library.and_then(|library| missing(&library)))
+    let library = || missing(&in_work_dir(app, &library?));
+    file(&found).or_else(library).or_else(|| interpreter(app, &found)).or_else(|| script(app))
 }
 
-/// A path holds no macro.
-const NO_VALUES: MacroValues<'static> = MacroValues { server: "", database: "", schema: "", queue: "" };
+/// Whether the interpreter in the `#!` line of a program is missing.
+fn interpreter(app: &Application, program: &Path) -> Option<String> {
+    let mut start = Vec::new();
+    File::open(program).ok()?.take(LONGEST_FIRST_LINE).read_to_end(&mut start).ok()?;
+    let line = start.strip_prefix(b"#!")?.split(|byte| *byte == b'\n').next()?;
+    let mut words = std::str::from_utf8(line).ok()?.split_whitespace();
+    let first = Path::new(words.next()?);
+    let is_name = |word: &&str| !word.starts_with('-') && !word.contains(['=', '/']);
+    let (name, is_there) = match words.next().filter(is_name).map(Path::new) {
+        Some(name) if first.ends_with("env") => (name, on_path(app, name).is_some()),
+        _ => (first, !first.is_absolute() || first.exists()),
+    };
+    (!is_there)
+        .then(|| format!("interpreter {} of program {} does not exist", name.display(), program.display()))
+}
+
+/// Whether the script is missing that a well-known interpreter is given, as in `python3 handler.py`.
+fn script(app: &Application) -> Option<String> {
+    let name = app.command.file_stem()?.to_str()?.trim_end_matches(|c: char| c.is_ascii_digit());
+    let (_, extensions) = SCRIPTS.iter().find(|(interpreter, _)| *interpreter == name)?;
+    let arguments = app.arguments_for(MARKED_VALUES);
+    let (options, rest) = arguments.split_at(arguments.iter().position(|one| !one.starts_with('-'))?);
+    let (script, is_harmless) =
+        (Path::new(&rest[0]), |one: &String| HARMLESS_OPTIONS.contains(&one.as_str()));
+    let is_script = script.extension().is_some_and(|found| extensions.iter().any(|one| found == *one));
+    // A shell also looks for a bare name on PATH.
+    let is_certain = options.iter().all(is_harmless)
+        && !rest[0].contains(MACRO_MARK)
+        && (!name.ends_with("sh") || script.components().count() > 1);
+    (is_script && is_certain).then(|| missing(&in_work_dir(app, script))).flatten()
+}
+
+fn in_work_dir(app: &Application, path: &Path) -> PathBuf {
+    app.work_dir.as_ref().map_or_else(|| path.to_owned(), |folder| folder.join(path))
+}
 
 fn file(path: &Path) -> Option<String> {
     missing(path).or_else(|| platform::unfit_program(path))
@@ -69,14 +123,15 @@ fn folder(path: &Path) -> Option<String> {
 }
 
 /// Where a bare name is found, by the `PATH` that the handler gets.
-fn on_path(app: &Application) -> Option<PathBuf> {
+fn on_path(app: &Application, name: &Path) -> Option<PathBuf> {
     let of_app = app
         .environment
         .iter()
         .find(|(name, _)| platform::variable(name) == "PATH")
         .map(|(_, path)| OsString::from(path));
-    let folders = of_app.or_else(|| {
-        platform::own_environment().find(|(name, _)| name == "PATH").map(|(_, folders)| folders)
-    })?;
-    platform::program_files(&folders, &app.command).find(|path| path.is_file())
+    let folders = of_app
+        .or_else(|| platform::own_environment().find(|(name, _)| name == "PATH").map(|(_, folders)| folders));
+    // Without the variable, the C library searches these folders.
+    platform::program_files(&folders.unwrap_or_else(|| "/bin:/usr/bin".into()), name)
+        .find(|path| path.is_file())
 }

@@ -73,6 +73,8 @@ pub(crate) fn exposition(
     families.of_feeds(apps);
     families.of_queues(apps);
     families.of_listeners(status);
+    let warnings = status.warnings.iter().map(|warning| (vec![("id", warning.id.clone())], 1));
+    families.gauge("daemon_warning", "1 for each active warning about the activator as a whole", warnings);
     let active = status.pair.iter().map(|pair| (Vec::new(), u64::from(pair.role == PairRole::Active)));
     families.gauge("pair_active", "1 for the active one of a pair, 0 for the one that stands by", active);
     families.counter(
@@ -158,6 +160,9 @@ impl Families {
         self.gauge("queue_depth", "Messages in the queue, approximately", depth);
         let oldest = apps.iter().filter_map(|app| Some((label(app), app.status.oldest?)));
         self.gauge("queue_oldest_seconds", "Age of the oldest ready message", oldest);
+        let held = apps.iter().filter_map(|app| Some((label(app), app.status.held?)));
+        let help = "Time for which an open transaction of no working handler has held messages";
+        self.gauge("queue_oldest_held_seconds", help, held);
         let dead_letters = apps.iter().filter_map(|app| Some((label(app), app.dead_letters?)));
         self.gauge("dead_letters", "Rows of the queue in ssbroker.dead_letters", dead_letters);
         let warnings = apps.iter().flat_map(|app| {

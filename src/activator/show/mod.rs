@@ -8,5 +8,6 @@ pub mod control;
 pub(crate) mod log_lines;
 pub(crate) mod metrics;
 mod page;
+pub(crate) mod readiness;
 pub mod status;
 pub(crate) mod web;

@@ -64,7 +64,9 @@ fn role(pair: &PairStatus) -> Markup {
 fn warnings(status: &Status) -> impl Iterator<Item = (&str, &Warning)> {
     let apps = status.apps.iter().flat_map(|app| app.warnings.iter().map(|one| (app.name.as_str(), one)));
     let services = status.listeners.iter();
-    apps.chain(services.flat_map(|one| one.warnings.iter().map(|warning| (one.service.as_str(), warning))))
+    let own = status.warnings.iter().map(|warning| ("activator", warning));
+    own.chain(apps)
+        .chain(services.flat_map(|one| one.warnings.iter().map(|warning| (one.service.as_str(), warning))))
 }
 
 fn all_warnings(status: &Status) -> Markup {

@@ -1,15 +1,14 @@
 //! Four pages over HTTP: the status for people, and `/metrics`, `/healthz` and `/readyz` for monitoring.
 //! Reads the board; decides nothing.
 //!
-//! Healthy is a daemon whose loop still turns; ready is one that listens on every enabled notification
-//! service and whose handlers start and do not fail again and again; one that stands by is ready if it sees
-//! the active one. Whoever can reach the address may read:
-//! names of applications and queues, no data.
+//! Healthy is a daemon whose loop still turns; [`readiness`] decides whether it is ready. Whoever can
+//! reach the address may read: names of applications and queues, no data.
 
 use crate::activator::inbox::EventSender;
 use crate::activator::show::metrics::{self, Form};
 use crate::activator::show::page as status_page;
-use crate::activator::show::status::{Board, ListenerState, PairRole, PairStatus, Status};
+use crate::activator::show::readiness;
+use crate::activator::show::status::Board;
 use crate::activator::state::history::History;
 use bytes::Bytes;
 use http_body_util::Full;
@@ -38,9 +37,6 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
 const CONNECTIONS: usize = 64;
 /// Runs on the page for people.
 const RUNS: usize = 20;
-
-/// The warnings of an application whose handlers do not work.
-const FAILING: [&str; 3] = ["cannot-launch", "crash-loop", "given-up"];
 
 /// Answers requests.
 #[derive(Debug, Clone)]
@@ -133,27 +129,9 @@ impl Web {
     }
 
     fn readiness(&self) -> Page {
-        let Status { listeners, apps, pair, .. } = self.board.status();
-        if let Some(PairStatus { role: PairRole::Standby, error, active_on, .. }) = pair {
-            return match error {
-                // One that stands by is ready to take over.
-                None => page(StatusCode::OK, format!("standing by; active on {active_on}\n")),
-                Some(error) => page(
-                    StatusCode::SERVICE_UNAVAILABLE,
-                    format!("standing by without seeing which one of the pair is active: {error}\n"),
-                ),
-            };
-        }
-        let deaf = listeners
-            .iter()
-            .filter(|one| !matches!(one.state, ListenerState::Listening | ListenerState::Disabled))
-            .map(|one| format!("not listening on {} at {}\n", one.service, one.server));
-        let warnings = apps.iter().flat_map(|app| &app.warnings);
-        let failing = warnings.filter(|one| FAILING.contains(&one.id.as_str()));
-        let waiting: Vec<String> = deaf.chain(failing.map(|one| format!("{}\n", one.text))).collect();
-        match waiting.is_empty() {
-            true => page(StatusCode::OK, "ready\n"),
-            false => page(StatusCode::SERVICE_UNAVAILABLE, waiting.concat()),
+        match readiness::judge(&self.board.status(), &self.board.readiness_facts()) {
+            Ok(text) => page(StatusCode::OK, text + "\n"),
+            Err(reasons) => page(StatusCode::SERVICE_UNAVAILABLE, reasons.join("\n") + "\n"),
         }
     }
 }

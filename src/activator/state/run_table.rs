@@ -90,7 +90,11 @@ async fn write(service: String, links: Links, mut runs: mpsc::Receiver<HandlerRu
                     "runs cannot be written to the table ssbroker.runs: {reason}; trying again until it works"
                 );
             }
-            tokio::time::sleep(PAUSES.delay(health.failures().saturating_sub(1), 0.5)).await;
+            // A new connection string ends the pause.
+            let until = Instant::now() + PAUSES.delay(health.failures().saturating_sub(1), 0.5);
+            while Instant::now() < until && links.of(&service).is_some_and(|now| now.is_same(&link)) {
+                tokio::time::sleep(BREATH).await;
+            }
         }
         if health.works() {
             tracing::info!(target: "activator", service, "runs are written to the table ssbroker.runs");

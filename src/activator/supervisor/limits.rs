@@ -21,6 +21,8 @@ pub(super) struct Ended {
     /// Position of its application.
     pub(super) app: usize,
     pub(super) ending: Option<EndReason>,
+    /// Its failure starts no pause, because the next process gets another connection string.
+    pub(super) has_old_connection: bool,
     /// How long it ran; `None` for one of an earlier daemon.
     pub(super) lasted: Option<Duration>,
     pub(super) outcome: Outcome,
@@ -70,9 +72,9 @@ impl Supervisor {
     pub(super) fn judge_exit(&mut self, ended: &Ended, now: Instant, out: &mut Vec<Action>) {
         let state = &mut self.apps[ended.app];
         let has_failed = has_failed(ended.ending, ended.outcome, state.app.kind == Kind::Resident);
-        if has_failed {
+        if has_failed && !ended.has_old_connection {
             self.count_failure(ended, now, out);
-        } else if ended.outcome == Outcome::Code(0) {
+        } else if !has_failed && ended.outcome == Outcome::Code(0) {
             state.policy.ended_well();
         }
         if has_failed || ended.outcome == Outcome::Unknown {

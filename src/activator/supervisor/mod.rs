@@ -235,6 +235,7 @@ impl Supervisor {
                 deadline: None,
                 ending: None,
                 is_fed: state.app.kind.feed().is_some(),
+                has_old_connection: false,
             };
             self.launches.insert(launch, started);
             out.push(Action::Launch(order));
@@ -284,7 +285,7 @@ impl Supervisor {
             self.terminate(id, now, out);
         } else if self.is_retired(id) {
             self.end_retired(id, now, out);
-        } else if self.apps[index].paused {
+        } else if self.apps[index].paused || self.launches[&id].has_old_connection {
             self.stop_feed(id, out);
         }
     }
@@ -342,7 +343,8 @@ impl Supervisor {
             running: state.slots.occupied(),
         }));
         if self.stage == Stage::Running {
-            let ended = Ended { launch: id, app: launch.app, ending: launch.ending, lasted, outcome };
+            let Launch { app, ending, has_old_connection, .. } = launch;
+            let ended = Ended { launch: id, app, ending, has_old_connection, lasted, outcome };
             self.judge_exit(&ended, now, out);
             self.act_on_pending(launch.app, now, out);
             self.keep_alive(launch.app, now, out);

@@ -45,6 +45,9 @@ impl Supervisor {
                 if self.stage == Stage::Running {
                     out.push(Action::Listen { listener });
                 }
+                if matches!(change, Change::ServiceRebound { .. }) {
+                    self.use_new_connection(listener, out);
+                }
             }
             Change::ServiceStopped { listener, .. } => {
                 out.push(Action::StopListening { listener });
@@ -66,6 +69,20 @@ impl Supervisor {
             }
             // What looks at the queues takes it over by itself.
             Change::AppReenabling { .. } | Change::AppHang { .. } | Change::NeedsRestart { .. } => {}
+        }
+    }
+
+    /// Failures with the old connection string, such as an expired password, say nothing about the new one. So
+    /// they are forgotten, and feeds reconnect after their message in flight.
+    fn use_new_connection(&mut self, listener: usize, out: &mut Vec<Action>) {
+        let uses_it = |state: &AppState| state.last.as_ref().is_none_or(|last| last.listener == listener);
+        self.apps.iter_mut().filter(|state| uses_it(state)).for_each(|state| state.policy.forgive());
+        for id in self.ids_of_launches() {
+            if let Some(launch) = self.launches.get_mut(&id).filter(|launch| uses_it(&self.apps[launch.app]))
+            {
+                launch.has_old_connection = true;
+                self.stop_feed(id, out);
+            }
         }
     }
 

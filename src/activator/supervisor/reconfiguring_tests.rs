@@ -261,3 +261,34 @@ fn a_daemon_that_stops_does_not_take_up_a_changed_configuration() {
     bench.handle(Event::ShutdownRequested);
     assert!(bench.reconfigure(&["max = 9", ""]).is_empty());
 }
+
+fn with_new_password(apps: &[&str]) -> Event {
+    let mut config = Config::clone(&config(apps));
+    config.notifications[0].connection =
+        crate::activator::config::ConnectionString::new("server=x;password=new");
+    Event::Reconfigured { config: Arc::new(config) }
+}
+
+#[test]
+fn a_new_connection_string_ends_the_pause_and_a_late_failure_with_the_old_one_starts_none() {
+    for keys in ["backoff = { first = \"1m\" }", "backoff = { give_up_after = 1 }"] {
+        let mut bench = Bench::new(&[keys, keys]);
+        let (failed, failing) = (bench.run("q0")[0], bench.run("q1")[0]);
+        let fail = |launch| Event::Exited { launch, outcome: Outcome::Code(1) };
+        assert!(orders(&bench.handle(fail(failed))).is_empty());
+        assert_eq!(orders(&bench.handle(with_new_password(&[keys, keys]))).len(), 1, "{keys}");
+        let actions = bench.handle(fail(failing));
+        let [with_new] = bench.report(&actions)[..] else { panic!("{actions:?}") };
+        assert!(orders(&bench.handle(fail(with_new))).is_empty(), "a failure with the new one counts");
+    }
+}
+
+#[test]
+fn a_new_connection_string_replaces_feeds_and_leaves_other_handlers_running() {
+    let apps = ["kind = \"feed\"", ""];
+    let mut bench = Bench::new(&apps);
+    let feed = bench.run("q0");
+    bench.run("q1");
+    assert_eq!(terminated(&bench.handle(with_new_password(&apps))), feed);
+    assert_eq!(orders(&bench.exit(feed[0])).len(), 1);
+}

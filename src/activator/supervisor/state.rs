@@ -42,6 +42,8 @@ pub(super) struct Launch {
     pub(super) ending: Option<EndReason>,
     /// Whether this daemon feeds it. A reload may have changed the kind of its application since.
     pub(super) is_fed: bool,
+    /// Whether a reload has replaced the connection string that it was launched with.
+    pub(super) has_old_connection: bool,
 }
 
 /// Why a process was asked to end.

@@ -37,6 +37,7 @@ impl Supervisor {
             deadline,
             ending: None,
             is_fed: false,
+            has_old_connection: false,
         };
         self.launches.insert(launch, adopted);
         if self.stage == Stage::StandingBy {

@@ -4,6 +4,7 @@
 //! running daemon would warn of is found here by the same rules (`reconcile::findings`), and besides what
 //! keeps it from running at all.
 
+use super::permission_check;
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
 use crate::activator::show::status::warnings::Found;
 use crate::activator::text::errors;
@@ -111,6 +112,9 @@ impl Check<'_> {
             let place = Place { subject: &service.name, database: &here.database, login: &here.login };
             self.tables(&broker, Table::Leases, "pair-table", place, NEEDED).await?;
         }
+        if let Some(found) = permission_check::of_service(&broker, self.config, service).await? {
+            self.add(Severity::Fault, &service.name, found);
+        }
         for (position, app) in self.config.applications.iter().enumerate().filter(|(_, app)| app.enabled) {
             self.app(&broker, service, &here, position, app).await?;
         }
@@ -198,6 +202,14 @@ impl Check<'_> {
             self.add(severity(found.id), &app.name, found);
         }
         self.switched_off(app, &state, &to);
+        if state.database.is_accessible && (app.pass_connection || app.kind.feed().is_some()) {
+            if !state.can_receive {
+                self.add(Severity::Fault, &app.name, rights::no_receive(&app.on, &state));
+            }
+            for (severity, found) in permission_check::of_app(service, app).await? {
+                self.add(severity, &app.name, found);
+            }
+        }
         match &app.kind {
             Kind::Feed(settings) => self.feed(service, app, &state, settings).await,
             Kind::Launch | Kind::Resident => Ok(()),
@@ -214,9 +226,6 @@ impl Check<'_> {
     ) -> client::Result<()> {
         if !state.database.is_accessible {
             return Ok(());
-        }
-        if !state.can_receive {
-            self.add(Severity::Fault, &app.name, rights::no_receive(&app.on, state));
         }
         let options = BrokerOptions::from_connection_string(service.connection.expose())?;
         let options = options.with_database(&app.on.database).with_max_pool_size(1);

@@ -6,5 +6,6 @@
 
 pub(crate) mod listener;
 pub(crate) mod live_check;
+mod permission_check;
 pub(crate) mod reconcile;
 pub(crate) mod reenabling;

@@ -1,5 +1,5 @@
-//! `launch-handler`, the hidden first step of a handler process, and `guard-handlers`, the hidden guard of a
-//! pair's activator. Both run before any runtime, the first on a single thread.
+//! The activator's hidden helper processes: `launch-handler` (the first step of a handler), `guard-handlers` (the
+//! guard of a pair's activator) and `keep-output`. They run before any runtime, the first on a single thread.
 
 use super::super::exit::ExitStatus;
 use crate::activator::guard;
@@ -67,5 +67,18 @@ pub(in crate::cli) struct GuardArguments {
 /// Comes back when nothing of the activator runs any more.
 pub(in crate::cli) fn guard(arguments: &GuardArguments) -> ExitStatus {
     guard::run(&arguments.state, arguments.activator, arguments.started);
+    ExitStatus::Done
+}
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct KeeperArguments {
+    /// State folder of the activator
+    #[arg(long)]
+    state: PathBuf,
+}
+
+/// Returns when the activator and its handlers have exited.
+pub(in crate::cli) fn keep_output(arguments: &KeeperArguments) -> ExitStatus {
+    crate::activator::keep_output(&arguments.state);
     ExitStatus::Done
 }

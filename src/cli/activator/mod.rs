@@ -13,7 +13,9 @@ mod status_table;
 use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
 
-pub(super) use launch::{Arguments as LaunchArguments, GuardArguments, guard, launch};
+pub(super) use launch::{
+    Arguments as LaunchArguments, GuardArguments, KeeperArguments, guard, keep_output, launch,
+};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {

@@ -42,7 +42,9 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
             }
         });
         let file = ConfigFile::new(&arguments.config, reading, environment.clone());
-        let activator = Activator::new(loaded.config).reload_from(file).reap_orphans();
+        let program = platform::own_program()
+            .map_err(|error| CliError::usage("cannot find the path of this program").because(error))?;
+        let activator = Activator::new(loaded.config).program(program).reload_from(file).reap_orphans();
         let activator = service_manager::attach(activator);
         reload_on_hangup(activator.reload_handle())?;
         // On a task of its own, which unlike this one runs where the events come from.

@@ -25,6 +25,7 @@ pub(super) fn status(status: &Status) -> String {
     if processes.len() > 1 {
         write!(text, "\n{}", table(&processes)).expect("writing to a string does not fail");
     }
+    warnings(&mut text, "activator", &status.warnings);
     for app in &status.apps {
         warnings(&mut text, &app.name, &app.warnings);
     }

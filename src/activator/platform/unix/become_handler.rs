@@ -74,7 +74,8 @@ fn become_handler(
 /// able to enter it by its own rights.
 fn settle(surroundings: &Surroundings) -> Result<File, HandoverError> {
     let file = &surroundings.standard_error;
-    let errors = OpenOptions::new().append(true).open(file);
+    // It may be a named pipe. Holding that open for reading too keeps SIGPIPE away when the activator is gone.
+    let errors = OpenOptions::new().read(true).append(true).open(file);
     let errors = errors.map_err(failed(format!("write standard error to {}", file.display())))?;
     rustix::process::setsid().map_err(refused("make a process group"))?;
     set_limits(surroundings)?;

@@ -14,6 +14,7 @@ mod launchd;
 mod linux;
 #[cfg(not(target_os = "linux"))]
 mod macos;
+mod named_pipes;
 mod pipe;
 mod processes;
 mod service_manager;
@@ -45,6 +46,7 @@ pub(crate) use files::{
     make_private_folder, open_without_waiting, sync_folder,
 };
 pub(crate) use image::{image_stamp, program_files, unfit_program, variable};
+pub(crate) use named_pipes::{make_named_pipe, wait_for_lock, wait_until_readable};
 #[cfg(feature = "cli")]
 pub(crate) use pipe::standard_input;
 pub(crate) use pipe::{output_pipe, unbuffered_output, unread_input};

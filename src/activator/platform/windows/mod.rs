@@ -5,6 +5,7 @@ mod channel;
 mod event_log;
 mod files;
 mod image;
+mod named_pipes;
 mod pipe;
 mod processes;
 mod service;
@@ -23,6 +24,7 @@ pub(crate) use files::{
     make_private, make_private_folder, open_without_waiting, sync_folder, unsafe_reason,
 };
 pub(crate) use image::{image_stamp, program_files, unfit_program, variable};
+pub(crate) use named_pipes::{make_named_pipe, wait_for_lock, wait_until_readable};
 #[cfg(feature = "cli")]
 pub(crate) use pipe::standard_input;
 pub(crate) use pipe::{output_pipe, unbuffered_output, unread_input};

@@ -174,7 +174,8 @@ impl Starter {
         let launch = plan.order.launch;
         let identity = accounts::of(&plan.order.app).map_err(StartError::Account)?;
         let owner = identity.as_ref().map(|identity| (identity.uid, identity.gid));
-        let files = self.runs.create(launch, owner).map_err(failed("create the output files"))?;
+        let files = self.runs.create_with_pipes(launch, owner, plan.order.app.kind.feed().is_some());
+        let files = files.map_err(failed("create the output files"))?;
         let surroundings = plan.surroundings(identity.as_ref(), files.err_path);
         let environment = || plan.environment(identity.as_ref());
         let (feed, input, output) = match plan.assignment(owner) {

@@ -1,20 +1,26 @@
 //! Where handlers write: two files for each launch, `runs/LAUNCH_ID.out` and `.err` below the state folder.
 //!
-//! Files and not pipes, because a pipe dies with the daemon and takes the handler with it at its next line.
 //! They are for the handler's own user only, since handlers print what they like; empty ones are removed when
 //! the handler ends, and of the rest the newest are kept. While a handler runs its files are followed
-//! ([`Tail`]), which also bounds their size.
+//! ([`Tail`]). A handler writes through named pipes ([`pipes`]), so its files never exceed their limit. Where
+//! there are no named pipes it writes to the files directly, and [`Tail`] cuts them when it polls.
 //!
 //! A new file can cost a file system more than a new process costs the kernel, most of all where many have
 //! just been removed. So the files of a few launches to come are there beforehand, and such a launch gets the
 //! id they are named by. Starts no process.
 
+mod drain;
+mod pipes;
 mod tail;
 
+#[cfg(feature = "cli")]
+pub(crate) use pipes::keep_output;
 pub(crate) use tail::Tail;
 
 use crate::activator::launch::LaunchId;
 use crate::activator::platform;
+use crate::activator::process::reaper::Reaper;
+use pipes::Pipes;
 use std::collections::{HashSet, VecDeque};
 use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
@@ -23,6 +29,10 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
 use std::time::SystemTime;
 
+/// The output files' folder in the state folder.
+const FOLDER: &str = "runs";
+/// The size limit of one output file, in bytes.
+const LARGEST: u64 = 4 * 1024 * 1024;
 /// How many output files of ended launches are kept.
 const KEEP: usize = 200;
 /// For how many launches files are there beforehand.
@@ -38,6 +48,7 @@ pub(crate) struct Runs {
     live: Mutex<HashSet<LaunchId>>,
     /// Launches to come whose files are there. Locked in the same way.
     stock: Mutex<VecDeque<LaunchId>>,
+    pipes: Option<Pipes>,
 }
 
 /// The two files of a launch, for its process.
@@ -52,9 +63,15 @@ pub(crate) struct OutputFiles {
 impl Runs {
     /// Creates the folder if need be.
     pub(crate) fn open(state_dir: &Path) -> io::Result<Self> {
-        let dir = state_dir.join("runs");
+        let dir = state_dir.join(FOLDER);
         platform::make_private_folder(&dir)?;
-        Ok(Self { dir, live: Mutex::default(), stock: Mutex::default() })
+        Ok(Self { dir, live: Mutex::default(), stock: Mutex::default(), pipes: None })
+    }
+
+    /// Like [`Runs::open`], but handlers write through pipes. `program` has the subcommand `keep-output`.
+    pub(crate) fn open_with_pipes(state_dir: &Path, program: PathBuf, reaper: Reaper) -> io::Result<Self> {
+        let runs = Self::open(state_dir)?;
+        Ok(Self { pipes: Some(Pipes::open(state_dir, program, reaper)?), ..runs })
     }
 
     /// The id for a new launch: one whose files are there, if there is any left.
@@ -91,10 +108,32 @@ impl Runs {
         Ok(OutputFiles { out: create(&self.path(launch, "out"), owner)?, err, err_path })
     }
 
+    /// Like [`Runs::create`], but returns pipes to the files where the system and its file system have them.
+    /// The standard output of a feed-mode handler does not go to its file, and gets no pipe.
+    pub(crate) fn create_with_pipes(
+        &self,
+        launch: LaunchId,
+        owner: Option<(u32, u32)>,
+        is_fed: bool,
+    ) -> io::Result<OutputFiles> {
+        let mut files = self.create(launch, owner)?;
+        let pipe = |extension| {
+            let (pipes, file) = (self.pipes.as_ref()?, self.path(launch, extension));
+            pipes.create(&file, owner).inspect_err(|_| pipes.discard(&file)).ok()
+        };
+        if let Some(errors) = pipe("err") {
+            (files.err, files.err_path) = errors;
+        }
+        if !is_fed && let Some((output, _)) = pipe("out") {
+            files.out = output;
+        }
+        Ok(files)
+    }
+
     /// Follows the files of a launch.
     pub(crate) fn follow(&self, app: &str, launch: LaunchId, pid: u32) -> Tail {
         let files = [("stdout", self.path(launch, "out")), ("stderr", self.path(launch, "err"))];
-        Tail::new(app, launch, pid, &files)
+        Tail::new(app, launch, pid, &files).with_drains(|file| self.pipes.as_ref()?.drain(file))
     }
 
     /// Leaves the files of a launch alone from now on: an earlier daemon created them and its process still
@@ -121,8 +160,10 @@ impl Runs {
     pub(crate) fn discard(&self, launch: LaunchId) {
         self.release(launch);
         for extension in ["out", "err"] {
+            let file = self.path(launch, extension);
+            self.pipes.iter().for_each(|pipes| pipes.discard(&file));
             // A file that stays is pruned in its turn.
-            let _ = fs::remove_file(self.path(launch, extension));
+            let _ = fs::remove_file(file);
         }
     }
 

@@ -1,21 +1,22 @@
 //! Follows the two output files of one launch: new lines go to the log, and a file that grows too large
 //! begins anew.
 //!
-//! The file is shared with a handler that keeps writing and knows nothing of this. It appends, so cutting the
-//! file makes it begin again at its start; what it writes between the last look and the cut is lost, and the
-//! cut is told.
+//! A file that is filled from a pipe is shortened by its [`Drain`]. Any other file is shared with a handler that
+//! keeps appending to it, and is cut here; what the handler writes between the last poll and the cut is lost.
+//! Both cases are logged.
 
+use super::LARGEST;
+use super::drain::Drain;
 use crate::activator::launch::LaunchId;
 use crate::activator::tasks::beat;
 use crate::activator::text::lines::{Lines, Piece, readable};
 use std::collections::VecDeque;
 use std::fs::{File, OpenOptions};
 use std::io::{self, Read, Seek, SeekFrom};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// Size above which a file begins anew.
-const LARGEST: u64 = 4 * 1024 * 1024;
 /// Most that is read at one look; what came before is passed over.
 const MOST_READ: u64 = 256 * 1024;
 /// How much of the end of standard error is kept for the history.
@@ -44,6 +45,7 @@ struct Stream {
     path: PathBuf,
     /// `None` if it cannot be opened, which is told once.
     file: Option<File>,
+    drain: Option<Arc<Drain>>,
     position: u64,
     lines: Lines,
     /// The last bytes that were read.
@@ -59,11 +61,18 @@ impl Tail {
             path: path.clone(),
             // For writing too: that is how it is cut.
             file: OpenOptions::new().read(true).write(true).open(path).ok(),
+            drain: None,
             position: 0,
             lines: Lines::new(now),
             recent: VecDeque::new(),
         });
         Self { app: app.to_owned(), launch, pid, streams: streams.collect() }
+    }
+
+    /// Names the drain that fills each file, if one does.
+    pub(super) fn with_drains(mut self, drain_of: impl Fn(&Path) -> Option<Arc<Drain>>) -> Self {
+        self.streams.iter_mut().for_each(|stream| stream.drain = drain_of(&stream.path));
+        self
     }
 
     /// Begins with what is written from now on: an earlier daemon has told the rest, or most of it.
@@ -91,10 +100,13 @@ impl Tail {
     pub(crate) fn look(&mut self) -> (bool, Duration) {
         let mut read = 0;
         for index in 0..self.streams.len() {
-            match self.streams[index].read_new() {
-                Ok((pieces, bytes)) => {
+            match self.streams[index].flush_and_read() {
+                Ok((pieces, bytes, was_shortened)) => {
                     read += bytes;
                     self.tell(index, pieces);
+                    if was_shortened {
+                        self.report_cut(index);
+                    }
                 }
                 Err(error) => self.give_up(index, &error),
             }
@@ -145,15 +157,18 @@ impl Tail {
         let stream = &mut self.streams[index];
         let cut = stream.file.as_ref().map_or(Ok(()), |file| file.set_len(0));
         stream.position = 0;
-        let (app, launch, pid, path) =
-            (&self.app, tracing::field::display(self.launch), self.pid, stream.path.display());
         match cut {
-            Ok(()) => tracing::warn!(
-                target: "activator", app, launch, pid, stream = stream.name,
-                "{path} has reached {LARGEST} bytes and begins anew"
-            ),
+            Ok(()) => self.report_cut(index),
             Err(error) => self.give_up(index, &error),
         }
+    }
+
+    fn report_cut(&self, index: usize) {
+        let (app, launch, pid) = (&self.app, tracing::field::display(self.launch), self.pid);
+        let (stream, path) = (self.streams[index].name, self.streams[index].path.display());
+        tracing::warn!(
+            target: "activator", app, launch, pid, stream, "{path} has reached {LARGEST} bytes and begins anew"
+        );
     }
 
     /// A file that cannot be followed is left alone from here on.
@@ -169,7 +184,22 @@ impl Stream {
     fn is_quiet(&self) -> bool {
         let length = self.file.as_ref().map(|file| file.metadata().map(|metadata| metadata.len()));
         self.lines.are_told()
+            && !self.drain.as_ref().is_some_and(|drain| drain.was_shortened())
             && length.is_none_or(|length| length.is_ok_and(|length| length == self.position))
+    }
+
+    /// Like [`Stream::read_new`], including what is still in the pipe. Also returns whether the drain has
+    /// shortened the file.
+    fn flush_and_read(&mut self) -> io::Result<(Vec<Piece>, u64, bool)> {
+        let drain = self.drain.clone();
+        let flushed = drain.as_deref().map(Drain::flush).transpose()?;
+        let removed = flushed.as_ref().map_or(0, |flushed| flushed.removed);
+        if removed > self.position {
+            self.lines.skip(removed - self.position);
+        }
+        self.position = self.position.saturating_sub(removed);
+        let (pieces, bytes) = self.read_new()?;
+        Ok((pieces, bytes, removed > 0))
     }
 
     /// What was written since the last look, and how much that is.

@@ -20,6 +20,9 @@ pub struct Status {
     /// Which one of a pair it is; `None` for a daemon that is alone.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pair: Option<PairStatus>,
+    /// The warnings about the activator as a whole, such as a rejected configuration.
+    #[serde(default)]
+    pub warnings: Vec<Warning>,
 }
 
 /// One of two daemons of which one is active.
@@ -61,6 +64,9 @@ pub struct AppStatus {
     pub depth: Option<u64>,
     /// Age in seconds of the oldest ready message, among the first 1,000.
     pub oldest: Option<u64>,
+    /// For how many seconds a transaction that belongs to no working handler has held messages; 0 if none does.
+    #[serde(default)]
+    pub held: Option<u64>,
     /// State of the queue monitor: `INACTIVE`, `NOTIFIED`, `RECEIVES_OCCURRING`; `NONE` if the queue has no
     /// monitor.
     pub monitor_state: Option<String>,
@@ -186,6 +192,8 @@ pub struct QueueStatus {
     pub depth: Option<u64>,
     /// As in [`AppStatus::oldest`].
     pub oldest: Option<u64>,
+    /// As in [`AppStatus::held`].
+    pub held: Option<u64>,
     /// As in [`AppStatus::monitor_state`].
     pub monitor_state: Option<String>,
     /// As in [`AppStatus::notification`].

@@ -18,6 +18,7 @@
 pub(crate) mod event_notifications;
 pub(crate) mod findings;
 mod hanging;
+mod held;
 mod missing_handler;
 pub(crate) mod rights;
 mod set;
@@ -188,7 +189,7 @@ impl Reconciler {
 
     /// A process that hangs is to be found in time.
     fn look_sooner_at_those_that_run(&mut self) {
-        let pauses = self.queues.iter().filter_map(|queue| queue.longest_pause(&self.parts.board));
+        let pauses = self.queues.iter().filter_map(Watched::longest_pause);
         if let Some(pause) = pauses.min() {
             self.full_look_at = self.full_look_at.min(self.looked_at + pause.max(BREATH));
         }

@@ -4,6 +4,7 @@
 use super::event_notifications::{self, Destination};
 use super::findings;
 use super::hanging::{self, Backlog};
+use super::held::Held;
 use super::missing_handler::{Look, MissingHandler};
 use super::{Parts, RETRY, nothing};
 use crate::activator::config::Application;
@@ -31,6 +32,7 @@ pub(super) struct Watched {
     /// The names to give a handler; `None` while the queue is not known to be on this server.
     pub(super) target: Option<Target>,
     backlog: Backlog,
+    held: Held,
     can_select: bool,
     /// Whether the login could enter the queue's database at the last look.
     is_accessible: bool,
@@ -50,6 +52,7 @@ impl Watched {
             missing_handler: MissingHandler::new(launches, has_taken_over),
             target: None,
             backlog: Backlog::default(),
+            held: Held::default(),
             can_select: false,
             is_accessible: false,
             monitor: None,
@@ -121,8 +124,12 @@ impl Watched {
         if self.app.reenable.is_some() {
             found.extend(event_notifications::disabled_unheard(&self.app.on, &state, to, true));
         }
+        if self.app.kind.feed().is_some() && self.is_accessible && !state.can_receive {
+            found.push(super::rights::no_receive(&self.app.on, &state));
+        }
         found.extend(self.attend_to_hanging(parts, &state).await);
-        let status = status(&state, to);
+        found.extend(self.held.poll(broker, &parts.board, &self.app, (&self.location, &state)).await?);
+        let status = QueueStatus { held: self.held.seconds(), ..status(&state, to) };
         parts.board.look(parts.index, &self.app.name, self.target.clone(), status, found);
         Ok(attended.look_at)
     }
@@ -155,10 +162,9 @@ impl Watched {
         let _ = parts.events.send(event, Until::Safe).await.map(drop);
     }
 
-    /// How long it may be left alone, so that a process that hangs is found in time.
-    pub(super) fn longest_pause(&self, board: &Board) -> Option<Duration> {
-        let is_running = board.handlers(&self.app.name).running > 0;
-        self.app.hang.after.filter(|_| is_running).map(|after| after / 2)
+    /// How long it may be left alone, so that a hanging process or a held message is found in time.
+    pub(super) fn longest_pause(&self) -> Option<Duration> {
+        self.app.hang.after.map(|after| after / 2)
     }
 
     /// An application that names a server is looked at there; elsewhere only if no listener is on that
@@ -225,6 +231,7 @@ fn status(state: &QueueState, to: &Destination<'_>) -> QueueStatus {
     QueueStatus {
         depth: state.depth.known(),
         oldest: state.oldest.known().flatten().map(|age| age.as_secs()),
+        held: None,
         monitor_state: monitor,
         notification: state.notifications.as_ref().known().map(|all| notification(all, to)),
     }

@@ -26,6 +26,8 @@ pub(super) struct AppBoard {
     pub(super) last_exit: Option<LastExit>,
     /// Why it cannot be launched, until it can.
     obstacle: Option<String>,
+    /// Why a launch would fail, according to the latest check of its files.
+    missing_program: Option<String>,
     has_given_up: bool,
     /// Failures in a row, until when they stand, and when it is launched again if that waits for a pause.
     failures: u32,
@@ -104,6 +106,7 @@ impl AppBoard {
             children: Vec::new(),
             last_exit: None,
             obstacle: None,
+            missing_program: None,
             has_given_up: false,
             failures: 0,
             failures_until: None,
@@ -173,6 +176,14 @@ impl AppBoard {
         self.warn(now);
     }
 
+    /// Records why a launch would fail, and returns whether that has changed.
+    pub(super) fn set_missing_program(&mut self, reason: Option<String>) -> bool {
+        let has_changed = self.missing_program != reason;
+        self.missing_program = reason;
+        self.warn(SystemTime::now());
+        has_changed
+    }
+
     /// A process runs.
     pub(super) fn begin(&mut self, launch: LaunchId, pid: u32, now: SystemTime) {
         let kind = self.app.kind.name().to_owned();
@@ -236,7 +247,8 @@ impl AppBoard {
     /// Finds what is wrong with its processes. All of it stands in the log already.
     fn warn(&mut self, now: SystemTime) {
         let mut found = Vec::new();
-        found.extend(self.obstacle.as_ref().map(|reason| self.cannot_launch(reason)));
+        let obstacle = self.obstacle.as_ref().or(self.missing_program.as_ref());
+        found.extend(obstacle.map(|reason| self.cannot_launch(reason)));
         if self.has_given_up {
             found.push(self.given_up());
         } else if self.failures > 1 && self.obstacle.is_none() {
@@ -301,6 +313,7 @@ impl AppBoard {
             queue: self.app.on.to_string(),
             depth: queue.depth,
             oldest: queue.oldest,
+            held: queue.held,
             monitor_state: queue.monitor_state,
             notification: queue.notification,
             running: self.handlers.running,

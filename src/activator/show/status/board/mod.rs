@@ -6,6 +6,7 @@
 
 mod app;
 mod listener;
+mod self_check;
 
 pub(crate) use app::{Handlers, Silence, Work};
 
@@ -16,6 +17,7 @@ use super::view::{AppStatus, ListenerState, PairRole, PairStatus, QueueStatus, S
 use super::warnings::{Changes, Found, Warnings};
 use crate::activator::config::{Config, QueueAddress};
 use crate::activator::launch::{LaunchId, Target};
+use crate::activator::show::readiness::Problem;
 use crate::activator::supervisor::{Record, Supervisor};
 use crate::activator::text::moments::rfc3339;
 use app::AppBoard;
@@ -43,6 +45,9 @@ struct State {
     unmatched: u64,
     unreadable: u64,
     pair: Option<PairStatus>,
+    /// The warnings about the activator as a whole.
+    warnings: Warnings,
+    standby_problems: Option<Vec<Problem>>,
 }
 
 /// Counts of one application, for metrics.
@@ -326,6 +331,7 @@ impl Board {
             apps: state.apps.iter().map(AppBoard::status).collect(),
             listeners: state.listeners.iter().map(ListenerBoard::status).collect(),
             pair: state.pair.clone(),
+            warnings: state.warnings.list().to_vec(),
         }
     }
 

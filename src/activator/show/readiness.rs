@@ -1,0 +1,105 @@
+//! Decides whether the activator could handle a message now, for `/readyz`.
+//!
+//! Pure. A problem of this machine or of a notification service always makes the activator not ready. A problem
+//! of one queue does so only if it leaves no application that works: replacing the activator would not fix it.
+
+use super::status::{ListenerState, PairRole, PairStatus, Status};
+
+/// Warnings that an application's handlers do not work on this machine.
+const OF_HANDLERS: [&str; 3] = ["cannot-launch", "crash-loop", "given-up"];
+/// Warnings and findings that no message of a queue can be handled.
+const OF_QUEUE: [&str; 7] = [
+    "broker-disabled",
+    "consumer-blocked",
+    "consumer-paused",
+    "database-offline",
+    "queue-disabled",
+    "queue-off",
+    "right-receive",
+];
+/// Findings that the standby would not find a queue, or could not listen.
+const OF_STANDBY: [&str; 6] = [
+    "database-missing",
+    "notification-queue-disabled",
+    "queue-missing",
+    "queue-unseen",
+    "server",
+    "service-missing",
+];
+
+/// A warning, or a finding of the standby's check.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Problem {
+    /// The name of an application or a notification service.
+    pub(crate) subject: String,
+    pub(crate) id: String,
+    pub(crate) text: String,
+}
+
+impl Problem {
+    /// Whether this finding of the standby's check would keep messages from being handled after a takeover.
+    pub(crate) fn blocks(&self) -> bool {
+        OF_QUEUE.contains(&self.id.as_str()) || OF_STANDBY.contains(&self.id.as_str())
+    }
+}
+
+/// What readiness depends on besides the status.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Facts {
+    /// The names of the enabled applications.
+    pub(crate) enabled: Vec<String>,
+    /// The applications whose queue polling has found on no server.
+    pub(crate) without_queue: Vec<String>,
+    /// What would block a standby after a takeover; `None` until it has checked.
+    pub(crate) standby_problems: Option<Vec<Problem>>,
+}
+
+/// Returns the text for a ready activator, or every reason why it is not ready.
+pub(crate) fn judge(status: &Status, facts: &Facts) -> Result<String, Vec<String>> {
+    let standby = status.pair.as_ref().filter(|pair| pair.role == PairRole::Standby);
+    let (mut reasons, problems) = match standby {
+        Some(pair) => of_standby(pair, facts),
+        None => of_active(status, facts),
+    };
+    let warnings = status.apps.iter().flat_map(|app| &app.warnings);
+    reasons.extend(warnings.filter(|one| OF_HANDLERS.contains(&one.id.as_str())).map(|one| one.text.clone()));
+    let is_blocked = |app: &String| problems.iter().any(|problem| problem.subject == *app);
+    let all_are_blocked = facts.enabled.iter().all(is_blocked);
+    let counted = problems.iter().filter(|one| all_are_blocked || !facts.enabled.contains(&one.subject));
+    reasons.extend(counted.map(|Problem { subject, text, .. }| format!("{subject}: {text}")));
+    match standby {
+        _ if !reasons.is_empty() => Err(reasons),
+        Some(pair) => Ok(format!("standing by; active on {}", pair.active_on)),
+        None => Ok("ready".to_owned()),
+    }
+}
+
+fn of_standby(pair: &PairStatus, facts: &Facts) -> (Vec<String>, Vec<Problem>) {
+    let reason = match (&pair.error, &facts.standby_problems) {
+        (Some(error), _) => {
+            Some(format!("standing by without seeing which one of the pair is active: {error}"))
+        }
+        (None, None) => Some("standing by; the servers have not been checked yet".to_owned()),
+        (None, Some(_)) => None,
+    };
+    (reason.into_iter().collect(), facts.standby_problems.clone().unwrap_or_default())
+}
+
+fn of_active(status: &Status, facts: &Facts) -> (Vec<String>, Vec<Problem>) {
+    let not_listening = status
+        .listeners
+        .iter()
+        .filter(|one| !matches!(one.state, ListenerState::Listening | ListenerState::Disabled))
+        .map(|one| format!("not listening on {} at {}", one.service, one.server));
+    let mut problems = Vec::new();
+    for app in status.apps.iter().filter(|app| facts.enabled.contains(&app.name)) {
+        let problem = |id: &str, text| Problem { subject: app.name.clone(), id: id.to_owned(), text };
+        let blocking = app.warnings.iter().filter(|one| OF_QUEUE.contains(&one.id.as_str()));
+        problems.extend(blocking.map(|one| problem(&one.id, one.text.clone())));
+        if facts.without_queue.contains(&app.name) {
+            problems
+                .push(problem("queue-missing", format!("queue {} was not found on any server", app.queue)));
+        }
+    }
+    (not_listening.collect(), problems)
+}

@@ -1,0 +1,39 @@
+//! What the activator has found out about itself: its configuration, its programs and, on a standby, its servers.
+
+use super::Board;
+use crate::activator::show::readiness::{Facts, Problem};
+use crate::activator::show::status::warnings::Found;
+use std::time::SystemTime;
+
+impl Board {
+    /// Raises or clears the warning about a rejected configuration. The reload logs the errors itself.
+    pub(crate) fn set_config_warning(&self, found: Option<Found>) {
+        drop(self.lock().warnings.replace(found.into_iter().collect(), SystemTime::now()));
+    }
+
+    /// Records why the program of an application cannot be started, or that it can.
+    pub(crate) fn set_missing_program(&self, app: &str, reason: Option<String>) {
+        let is_new = self.lock().app(app).is_some_and(|board| board.set_missing_program(reason.clone()));
+        if let Some(reason) = reason.filter(|_| is_new) {
+            tracing::warn!(target: "activator", app, warning = "cannot-launch", "application {app}: {reason}");
+        }
+    }
+
+    /// Records the result of a standby's check of the servers; `None` forgets it.
+    pub(crate) fn set_standby_problems(&self, problems: Option<Vec<Problem>>) {
+        self.lock().standby_problems = problems;
+    }
+
+    pub(crate) fn readiness_facts(&self) -> Facts {
+        let state = self.lock();
+        let enabled = || state.apps.iter().filter(|board| board.app.enabled);
+        let without_queue = enabled().filter(|board| {
+            !board.places.is_empty() && board.places.values().all(|place| place.target.is_none())
+        });
+        Facts {
+            enabled: enabled().map(|board| board.app.name.clone()).collect(),
+            without_queue: without_queue.map(|board| board.app.name.clone()).collect(),
+            standby_problems: state.standby_problems.clone(),
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! The part of `activator check --live` that checks the permissions to end conversations and to use the tables.
+//!
+//! Each finding has the T-SQL that grants what is missing. A missing table is reported by `live_check`.
+
+use super::live_check::Severity;
+use super::reconcile::findings::bracketed;
+use crate::activator::config::{Application, Config, NotificationService};
+use crate::activator::show::status::warnings::Found;
+use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, Ownership, QueueName};
+
+/// An object in the schema `ssbroker`, and the permissions that its user needs.
+type Need = (&'static str, &'static [&'static str]);
+
+const READ_AND_WRITE: &[&str] = &["SELECT", "INSERT", "UPDATE", "DELETE"];
+/// A feed uses each of these objects if it exists.
+const OF_FEEDS: [Need; 6] = [
+    ("attempts", READ_AND_WRITE),
+    ("dead_letters", READ_AND_WRITE),
+    ("retries", READ_AND_WRITE),
+    ("unsent", &["INSERT"]),
+    ("count_pending", &["EXECUTE"]),
+    ("pending_messages", &["EXECUTE"]),
+];
+const OF_HISTORY: Need = ("runs", &["SELECT", "INSERT", "DELETE"]);
+const OF_PAIR: Need = ("leases", &["SELECT", "INSERT", "UPDATE"]);
+
+/// Checks the tables of `[history]` and `[pair]`. `broker` is connected to the database of `service`.
+pub(super) async fn of_service(
+    broker: &Broker,
+    config: &Config,
+    service: &NotificationService,
+) -> client::Result<Option<Found>> {
+    let history = (config.history.table.as_ref() == Some(&service.name)).then_some(OF_HISTORY);
+    let pair = config.pair.as_ref().filter(|pair| pair.lease == service.name).map(|_| OF_PAIR);
+    let needs: Vec<Need> = history.into_iter().chain(pair).collect();
+    missing_on_objects(broker, &needs).await
+}
+
+/// Checks an application that receives with the activator's login: a feed, or a handler that is passed the
+/// connection string.
+pub(super) async fn of_app(
+    service: &NotificationService,
+    app: &Application,
+) -> client::Result<Vec<(Severity, Found)>> {
+    let options = BrokerOptions::from_connection_string(service.connection.expose())?;
+    let broker = Broker::with_options(options.with_database(&app.on.database).with_max_pool_size(1)).await?;
+    let ownership = broker.ownership(&QueueName::in_schema(&app.on.schema, &app.on.queue)?).await?;
+    let mut found = Vec::from_iter(cannot_end(app, &ownership));
+    if app.kind.feed().is_some() && !ownership.is_db_owner {
+        found.extend(missing_on_objects(&broker, &OF_FEEDS).await?.map(|found| (Severity::Fault, found)));
+        if broker.has_permission("ssbroker.count_pending", "EXECUTE").await?.is_none() {
+            found.push((Severity::Warning, no_procedures(app, &ownership.user)));
+        }
+    }
+    Ok(found)
+}
+
+async fn missing_on_objects(broker: &Broker, needs: &[Need]) -> client::Result<Option<Found>> {
+    let mut missing = Vec::new();
+    for (object, permissions) in needs {
+        let (object, mut denied) = (format!("ssbroker.{object}"), Vec::new());
+        for permission in *permissions {
+            if broker.has_permission(&object, permission).await? == Some(false) {
+                denied.push(*permission);
+            }
+        }
+        if !denied.is_empty() {
+            missing.push(format!("{} ON {object}", denied.join(", ")));
+        }
+    }
+    if missing.is_empty() {
+        return Ok(None);
+    }
+    let (database, user) = broker.database_user().await?;
+    let grants: String =
+        missing.iter().map(|what| format!(" GRANT {what} TO {};", bracketed(&user))).collect();
+    Ok(Some(Found {
+        id: "right-tables",
+        text: format!("user {user} in database {database} lacks {}", missing.join("; ")),
+        cure: format!("USE {};{grants}", bracketed(&database)),
+    }))
+}
+
+/// Only the owner of a conversation and members of db_owner may end it. An incoming conversation belongs to the
+/// user that owned the target service when its first message arrived.
+fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, Found)> {
+    let Ownership { user, foreign_services, foreign_conversations, .. } = ownership;
+    let (on, name) = (&app.on, bracketed(user));
+    let in_database = format!("USE {};", bracketed(&on.database));
+    let db_owner = format!("ALTER ROLE db_owner ADD MEMBER {name};");
+    let not_owned = |services: String, cure: String| {
+        let text =
+            format!("user {user} may not END CONVERSATION on {on}, because it does not own {services}");
+        Some((Severity::Fault, Found { id: "right-end-conversation", text, cure }))
+    };
+    if ownership.services_are_hidden {
+        let cure =
+            format!("{in_database} GRANT VIEW DEFINITION TO {name}; -- then check again for the services");
+        return not_owned("any service of that queue".to_owned(), cure);
+    }
+    if !foreign_services.is_empty() {
+        let changes: String = foreign_services.iter().map(|service| change_owner(service, user)).collect();
+        let cure = format!(
+            "{in_database} DECLARE @senders nvarchar(max) = N'';{changes} EXEC (@senders); -- the new owner needs \
+             SEND on every service that these begin dialogs with; instead of all this: {db_owner}"
+        );
+        return not_owned(format!("service {}", foreign_services.join(", ")), cure);
+    }
+    let text = format!(
+        "user {user} may not END CONVERSATION on {foreign_conversations} of the open conversations of {on}, \
+         because another user began them or owned their service when they began"
+    );
+    let cure = format!("{in_database} {db_owner} -- until those conversations have ended");
+    (*foreign_conversations > 0)
+        .then_some((Severity::Warning, Found { id: "right-end-existing", text, cure }))
+}
+
+/// Changing the owner drops the permissions on a service, so the statements that restore SEND are collected first.
+fn change_owner(service: &str, user: &str) -> String {
+    let text = |text: &str| format!("N'{}'", text.replace('\'', "''"));
+    let on_service = format!("ON SERVICE::{} TO ", bracketed(service));
+    format!(
+        " SELECT @senders += CASE p.state WHEN 'D' THEN N'DENY' ELSE N'GRANT' END + {} + \
+         QUOTENAME(USER_NAME(p.grantee_principal_id)) + N';' FROM sys.database_permissions AS p JOIN sys.services \
+         AS s ON s.service_id = p.major_id WHERE p.class = 17 AND p.type = 'SN' AND s.name = {} AND \
+         p.grantee_principal_id <> USER_ID({}); ALTER AUTHORIZATION {on_service}{};",
+        text(&format!(" SEND {on_service}")),
+        text(service),
+        text(user),
+        bracketed(user)
+    )
+}
+
+fn no_procedures(app: &Application, user: &str) -> Found {
+    Found {
+        id: "feed-procedures",
+        text: format!(
+            "procedure ssbroker.count_pending does not exist in database {}, or user {user} does not see it; \
+             without it a conversation that has failed stays open",
+            app.on.database
+        ),
+        cure: format!(
+            "create it with {CREATE_TABLES} or sql/07-sending.sql, then GRANT EXECUTE, INSERT ON SCHEMA::ssbroker \
+             TO {};",
+            bracketed(user)
+        ),
+    }
+}

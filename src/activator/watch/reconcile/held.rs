@@ -1,0 +1,152 @@
+//! Finds messages that an open transaction holds although no handler of the application is working.
+//!
+//! After a network failure, the server keeps the session of a handler or feed until it notices that the connection
+//! is dead. That session's RECEIVE is neither committed nor rolled back, and no query shows its messages. They are
+//! the difference between the server's own row count and the rows that a query can read.
+
+use crate::activator::config::{Application, write_duration};
+use crate::activator::show::status::Board;
+use crate::activator::show::status::warnings::Found;
+use crate::client::{self, Broker, QueueLocation, QueueState};
+use std::time::{Duration, Instant};
+
+/// The locked messages of one queue, from poll to poll.
+#[derive(Debug, Default)]
+pub(super) struct Held {
+    /// Whether the last poll could count them.
+    is_known: bool,
+    suspicion: Option<Suspicion>,
+}
+
+/// Messages that were locked at every poll between two moments at which no handler was working.
+#[derive(Debug, Clone, Copy)]
+struct Suspicion {
+    messages: u64,
+    since: Instant,
+    confirmed: Instant,
+}
+
+impl Held {
+    /// Counts the locked messages, and returns the warning once they have been held for `hang.after`.
+    pub(super) async fn poll(
+        &mut self,
+        broker: &Broker,
+        board: &Board,
+        app: &Application,
+        (queue, state): (&QueueLocation, &QueueState),
+    ) -> client::Result<Option<Found>> {
+        let mut is_idle = handlers_are_idle(board, app, state);
+        if !is_idle && self.suspicion.is_none() {
+            return Ok(None);
+        }
+        let mut locked = count_locked(broker, queue, state).await?;
+        // A message that was committed between the counts looks like a locked one, but not twice.
+        if locked > Some(0)
+            && let Some(state) = broker.inspect_queue(queue).await?
+        {
+            is_idle &= handlers_are_idle(board, app, &state);
+            locked = locked.min(count_locked(broker, queue, &state).await?);
+        }
+        self.see(locked, is_idle, Instant::now());
+        Ok(self.warning(app))
+    }
+
+    /// For how many seconds messages have been held; `None` if that cannot be seen.
+    pub(super) fn seconds(&self) -> Option<u64> {
+        self.is_known.then(|| self.age().as_secs())
+    }
+
+    fn age(&self) -> Duration {
+        self.suspicion.map_or(Duration::ZERO, |suspicion| suspicion.confirmed - suspicion.since)
+    }
+
+    fn see(&mut self, locked: Option<u64>, is_idle: bool, now: Instant) {
+        self.is_known = locked.is_some();
+        let Some(messages) = locked.filter(|messages| *messages > 0) else {
+            self.suspicion = None;
+            return;
+        };
+        // Fewer messages than before mean that a transaction has finished, so another reader is at work.
+        self.suspicion.take_if(|before| messages < before.messages);
+        if is_idle {
+            let suspicion = self.suspicion.get_or_insert(Suspicion { messages, since: now, confirmed: now });
+            suspicion.confirmed = now;
+        }
+    }
+
+    fn warning(&self, app: &Application) -> Option<Found> {
+        let after = app.hang.after.filter(|after| self.age() >= *after)?;
+        let messages = match self.suspicion?.messages {
+            1 => "1 message".to_owned(),
+            many => format!("{many} messages"),
+        };
+        Some(Found {
+            id: "message-held",
+            text: format!(
+                "an open transaction has held {messages} of {} for more than {}, and no handler of {} is working; \
+                 the server may still have the session of a lost connection",
+                app.on,
+                write_duration(after),
+                app.name
+            ),
+            cure: format!(
+                "find the session with `ssbroker doctor` in database {} and KILL it; that returns the messages to \
+                 the queue",
+                app.on.database
+            ),
+        })
+    }
+}
+
+/// Whether no handler runs, or all of them wait in RECEIVE. Only the queue monitor shows the latter.
+fn handlers_are_idle(board: &Board, app: &Application, state: &QueueState) -> bool {
+    let monitor = state.monitor.as_ref().known().and_then(Option::as_ref);
+    board.handlers(&app.name).running <= monitor.map_or(0, |monitor| monitor.tasks_waiting)
+}
+
+/// `None` without the permissions, or if the queue is too long to count.
+async fn count_locked(
+    broker: &Broker,
+    queue: &QueueLocation,
+    state: &QueueState,
+) -> client::Result<Option<u64>> {
+    let is_countable = |depth: &u64| *depth <= Broker::MOST_COUNTED.into() && state.ready.missing().is_none();
+    match state.depth.known().filter(is_countable) {
+        Some(depth) if depth > 0 => {
+            let unlocked = broker.count_ready(queue).await? + broker.count_retained(queue).await?;
+            Ok(Some(depth.saturating_sub(unlocked)))
+        }
+        depth => Ok(depth),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Held;
+    use std::time::{Duration, Instant};
+
+    /// The age after polls that are a minute apart; each has a count and whether the handlers were idle.
+    fn age_after(polls: &[(Option<u64>, bool)]) -> Option<u64> {
+        let (mut held, mut now) = (Held::default(), Instant::now());
+        for (locked, is_idle) in polls {
+            held.see(*locked, *is_idle, now);
+            now += Duration::from_secs(60);
+        }
+        held.seconds()
+    }
+
+    #[test]
+    fn the_age_grows_across_the_work_of_handlers_on_other_messages() {
+        assert_eq!(age_after(&[(Some(1), true), (Some(9), false), (Some(1), true)]), Some(120));
+        assert_eq!(age_after(&[(Some(1), true), (Some(2), true), (Some(5), false)]), Some(60));
+    }
+
+    #[test]
+    fn messages_in_flight_and_finished_transactions_have_no_age() {
+        assert_eq!(age_after(&[(Some(1), false), (Some(1), false)]), Some(0));
+        assert_eq!(age_after(&[(Some(1), true), (Some(1), false), (Some(1), false)]), Some(0));
+        assert_eq!(age_after(&[(Some(1), true), (Some(0), false), (Some(1), true)]), Some(0));
+        assert_eq!(age_after(&[(Some(5), true), (Some(5), true), (Some(3), true)]), Some(0));
+        assert_eq!(age_after(&[(Some(1), true), (None, true)]), None);
+    }
+}

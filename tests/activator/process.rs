@@ -1,0 +1,100 @@
+//! `ssbroker activator run` as a process, with its files in a temporary folder and its pages on a free port.
+
+use super::daemon::program;
+use super::operation::get;
+use super::site::config_text;
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command};
+use std::time::{Duration, Instant};
+use tempfile::TempDir;
+
+/// A feed-mode handler that finishes every message. In the configuration, `%%` stands for one percent sign.
+pub(super) const FINISH_ALL: &str = r#"while read -r line; do case $line in '{"id":'*) id=${line#*:}; echo "{\"id\":${id%%%%,*},\"done\":true}";; esac; done"#;
+
+/// Dropping it kills the activator.
+pub(super) struct Process {
+    folder: TempDir,
+    port: u16,
+    child: Option<Child>,
+}
+
+impl Process {
+    /// Writes the configuration and starts nothing. `rest` follows the notification service `//notify`.
+    pub(super) fn configured(connection: &str, rest: &str) -> Self {
+        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let process = Self { folder: TempDir::new().unwrap(), port, child: None };
+        process.configure(connection, rest);
+        process
+    }
+
+    pub(super) fn started(connection: &str, rest: &str) -> Self {
+        let mut process = Self::configured(connection, rest);
+        process.start();
+        process
+    }
+
+    pub(super) fn configure(&self, connection: &str, rest: &str) {
+        let metrics = format!("[metrics]\nlisten = \"127.0.0.1:{}\"\n", self.port);
+        self.replace("activator.toml", &(metrics + &config_text(self.state(), connection, rest)));
+    }
+
+    /// Replaces a file in one step.
+    pub(super) fn replace(&self, name: &str, text: &str) {
+        fs::write(self.file("new"), text).unwrap();
+        fs::rename(self.file("new"), self.file(name)).unwrap();
+    }
+
+    pub(super) fn start(&mut self) {
+        let log = fs::File::options().create(true).append(true).open(self.file("log")).unwrap();
+        let mut command = Command::new(program());
+        command.args(["activator", "run", "--config"]).arg(self.file("activator.toml"));
+        self.child = Some(command.current_dir(self.state()).stderr(log).spawn().unwrap());
+    }
+
+    pub(super) fn kill(&mut self) {
+        if let Some(mut child) = self.child.take() {
+            child.kill().unwrap();
+            child.wait().unwrap();
+        }
+    }
+
+    pub(super) fn state(&self) -> &Path {
+        self.folder.path()
+    }
+
+    pub(super) fn file(&self, name: &str) -> PathBuf {
+        self.state().join(name)
+    }
+
+    pub(super) fn log(&self) -> String {
+        fs::read_to_string(self.file("log")).unwrap_or_default()
+    }
+
+    /// Waits until the head and body of a page meet a condition, and returns them.
+    pub(super) async fn page(&self, path: &str, holds: impl Fn(&str) -> bool) -> String {
+        let deadline = Instant::now() + Duration::from_secs(40);
+        loop {
+            let page = get(self.port, path).await;
+            if holds(&page) {
+                return page;
+            }
+            assert!(Instant::now() < deadline, "waited in vain:\n{page}\n{}", self.log());
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+
+    pub(super) async fn ready(&self) {
+        self.page("/readyz", |page| page.starts_with("HTTP/1.1 200")).await;
+    }
+
+    pub(super) async fn not_ready(&self, reason: &str) {
+        self.page("/readyz", |page| page.starts_with("HTTP/1.1 503") && page.contains(reason)).await;
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        self.kill();
+    }
+}
