@@ -8,7 +8,7 @@ mod source;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use source::{code_lines, modules_named};
+use source::{code_lines, imports, modules_named};
 
 /// Words that must not stand in the code (comments left out) of the files below the given places.
 struct Absence {
@@ -197,10 +197,14 @@ const ABSENCES: &[Absence] = &[
 fn nothing_names_what_it_must_not_know() {
     let mut faults = Vec::new();
     for absence in ABSENCES {
+        let stale = absence.except.iter().filter(|place| !root().join(place).exists());
+        faults.extend(stale.map(|place| format!("the exception {place} does not exist")));
         for file in absence.below.iter().flat_map(|place| rust_files(&root().join(place))) {
             faults.extend(violations(absence, &file));
         }
     }
+    faults.sort();
+    faults.dedup();
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
@@ -275,6 +279,17 @@ fn the_rooms_of_the_activator_name_only_those_below_them() {
 }
 
 #[test]
+fn every_module_of_the_activator_has_a_rule() {
+    let folder = root().join("src/activator");
+    for file in rust_files(&folder) {
+        let first = file.strip_prefix(&folder).unwrap().iter().next().unwrap().to_str().unwrap();
+        let module = first.trim_end_matches(".rs");
+        let is_known = matches!(module, "mod" | "daemon") || ROOMS.iter().any(|(room, _)| *room == module);
+        assert!(is_known || is_test(&relative(&file)), "add the module `{module}` to ROOMS");
+    }
+}
+
+#[test]
 fn t_sql_stands_in_statements_only() {
     let absence = Absence {
         below: &[],
@@ -304,7 +319,7 @@ fn every_path_in_the_architecture_page_exists() {
 
 #[test]
 fn every_source_file_says_what_it_is_for() {
-    let silent: Vec<PathBuf> = ["src", "emulator/src", "tests"]
+    let silent: Vec<PathBuf> = ["src", "emulator/src", "kerberos/src", "tests"]
         .iter()
         .flat_map(|place| rust_files(&root().join(place)))
         .filter(|file| !fs::read_to_string(file).expect("source is readable").starts_with("//!"))
@@ -323,6 +338,7 @@ fn violations(absence: &Absence, file: &Path) -> Vec<String> {
         return Vec::new();
     }
     code_lines(file)
+        .chain(imports(file))
         .filter_map(|(number, line)| {
             let word = absence.words.iter().find(|word| line.contains(**word))?;
             Some(format!("{name}:{number}: names `{word}`, but {}", absence.why))

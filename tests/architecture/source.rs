@@ -14,6 +14,46 @@ pub(super) fn modules_named(file: &Path, prefix: &str) -> Vec<(usize, String)> {
     names_after(&code_lines(file).collect::<Vec<_>>(), prefix)
 }
 
+/// Every path that a file imports, written out in full and followed by `::`, with the line number of its `use`.
+pub(super) fn imports(file: &Path) -> Vec<(usize, String)> {
+    imports_in(code_lines(file))
+}
+
+fn imports_in(mut lines: impl Iterator<Item = (usize, String)>) -> Vec<(usize, String)> {
+    let mut paths = Vec::new();
+    while let Some((number, line)) = lines.next() {
+        let Some((before, tree)) = line.split_once("use ") else { continue };
+        if !matches!(before.trim().split('(').next(), Some("" | "pub")) {
+            continue;
+        }
+        let mut tree = tree.to_owned();
+        while !tree.ends_with(';')
+            && let Some((_, more)) = lines.next()
+        {
+            tree += &more;
+        }
+        paths.extend(paths_in(&tree).into_iter().map(|path| (number, path)));
+    }
+    paths
+}
+
+/// Expands `a::{b, c::{d as e}};` to `a::b::` and `a::c::d::`.
+fn paths_in(tree: &str) -> Vec<String> {
+    let (mut paths, mut groups) = (Vec::new(), Vec::new());
+    for piece in tree.split_inclusive(['{', '}', ',', ';']) {
+        let name = piece.trim_end_matches(['{', '}', ',', ';']).split_whitespace().next().unwrap_or_default();
+        if piece.ends_with('{') {
+            groups.push(name);
+        } else if !name.is_empty() {
+            paths.push(format!("{}{name}::", groups.concat()));
+        }
+        if piece.ends_with('}') {
+            groups.pop();
+        }
+    }
+    paths
+}
+
 /// Relies on rustfmt: an item ends on the first line with its indentation that closes it.
 fn code_of(text: &str, path: &str) -> Vec<(usize, String)> {
     let mut module = module_of(path);
@@ -112,4 +152,20 @@ fn imports_are_seen_behind_test_code_through_super_and_in_groups() {
     let names = names_after(&code_of(text, "src/client/send/once.rs"), "crate::client::");
     let names: Vec<_> = names.iter().map(|(number, name)| (*number, name.as_str())).collect();
     assert_eq!(names, [(5, "a"), (6, "b"), (6, "c"), (10, "d"), (12, "send"), (14, "e")]);
+}
+
+#[test]
+fn grouped_imports_are_written_out() {
+    let text = "use std::{fs, time::{Instant as I}};\npub(crate) use super::super::{\n    ddl,\n    faults::Plan,\n};\n\
+        const S: &str = \"use this\";\nuse crate::cli;";
+    let paths = imports_in(code_of(text, "emulator/src/engine/broker/send.rs").into_iter());
+    let paths: Vec<_> = paths.iter().map(|(number, path)| (*number, path.as_str())).collect();
+    let expected = [
+        (1, "std::fs::"),
+        (1, "std::time::Instant::"),
+        (2, "crate::engine::ddl::"),
+        (2, "crate::engine::faults::Plan::"),
+        (7, "crate::cli::"),
+    ];
+    assert_eq!(paths, expected);
 }
