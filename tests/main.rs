@@ -27,6 +27,9 @@ mod entra;
 mod foreign;
 #[cfg(test)]
 #[cfg(unix)]
+mod gate;
+#[cfg(test)]
+#[cfg(unix)]
 mod packaging;
 #[cfg(test)]
 mod released;

@@ -2,12 +2,11 @@
 //!
 //! `activator_check`, `activator_live`, `activator_convert` and `activator_run` beside this file have the rest.
 
-use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 use std::time::Duration;
 
-use crate::support::Embedded;
+use crate::support::{Embedded, Unprivileged};
 use ssbroker::client::Broker;
 use ssbroker_emulator::{Fault, Trigger};
 use tempfile::TempDir;
@@ -15,9 +14,6 @@ use tokio::net::{TcpListener, UnixListener};
 
 /// How long anything may take before a test fails.
 const DEADLINE: Duration = Duration::from_secs(30);
-
-/// A user without rights; no program runs as it.
-const NOBODY: u32 = 65_534;
 
 fn activator(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
@@ -72,10 +68,10 @@ async fn a_daemon_of_another_user_cannot_be_asked_which_exits_4() {
     let state = folder.path().join("state");
     std::fs::create_dir(&state).unwrap();
     let _daemon = UnixListener::bind(state.join("activator.sock")).unwrap();
-    let mut command = activator(&["status", "--state", state.to_str().unwrap()]);
-    if !deny(&state, &mut command) {
-        return;
-    }
+    deny(&state);
+    let program = Unprivileged::new();
+    let mut command = program.command();
+    command.args(["activator", "status", "--state", state.to_str().unwrap()]);
     let (code, said) = ended(command).await;
     assert!(code == Some(4) && said.contains("runs as another user"), "{code:?}\n{said}");
 }
@@ -86,12 +82,11 @@ async fn a_state_folder_that_the_system_refuses_exits_4() {
     let folder = TempDir::new().unwrap();
     let (file, state) = (folder.path().join("activator.toml"), folder.path().join("state"));
     config(&file, "server=x;user id=a;password=b", false);
-    open_to_all(folder.path());
     std::fs::create_dir(&state).unwrap();
-    let mut command = activator(&["run", "--config", file.to_str().unwrap()]);
-    if !deny(&state, &mut command) {
-        return;
-    }
+    deny(&state);
+    let program = Unprivileged::new();
+    let mut command = program.command();
+    command.args(["activator", "run", "--config", file.to_str().unwrap()]);
     let (code, said) = ended(command).await;
     assert!(code == Some(4) && said.contains("the activator cannot run"), "{code:?}\n{said}");
 }
@@ -156,26 +151,9 @@ async fn interrupted<T>(mut command: Command, connected: impl Future<Output = T>
     tokio::time::timeout(DEADLINE, ended).await.expect("it does not end").unwrap().code()
 }
 
-/// Makes a folder one that the command may not use. Root may use every folder, so it runs as nobody then. False if that
-/// cannot be had here.
-fn deny(folder: &Path, command: &mut Command) -> bool {
-    use std::os::unix::fs::{MetadataExt, PermissionsExt};
-    open_to_all(folder.parent().unwrap());
-    let is_root = std::fs::metadata("/proc/self").unwrap().uid() == 0;
-    std::fs::set_permissions(folder, PermissionsExt::from_mode(if is_root { 0o700 } else { 0 })).unwrap();
-    if !is_root {
-        return true;
-    }
-    command.uid(NOBODY);
-    let mut probe = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-    let can_run = probe.arg("--version").uid(NOBODY).stdout(Stdio::null()).status().is_ok();
-    if !can_run {
-        println!("skipped: the program is where only root can run it");
-    }
-    can_run
-}
-
-fn open_to_all(folder: &Path) {
+/// Makes a folder unusable for an unprivileged command, but leaves its parent readable.
+fn deny(folder: &Path) {
     use std::os::unix::fs::PermissionsExt;
-    std::fs::set_permissions(folder, PermissionsExt::from_mode(0o755)).unwrap();
+    std::fs::set_permissions(folder.parent().unwrap(), PermissionsExt::from_mode(0o755)).unwrap();
+    std::fs::set_permissions(folder, PermissionsExt::from_mode(0o000)).unwrap();
 }

@@ -12,6 +12,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
+use crate::support::Unprivileged;
+
 struct Demo {
     code: Option<i32>,
     numbers: Value,
@@ -87,11 +89,12 @@ fn an_unreadable_file_is_named_and_skipped_and_the_rest_goes_on() {
     let unreadable = tree.path().join("unreadable");
     fs::write(&unreadable, b"b").unwrap();
     fs::set_permissions(&unreadable, fs::Permissions::from_mode(0o000)).unwrap();
-    if fs::read(&unreadable).is_ok() {
-        println!("skipped: the superuser can read every file");
-        return;
-    }
-    let demo = demo(&[tree.path().to_str().unwrap()]);
+    fs::set_permissions(tree.path(), fs::Permissions::from_mode(0o755)).unwrap();
+    fs::set_permissions(tree.path().join("readable"), fs::Permissions::from_mode(0o644)).unwrap();
+    let program = Unprivileged::new();
+    let mut command = program.command();
+    command.args(["demo", "--json"]).arg(tree.path()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    let demo = finish(command.spawn().unwrap());
     demo.assert_well();
     assert_eq!((demo.number("sent"), demo.number("skipped")), (1, 1));
     assert!(demo.said.contains("unreadable"), "{}", demo.said);

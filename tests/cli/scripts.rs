@@ -103,14 +103,21 @@ async fn a_script_adds_the_indexes_that_are_missing() {
     }
 }
 
+/// Returns the path of `tsql-check`, or reports that the test is skipped.
+#[cfg(unix)]
+fn microsofts_parser() -> Option<PathBuf> {
+    let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/tsql-check");
+    let is_installed = Command::new(&tool).arg("--installed").status().is_ok_and(|status| status.success());
+    if !is_installed {
+        println!("skipped: Microsoft's parser is not installed; run `.ci/install parser`");
+    }
+    is_installed.then_some(tool)
+}
+
 #[cfg(unix)]
 #[test]
 fn every_script_passes_microsofts_parser() {
-    let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/tools/tsql-check");
-    if !tool.exists() {
-        println!("skipped: {} is not there", tool.display());
-        return;
-    }
+    let Some(tool) = microsofts_parser() else { return };
     let output = Command::new(tool).args(scripts()).output().unwrap();
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
 }
@@ -118,11 +125,7 @@ fn every_script_passes_microsofts_parser() {
 #[cfg(unix)]
 #[test]
 fn the_t_sql_of_the_recipes_passes_microsofts_parser() {
-    let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/tools/tsql-check");
-    if !tool.exists() {
-        println!("skipped: {} is not there", tool.display());
-        return;
-    }
+    let Some(tool) = microsofts_parser() else { return };
     let page = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/samples/recipes.md")).unwrap();
     let fenced = page.split("```sql\n").skip(1).map(|rest| rest.split("```").next().unwrap());
     let in_rust = page.split("CHANGES: &str = \"").skip(1).map(|rest| rest.split('"').next().unwrap());

@@ -26,8 +26,16 @@ pub(crate) struct Twofold {
 }
 
 impl Twofold {
-    /// `None` where that cannot be had.
+    /// Returns `None`, and reports that the test is skipped, without IPv6 or without a mount namespace.
     pub(crate) async fn beside(live: SocketAddr) -> Option<Self> {
+        let twofold = Self::try_beside(live).await;
+        if twofold.is_none() {
+            println!("skipped: no name can be given two addresses here");
+        }
+        twofold
+    }
+
+    async fn try_beside(live: SocketAddr) -> Option<Self> {
         let hosts = NamedTempFile::new().unwrap();
         std::fs::write(hosts.path(), format!("127.0.0.1 localhost\n127.0.0.1 {NAME}\n::1 {NAME}\n")).unwrap();
         let dead = BlackHole::at(format!("[::1]:{}", live.port()).parse().unwrap()).ok()?;
@@ -35,9 +43,6 @@ impl Twofold {
         let resolved = twofold.command(Path::new("getent")).args(["ahosts", NAME]).output().await.ok()?;
         let addresses = String::from_utf8_lossy(&resolved.stdout).into_owned();
         let is_twofold = addresses.contains("::1 ") && addresses.contains("127.0.0.1 ");
-        if !is_twofold {
-            println!("skipped: no name can be given two addresses here");
-        }
         is_twofold.then_some(twofold)
     }
 

@@ -1,6 +1,6 @@
 //! `samples/dotnet`: a handler of Microsoft's External Activator, compiled as it stands and started by the activator.
 //!
-//! No package registry has an SDK of .NET. Its runtime and System.Data.SqlClient are among the clients of `../shared/clients`,
+//! No package registry has an SDK of .NET. Its runtime and System.Data.SqlClient are installed by `.ci/install clients`,
 //! and Mono's compiler makes a program for them; Microsoft.Data.SqlClient has the same classes under another name.
 
 use std::fs;

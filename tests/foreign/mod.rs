@@ -1,8 +1,8 @@
 //! Clients this project did not write, as judges of the embedded broker: the smoke scripts of pymssql, python-tds and
 //! mssql-python, in plain text and with full TLS, and a conversation between one of them and a Rust worker.
 //!
-//! They lie beside the project in `../shared/clients`, once installed. Where they are missing these tests say so and count
-//! as skipped; `REQUIRE_FOREIGN_CLIENTS=1` makes that a failure, as in the project's own gate.
+//! The scripts are in `clients/`, and `.ci/install clients` installs their drivers. Without the drivers these tests print
+//! `skipped:` and pass; `REQUIRE_FOREIGN_CLIENTS=1` makes them fail instead.
 
 mod dependency;
 mod dotnet;
@@ -122,9 +122,9 @@ async fn broker_with_objects() -> (Embedded, Broker) {
     (embedded, broker)
 }
 
-/// Where the smoke scripts lie.
+/// The folder of the smoke scripts.
 fn clients() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/clients")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/foreign/clients")
 }
 
 /// The folder the clients are installed in; says so when they are not.
@@ -132,13 +132,13 @@ pub(crate) fn installed() -> Option<PathBuf> {
     let chosen = std::env::var_os("SMOKE_CLIENTS_CACHE").map(PathBuf::from);
     let home = || PathBuf::from(std::env::var_os("HOME").unwrap_or_default());
     let cache = chosen.unwrap_or_else(|| home().join(".cache/tds-smoke-clients"));
-    if clients().join("run").exists() && cache.join("python/bin/python").exists() {
+    if cache.join("python/bin/python").exists() {
         return Some(cache);
     }
     assert!(
         std::env::var_os("REQUIRE_FOREIGN_CLIENTS").is_none(),
         "the clients are required, but not installed"
     );
-    println!("skipped: the clients of ../shared/clients are not there or not installed");
+    println!("skipped: the foreign clients are not installed; run `.ci/install clients`");
     None
 }

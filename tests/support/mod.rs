@@ -4,6 +4,8 @@
 //! [`Backend`]. The others need what no real server has: a clock that is moved, faults that are planned.
 
 mod named_server;
+#[cfg(unix)]
+mod unprivileged;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -12,6 +14,8 @@ use ssbroker_emulator::value::Timestamp;
 use ssbroker_emulator::{Clock, Emulator, ManualClock};
 
 pub(crate) use named_server::{NamedServer, OwnDatabase};
+#[cfg(unix)]
+pub(crate) use unprivileged::Unprivileged;
 
 /// A server under test.
 pub(crate) trait Backend: Send + Sync {

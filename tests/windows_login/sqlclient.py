@@ -1,6 +1,6 @@
 """Microsoft's own client (System.Data.SqlClient, under pythonnet) logs in as the account of its ticket.
 
-sqlclient.py CACHE CONNECTION_STRING: prints who the server says it is. CACHE is where ../shared/clients installs it.
+sqlclient.py CACHE CONNECTION_STRING: prints who the server says it is. CACHE is where `.ci/install clients` installs it.
 """
 import glob
 import json

@@ -422,9 +422,9 @@ fn received() -> Message {
 
 #[test]
 fn every_text_passes_microsofts_parser() {
-    let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/tools/tsql-check");
-    if !tool.exists() {
-        println!("skipped: {} is not there", tool.display());
+    let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/tsql-check");
+    if !Command::new(&tool).arg("--installed").status().is_ok_and(|status| status.success()) {
+        println!("skipped: Microsoft's parser is not installed; run `.ci/install parser`");
         return;
     }
     let script = every_text().join("\nGO\n");

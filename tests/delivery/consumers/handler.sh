@@ -1,5 +1,6 @@
 # The feed handler of the simulation. It behaves like handler.rs and appends "VERDICT LINE" to its output file.
 # Arguments: the run's directory, the prefix of the output file.
+# shellcheck shell=sh
 folder=$1
 output=$folder/$2$$
 
@@ -12,6 +13,7 @@ while IFS= read -r line; do
     id=${line#*'"id":'}
     id=${id%%,*}
     words=${line#*'<m>'}
+    # shellcheck disable=SC2086 # The body is split into its words.
     set -- ${words%%'</m>'*}
     name=$1 action=$2 reply=$3
 

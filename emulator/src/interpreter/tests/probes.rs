@@ -20,7 +20,7 @@ async fn probes_answer_as_a_server_would() {
     let mut failed = Vec::new();
     for file in ["probes.txt", "programs.txt"] {
         let Some(text) = probe_text(folder.join(file)) else {
-            eprintln!("skipped: no {file} beside the repository");
+            eprintln!("skipped: ../shared/data/tsql/{file} is missing");
             return;
         };
         for probe in text.split("\n### ").skip(1) {
@@ -53,7 +53,7 @@ const INCOMPLETE: &str = "me-rai-18 ";
 async fn measured_programs_answer_as_measured_or_are_refused() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data/tsql");
     let Some(text) = probe_text(folder.join("measured.txt")) else {
-        eprintln!("skipped: no measured.txt beside the repository");
+        eprintln!("skipped: ../shared/data/tsql/measured.txt is missing");
         return;
     };
     let wanted = std::env::var("SSBROKER_PROBE").unwrap_or_default();

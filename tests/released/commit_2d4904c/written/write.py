@@ -20,7 +20,7 @@ TABLES = ["attempts", "dead_letters", "retries", "runs", "leases"]
 
 
 def run(*arguments: str, stdin: str = "", status: int = 0) -> str:
-    ended = subprocess.run([PROGRAM, *arguments], input=stdin, capture_output=True, text=True)
+    ended = subprocess.run([PROGRAM, *arguments], input=stdin, capture_output=True, text=True, check=False)
     if ended.returncode != status:
         sys.exit(f"{arguments} exited with status {ended.returncode}: {ended.stdout}{ended.stderr}")
     return ended.stdout
@@ -35,7 +35,7 @@ def options(command: list[str]) -> list[str]:
     text = re.sub(r"\n {10,}", " ", run(*command, "-h"))
     name = " ".join(["ssbroker", *command])
     lines = [name]
-    for short, long, value, rest in re.findall(r"^ +(?:(-\w), )?(--[\w-]+)( <.*?>)?(.*)", text, re.M):
+    for short, long, value, rest in re.findall(r"^ +(?:(-\w), )?(--[\w-]+)( <.*?>)?(.*)", text, re.MULTILINE):
         if long not in ("--help", "--version"):
             words = [short, long, "VALUE" if value else ""]
             for label in ("default", "possible values"):
@@ -43,7 +43,7 @@ def options(command: list[str]) -> list[str]:
                 words += [f"{label.split()[-1]}={found[1].replace(', ', ',')}"] if found else []
             lines.append("  " + " ".join(filter(None, words)))
     listed = re.search(r"Commands:\n((?:  .*\n)+)", text)
-    for subcommand in re.findall(r"^  (\S+)", listed[1] if listed else "", re.M):
+    for subcommand in re.findall(r"^  (\S+)", listed[1] if listed else "", re.MULTILINE):
         lines += options([*command, subcommand]) if subcommand != "help" else []
     return lines
 
