@@ -1,0 +1,64 @@
+# The gate (.ci/run) and the slow checks (.ci/extended). See CONTRIBUTING.md.
+name: linux
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: linux-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  gate:
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    # Every check runs as root on Debian 12. The tests create namespaces, connect to ::1 and boot a system in /dev/shm.
+    container:
+      image: rust:1.95-bookworm
+      options: >-
+        --privileged --init
+        --sysctl net.ipv6.conf.all.disable_ipv6=0
+        --tmpfs /dev/shm:exec,dev,suid,size=4g
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 20
+      - name: Tools
+        run: |
+          rustup component add clippy rustfmt
+          apt-get update && apt-get install -y python3-venv
+      - run: .ci/run
+
+  extended:
+    name: ${{ matrix.check }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 120
+    strategy:
+      fail-fast: false
+      matrix:
+        check: [features, minimum-rust, licences, advisories, crates, optimised, manual]
+        include:
+          - { check: licences, tool: cargo-deny@0.19.0 }
+          - { check: advisories, tool: cargo-deny@0.19.0 }
+          - { check: manual, tool: mdbook@0.5.2 }
+    env:
+      CARGO_INCREMENTAL: 0
+    steps:
+      - uses: actions/checkout@v4
+      - name: Rust
+        run: rustup toolchain install 1.95 --profile minimal --component clippy && rustup default 1.95
+      - name: Minimum Rust version
+        if: matrix.check == 'minimum-rust'
+        run: rustup toolchain install "$(sed -n 's/^rust-version = "\(.*\)"/\1/p' Cargo.toml)" --profile minimal
+      - uses: taiki-e/install-action@v2
+        if: matrix.tool
+        with:
+          tool: ${{ matrix.tool }}
+      - run: .ci/extended ${{ matrix.check }}
