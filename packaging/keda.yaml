@@ -1,9 +1,12 @@
 # Handlers in pods of their own, from zero: KEDA starts the deployment `orders` when its queue has messages. It needs KEDA 2
 # in the cluster and no activator. docs/activator/kubernetes.md says more.
 #
-#   kubectl create secret generic ssbroker-scaler \
+# KEDA connects to the scaler from its own namespace, so the scaler's address has to include yours. Fill it in
+# when you apply the file:
+#
+#   kubectl create secret generic ssbroker-scaler --namespace shop \
 #     --from-literal=SSBROKER_CONNECTION='server=tcp:db1,1433;database=Orders;user id=scaler;password=...;encrypt=true'
-#   kubectl apply -f packaging/keda.yaml
+#   sed 's/${NAMESPACE}/shop/' packaging/keda.yaml | kubectl apply --namespace shop -f -
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -20,9 +23,12 @@ spec:
       labels:
         app: ssbroker-scaler
     spec:
+      automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: scaler
           image: ssbroker-activator:0.1.0
@@ -78,12 +84,23 @@ spec:
         app: orders
     spec:
       terminationGracePeriodSeconds: 60
+      automountServiceAccountToken: false
+      securityContext:
+        runAsNonRoot: true
+        # Use the user id of your image.
+        runAsUser: 10001
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: handler
           image: orders-handler:1.0.0
           envFrom:
             - secretRef:
                 name: orders-handler
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities:
+              drop: [ALL]
 ---
 apiVersion: keda.sh/v1alpha1
 kind: ScaledObject
@@ -99,6 +116,6 @@ spec:
   triggers:
     - type: external-push
       metadata:
-        scalerAddress: ssbroker-scaler.default.svc.cluster.local:9466
+        scalerAddress: ssbroker-scaler.${NAMESPACE}.svc:9466
         queue: dbo.OrderQueue
         messagesPerReplica: "10"

@@ -3,8 +3,8 @@
 #
 # First run sql/14-leases.sql in the database of the notification service; then:
 #
-#   kubectl create secret generic ssbroker-activator --from-literal=EA_PASSWORD=...
-#   kubectl apply -f packaging/kubernetes.yaml
+#   kubectl create secret generic ssbroker-activator --namespace shop --from-literal=EA_PASSWORD=...
+#   kubectl apply --namespace shop -f packaging/kubernetes.yaml
 #
 # Every key of the secret is a variable of the environment. What the configuration names as ${env:NAME} is for
 # the activator alone; the others reach the handlers.
@@ -65,10 +65,13 @@ spec:
                     app: ssbroker-activator
       # Above the longest stop_grace of an application.
       terminationGracePeriodSeconds: 90
+      automountServiceAccountToken: false
       securityContext:
         runAsNonRoot: true
         runAsUser: 10001
         fsGroup: 10001
+        seccompProfile:
+          type: RuntimeDefault
       containers:
         - name: activator
           image: ssbroker-activator:0.1.0
@@ -112,3 +115,16 @@ spec:
           emptyDir: {}
         - name: tmp
           emptyDir: {}
+---
+# Node drains evict one activator at a time, so that the other one can take over.
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: ssbroker-activator
+spec:
+  maxUnavailable: 1
+  # An activator that is not ready, for example while SQL Server is down, must not block a drain.
+  unhealthyPodEvictionPolicy: AlwaysAllow
+  selector:
+    matchLabels:
+      app: ssbroker-activator

@@ -5,6 +5,7 @@ Release: 1
 Summary: SQL Server Service Broker from outside the server
 License: MIT OR Apache-2.0
 Requires: /usr/sbin/useradd
+Recommends: ca-certificates
 # For Windows login.
 Suggests: krb5-libs
 

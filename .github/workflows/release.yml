@@ -1,5 +1,5 @@
-# Packages for a version that is tagged, attached to its release with their checksums. The oldest system that is built on decides
-# where the .deb and .rpm can be installed, see packaging/README.md.
+# For a version that is tagged: packages and an image for amd64 and arm64, and the Kubernetes manifests that name this image. The
+# oldest system that is built on decides where the .deb and .rpm can be installed, see packaging/README.md.
 name: release
 
 on:
@@ -7,25 +7,108 @@ on:
     tags: ["v*"]
 
 permissions:
-  contents: write
+  contents: read
+
+env:
+  # The manifests in packaging/ name this image, with the version as its tag.
+  IMAGE: ssbroker-activator
 
 jobs:
-  packages:
+  names:
     runs-on: ubuntu-22.04
+    timeout-minutes: 5
+    outputs:
+      image: ${{ steps.image.outputs.name }}
+    steps:
+      - uses: actions/checkout@v4
+      - name: The tag is the version
+        run: test "$GITHUB_REF_NAME" = "v$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)"
+      - id: image
+        name: The full name of the image
+        run: echo "name=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}/$IMAGE:${GITHUB_REF_NAME#v}" >>"$GITHUB_OUTPUT"
+
+  packages:
+    needs: names
+    strategy:
+      matrix:
+        include:
+          - { architecture: amd64, runner: ubuntu-22.04 }
+          - { architecture: arm64, runner: ubuntu-22.04-arm }
+    runs-on: ${{ matrix.runner }}
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - name: Rust
         run: rustup toolchain install stable --profile minimal && rustup default stable
-      - name: The tag is the version
-        run: test "$GITHUB_REF_NAME" = "v$(sed -n 's/^version = "\(.*\)"/\1/p' Cargo.toml | head -n 1)"
       - name: Tools
         run: sudo apt-get update && sudo apt-get install -y dpkg-dev rpm
       - name: Packages
         run: packaging/build deb rpm tarball
       - name: They install, and lead to a handled message
         run: sudo packaging/test/run
-      - name: Attach them
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages-${{ matrix.architecture }}
+          path: target/packages/ssbroker*
+
+  images:
+    needs: names
+    strategy:
+      matrix:
+        include:
+          - { architecture: amd64, runner: ubuntu-22.04 }
+          - { architecture: arm64, runner: ubuntu-22.04-arm }
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 60
+    permissions:
+      contents: read
+      packages: write
+    env:
+      NAME: ${{ needs.names.outputs.image }}-${{ matrix.architecture }}
+    steps:
+      - uses: actions/checkout@v4
+      - name: Build the image
+        run: docker build --file packaging/Containerfile --tag "$NAME" .
+      - name: It has CA certificates and handles messages
+        run: |
+          docker run --rm --entrypoint test "$NAME" -s /etc/ssl/certs/ca-certificates.crt
+          docker run --rm --entrypoint ssbroker "$NAME" demo
+      - name: Push it
         env:
           GH_TOKEN: ${{ github.token }}
-        run: gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes target/packages/*
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          docker push "$NAME"
+
+  publish:
+    needs: [names, packages, images]
+    runs-on: ubuntu-22.04
+    timeout-minutes: 15
+    permissions:
+      contents: write
+      packages: write
+    env:
+      GH_TOKEN: ${{ github.token }}
+      NAME: ${{ needs.names.outputs.image }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/download-artifact@v4
+        with:
+          pattern: packages-*
+          merge-multiple: true
+          path: release
+      - name: One image name for both architectures
+        run: |
+          docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
+          docker buildx imagetools create --tag "$NAME" "$NAME-amd64" "$NAME-arm64"
+      - name: Manifests with the full name of the image
+        run: |
+          for manifest in packaging/*.yaml; do
+            sed "s|image: $IMAGE:.*|image: $NAME|" "$manifest" >"release/${manifest##*/}"
+          done
+      - name: Attach everything, with checksums
+        working-directory: release
+        run: |
+          checksums=$(sha256sum -- *)
+          echo "$checksums" >SHA256SUMS
+          gh release create "$GITHUB_REF_NAME" --verify-tag --generate-notes ./*

@@ -11,6 +11,15 @@ groups:
           summary: No activator can be measured.
           description: No handler is started for new messages. See whether the service runs and its address for metrics is reached.
 
+      # Fires when there are fewer standbys than active activators, so several pairs can share a job.
+      - alert: ActivatorWithoutStandby
+        expr: count by (job, namespace) (ssbroker_activator_pair_active) < clamp_min(2 * sum by (job, namespace) (ssbroker_activator_pair_active), 2)
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "An active/standby pair of {{ $labels.job }} has lost one of its two activators."
+          description: Nothing takes over if the remaining activator fails. Check why the second service or pod is down.
+
       - alert: ActivatorNotListening
         expr: ssbroker_activator_listener_up == 0
         for: 2m

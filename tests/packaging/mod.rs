@@ -1,6 +1,8 @@
 //! What packages and images are made from: every file they name is there, and the configurations they hold can be used.
 //! `packaging/test/run` installs the packages themselves.
 
+mod cluster;
+
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
