@@ -38,16 +38,23 @@ IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_sent_messages_sent' A
         OBJECT_ID(N'ssbroker.sent_messages'))
     CREATE INDEX [ix_sent_messages_sent] ON [ssbroker].[sent_messages] (sent);
 GO
--- sys.transmission_queue shows its rows to members of db_owner only. These procedures run as their owner, and lend that
--- view for one conversation to whoever is granted EXECUTE.
-IF OBJECT_ID(N'ssbroker.pending_messages', N'P') IS NULL
-    EXEC (N'CREATE PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifier, @after bigint WITH EXECUTE AS OWNER AS
+-- sys.transmission_queue shows its rows to members of db_owner only, and looks empty to everybody else. These procedures
+-- run as dbo, and show that view for one conversation to whoever is granted EXECUTE. They fail rather than report that
+-- nothing is pending. Procedures of earlier versions are altered, which keeps the permissions granted on them.
+IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
+    THROW 50000, N'The procedures of sql/07-sending.sql execute as dbo. Run that script as a member of db_owner.', 1;
+DECLARE @verb nvarchar(6), @check nvarchar(300) = N'
+    IF ISNULL(IS_MEMBER(N''db_owner''), 0) = 0
+        THROW 50000, N''This procedure cannot see sys.transmission_queue. Run sql/07-sending.sql again.'', 1;';
+SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.pending_messages', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
+EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifier, @after bigint
+    WITH EXECUTE AS ''dbo'' AS' + @check + N'
     SELECT TOP (100) message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
     WHERE conversation_handle = @handle AND message_sequence_number > @after AND is_conversation_error = 0
         AND is_end_of_dialog = 0
     ORDER BY message_sequence_number;');
-IF OBJECT_ID(N'ssbroker.count_pending', N'P') IS NULL
-    EXEC (N'CREATE PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, @pending bigint OUTPUT
-    WITH EXECUTE AS OWNER AS
+SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.count_pending', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
+EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, @pending bigint OUTPUT
+    WITH EXECUTE AS ''dbo'' AS' + @check + N'
     SELECT @pending = COUNT_BIG(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle;');
 GO

@@ -221,6 +221,12 @@ pub trait LoginHandler: Send + Sync + 'static {
         sink: &mut dyn ResultSink,
     ) -> impl Future<Output = Result<Self::Session, SqlError>> + Send;
 
+    /// The fault that takes the place of this login: an error, a redirect, or else a cut connection.
+    fn planned_fault(&self, request: &LoginRequest) -> impl Future<Output = Option<crate::Fault>> + Send {
+        let _ = request;
+        async { None }
+    }
+
     /// The keys that tickets of Windows accounts are checked with; `None` is the keytab that Kerberos'
     /// library finds by itself (`KRB5_KTNAME`).
     fn keytab(&self) -> Option<Keytab> {

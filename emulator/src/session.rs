@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::engine::{Activity, LoginId, LoginInfo, SessionId};
 use crate::error::SqlError;
+use crate::faults::{Fault, Occasion, Point};
 use crate::instance::Instance;
 use crate::interpreter::{Execution, SessionState, database_context, database_name};
 use crate::output::{Change, Event, ResultSink};
@@ -65,7 +66,8 @@ impl Logins {
     ) -> Result<Session, SqlError> {
         let database = Some(request.database).filter(|name| !name.is_empty());
         let info = LoginInfo { login, database, host: request.host, application: request.application };
-        let session = Session::open(&self.instance, &info)?;
+        let mut session = Session::open(&self.instance, &info)?;
+        session.state.replica = Some(self.instance.faults().replicas().reached());
         let database = session.database();
         sink.emit(Event::Change(Change::Database { old: "master".to_owned(), new: database.clone() }));
         sink.emit(Event::Info(database_context(&database)));
@@ -79,6 +81,21 @@ impl LoginHandler for Logins {
     async fn login(&self, request: LoginRequest, sink: &mut dyn ResultSink) -> Result<Session, SqlError> {
         let login = self.instance.call(|core| core.verify_login(&request.user, &request.password))?;
         self.open(login, request, sink)
+    }
+
+    async fn planned_fault(&self, request: &LoginRequest) -> Option<Fault> {
+        let LoginRequest { user, database, application, .. } = request;
+        let occasion = Occasion { point: Point::Login, text: database, login: user, application };
+        match self.instance.faults().strike(&occasion)? {
+            Fault::Delay(by) | Fault::DelayAnswer(by) => {
+                let clock = self.instance.clock();
+                clock.sleep_until(clock.now().plus(by)).await;
+                None
+            }
+            Fault::LoseAnswer => std::future::pending().await,
+            Fault::Deadlock => Some(Fault::Error(SqlError::unsupported("a deadlock of a login"))),
+            fault => Some(fault),
+        }
     }
 
     fn keytab(&self) -> Option<Keytab> {

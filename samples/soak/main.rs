@@ -64,6 +64,14 @@ const SOAKS: &[Soak] = &[
         tries: "a receiver is back within a second of its server",
         run: |budget| Box::pin(soaks::reconnect::run(budget, Duration::from_secs(30))),
     },
+    Soak {
+        name: "l12-failover",
+        tries: "failovers lose nothing and end no sender, worker or feed; sending resumes within two seconds",
+        run: |budget| {
+            let (pace, limit) = (Duration::from_secs(1), Duration::from_secs(2));
+            Box::pin(async move { soaks::failover::run(budget, &beside("ssbroker")?, pace, limit).await })
+        },
+    },
 ];
 
 #[tokio::main]

@@ -190,7 +190,7 @@ impl Message {
     }
 }
 
-async fn read_message(socket: &mut TcpStream) -> Option<Message> {
+pub(crate) async fn read_message(socket: &mut TcpStream) -> Option<Message> {
     let mut content = Vec::new();
     loop {
         let mut header = [0; 8];

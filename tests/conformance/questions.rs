@@ -45,6 +45,11 @@ questions! {
     "XACT_STATE() after errors of SEND" => state_after_errors;
     "group of a receiver whose connection died" => dead_receiver;
     "CAST(message_body AS xml) of UTF-16 without a byte order mark" => body_as_xml;
+    "message committed before an error of class 20" => commit_before_a_fatal_error;
+    "classes of the errors 40020, 40143, 40166, 40197 and 40540" => classes_of_reconfiguration;
+    "SEND and RECEIVE TOP (0) in a read-only database" => read_only_database;
+    "language of transmission_status in a German session" => language_of_status;
+    "transmission queue seen as dbo and as another schema owner" => pending_seen_by_modules;
 }
 
 /// Runs statements and answers the first column of the last row, or the error.
@@ -232,6 +237,80 @@ async fn body_as_xml(fixture: &Fixture) -> String {
     fixture.until("the message has come", || async { !fixture.look("qb_#").await.is_empty() }).await;
     let sql = "SELECT CAST(CAST(message_body AS xml) AS nvarchar(max)) FROM [qb_#]";
     outcome(&fixture.session().await, sql).await
+}
+
+/// The client assumes that an error which ends the session can follow a durable commit. No test can make Azure
+/// raise 40197 at that moment, so this raises another error of that class.
+async fn commit_before_a_fatal_error(fixture: &Fixture) -> String {
+    let handle = fixture.begin().await;
+    let sql = format!(
+        "DECLARE @h uniqueidentifier = '{handle}'; BEGIN TRANSACTION; SEND ON CONVERSATION @h (0x01); COMMIT;
+         RAISERROR (N'fatal', 20, 1) WITH LOG"
+    );
+    let answer = outcome(&fixture.session().await, &sql).await;
+    format!("{answer}; received: {}", fixture.wait("qb_#").await.len())
+}
+
+/// Below class 20 a TRY block catches them, and the client discards the connection by itself.
+async fn classes_of_reconfiguration(fixture: &Fixture) -> String {
+    let mut classes = Vec::new();
+    for number in [40020, 40143, 40166, 40197, 40540] {
+        let sql = format!(
+            "SELECT CAST(severity AS nvarchar(9)) FROM sys.messages WHERE message_id = {number} AND language_id = 1033"
+        );
+        classes.push(outcome(fixture, &sql).await);
+    }
+    classes.join(", ")
+}
+
+/// The client assumes that both fail with 3906, as on a readable secondary.
+async fn read_only_database(fixture: &Fixture) -> String {
+    let handle = fixture.begin().await;
+    let set = |option| format!("ALTER DATABASE CURRENT SET {option} WITH ROLLBACK IMMEDIATE");
+    if let Err(error) = fixture.attempt(&set("READ_ONLY"), &[]).await {
+        return format!("the option: error {}", error.number);
+    }
+    let send = format!("DECLARE @h uniqueidentifier = '{handle}'; SEND ON CONVERSATION @h (0x01)");
+    let sent = outcome(fixture, &send).await;
+    let received = outcome(fixture, "RECEIVE TOP (0) service_name FROM [qb_#]").await;
+    fixture.run(&set("READ_WRITE"), &[]).await;
+    format!("{sent}, {received}")
+}
+
+const SEND_NOWHERE: &str =
+    "DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE [a_#] TO SERVICE N'nowhere_#'
+    WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h (0x01)";
+
+/// `doctor` assumes that the text follows the language of the session that reads it.
+async fn language_of_status(fixture: &Fixture) -> String {
+    fixture.run(SEND_NOWHERE, &[]).await;
+    let status = "SELECT transmission_status FROM sys.transmission_queue";
+    fixture.until("the status is known", || async { !outcome(fixture, status).await.is_empty() }).await;
+    let session = fixture.session().await;
+    if let Err(error) = session.attempt("SET LANGUAGE Deutsch", &[]).await {
+        return format!("the language: error {}", error.number);
+    }
+    let german = outcome(&session, &format!("SET LANGUAGE Deutsch; {status}")).await;
+    let english = outcome(&session, &format!("SET LANGUAGE us_english; {status}")).await;
+    if german == english { "the same as in English" } else { "translated" }.to_owned()
+}
+
+/// The procedures of `sql/07-sending.sql` rely on the first, and fail in the second case.
+async fn pending_seen_by_modules(fixture: &Fixture) -> String {
+    fixture.run(SEND_NOWHERE, &[]).await;
+    fixture
+        .run("CREATE USER [u_#] WITHOUT LOGIN; EXEC (N'CREATE SCHEMA [s_#] AUTHORIZATION [u_#]')", &[])
+        .await;
+    let mut seen = Vec::new();
+    for user in ["''dbo''", "OWNER"] {
+        let sql = format!(
+            "EXEC (N'CREATE PROCEDURE [s_#].pending WITH EXECUTE AS {user} AS
+                 SELECT CONCAT(COUNT(*), N'' with IS_MEMBER '', IS_MEMBER(N''db_owner'')) FROM sys.transmission_queue');
+             EXEC [s_#].pending; DROP PROCEDURE [s_#].pending"
+        );
+        seen.push(outcome(fixture, &sql).await);
+    }
+    seen.join(", ")
 }
 
 /// All answers of a server, one line each.

@@ -44,6 +44,8 @@ pub(super) async fn inject(run: &mut Run, fault: Fault) {
             }
             run.start_consumers();
         }
+        // Half of the failovers leave idle connections on a read-only replica.
+        Fault::FailOver if world.scenario.orders.len() % 2 == 1 => faults.fail_over_leaving_secondary(),
         Fault::FailOver => faults.fail_over(),
         Fault::CutCommit { nth, committed } => {
             let cut = if committed {

@@ -17,6 +17,7 @@
 
 mod gate;
 mod plan;
+mod replicas;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -24,6 +25,7 @@ use std::time::Duration;
 pub(crate) use gate::Gate;
 pub use plan::{Fault, PlannedFault, Trigger};
 pub(crate) use plan::{FaultPlan, Occasion, Point};
+pub(crate) use replicas::Replica;
 
 use crate::engine::EventFault;
 use crate::error::SqlError;
@@ -47,8 +49,10 @@ impl Faults {
         self.instance.faults().add(trigger, fault)
     }
 
-    /// Forgets everything planned that has not struck, and lets acknowledgements come that were withheld.
+    /// Forgets everything planned that has not struck, lets acknowledgements come that were withheld, and sends
+    /// logins to the primary.
     pub fn clear(&self) {
+        self.send_logins_to_secondary(false);
         self.instance.faults().clear();
         let now = self.instance.clock().now();
         self.instance.call(|core| {
@@ -88,6 +92,20 @@ impl Faults {
         self.fail_over();
         let now = self.instance.clock().now();
         self.instance.call(|core| core.renew_broker(database, now))
+    }
+
+    /// Fails over as an availability group with a readable secondary does. Sessions with an open transaction are
+    /// ended and rolled back. The others stay connected to the old primary, where they can read, and get error
+    /// 3906 for SEND, RECEIVE and every other write. New connections reach the new primary.
+    pub fn fail_over_leaving_secondary(&self) {
+        self.instance.faults().replicas().fail_over();
+        let now = self.instance.clock().now();
+        self.instance.call(|core| core.kill_transactions(now));
+    }
+
+    /// While this is on, new connections reach a read-only secondary, as they do through a stale DNS entry.
+    pub fn send_logins_to_secondary(&self, on: bool) {
+        self.instance.faults().replicas().send_logins_to_secondary(on);
     }
 
     /// Switches a queue off (`STATUS = OFF`), whoever uses it.

@@ -7,9 +7,10 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use super::replicas::Replicas;
 use crate::error::SqlError;
 
-/// What happens when a trigger fires. "It" is the statement, request or commit.
+/// What happens when a trigger fires. "It" is the statement, request, commit or login.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub enum Fault {
@@ -27,6 +28,13 @@ pub enum Fault {
     Deadlock,
     /// It fails with this error, without having been done.
     Error(SqlError),
+    /// A login is sent on to this server, as a gateway or the listener of an availability group does.
+    Redirect {
+        /// A host name or address, or `host\instance`.
+        server: String,
+        /// Its port.
+        port: u16,
+    },
 }
 
 impl Fault {
@@ -45,6 +53,8 @@ pub(crate) enum Point {
     Request,
     /// The end of an explicit transaction by COMMIT, whoever asks for it.
     Commit,
+    /// A login over the wire, before its credentials are checked.
+    Login,
 }
 
 /// Something that a fault may strike at.
@@ -76,6 +86,12 @@ impl Trigger {
     /// A commit of an explicit transaction: COMMIT, or a client's transaction request. Its text is `COMMIT`.
     pub fn commit() -> Trigger {
         Trigger::at(Point::Commit)
+    }
+
+    /// A login, before its credentials are checked. Its text is the database that it asks for. A cut or a lost
+    /// answer opens no session, and [`Fault::Deadlock`] does not apply.
+    pub fn login() -> Trigger {
+        Trigger::at(Point::Login)
     }
 
     /// A request of a client. The text of a remote call is the procedure's name and, for `sp_executesql` and
@@ -170,6 +186,7 @@ impl PlannedFault {
 pub(crate) struct FaultPlan {
     planned: Mutex<Vec<Planned>>,
     any: AtomicBool,
+    replicas: Replicas,
 }
 
 #[derive(Debug)]
@@ -184,6 +201,11 @@ impl FaultPlan {
     /// Whether anything is planned, so that occasions are worth describing.
     pub(crate) fn is_empty(&self) -> bool {
         !self.any.load(Ordering::Acquire)
+    }
+
+    /// Which sessions are connected to an old primary.
+    pub(crate) fn replicas(&self) -> &Replicas {
+        &self.replicas
     }
 
     /// Plans a fault.

@@ -16,6 +16,7 @@ use super::token_login;
 use super::transport::Transport;
 use super::windows;
 use crate::error::SqlError;
+use crate::faults::Fault;
 use crate::output::Event;
 use crate::request::LoginHandler;
 use crate::tds::buffer::OutputBuffer;
@@ -168,6 +169,9 @@ where
         (None, None) => Proof::Password,
     };
     let mut reply = reply_sink(&mut transport, options, closed, DEFAULT_PACKET_SIZE);
+    if let Some(fault) = logins.planned_fault(&login.request).await {
+        return answer_with_fault(reply, &login, fault).await;
+    }
     let opened = match proof {
         Proof::Password => logins.login(login.request.clone(), &mut reply).await,
         Proof::AccessToken(token) => logins.login_with_token(&token, login.request.clone(), &mut reply).await,
@@ -186,6 +190,25 @@ where
     reply.end().await?;
     count(&options.counters.logins);
     Ok(Some(LoggedIn { transport, session, packet_size }))
+}
+
+/// Ends a login that a planned fault has struck.
+async fn answer_with_fault<T, W: AsyncWrite + Unpin>(
+    mut reply: ReplySink<W>,
+    login: &Login,
+    fault: Fault,
+) -> Result<Option<T>, ReadError> {
+    match fault {
+        Fault::Error(error) => return refuse(reply, error).await,
+        Fault::Redirect { server, port } => {
+            acknowledge(&mut reply, login, DEFAULT_PACKET_SIZE);
+            EnvChange::Routing(server, port).write(reply.encoder().buffer().tail());
+            reply.end().await?;
+            reply.shutdown().await?;
+        }
+        _ => {}
+    }
+    Ok(None)
 }
 
 /// Tells why the login is refused: an ERROR, and a DONE with the error bit.

@@ -4,6 +4,7 @@
 
 pub(crate) mod commands;
 pub(crate) mod drops;
+pub(crate) mod failover;
 pub(crate) mod leaks;
 pub(crate) mod limits;
 pub(crate) mod pair;

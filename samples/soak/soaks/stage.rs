@@ -8,7 +8,7 @@ use ssbroker_emulator::Emulator;
 /// The names of the objects.
 pub(crate) const REQUEST: &str = "//soak/request";
 pub(crate) const LAST: &str = "//soak/last";
-const CONTRACT: &str = "//soak/contract";
+pub(crate) const CONTRACT: &str = "//soak/contract";
 
 const OBJECTS: &str = "CREATE MESSAGE TYPE [//soak/request] VALIDATION = NONE;
     CREATE MESSAGE TYPE [//soak/last] VALIDATION = EMPTY;

@@ -143,7 +143,8 @@ impl Broker {
         }
         let answer = session.batch(sql).await;
         if session.is_clean() {
-            session.rollback_if_open().await?;
+            // The batch has run by now, so a lost connection must not invite the caller to repeat it.
+            session.rollback_if_open().await.map_err(Error::into_commit_outcome)?;
         }
         answer.map_err(Error::into_commit_outcome)
     }

@@ -3,6 +3,7 @@
 //! `options` reads connection strings, `session` holds one connection and is the only folder that speaks to
 //! the driver, `session_pool` lends sessions. Nothing here knows dialogs, queues or messages.
 
+mod disruptions;
 mod instance;
 mod options;
 mod session;

@@ -1,8 +1,8 @@
 //! The pool of connections for short work, and dedicated connections for receivers.
 //!
 //! A session that is not clean, has a transaction open, or may have had its settings
-//! changed is discarded when it comes back. Nothing here knows what the
-//! sessions are used for.
+//! changed is discarded when it comes back. After a failover all older sessions are discarded. Nothing here
+//! knows what the sessions are used for.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -11,6 +11,7 @@ use bb8::{ManageConnection, PooledConnection, RunError};
 use tokio::sync::watch;
 use uuid::Uuid;
 
+use super::disruptions::Disruptions;
 use super::options::BrokerOptions;
 use super::session::{RequestCounter, Session};
 use crate::client::error::{Error, ErrorKind, Result};
@@ -43,6 +44,7 @@ impl SessionPool {
             requests: RequestCounter::default(),
             report: Arc::new(report),
             last_error: Arc::default(),
+            disruptions: Disruptions::default(),
         };
         let options = &manager.options;
         let sessions = bb8::Pool::builder()
@@ -66,8 +68,8 @@ impl SessionPool {
 
     /// Lends a session, waiting up to the acquire timeout for a free or new one.
     ///
-    /// Attempts to connect are repeated with growing pauses while the network is at fault; a refused login or
-    /// certificate fails at once. Dropping the future gives up the place in the queue and nothing else.
+    /// Attempts to connect are repeated with growing pauses while their error is retryable; a wrong password or
+    /// an untrusted certificate fails at once. Dropping the future gives up the place in the queue and nothing else.
     pub(crate) async fn get(&self) -> Result<PooledSession> {
         let mut failures = self.failures.clone();
         failures.mark_unchanged();
@@ -83,7 +85,7 @@ impl SessionPool {
 
     /// A session of one's own, outside the pool. One attempt.
     pub(crate) async fn dedicated(&self) -> Result<Session> {
-        Session::connect(&self.manager.options, self.manager.requests.clone()).await
+        self.manager.open().await
     }
 
     /// The options of all sessions.
@@ -141,9 +143,17 @@ pub(crate) struct SessionManager {
     requests: RequestCounter,
     report: Arc<watch::Sender<Option<Error>>>,
     last_error: Arc<Mutex<Option<Error>>>,
+    disruptions: Disruptions,
 }
 
 impl SessionManager {
+    /// One attempt to connect.
+    async fn open(&self) -> Result<Session> {
+        let mut session = Session::connect(&self.options, self.requests.clone()).await?;
+        session.report_to(&self.disruptions);
+        Ok(session)
+    }
+
     /// Answers the error before. The lock is held for one exchange; what a panicking thread left is still a
     /// whole value.
     fn note_error(&self, error: Option<Error>) -> Option<Error> {
@@ -168,7 +178,11 @@ impl ManageConnection for SessionManager {
     }
 
     async fn is_valid(&self, session: &mut Session) -> Result<()> {
-        if session.last_used().elapsed() < CHECK_AFTER_IDLE {
+        if self.disruptions.has_failed_over_since(session.opened()) {
+            return Err(Error::new(ErrorKind::Failover, "the connection was opened before a failover"));
+        }
+        let used = session.last_used();
+        if used.elapsed() < CHECK_AFTER_IDLE && !self.disruptions.has_lost_one_since(used) {
             return Ok(());
         }
         match tokio::time::timeout(CHECK_TIMEOUT, session.batch(statements::SESSION_CHECK)).await {
@@ -182,7 +196,7 @@ impl ManageConnection for SessionManager {
     }
 }
 
-/// Repeats attempts while they fail for reasons of the network, up to the acquire timeout and the number of
+/// Repeats attempts while their error is retryable, up to the acquire timeout and the number of
 /// retries.
 async fn connect_patiently(manager: &SessionManager) -> Result<Session> {
     let options = &manager.options;
@@ -190,7 +204,7 @@ async fn connect_patiently(manager: &SessionManager) -> Result<Session> {
     let backoff = Backoff::reconnect();
     let mut attempt = 0;
     loop {
-        let error = match Session::connect(&manager.options, manager.requests.clone()).await {
+        let error = match manager.open().await {
             Ok(session) => {
                 if manager.note_error(None).is_some() {
                     tracing::info!("connections can be made again");

@@ -215,7 +215,7 @@ async fn send_chunk(
         .run(&statement)
         .instrument(span)
         .await
-        .and_then(|response| outcome::decode(chunk.len(), response));
+        .and_then(|response| read_answer(connection, scope, chunk.len(), response));
     let answered = match scope {
         Scope::Own => answered.map_err(Error::into_commit_outcome),
         Scope::Joined | Scope::Guest => answered,
@@ -227,6 +227,25 @@ async fn send_chunk(
         Opening::Existing(conversation) => error.during(format!("sending on {conversation}")),
         Opening::Begin(spec) => beginning(spec, error),
     })
+}
+
+/// Reads the answer of a request that sent `count` messages, and gives the connection up if a SEND has caught a
+/// failover error. An open transaction is lost with the connection, so that error then fails the whole request.
+pub(crate) fn read_answer(
+    connection: &mut impl Connection,
+    scope: Scope,
+    count: usize,
+    response: Response,
+) -> Result<SendAnswer> {
+    let answer = outcome::decode(count, response)?;
+    let mut errors = answer.outcomes.iter().filter_map(SendOutcome::error);
+    if let Some(error) = errors.find(|error| error.is_connection_lost()) {
+        connection.discard(error);
+        if scope != Scope::Own {
+            return Err(error.clone());
+        }
+    }
+    Ok(answer)
 }
 
 fn bytes_of(messages: &[&OutgoingMessage]) -> usize {

@@ -19,7 +19,8 @@ pub enum ErrorKind {
     PoolExhausted,
     /// A deadline of ours passed. The connection is given up, so that what was not committed is rolled back.
     Timeout,
-    /// The connection broke or a deadline passed while a commit was on its way: it may have happened or not.
+    /// The connection broke, the server ended the session or a deadline passed while a commit was on its way:
+    /// it may have happened or not.
     CommitUnknown,
     /// The conversation ended, failed or never existed: begin another one.
     DialogOver,

@@ -3,6 +3,7 @@
 //! Callers match on [`ErrorKind`] or ask the questions they really have (`is_retryable`, `dialog_is_over`,
 //! ...). The driver's errors are translated in `session`; nothing here names the driver.
 
+mod failover;
 mod kind;
 mod missing_table;
 pub mod server_codes;
@@ -41,6 +42,8 @@ struct Inner {
     conversation: Option<ConversationHandle>,
     body: Option<Body>,
     cause: Option<Arc<dyn StdError + Send + Sync>>,
+    /// Whether an attempt to connect failed for a reason that may pass.
+    may_connect_later: bool,
 }
 
 impl Error {
@@ -57,7 +60,16 @@ impl Error {
     }
 
     fn of(kind: ErrorKind, text: String, server: Option<ServerError>) -> Self {
-        Self { inner: Box::new(Inner { kind, text, server, conversation: None, body: None, cause: None }) }
+        let inner = Inner {
+            kind,
+            text,
+            server,
+            conversation: None,
+            body: None,
+            cause: None,
+            may_connect_later: false,
+        };
+        Self { inner: Box::new(inner) }
     }
 
     /// A failure of the caller's own handler, kept as the cause.
@@ -109,15 +121,6 @@ impl Error {
         self
     }
 
-    /// What a failed commit means: when the answer was lost, nobody knows whether it happened.
-    pub(crate) fn into_commit_outcome(mut self) -> Self {
-        if matches!(self.kind(), ErrorKind::ConnectionLost | ErrorKind::Timeout | ErrorKind::Protocol) {
-            self.inner.kind = ErrorKind::CommitUnknown;
-            return self.during("the outcome of the commit is unknown");
-        }
-        self
-    }
-
     /// The kind.
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
@@ -157,15 +160,18 @@ impl Error {
         self.inner.cause.as_deref().and_then(|cause| cause.downcast_ref())
     }
 
-    /// What to do about it, for numbers in the catalogue.
+    /// What to do about it, for numbers in the catalogue. `None` for an unknown commit outcome, where only the
+    /// caller knows whether repeating is safe.
     #[must_use]
     pub fn advice(&self) -> Option<Advice> {
-        self.server_number().and_then(server_codes::lookup).map(|code| code.advice)
+        let code = self.server_number().and_then(server_codes::lookup)?;
+        (self.kind() != ErrorKind::CommitUnknown).then_some(code.advice)
     }
 
     /// Whether doing the same thing again, in a new transaction, may succeed.
     ///
-    /// An unknown commit is not retryable: that would do it twice.
+    /// An unknown commit is not retryable: that would do it twice. A failed attempt to connect is, unless the
+    /// password, the account, the certificate or the options are at fault.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(
@@ -177,6 +183,7 @@ impl Error {
                 | ErrorKind::Connect
                 | ErrorKind::Failover
         ) || self.advice() == Some(Advice::Retry)
+            || self.inner.may_connect_later
     }
 
     /// Whether the connection is gone or of no use any more, including when a commit was on its way.
@@ -184,12 +191,9 @@ impl Error {
     pub fn is_connection_lost(&self) -> bool {
         matches!(
             self.kind(),
-            ErrorKind::ConnectionLost
-                | ErrorKind::Timeout
-                | ErrorKind::CommitUnknown
-                | ErrorKind::Protocol
-                | ErrorKind::Failover
-        )
+            ErrorKind::ConnectionLost | ErrorKind::Timeout | ErrorKind::CommitUnknown | ErrorKind::Protocol
+        ) || self.is_failover()
+            || self.server().is_some_and(ServerError::ends_connection)
     }
 
     /// Whether the server cannot be reached, trusted or logged in to, or the connection to it was lost.
@@ -223,7 +227,11 @@ impl fmt::Display for Error {
             return f.write_str(&explanation);
         }
         match server_codes::lookup(server.number) {
-            Some(code) => write!(f, "server error {}: {}; {}", code.number, code.meaning, code.advice.text()),
+            Some(code) => {
+                let advice =
+                    self.advice().map_or("check whether it took effect before repeating it", Advice::text);
+                write!(f, "server error {}: {}; {advice}", code.number, code.meaning)
+            }
             None => write!(f, "server error {}", server.number),
         }
     }
@@ -271,7 +279,8 @@ mod tests {
             assert_eq!(error.queue_is_disabled(), code.advice == Advice::StopQueue, "{code:?}");
             let again = matches!(code.advice, Advice::Retry | Advice::Reconnect);
             assert_eq!(error.is_retryable(), again, "{code:?}");
-            let gone = matches!(code.kind, ErrorKind::ConnectionLost | ErrorKind::Failover);
+            let gone = matches!(code.kind, ErrorKind::ConnectionLost | ErrorKind::Failover)
+                || [40020, 40143, 40166, 40197, 40540].contains(&code.number);
             assert_eq!(error.is_connection_lost(), gone, "{code:?}");
             assert_eq!(error.server_number(), Some(code.number));
         }

@@ -223,14 +223,17 @@ catalogue! {
     READPAST_NOT_ALLOWED = 650, Statement, FixCall,
         "READPAST is used at an isolation level that cannot skip rows";
     OUT_OF_MEMORY = 701, Transient, Retry, "not enough memory";
+    DATABASE_NOT_STARTED = 904, Transient, Retry, "the server is starting or shutting down";
     DATABASE_NOT_FOUND = 911, ObjectMissing, FixSetup, "database not found";
     DATABASE_ACCESS_DENIED = 916, PermissionDenied, FixGrant, "the login has no user in the database";
+    DATABASE_NOT_RECOVERED = 921, Transient, Retry, "the database has not been recovered yet";
     DATABASE_RECOVERING = 922, Transient, Retry, "the database is being recovered";
     DATABASE_IN_SINGLE_USER_MODE = 924, LoginFailed, Retry,
         "the database is in single-user mode and somebody is in it";
     DATABASE_RESTORING = 927, Transient, Retry, "the database is being restored";
     DATABASE_OFFLINE = 942, LoginFailed, FixSetup, "the database is offline";
     DATABASE_IN_TRANSITION = 952, Transient, Retry, "the database is changing its state";
+    DATABASE_IS_MIRROR = 954, Transient, Retry, "the database is a mirror and cannot be opened";
     DATABASE_NOT_JOINED = 976, Failover, Reconnect,
         "the database takes part in an availability group and cannot be read here";
     SECONDARY_NEEDS_READ_INTENT = 978, Failover, Reconnect,
@@ -239,6 +242,7 @@ catalogue! {
     SECONDARY_NOT_READABLE = 982, Failover, Reconnect, "no readable secondary replica is available";
     REPLICA_ROLE_IN_TRANSITION = 983, Failover, Reconnect,
         "the replica is neither primary nor secondary at the moment";
+    REPLICA_LACKS_QUORUM = 988, Transient, Retry, "the availability group has no quorum";
     LENGTH_INVALID = 1001, Statement, FixCall, "a length or precision is not valid";
     NUMBER_TOO_LONG = 1007, Statement, FixCall, "a number has too many digits";
     ORDER_BY_VARIABLE = 1008, Statement, FixCall, "ORDER BY names a variable";
@@ -365,6 +369,7 @@ catalogue! {
     DATABASE_UNAVAILABLE = 4060, LoginFailed, Retry,
         "the database cannot be opened by this login: it is not recovered yet, or its name is wrong, or the \
          login has no user in it";
+    DEFAULT_DATABASE_UNAVAILABLE = 4064, LoginFailed, Retry, "the login's default database cannot be opened";
     IDENTIFIER_UNBOUND = 4104, Statement, FixCall, "a qualified name is bound to nothing";
     WINDOW_MISPLACED = 4108, Statement, FixCall, "a window function stands outside select list and ORDER BY";
     WINDOW_NESTED = 4109, Statement, FixCall, "a window function stands inside another one or an aggregate";
@@ -803,6 +808,7 @@ catalogue! {
     CURSOR_VARIABLE_MISPLACED = 16_949, Statement, FixCall, "a cursor variable stands where a value belongs";
     CURSOR_VARIABLE_EMPTY = 16_950, Statement, FixCall, "a cursor variable has no cursor";
     SERVER_SHUTDOWN = 17142, ConnectionLost, Retry, "the server is paused or shutting down";
+    SERVER_NOT_READY = 17187, LoginFailed, Retry, "the server is not ready to accept connections";
     MESSAGE_NUMBER_UNKNOWN = 18054, Statement, FixCall, "RAISERROR names an unknown message";
     SERVER_SCRIPT_UPGRADE = 18401, LoginFailed, Retry,
         "the server is being upgraded and takes administrators only";
@@ -870,7 +876,9 @@ catalogue! {
     PRIORITY_EXISTS = 33303, Statement, FixSetup,
         "a broker priority of that name, or for the same conversations, exists already";
     THROW_NUMBER = 35100, Statement, FixCall, "the number of THROW is too low";
+    SERVICE_IN_TRANSITION = 40020, Transient, Retry, "the database is moving, and its transactions are ended";
     SERVICE_ERROR_CONNECTING = 40143, Transient, Retry, "the service met an error while connecting";
+    SERVICE_RECONFIGURING = 40166, Transient, Retry, "the service is being reconfigured";
     SERVICE_ERROR_PROCESSING = 40197, Transient, Retry, "the service met an error and may be failing over";
     SERVICE_BUSY = 40501, Transient, Retry, "the service is busy";
     UNSUPPORTED = 40510, Unsupported, FixCall, "the embedded broker does not support this construct";

@@ -73,6 +73,23 @@ impl ServerError {
             None => ErrorKind::Statement,
         }
     }
+
+    /// Whether Azure SQL is moving the database to another node. These errors can interrupt a request at any
+    /// point, so they are assumed to follow a commit that was already durable.
+    pub(super) fn is_reconfiguration(&self) -> bool {
+        use server_codes::{
+            SERVICE_ERROR_CONNECTING, SERVICE_ERROR_PROCESSING, SERVICE_ERROR_REQUEST, SERVICE_IN_TRANSITION,
+            SERVICE_RECONFIGURING,
+        };
+        matches!(
+            self.number,
+            SERVICE_IN_TRANSITION
+                | SERVICE_ERROR_CONNECTING
+                | SERVICE_RECONFIGURING
+                | SERVICE_ERROR_PROCESSING
+                | SERVICE_ERROR_REQUEST
+        )
+    }
 }
 
 /// Server texts may hold line breaks; a log line must not.

@@ -10,7 +10,7 @@ use tokio::sync::watch;
 
 use crate::client::connect::{BrokerInstance, Session, SessionPool, instance_of, random_fraction};
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::statements::group_locks;
+use crate::client::statements::{self, group_locks};
 use crate::client::telemetry;
 use crate::client::values::{Backoff, ConversationGroup};
 
@@ -42,6 +42,8 @@ pub(super) struct ReceiverConnection {
     instance: BrokerInstance,
     /// `None` while the connection is lost.
     session: Option<Session>,
+    /// Whether a failover error ended the last connection. The server's name may still lead to the old primary.
+    has_failed_over: bool,
     connectivity: watch::Sender<Connectivity>,
 }
 
@@ -50,7 +52,7 @@ impl ReceiverConnection {
     pub(super) async fn open(connector: Connector, queue: String) -> Result<Self> {
         let (session, instance) = connector.open().await?;
         let connectivity = watch::channel(Connectivity::Connected).0;
-        Ok(Self { connector, queue, instance, session: Some(session), connectivity })
+        Ok(Self { connector, queue, instance, session: Some(session), has_failed_over: false, connectivity })
     }
 
     /// Follows whether there is a connection.
@@ -96,6 +98,7 @@ impl ReceiverConnection {
     /// Gives the connection up.
     pub(super) fn lose(&mut self, error: &Error) {
         if self.session.take().is_some() {
+            self.has_failed_over = error.is_failover();
             telemetry::connection_lost(&self.queue);
             tracing::warn!(queue = self.queue, %error, "the receiver lost its connection");
             self.connectivity.send_replace(Connectivity::Reconnecting(error.clone()));
@@ -104,9 +107,12 @@ impl ReceiverConnection {
 
     async fn reconnect(&self) -> Result<(Session, BrokerInstance)> {
         let backoff = Backoff::reconnect();
+        if self.has_failed_over {
+            tokio::time::sleep(backoff.delay(0, random_fraction())).await;
+        }
         let mut attempt = 0;
         loop {
-            match self.connector.open().await {
+            match self.open_to_primary().await {
                 Ok(opened) => return Ok(opened),
                 Err(error) if !may_come_back(&error) => return Err(error),
                 Err(still_away) => {
@@ -116,6 +122,19 @@ impl ReceiverConnection {
             }
             attempt += 1;
         }
+    }
+
+    /// One attempt. A read-only replica accepts logins, so after a failover the connection has to prove that it
+    /// can receive. Other errors of that RECEIVE are left for the next real one to report.
+    async fn open_to_primary(&self) -> Result<(Session, BrokerInstance)> {
+        let (mut session, instance) = self.connector.open().await?;
+        if self.has_failed_over
+            && let Err(error) = session.batch(&statements::receive_nothing(&self.queue)).await
+            && !session.is_clean()
+        {
+            return Err(error);
+        }
+        Ok((session, instance))
     }
 }
 

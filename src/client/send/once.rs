@@ -49,8 +49,11 @@ impl DialogPool {
         place.sending(messages.iter().map(|(_, message)| message));
         let mut attempt = 0;
         loop {
-            let outcomes = self.attempt_once(&mut place, messages).await?;
             attempt += 1;
+            let outcomes = match self.attempt_once(&mut place, messages).await {
+                Err(error) if error.is_rejected_by_old_primary() && attempt < MOST_ATTEMPTS => continue,
+                outcomes => outcomes?,
+            };
             let again = attempt < MOST_ATTEMPTS && outcomes.iter().any(is_repeated);
             if !again {
                 place.committed();
@@ -107,9 +110,10 @@ pub(super) async fn send_chunks(
     for chunk in messages.chunks(SEND_SIZES[SEND_SIZES.len() - 1]) {
         let chunk: Vec<&(Uuid, OutgoingMessage)> = chunk.iter().collect();
         let response = connection.run(&statements::send_once(scope, dialog, &chunk)).await?;
-        let answer = outcome::decode(chunk.len(), response).map_err(|error| {
-            error.during(format!("sending once on {dialog} (tables of sql/07-sending.sql)"))
-        })?;
+        let answer =
+            conversation::read_answer(connection, scope, chunk.len(), response).map_err(|error| {
+                error.during(format!("sending once on {dialog} (tables of sql/07-sending.sql)"))
+            })?;
         attempt.outcomes.extend(answer.outcomes.into_iter().map(read));
         attempt.rolled_back = answer.rolled_back;
         if answer.rolled_back {

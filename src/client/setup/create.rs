@@ -49,7 +49,34 @@ pub(crate) async fn verify_tables(session: &mut Session, tables: &[Table]) -> Re
     for table in tables {
         table.definition().compare(&columns, &mut verification);
     }
+    if tables.contains(&Table::Sending) && Procedures::read(session).await?.miss_pending_messages {
+        verification.different.push(Finding {
+            object: "procedures ssbroker.pending_messages and ssbroker.count_pending".to_owned(),
+            problem: "they execute as an owner outside db_owner, who sees no pending messages".to_owned(),
+            statement: texts::run_script(Table::Sending.definition().file),
+        });
+    }
     Ok(verification)
+}
+
+/// The state of the procedures that an earlier version of `sql/07-sending.sql` has created.
+struct Procedures {
+    miss_pending_messages: bool,
+    can_be_upgraded: bool,
+}
+
+impl Procedures {
+    async fn read(session: &mut Session) -> Result<Self> {
+        let results = session.batch(texts::OUTDATED_PROCEDURES).await;
+        let results = results.map_err(|error| error.during("reading the catalog"))?;
+        let row =
+            results.first_row().ok_or_else(|| Error::new(ErrorKind::Protocol, "a count returned no row"))?;
+        let is = |column: &str| row.get::<Option<i32>>(column).map(|value| value.is_some_and(|it| it > 0));
+        Ok(Self {
+            miss_pending_messages: is("outdated")? && !is("sees_pending")?,
+            can_be_upgraded: is("outdated")? && is("may_upgrade")?,
+        })
+    }
 }
 
 async fn create_tables(session: &mut Session, tables: &[Table]) -> Result<Verification> {
@@ -57,7 +84,13 @@ async fn create_tables(session: &mut Session, tables: &[Table]) -> Result<Verifi
     let lacks = |definition: &Definition| {
         definition.names().any(|name| before.missing().iter().any(|finding| finding.object == name))
     };
-    for definition in tables.iter().map(|table| table.definition()).filter(lacks) {
+    for table in tables {
+        let definition = table.definition();
+        if !(lacks(&definition)
+            || (*table == Table::Sending && Procedures::read(session).await?.can_be_upgraded))
+        {
+            continue;
+        }
         for batch in definition.batches() {
             session
                 .batch(batch)

@@ -66,7 +66,7 @@ pub(crate) use pending::{
 pub(crate) use receiving::{
     BEFORE_HANDLING, Bodies, COMMIT, GIVE_BACK, GIVE_BACK_AND_GO_ON, ROLL_BACK, ReceiveSpec, Selection,
     TRANSACTION_STATE, UNDO_HANDLING, commit_and_receive, receive, receive_at_most_once, receive_fewer,
-    receive_more,
+    receive_more, receive_nothing,
 };
 pub(crate) use requests::{
     Adoption, Remembered, WAITERS_TABLES, adoptable_conversations, conclude_request, conversation_exists,

@@ -307,3 +307,8 @@ pub(crate) const TRANSACTION_STATE: &str = "SELECT CAST(XACT_STATE() AS int) AS 
 
 /// Rolls everything back, whatever is open.
 pub(crate) const ROLL_BACK: &str = "IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION;";
+
+/// A RECEIVE that takes no message, and fails on a read-only replica. `queue` is a quoted name.
+pub(crate) fn receive_nothing(queue: &str) -> String {
+    format!("RECEIVE TOP (0) conversation_handle FROM {queue};")
+}

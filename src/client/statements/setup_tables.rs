@@ -20,6 +20,16 @@ pub(crate) const COLUMNS: &str = "SELECT t.name AS table_name, c.name AS column_
      AS scale, c.is_nullable FROM sys.columns AS c JOIN sys.tables AS t ON t.object_id = c.object_id JOIN \
      sys.schemas AS s ON s.schema_id = t.schema_id WHERE s.name = N'ssbroker' ORDER BY t.name, c.column_id;";
 
+/// Finds procedures of `sql/07-sending.sql` that still execute as their owner, as in earlier versions. One row:
+/// `outdated` is their number, `sees_pending` whether the owner of the schema is in db_owner, and `may_upgrade`
+/// whether this login is.
+pub(crate) const OUTDATED_PROCEDURES: &str = "SELECT COUNT(*) AS outdated, (SELECT COUNT(*) FROM sys.schemas \
+     WHERE name = N'ssbroker' AND (USER_NAME(principal_id) IN (N'dbo', N'db_owner') OR principal_id IN (SELECT \
+     member_principal_id FROM sys.database_role_members WHERE USER_NAME(role_principal_id) = N'db_owner'))) AS \
+     sees_pending, IS_MEMBER(N'db_owner') AS may_upgrade FROM sys.sql_modules WHERE object_id IN \
+     (OBJECT_ID(N'ssbroker.pending_messages'), OBJECT_ID(N'ssbroker.count_pending')) AND definition LIKE \
+     N'%EXECUTE AS OWNER%';";
+
 /// A column's type as declared.
 pub(crate) fn column_type(ty: &str, nullable: bool) -> String {
     format!("{ty} {}", if nullable { "NULL" } else { "NOT NULL" })

@@ -119,7 +119,7 @@ pub(crate) enum Fault {
     EnableQueue,
     BeginOutage(Outage),
     EndOutage,
-    /// All connections are cut.
+    /// All connections are cut, or the idle ones become read-only.
     FailOver,
     /// One connection is cut at this commit from now.
     CutCommit {

@@ -33,6 +33,14 @@ impl Core {
         self.collect_wakes();
     }
 
+    /// Ends the sessions that have a transaction open, and rolls it back.
+    pub(crate) fn kill_transactions(&mut self, now: Timestamp) {
+        let sessions: Vec<SessionId> =
+            self.sessions().map(|(id, _)| id).filter(|id| self.trancount(*id) > 0).collect();
+        sessions.into_iter().for_each(|session| self.kill_session(session, now));
+        self.collect_wakes();
+    }
+
     /// Gives a database a new broker guid.
     ///
     /// # Errors

@@ -5,7 +5,12 @@
 use std::time::Duration;
 
 use super::execution::{Execution, Stop};
+use crate::error::SqlError;
 use crate::faults::{Fault, Occasion, Point};
+use crate::interpreter::database_name;
+use crate::tsql::ast::StatementKind;
+use crate::tsql::ast::dml::DmlTarget;
+use crate::tsql::ast::statement::WaitFor;
 
 /// What is left to go wrong after something has been done.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -32,6 +37,7 @@ impl Execution<'_> {
         match fault {
             Fault::CutBefore => Err(self.cut()),
             Fault::Error(error) => Err(error.into()),
+            Fault::Redirect { .. } => Err(SqlError::unsupported("a redirect outside a login").into()),
             Fault::Deadlock => {
                 let call = self.state.call();
                 Err(self.state.instance.call(|core| core.make_victim(&call)).into())
@@ -65,6 +71,22 @@ impl Execution<'_> {
         }
     }
 
+    /// Rejects a statement that writes if the session is connected to a secondary.
+    ///
+    /// # Errors
+    /// 3906
+    pub(in crate::interpreter) fn require_primary(&self, statement: &StatementKind) -> Result<(), Stop> {
+        let (instance, session) = (&self.state.instance, self.state.id);
+        if self.state.replica.is_none_or(|it| it == instance.faults().replicas().primary())
+            || !writes(statement)
+        {
+            return Ok(());
+        }
+        let name = instance.look(|core| database_name(core, session));
+        Err(SqlError::new(3906, format!("database \"{name}\" cannot be updated because it is read-only"))
+            .into())
+    }
+
     /// Whether any fault is planned, so that occasions need be described.
     pub(in crate::interpreter) fn expects_faults(&self) -> bool {
         !self.state.instance.faults().is_empty()
@@ -90,5 +112,24 @@ impl Execution<'_> {
     async fn pause(&mut self, by: Duration) -> Result<(), Stop> {
         let until = self.state.instance.clock().now().plus(by);
         self.sleep_until(until).await
+    }
+}
+
+/// Whether a statement changes a database. Table variables and the rows of temporary tables are not in one.
+fn writes(statement: &StatementKind) -> bool {
+    let is_stored = |target: &DmlTarget| match target {
+        DmlTarget::Table { name, .. } => !name.parts.last().is_some_and(|it| it.as_str().starts_with('#')),
+        DmlTarget::Variable(_) => false,
+    };
+    match statement {
+        StatementKind::Insert(it) => is_stored(&it.target),
+        StatementKind::Update(it) => is_stored(&it.target),
+        StatementKind::Delete(it) => is_stored(&it.target),
+        StatementKind::Merge(it) => is_stored(&it.target),
+        StatementKind::WaitFor(it) => {
+            matches!(**it, WaitFor::Receive { .. } | WaitFor::GetConversationGroup { .. })
+        }
+        StatementKind::Broker(_) | StatementKind::BrokerDdl(_) | StatementKind::Ddl(_) => true,
+        _ => false,
     }
 }

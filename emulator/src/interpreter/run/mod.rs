@@ -133,6 +133,7 @@ async fn run_struck(
     let program = Arc::clone(&frame.program);
     let text = program.text.get(step.span.start..step.span.end).unwrap_or_default();
     let fault_after = execution.strike(Point::Statement, text).await?;
+    execution.require_primary(statement)?;
     execution.definition = Definition::of(statement, text);
     let done = statements::run(execution, frame, statement).await;
     execution.definition = None;

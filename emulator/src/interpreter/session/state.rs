@@ -12,6 +12,7 @@ use super::cursor::Cursors;
 use super::options::Options;
 use crate::engine::{Activity, Call, DatabaseId, ObjectKey, SessionId, TableKey};
 use crate::error::SqlError;
+use crate::faults::Replica;
 use crate::instance::Instance;
 use crate::interpreter::procedures::Prepared;
 use crate::interpreter::run::scope::KnownFacts;
@@ -30,6 +31,8 @@ pub(crate) struct SessionState {
     pub(crate) activity: Arc<Activity>,
     /// Whether it runs an activated procedure, in which `@@TRANCOUNT` reads one more than there are (M113).
     pub(crate) activated: bool,
+    /// The server that its client has reached; `None` inside the server, which is always the primary.
+    pub(crate) replica: Option<Replica>,
     /// What the running request wants to be notified of.
     pub(crate) notification: Option<Arc<NotificationRequest>>,
     /// `@@SERVERNAME`
@@ -89,6 +92,7 @@ impl SessionState {
             activity,
             server_name,
             activated: false,
+            replica: None,
             notification: None,
             options: Options::default(),
             home,

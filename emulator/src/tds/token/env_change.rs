@@ -18,6 +18,8 @@ pub(crate) enum EnvChange {
     PacketSize(usize, usize),
     /// Collation at login (type 7).
     Collation([u8; 5]),
+    /// The server and port at which the client is to log in instead (type 20).
+    Routing(String, u16),
 }
 
 impl EnvChange {
@@ -28,6 +30,7 @@ impl EnvChange {
             EnvChange::Language(name) => put_texts(body, 2, name, ""),
             EnvChange::PacketSize(old, new) => put_texts(body, 4, &new.to_string(), &old.to_string()),
             EnvChange::Collation(bytes) => put_bytes(body, 7, bytes, &[]),
+            EnvChange::Routing(server, port) => put_routing(body, server, *port),
         });
     }
 }
@@ -40,6 +43,18 @@ fn put_session_change(body: &mut BytesMut, change: &Change) {
         Change::TransactionRolledBack(descriptor) => put_bytes(body, 10, &[], &descriptor.to_le_bytes()),
         Change::Reset => put_bytes(body, 18, &[], &[]),
     }
+}
+
+fn put_routing(body: &mut BytesMut, server: &str, port: u16) {
+    const TCP: u8 = 0;
+    put_with_length(body, 20, |value| {
+        value.put_u8(TCP);
+        value.put_u16_le(port);
+        let name: Vec<u16> = server.encode_utf16().take(u8::MAX.into()).collect();
+        value.put_u16_le(name.len() as u16);
+        name.into_iter().for_each(|unit| value.put_u16_le(unit));
+    });
+    body.put_u16_le(0);
 }
 
 fn put_texts(body: &mut BytesMut, kind: u8, new: &str, old: &str) {

@@ -33,8 +33,8 @@ impl fmt::Debug for Secret {
 /// `https://database.windows.net/`.
 ///
 /// It is asked once for each new connection, within the connect timeout, so it should keep a token until
-/// shortly before that expires. An error ends the attempt to connect and is kept as its cause; an error of
-/// kind [`Connect`](crate::client::ErrorKind::Connect) lets the pool try again.
+/// shortly before that expires. An error of any kind ends that attempt to connect. The first connection
+/// reports it; later the pool, receivers and workers try again.
 ///
 /// # Cancellation
 /// The future is dropped when the connect timeout passes or the connecting call is given up.

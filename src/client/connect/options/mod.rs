@@ -67,7 +67,8 @@ pub enum Encryption {
     LoginOnly,
     /// `Encrypt=true` or `mandatory` (the default): everything is encrypted and the certificate is checked.
     Required,
-    /// `Encrypt=strict`: TLS before the first byte of the protocol (TDS 8.0), SQL Server 2022 and later.
+    /// `Encrypt=strict`: TLS before the first byte of the protocol (TDS 8.0), SQL Server 2022 and later. The
+    /// certificate is always checked: `TrustServerCertificate` is ignored.
     Strict,
 }
 
@@ -94,9 +95,9 @@ pub enum Encryption {
 /// # Limits of encryption
 ///
 /// TLS is done by rustls: version 1.2 or 1.3 with ECDHE and AES-GCM or ChaCha20. Windows Server 2012 R2 and
-/// earlier offer that with an ECDSA certificate only. A server's own certificate must not be that of an
-/// authority (`CA:FALSE`), and must name the host in its subjectAltName, also when it is given as
-/// `ServerCertificate`; the certificate that SQL Server makes for itself does neither.
+/// earlier offer that with an ECDSA certificate only. Unless `ServerCertificate` names the server's own
+/// certificate, that certificate must not be an authority's (`CA:FALSE`) and must name the host in its
+/// subjectAltName; the certificate that SQL Server makes for itself does neither.
 #[derive(Clone, Debug)]
 pub struct BrokerOptions {
     pub(crate) host: String,
@@ -259,16 +260,17 @@ impl BrokerOptions {
     }
 
     /// Accepts any certificate: for tests and private networks. Default: no. A file given with
-    /// [`trusting_certificate_file`](Self::trusting_certificate_file) wins, and an access token is only ever
-    /// sent to a server whose certificate was checked.
+    /// [`trusting_certificate_file`](Self::trusting_certificate_file) wins. With [`Encryption::Strict`] or an
+    /// access token the certificate is always checked.
     #[must_use]
     pub fn trusting_any_certificate(mut self) -> Self {
         self.trust_server_certificate = true;
         self
     }
 
-    /// Trusts the certificate or certificate authority in this file (PEM, CRT or DER), besides the system's
-    /// store. See the limits above for a certificate that signs itself.
+    /// Trusts the certificates in this file (PEM, CRT or DER). If it begins with a server's own certificate,
+    /// only an exact match is accepted. If it begins with an authority, its authorities are trusted besides
+    /// those of the system.
     #[must_use]
     pub fn trusting_certificate_file(mut self, file: impl Into<PathBuf>) -> Self {
         self.certificate_authority = Some(file.into());
@@ -357,8 +359,8 @@ impl BrokerOptions {
     }
 
     /// Whether the library writes its SEND and reads its RECEIVE itself, which takes a fraction of the
-    /// processor time. That is so with SQL logins and Kerberos tickets. With `false` every request goes through
-    /// the driver, and so does the TLS of a SQL login. In a connection string: `Direct Requests`. Default: `true`.
+    /// processor time. With `false` every request goes through
+    /// the driver. In a connection string: `Direct Requests`. Default: `true`.
     #[must_use]
     pub fn with_direct_requests(mut self, direct: bool) -> Self {
         self.direct_requests = direct;
@@ -381,7 +383,8 @@ impl BrokerOptions {
 
     /// Refuses what contradicts itself.
     pub(crate) fn check(self) -> Result<Self> {
-        if self.trust_server_certificate && self.certificate_authority.is_some() {
+        let trusts_anybody = self.trust_server_certificate && self.encryption != Encryption::Strict;
+        if trusts_anybody && self.certificate_authority.is_some() {
             return Err(Error::config(
                 "TrustServerCertificate and ServerCertificate exclude each other: remove one",
             ));

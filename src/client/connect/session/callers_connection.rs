@@ -8,7 +8,7 @@ use futures_util::{AsyncRead, AsyncWrite};
 use tiberius::Client;
 
 use super::{Connection, Response, driver_requests};
-use crate::client::error::Result;
+use crate::client::error::{Error, Result};
 use crate::client::statements::Statement;
 
 /// A caller's client, borrowed for one call.
@@ -31,6 +31,9 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Connection for Guest<'_, S> {
     fn max_body(&self) -> Option<usize> {
         self.max_body
     }
+
+    /// The connection is the caller's, who gets the error.
+    fn discard(&mut self, _error: &Error) {}
 }
 
 impl<S: AsyncRead + AsyncWrite + Unpin + Send> fmt::Debug for Guest<'_, S> {

@@ -1,12 +1,13 @@
 //! What is wrong with a server's certificate, in words for whoever looks after the server, and what to do
 //! about it.
-//!
-//! The driver hands over the complaint of its TLS library as text, followed by advice about functions of its
-//! own.
 
 /// Ends every cure: what always helps, and where it must not be used.
-const TRUST: &str =
-    "or write 'TrustServerCertificate=true' on a network you trust (not with an access token)";
+const TRUST: &str = "or write 'TrustServerCertificate=true' on a network you trust (not with an access token or \
+     strict encryption)";
+
+/// The file holds a server's own certificate, and the server has presented another.
+pub(super) const NOT_PINNED: &str = "the server's certificate is not the one in 'ServerCertificate': if it was \
+     renewed, name the new certificate's file, or that of its authority";
 
 /// What the TLS library says, what it means, and the cure.
 const COMPLAINTS: [(&str, &str, &str); 7] = [
@@ -18,12 +19,13 @@ const COMPLAINTS: [(&str, &str, &str); 7] = [
     (
         "UnsupportedCertVersion",
         "is the one that SQL Server makes for itself, which cannot be checked",
-        "give the server a certificate with its name in subjectAltName",
+        "give the server a certificate with its name in subjectAltName, or name its file in 'ServerCertificate'",
     ),
     (
         "CaUsedAsEndEntity",
         "is that of an authority (CA:TRUE), which cannot be a server's own",
-        "give the server one with CA:FALSE and its name in subjectAltName",
+        "give the server one with CA:FALSE and its name in subjectAltName, or name its file in \
+         'ServerCertificate'",
     ),
     (
         "not valid for name",
@@ -39,14 +41,6 @@ const COMPLAINTS: [(&str, &str, &str); 7] = [
     ),
 ];
 
-/// The driver's text of a failed TLS handshake, as a sentence with its cure.
-pub(super) fn explain(reason: &str) -> String {
-    match complaint(reason) {
-        Some(complaint) => explain_complaint(complaint),
-        None => format!("the TLS handshake failed: {reason}"),
-    }
-}
-
 /// What the TLS library says of a certificate, as a sentence with its cure.
 pub(super) fn explain_complaint(complaint: &str) -> String {
     let known = COMPLAINTS.iter().find(|(word, ..)| complaint.contains(word));
@@ -56,27 +50,6 @@ pub(super) fn explain_complaint(complaint: &str) -> String {
     // Names and dates say more than the meaning alone; a bare word of the library does not.
     let details = if *word == complaint { String::new() } else { format!(" ({complaint})") };
     format!("the server's certificate {meaning}{details}: {cure}, {TRUST}")
-}
-
-/// What the TLS library itself said of a certificate: between the driver's introduction and its advice.
-fn complaint(reason: &str) -> Option<&str> {
-    let (_, said) = reason.split_once("certificate was rejected during the TLS handshake: ")?;
-    let said = said.split(" To connect anyway").next().unwrap_or(said);
-    Some(said.split(". The SQL Server").next().unwrap_or(said).trim_end_matches('.'))
-}
-
-/// Whether the driver complains of the certificates that it is to trust, which it reports like a broken
-/// connection.
-pub(super) fn is_about_files(message: &str) -> bool {
-    ["certificate", "Certificate", "CA source"].iter().any(|word| message.contains(word))
-}
-
-/// The driver's text about the certificates to trust, with the cure.
-pub(super) fn explain_files(message: &str) -> String {
-    if message.contains("platform") {
-        return no_authorities();
-    }
-    format!("the file in 'ServerCertificate' cannot be used: {message}")
 }
 
 /// Without authorities no certificate can be checked, as in a small container.
@@ -91,25 +64,12 @@ pub(super) fn no_authorities() -> String {
 mod tests {
     use super::*;
 
-    /// As the driver words it.
-    fn from_driver(complaint: &str) -> String {
-        explain(&format!(
-            "the server's certificate was rejected during the TLS handshake: {complaint}. To connect anyway \
-             you can: (1) trust a specific CA certificate with `Config::trust_cert_ca(path)`"
-        ))
-    }
-
     #[test]
-    fn every_refused_certificate_is_told_with_its_cure_and_without_the_drivers_functions() {
+    fn every_refused_certificate_is_told_with_its_cure() {
         for (complaint, meaning, cure) in [
             ("UnknownIssuer", "by the server itself: name its file", "'ServerCertificate'"),
             ("CaUsedAsEndEntity", "CA:TRUE", "CA:FALSE"),
-            (
-                "Other(OtherError(UnsupportedCertVersion)). The SQL Server presented a certificate rustls \
-                 considers",
-                "SQL Server makes for itself",
-                "subjectAltName",
-            ),
+            ("Other(OtherError(UnsupportedCertVersion))", "SQL Server makes for itself", "subjectAltName"),
             (
                 "certificate not valid for name \"db\"; certificate is only valid for \
                  DnsName(\"db.corp.test\")",
@@ -125,24 +85,10 @@ mod tests {
             ),
             ("BadSignature", "refused (BadSignature)", "replaced"),
         ] {
-            let text = from_driver(complaint);
+            let text = explain_complaint(complaint);
             assert!(text.contains(meaning) && text.contains(cure), "{text}");
             assert!(text.contains("'TrustServerCertificate=true'"), "{text}");
             assert!(!text.contains("Config::") && !text.contains("rustls"), "{text}");
         }
-    }
-
-    #[test]
-    fn what_is_no_fault_of_the_certificate_is_told_as_it_is() {
-        assert_eq!(explain("invalid dns name"), "the TLS handshake failed: invalid dns name");
-    }
-
-    #[test]
-    fn certificates_to_trust_that_are_not_there_are_told_with_what_to_do() {
-        let told = "no usable CA certificates found in the platform trust store";
-        assert!(is_about_files(told) && explain_files(told).contains("ca-certificates"));
-        let told = "Could not read certificate /ca.pem: No such file or directory";
-        assert!(is_about_files(told) && explain_files(told).contains("'ServerCertificate'"));
-        assert!(!is_about_files("Connection reset by peer"));
     }
 }

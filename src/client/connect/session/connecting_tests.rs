@@ -23,14 +23,14 @@ fn holds(message: &[u8], part: &[u8]) -> bool {
 }
 
 #[tokio::test]
-async fn a_redirection_is_followed_once() {
+async fn redirects_are_followed_from_server_to_server() {
     let target = ScriptedServer::start().await;
     let listener = ScriptedServer::answering(LoginReply::Routed(target.port)).await;
     connect(&listener.options()).await.unwrap();
     assert_eq!((listener.logins(), target.logins()), (1, 1));
     let twice = ScriptedServer::answering(LoginReply::Routed(listener.port)).await;
-    let error = connect(&twice.options()).await.unwrap_err();
-    assert!(error.to_string().contains("redirected twice"), "{error}");
+    connect(&twice.options()).await.unwrap();
+    assert_eq!((twice.logins(), listener.logins(), target.logins()), (1, 2, 2));
 }
 
 struct Numbered(AtomicU64);
@@ -237,4 +237,13 @@ async fn a_server_without_a_common_cipher_is_told_with_what_is_needed() {
         assert_eq!(error.kind(), kind, "{error}");
         assert!(error.to_string().contains("ECDHE") && error.to_string().contains("2012 R2"), "{error}");
     }
+}
+
+/// The login and the direct requests rely on the bytes that the driver writes, which no version number promises.
+#[test]
+fn the_driver_is_pinned_to_one_version() {
+    let manifest = include_str!("../../../../Cargo.toml").lines();
+    let requirements: Vec<&str> = manifest.filter(|line| line.starts_with("tiberius =")).collect();
+    assert!(!requirements.is_empty());
+    assert!(requirements.iter().all(|line| line.contains("version = \"=")), "{requirements:?}");
 }

@@ -4,7 +4,6 @@ use std::io;
 
 use tiberius::error::Error as DriverError;
 
-use super::certificate;
 use crate::client::error::{Error, ErrorKind, ServerError};
 
 /// The error of a request.
@@ -26,18 +25,9 @@ pub(super) fn translate(error: DriverError) -> Error {
     }
 }
 
-/// The error of a connection attempt: what fails there says something about address, TLS or login.
+/// The error of a connection attempt: what fails there says something about the peer or the login.
 pub(super) fn translate_connect(error: DriverError) -> Error {
     match error {
-        DriverError::Tls(ref reason) => Error::new(ErrorKind::Tls, certificate::explain(reason)),
-        // What the TLS library calls an alert is the server's refusal of all that was offered.
-        DriverError::Io { ref message, .. } if message.contains("fatal alert") => handshake_refused(message),
-        DriverError::Io { kind, ref message } if message.contains("handshake eof") => {
-            handshake_broken_off(io::Error::new(kind, message.clone()))
-        }
-        DriverError::Io { ref message, .. } if certificate::is_about_files(message) => {
-            Error::new(ErrorKind::Tls, certificate::explain_files(message))
-        }
         DriverError::Io { kind, ref message } => {
             Error::new(ErrorKind::Connect, "the connection cannot be made")
                 .with_cause(io::Error::new(kind, message.clone()))
@@ -54,21 +44,6 @@ pub(super) fn lost(cause: io::Error) -> Error {
     Error::new(ErrorKind::ConnectionLost, "the connection was lost").with_cause(cause)
 }
 
-/// The server has answered the TLS handshake with an alert.
-pub(super) fn handshake_refused(alert: &str) -> Error {
-    Error::new(ErrorKind::Tls, format!("the server refuses the TLS handshake ({alert}): {NO_CIPHER}"))
-}
-
-/// The server has answered the TLS handshake by closing.
-pub(super) fn handshake_broken_off(cause: io::Error) -> Error {
-    Error::new(ErrorKind::Connect, format!("the server broke off the TLS handshake; perhaps {NO_CIPHER}"))
-        .with_cause(cause)
-}
-
-const NO_CIPHER: &str = "it has no version or cipher in common with this program, which needs TLS 1.2 or 1.3 \
-     with ECDHE and AES-GCM or ChaCha20 (Windows Server 2012 R2 and earlier offer that with an ECDSA \
-     certificate only)";
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -78,7 +53,6 @@ mod tests {
         let broken = || DriverError::Io { kind: io::ErrorKind::BrokenPipe, message: "pipe".into() };
         assert_eq!(translate(broken()).kind(), ErrorKind::ConnectionLost);
         assert_eq!(translate_connect(broken()).kind(), ErrorKind::Connect);
-        assert_eq!(translate_connect(DriverError::Tls("bad".into())).kind(), ErrorKind::Tls);
         assert_eq!(translate(DriverError::Protocol("what".into())).kind(), ErrorKind::Protocol);
     }
 }

@@ -1,19 +1,20 @@
 //! Opens the socket and logs in. One attempt; repeating is the pool's and the receiver's business.
 
 use tiberius::error::Error as DriverError;
-use tiberius::{AuthMethod, Client, Config, EncryptionLevel};
+use tiberius::{AuthMethod, Config};
 use tokio::net::TcpStream;
-use tokio_util::compat::TokioAsyncWriteCompatExt;
 
 use super::super::options::{BrokerOptions, Encryption, Login};
 use super::direct::Direct;
 use super::handshake::{self, Target};
-use super::stream::{Carrier, Stream};
 use super::{Driver, driver_errors, kerberos, own_account, socket};
 use crate::client::error::{Error, ErrorKind, Result};
 
-/// Connects, following at most one redirection (Always On listeners and Azure give one). The caller bounds
-/// the time.
+/// How many redirects one login follows, as in SqlClient.
+const MOST_REDIRECTS: usize = 10;
+
+/// Connects, following the redirects of availability group listeners and Azure gateways. The caller bounds the
+/// time.
 pub(super) async fn connect(options: &BrokerOptions) -> Result<Connected> {
     follow_redirection(options).await.map_err(|error| match error.kind() {
         ErrorKind::Tls => error.reworded(|text| options.interface.reword(text)),
@@ -22,13 +23,16 @@ pub(super) async fn connect(options: &BrokerOptions) -> Result<Connected> {
 }
 
 async fn follow_redirection(options: &BrokerOptions) -> Result<Connected> {
-    match log_in(options, &Place::of(options)).await? {
-        Outcome::Done(connected) => Ok(*connected),
-        Outcome::Redirected(place) => match log_in(options, &place).await? {
-            Outcome::Done(connected) => Ok(*connected),
-            Outcome::Redirected { .. } => Err(Error::new(ErrorKind::Connect, "the server redirected twice")),
-        },
+    let mut place = Place::of(options);
+    for _ in 0..=MOST_REDIRECTS {
+        match log_in(options, &place).await? {
+            Outcome::Done(connected) => return Ok(*connected),
+            Outcome::Redirected(next) => place = next,
+        }
     }
+    let text =
+        format!("the login was redirected more than {MOST_REDIRECTS} times; check the server's routing");
+    Err(Error::new(ErrorKind::Connect, text))
 }
 
 /// The driver, and the way past it where there is one.
@@ -40,11 +44,20 @@ struct Place {
     port: u16,
     /// Set when the port is to be asked for.
     instance: Option<String>,
+    /// The server's name in the login message.
+    name: String,
 }
 
 impl Place {
     fn of(options: &BrokerOptions) -> Self {
-        Self { host: options.host.clone(), port: options.port, instance: options.instance.clone() }
+        let host = options.host.clone();
+        Self { name: host.clone(), host, port: options.port, instance: options.instance.clone() }
+    }
+
+    /// A redirect may name `host\instance`. Its port already leads to that instance.
+    fn redirected(name: String, port: u16) -> Self {
+        let host = name.split_once('\\').map_or(name.as_str(), |(host, _)| host).to_owned();
+        Self { host, port, instance: None, name }
     }
 }
 
@@ -63,14 +76,15 @@ async fn log_in(options: &BrokerOptions, place: &Place) -> Result<Outcome> {
             (opened, port)
         }
     };
-    let trusts_anybody =
-        options.certificate_authority.is_none() && trusts_anybody(options, options.encryption);
-    let target = Target { options, host: &place.host, port, trusts_anybody };
-    match authenticate(&target, method, opened).await? {
+    let (encryption, trusts_anybody) = (encryption_of(options), trusts_anybody(options));
+    let target = Target { options, host: &place.host, port, encryption, trusts_anybody };
+    // The driver derives the SPN of a Windows login from this name.
+    let name = if options.login.is_integrated() { &place.host } else { &place.name };
+    match authenticate(&target, driver_config(options, name, port), method, opened).await? {
         Ok(connected) => Ok(Outcome::Done(Box::new(connected))),
         Err(DriverError::Routing { host, port }) => {
             tracing::debug!(host, port, "the server sent us on");
-            Ok(Outcome::Redirected(Place { host, port, instance: None }))
+            Ok(Outcome::Redirected(Place::redirected(host, port)))
         }
         Err(error) if options.login.is_integrated() => {
             Err(kerberos::refused_by_server(driver_errors::translate_connect(error)))
@@ -82,32 +96,17 @@ async fn log_in(options: &BrokerOptions, place: &Place) -> Result<Outcome> {
 /// The outer error is ours, the inner one the driver's: what the server refused, or where it sends us.
 async fn authenticate(
     target: &Target<'_>,
+    mut config: Config,
     method: Option<AuthMethod>,
     socket: TcpStream,
 ) -> Result<tiberius::Result<Connected>> {
-    let options = target.options;
-    let config = || driver_config(options, target.host, target.port);
-    let config_with = |method| {
-        let mut config = config();
-        config.authentication(method);
-        config
-    };
+    config.authentication(method.clone().unwrap_or(AuthMethod::None));
     let stream = match method {
-        None => kerberos::log_in(target, config(), socket).await?,
-        Some(method) if options.direct_requests && matches!(options.login, Login::Sql { .. }) => {
-            handshake::log_in(target, config_with(method), socket).await?
-        }
-        Some(method) => {
-            options
-                .certificate_authority
-                .as_deref()
-                .map_or(Ok(()), handshake::tls::check_certificate_size)?;
-            let stream = Stream::new(Carrier::Plain(socket)).compat_write();
-            return Ok(Client::connect(config_with(method), stream).await.map(|driver| (driver, None)));
-        }
+        None => kerberos::log_in(target, config.clone(), socket).await?,
+        Some(_) => handshake::prepare(target, config.clone(), socket).await?,
     };
-    let direct = options.direct_requests.then(|| Direct::new(stream.clone()));
-    Ok(handshake::hand_over(stream, config_with(AuthMethod::None)).await.map(|driver| (driver, direct)))
+    let direct = target.options.direct_requests.then(|| Direct::new(stream.clone()));
+    Ok(handshake::hand_over(stream, config).await.map(|driver| (driver, direct)))
 }
 
 /// How the driver logs in; `None` where it cannot, and a Kerberos ticket does. A token is asked for anew with
@@ -115,7 +114,10 @@ async fn authenticate(
 async fn auth_method(login: &Login) -> Result<Option<AuthMethod>> {
     let method = match login {
         Login::Sql { user, password } => AuthMethod::sql_server(user, password.expose()),
-        Login::Token(Some(source)) => AuthMethod::aad_token(source.token().await?.expose()),
+        Login::Token(Some(source)) => {
+            let token = source.token().await.map_err(Error::connecting_may_succeed_later)?;
+            AuthMethod::aad_token(token.expose())
+        }
         Login::Token(None) => return Err(Error::config("a token login has no provider")),
         #[cfg(feature = "ntlm")]
         Login::Windows { user, password } => AuthMethod::windows(user, password.expose()),
@@ -139,26 +141,9 @@ fn driver_config(options: &BrokerOptions, host: &str, port: u16) -> Config {
     if let Some(workstation) = &options.workstation {
         config.client_name(workstation);
     }
-    set_encryption(&mut config, options);
+    // TLS lies below the driver.
+    config.encryption(tiberius::EncryptionLevel::NotSupported);
     config
-}
-
-fn set_encryption(config: &mut Config, options: &BrokerOptions) {
-    let encryption = encryption_of(options);
-    config.encryption(match encryption {
-        Encryption::Never => EncryptionLevel::NotSupported,
-        Encryption::LoginOnly => EncryptionLevel::Off,
-        Encryption::Required => EncryptionLevel::Required,
-        Encryption::Strict => EncryptionLevel::Strict,
-    });
-    if let Some(name) = &options.host_name_in_certificate {
-        config.hostname_in_certificate(name);
-    }
-    match &options.certificate_authority {
-        Some(file) => config.trust_cert_ca(file.display()),
-        None if trusts_anybody(options, encryption) => config.trust_cert(),
-        None => {}
-    }
 }
 
 /// A token is a bearer secret: whoever gets it can use it. So it goes over a connection that is encrypted for
@@ -171,9 +156,12 @@ fn encryption_of(options: &BrokerOptions) -> Encryption {
     }
 }
 
-/// As in ADO.NET, a certificate is not looked at when the caller does not ask for encryption: the peer could
-/// do without one then. The bearer of a token has to know who gets it, whatever else is asked for.
-fn trusts_anybody(options: &BrokerOptions, encryption: Encryption) -> bool {
-    let carries_token = matches!(options.login, Login::Token(_));
-    !carries_token && (options.trust_server_certificate || encryption == Encryption::LoginOnly)
+/// As in ADO.NET, a certificate is not checked when the caller does not ask for encryption, since the peer
+/// could do without one, and always checked with `Encrypt=Strict`. The bearer of a token has to know who gets
+/// it, whatever else is asked for.
+fn trusts_anybody(options: &BrokerOptions) -> bool {
+    let must_check = options.certificate_authority.is_some()
+        || options.encryption == Encryption::Strict
+        || matches!(options.login, Login::Token(_));
+    !must_check && (options.trust_server_certificate || options.encryption == Encryption::LoginOnly)
 }

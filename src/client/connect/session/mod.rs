@@ -28,7 +28,8 @@ use std::time::{Duration, Instant};
 use tiberius::Client;
 use tokio_util::compat::Compat;
 
-use super::options::BrokerOptions;
+use super::disruptions::Disruptions;
+use super::options::{BrokerOptions, Login};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{self, Statement};
 use crate::client::telemetry;
@@ -94,6 +95,9 @@ pub(crate) trait Connection {
 
     /// The largest body that may be sent on it, in bytes; `None` is as the server takes.
     fn max_body(&self) -> Option<usize>;
+
+    /// Gives the connection up after an error that a statement has caught and returned in a row.
+    fn discard(&mut self, error: &Error);
 }
 
 impl Connection for Session {
@@ -103,6 +107,11 @@ impl Connection for Session {
 
     fn max_body(&self) -> Option<usize> {
         self.max_body
+    }
+
+    fn discard(&mut self, error: &Error) {
+        self.condemn();
+        self.disruptions.note(error);
     }
 }
 
@@ -135,6 +144,8 @@ pub(crate) struct Session {
     max_body: Option<usize>,
     requests: RequestCounter,
     arrival: Arrival,
+    disruptions: Disruptions,
+    opened: Instant,
     last_used: Instant,
 }
 
@@ -154,6 +165,7 @@ impl Session {
     pub(crate) async fn connect(options: &BrokerOptions, requests: RequestCounter) -> Result<Self> {
         let limit = options.connect_timeout;
         let server = options.describe_server();
+        let uses_token = matches!(options.login, Login::Token(_));
         let made = match tokio::time::timeout(limit, Self::log_in(options, requests)).await {
             Ok(outcome) => outcome.map_err(|error| error.during(format!("connecting to {server}"))),
             Err(_elapsed) => Err(Error::new(
@@ -161,6 +173,7 @@ impl Session {
                 format!("connecting to {server} took longer than {limit:?}"),
             )),
         };
+        let made = made.map_err(|error| error.into_connect_outcome(uses_token));
         match &made {
             Ok(_) => telemetry::connected(),
             Err(error) => telemetry::connect_failed(error.kind()),
@@ -182,6 +195,8 @@ impl Session {
             max_body: options.max_body,
             requests,
             arrival: Arrival::default(),
+            disruptions: Disruptions::default(),
+            opened: Instant::now(),
             last_used: Instant::now(),
         };
         session
@@ -222,6 +237,16 @@ impl Session {
     /// Whether a transaction begun with [`begin`](Session::begin) is still open.
     pub(crate) fn in_transaction(&self) -> bool {
         self.in_transaction
+    }
+
+    /// Reports failovers and losses of this connection to the other connections of its pool.
+    pub(super) fn report_to(&mut self, disruptions: &Disruptions) {
+        self.disruptions = disruptions.clone();
+    }
+
+    /// When the login ended.
+    pub(super) fn opened(&self) -> Instant {
+        self.opened
     }
 
     /// When the last response ended.
@@ -376,15 +401,14 @@ impl Session {
 
     /// Decides what the end of a request means for the connection.
     fn finish(&mut self, outcome: Result<Response>) -> Result<Response> {
-        let usable = match &outcome {
-            Ok(Response { error: Some(error), .. }) => {
-                error.kind() != ErrorKind::Failover
-                    && !error.server().is_some_and(|server| server.ends_connection())
+        self.state = State::Clean;
+        match &outcome {
+            Ok(Response { error: Some(error), .. }) | Err(error) if error.is_connection_lost() => {
+                self.discard(error);
             }
-            Ok(_) => true,
-            Err(_) => false,
-        };
-        self.state = if usable { State::Clean } else { State::Broken };
+            Ok(_) => {}
+            Err(_) => self.condemn(),
+        }
         self.was_refused |= matches!(&outcome, Ok(Response { error: Some(_), .. }));
         self.has_timed_out |= matches!(&outcome, Err(error) if error.kind() == ErrorKind::Timeout);
         self.last_used = Instant::now();
@@ -418,6 +442,10 @@ async fn within(
 #[cfg(test)]
 mod connecting_tests;
 #[cfg(test)]
+mod test_certificates;
+#[cfg(test)]
 mod testing;
 #[cfg(test)]
 mod tests;
+#[cfg(test)]
+mod tls_tests;

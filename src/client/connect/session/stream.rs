@@ -4,7 +4,7 @@ use std::collections::VecDeque;
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::task::{Context, Poll};
+use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, Bytes};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -30,6 +30,8 @@ struct Shared {
     answers: VecDeque<Bytes>,
     /// The beginning of what was dropped.
     overheard: Vec<u8>,
+    /// How many more bytes the server may send; `None` is no limit.
+    allowance: Option<usize>,
 }
 
 /// What carries the bytes.
@@ -37,11 +39,32 @@ struct Shared {
 pub(super) enum Carrier {
     Plain(TcpStream),
     Tls(Box<TlsStream<Tunnel<TcpStream>>>),
+    /// TLS for the login message alone. It is over with the first read, since the answer comes in plain text.
+    LoginOnly {
+        tls: Box<TlsStream<Tunnel<TcpStream>>>,
+        is_over: bool,
+    },
+}
+
+impl Carrier {
+    fn writer(&mut self) -> Pin<&mut (dyn AsyncWrite + Unpin)> {
+        Pin::new(match self {
+            Self::Plain(socket) => socket as &mut (dyn AsyncWrite + Unpin),
+            Self::Tls(tls) | Self::LoginOnly { tls, is_over: false } => tls,
+            Self::LoginOnly { tls, is_over: true } => tls.get_mut().0,
+        })
+    }
 }
 
 impl Stream {
     pub(super) fn new(carrier: Carrier) -> Self {
-        Self(Arc::new(Mutex::new(Shared { carrier, answers: VecDeque::new(), overheard: Vec::new() })))
+        let shared = Shared { carrier, answers: VecDeque::new(), overheard: Vec::new(), allowance: None };
+        Self(Arc::new(Mutex::new(shared)))
+    }
+
+    /// Makes reads fail once the server has sent more than so many further bytes; `None` ends the limit.
+    pub(super) fn allow(&self, bytes: Option<usize>) {
+        self.shared().allowance = bytes;
     }
 
     /// Has the driver read these packets, each with its header, as if the server sent them next.
@@ -74,7 +97,13 @@ impl AsyncRead for Stream {
     ) -> Poll<io::Result<()>> {
         let this = &mut *self.shared();
         let Some(packet) = this.answers.front_mut() else {
-            return Pin::new(&mut this.carrier).poll_read(cx, target);
+            let before = target.filled().len();
+            ready!(Pin::new(&mut this.carrier).poll_read(cx, target))?;
+            if let Some(allowance) = &mut this.allowance {
+                let left = allowance.checked_sub(target.filled().len() - before);
+                *allowance = left.ok_or_else(|| io::Error::other("the server's answer is too long"))?;
+            }
+            return Poll::Ready(Ok(()));
         };
         let length = packet.len().min(target.remaining());
         target.put_slice(&packet[..length]);
@@ -114,29 +143,24 @@ impl AsyncRead for Carrier {
         match self.get_mut() {
             Self::Plain(socket) => Pin::new(socket).poll_read(cx, target),
             Self::Tls(stream) => Pin::new(stream).poll_read(cx, target),
+            Self::LoginOnly { tls, is_over } => {
+                *is_over = true;
+                Pin::new(tls.get_mut().0).poll_read(cx, target)
+            }
         }
     }
 }
 
 impl AsyncWrite for Carrier {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
-        match self.get_mut() {
-            Self::Plain(socket) => Pin::new(socket).poll_write(cx, bytes),
-            Self::Tls(stream) => Pin::new(stream).poll_write(cx, bytes),
-        }
+        self.get_mut().writer().poll_write(cx, bytes)
     }
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match self.get_mut() {
-            Self::Plain(socket) => Pin::new(socket).poll_flush(cx),
-            Self::Tls(stream) => Pin::new(stream).poll_flush(cx),
-        }
+        self.get_mut().writer().poll_flush(cx)
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        match self.get_mut() {
-            Self::Plain(socket) => Pin::new(socket).poll_shutdown(cx),
-            Self::Tls(stream) => Pin::new(stream).poll_shutdown(cx),
-        }
+        self.get_mut().writer().poll_shutdown(cx)
     }
 }

@@ -277,6 +277,8 @@ impl<C: Consumer> Turn<'_, C> {
             let recorded = self.record_elsewhere().await;
             if error.kind() == ErrorKind::CommitUnknown {
                 (self.held, self.handled) = (held, handled);
+                // Any other error would report these messages as certainly committed.
+                return Err(error);
             }
             return recorded.and(Err(error));
         }

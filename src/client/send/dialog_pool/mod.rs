@@ -141,7 +141,8 @@ impl DialogPool {
     /// [`PendingUnknown`](ErrorKind::PendingUnknown) when a dialog is over and this login may not see what is
     /// pending on it, `PoolExhausted` when others kept the place for longer than
     /// [`PoolOptions::place_timeout`], and `CommitUnknown`. The last is never repeated: the messages may have
-    /// been sent.
+    /// been sent. A call that a read-only replica rejects is repeated on a new connection, up to three times,
+    /// and then fails with [`Failover`](ErrorKind::Failover).
     ///
     /// Dropping the future leaves it open whether the messages were sent; a dialog whose begin was
     /// interrupted counts as leaked.
@@ -154,10 +155,18 @@ impl DialogPool {
             return Ok(Vec::new());
         }
         self.shared.keep_pace(messages.len()).await;
-        if let Some(pool) = &self.shared.options.shared {
-            return self.shared.send_shared(pool, destination, messages).await;
+        let mut attempt = 0;
+        loop {
+            let sent = match &self.shared.options.shared {
+                Some(pool) => self.shared.send_shared(pool, destination, messages).await,
+                None => self.shared.send_in_process(destination, messages).await,
+            };
+            if attempt + 1 == send::MOST_ATTEMPTS || !send::has_met_old_primary(&sent) {
+                return sent;
+            }
+            send::pause(attempt).await;
+            attempt += 1;
         }
-        self.shared.send_in_process(destination, messages).await
     }
 
     /// Tells the pool that an EndDialog or Error message came in on a conversation. Returns whether it was

@@ -90,13 +90,22 @@ impl PlaceInUse<'_> {
         let mut attempt = 0;
         loop {
             let batch: Vec<&OutgoingMessage> = pending.iter().map(|index| &messages[*index]).collect();
-            let answer = self.send_once(&batch).await?;
+            let answer = match self.send_once(&batch).await {
+                // An earlier attempt may have committed the other messages.
+                Err(error)
+                    if self.scope == Scope::Own && error.is_rejected_by_old_primary() && attempt > 0 =>
+                {
+                    return refused(outcomes, &pending, error);
+                }
+                answer => answer?,
+            };
             let again = what_to_repeat(&answer);
             let (rolled_back, dialog) = (answer.rolled_back, answer.conversation);
             record(&mut outcomes, &pending, answer.outcomes);
             let lost = rolled_back && !again.is_empty();
             attempt += 1;
-            if again.is_empty() || attempt == MOST_ATTEMPTS || (lost && self.scope != Scope::Own) {
+            let is_last = attempt == MOST_ATTEMPTS || !self.session.is_clean();
+            if again.is_empty() || is_last || (lost && self.scope != Scope::Own) {
                 return Ok(Sent { outcomes, rolled_back, lost });
             }
             pending = again.into_iter().map(|at| pending[at]).collect();
@@ -181,6 +190,17 @@ impl PlaceInUse<'_> {
 /// Replies lie unread on a dialog that is over: it is repaired once somebody has received them.
 fn is_unread(error: &Error) -> bool {
     error.kind() == ErrorKind::Transient && error.server().is_none()
+}
+
+/// Whether a call reached an old primary and sent nothing, so that a new connection can repeat it.
+pub(super) fn has_met_old_primary(sent: &Result<Vec<SendOutcome>>) -> bool {
+    match sent {
+        Ok(outcomes) => {
+            !outcomes.iter().any(SendOutcome::is_sent)
+                && outcomes.iter().filter_map(SendOutcome::error).any(Error::is_rejected_by_old_primary)
+        }
+        Err(error) => error.is_rejected_by_old_primary(),
+    }
 }
 
 pub(super) async fn pause(attempt: u32) {

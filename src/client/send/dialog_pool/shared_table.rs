@@ -47,7 +47,7 @@ impl Shared {
                 self.send_claimed(&mut session, &key, destination, &spec, messages, waits_for_reader).await;
             let lost = match &sent {
                 Ok(sent) => sent.lost,
-                Err(error) => error.kind() == ErrorKind::Transient,
+                Err(error) => error.kind() == ErrorKind::Transient && session.is_clean(),
             };
             match &sent {
                 Ok(Sent { rolled_back: false, .. }) => session.commit().await?,

@@ -24,19 +24,41 @@ pub(in super::super) const PRELOGIN_WITHOUT_ENCRYPTION: [u8; 18] =
 
 const VERSION_OPTION: u8 = 0;
 const ENCRYPTION_OPTION: u8 = 1;
+const FEDERATED_AUTHENTICATION_OPTION: u8 = 6;
+const NONCE_OPTION: u8 = 7;
 const END_OF_OPTIONS: u8 = 0xff;
+/// Bytes of an option in the list: its kind, and the place and length of its value.
+const OPTION: usize = 5;
 
-/// Where the value of the encryption option is.
-fn place_of_encryption(prelogin: &[u8]) -> Option<usize> {
-    let options = prelogin.chunks_exact(5).take_while(|option| option[0] != END_OF_OPTIONS);
-    let mut wanted = options.filter(|option| option[0] == ENCRYPTION_OPTION);
-    let place = wanted.next().map(|option| usize::from(u16::from_be_bytes([option[1], option[2]])));
-    place.filter(|place| *place < prelogin.len())
+/// Where the value of an option begins.
+fn place_of(prelogin: &[u8], kind: u8) -> Option<usize> {
+    let mut options = prelogin.chunks_exact(OPTION).take_while(|option| option[0] != END_OF_OPTIONS);
+    let option = options.find(|option| option[0] == kind)?;
+    Some(usize::from(u16::from_be_bytes([option[1], option[2]]))).filter(|place| *place < prelogin.len())
+}
+
+/// The server's PRELOGIN as the driver is to see it: without encryption, and with the two options that a token
+/// login has to echo.
+pub(in super::super) fn greeting_for_driver(prelogin: &[u8]) -> Vec<u8> {
+    let mut options: Vec<(u8, &[u8])> =
+        vec![(VERSION_OPTION, &[16, 0, 0, 0, 0, 0]), (ENCRYPTION_OPTION, &[Encryption::NotSupported as u8])];
+    for (kind, length) in [(FEDERATED_AUTHENTICATION_OPTION, 1), (NONCE_OPTION, 32)] {
+        let value = place_of(prelogin, kind).and_then(|place| prelogin.get(place..place + length));
+        options.extend(value.map(|value| (kind, value)));
+    }
+    let (mut list, mut values) = (Vec::new(), Vec::new());
+    for (kind, value) in &options {
+        // Both fit into the low byte: the whole message is shorter than 256 bytes.
+        let place = options.len() * OPTION + 1 + values.len();
+        list.extend([*kind, 0, place as u8, 0, value.len() as u8]);
+        values.extend_from_slice(value);
+    }
+    [list, vec![END_OF_OPTIONS], values].concat()
 }
 
 /// The driver's PRELOGIN, asking for this encryption.
 pub(in super::super) fn asking_for(mut prelogin: Vec<u8>, encryption: Encryption) -> Vec<u8> {
-    if let Some(place) = place_of_encryption(&prelogin) {
+    if let Some(place) = place_of(&prelogin, ENCRYPTION_OPTION) {
         prelogin[place] = encryption as u8;
     }
     prelogin
@@ -45,7 +67,7 @@ pub(in super::super) fn asking_for(mut prelogin: Vec<u8>, encryption: Encryption
 /// What the server's PRELOGIN answers.
 pub(in super::super) fn encryption_in(prelogin: &[u8]) -> Result<Encryption> {
     let value = match prelogin.first() {
-        Some(&VERSION_OPTION) => place_of_encryption(prelogin).map(|place| prelogin[place]),
+        Some(&VERSION_OPTION) => place_of(prelogin, ENCRYPTION_OPTION).map(|place| prelogin[place]),
         _ => None,
     };
     match value {
@@ -132,6 +154,15 @@ mod tests {
         {
             assert_eq!(encryption_in(odd).unwrap_err().kind(), ErrorKind::Connect, "{odd:?}");
         }
+    }
+
+    #[test]
+    fn the_driver_sees_no_encryption_and_the_options_of_a_token_login() {
+        let encrypting = asking_for(PRELOGIN_WITHOUT_ENCRYPTION.to_vec(), Encryption::Required);
+        assert_eq!(greeting_for_driver(&encrypting), PRELOGIN_WITHOUT_ENCRYPTION);
+        let list = [0, 0, 21, 0, 6, 1, 0, 27, 0, 1, 6, 0, 28, 0, 1, 7, 0, 29, 0, 32, 0xff];
+        let greeting = |encryption| [&list[..], &[16, 0, 0, 0, 0, 0, encryption, 1], &[9; 32]].concat();
+        assert_eq!(greeting_for_driver(&greeting(3)), greeting(2));
     }
 
     #[test]

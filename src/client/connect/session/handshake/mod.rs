@@ -1,22 +1,25 @@
-//! Greets the server, agrees on TLS and sends the login before the driver comes, so that TLS lies below the
-//! driver and not inside it. A Kerberos ticket needs that, and so do the requests of `direct`.
+//! Greets the server and agrees on TLS before the driver comes, so that TLS lies below the driver and not inside
+//! it. Every kind of login therefore checks certificates by the same rules, and `direct` can share the connection.
 //!
 //! ```text
 //! driver  --- what it would say --->  rehearsal: its PRELOGIN and LOGIN7, kept
-//! here    --- PRELOGIN, TLS, LOGIN7 --->  server
-//! driver  <--- the server's answers, read out by `stream` ---  here
+//! here    --- PRELOGIN, TLS --->  server
+//! driver  <--- the answer to PRELOGIN, read out by `stream` ---  here
+//! driver  --- LOGIN7 --->  server
 //! ```
 //!
-//! Nothing here knows a session.
+//! The driver cannot log in with a Kerberos ticket, so that LOGIN7 is sent from here too. Nothing here knows a
+//! session.
 
 pub(super) mod messages;
 pub(super) mod packets;
-pub(super) mod tls;
+mod tls;
+mod trust;
 mod tunnel;
 
 use std::io;
 
-use tiberius::{Client, Config, EncryptionLevel};
+use tiberius::{Client, Config};
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio::net::TcpStream;
 use tokio_util::compat::TokioAsyncWriteCompatExt;
@@ -28,7 +31,7 @@ use super::Driver;
 use super::stream::{Carrier, Stream};
 use crate::client::error::{Error, ErrorKind, Result};
 use messages::{Encryption as OnTheWire, PRELOGIN_WITHOUT_ENCRYPTION};
-use packets::{ANSWER, LOGIN, PRELOGIN, packets, read_message};
+use packets::{ANSWER, LOGIN, LONGEST_MESSAGE, PRELOGIN, packets, read_message};
 
 pub(super) use tunnel::Tunnel;
 
@@ -40,32 +43,30 @@ pub(super) struct Target<'a> {
     pub(super) options: &'a BrokerOptions,
     pub(super) host: &'a str,
     pub(super) port: u16,
+    pub(super) encryption: Encryption,
     pub(super) trusts_anybody: bool,
 }
 
-/// Logs in with the password of `config`. The stream holds the server's decision, for the driver to read.
-pub(super) async fn log_in(target: &Target<'_>, config: Config, socket: TcpStream) -> Result<Stream> {
-    let mut carrier = send_login(target, config, socket, Ok).await?;
-    let (_, decision) = read_message(&mut carrier).await.map_err(broken)?;
-    Ok(decided(carrier, &decision))
+/// Everything before the login. The stream holds the server's greeting, for the driver to read.
+pub(super) async fn prepare(target: &Target<'_>, config: Config, socket: TcpStream) -> Result<Stream> {
+    let (prelogin, _) = rehearse(config).await.map_err(broken)?;
+    let (carrier, greeting) = greet(target, socket, prelogin).await?;
+    let stream = Stream::new(carrier);
+    stream.replay(packets(ANSWER, &messages::greeting_for_driver(&greeting)));
+    Ok(stream)
 }
 
 /// Everything up to the driver's login message, which `amend` may change.
 pub(super) async fn send_login(
     target: &Target<'_>,
-    mut config: Config,
+    config: Config,
     socket: TcpStream,
     amend: impl FnOnce(Vec<u8>) -> Result<Vec<u8>>,
 ) -> Result<Carrier> {
-    config.encryption(EncryptionLevel::NotSupported);
     let (prelogin, login) = rehearse(config).await.map_err(broken)?;
-    let (mut carrier, login_only) = greet(target, socket, prelogin).await?;
+    let (mut carrier, _) = greet(target, socket, prelogin).await?;
     send(&mut carrier, LOGIN, &amend(login)?).await?;
-    Ok(match carrier {
-        // The server has said nothing since the handshake, so nothing of its answer was read with it.
-        Carrier::Tls(stream) if login_only => Carrier::Plain(stream.into_inner().0.into_inner()),
-        carrier => carrier,
-    })
+    Ok(carrier)
 }
 
 /// The stream from which the driver will learn what the server has decided.
@@ -76,9 +77,13 @@ pub(super) fn decided(carrier: Carrier, decision: &[u8]) -> Stream {
 }
 
 /// Hands such a stream to the driver. Its error is what the server refused, or where it sends us.
-pub(super) async fn hand_over(stream: Stream, mut config: Config) -> tiberius::Result<Driver> {
-    config.encryption(EncryptionLevel::NotSupported);
-    Client::connect(config, stream.compat_write()).with_subscriber(NoSubscriber::default()).await
+pub(super) async fn hand_over(stream: Stream, config: Config) -> tiberius::Result<Driver> {
+    // The driver would keep an endless answer in memory.
+    stream.allow(Some(LONGEST_MESSAGE));
+    let driver = Client::connect(config, stream.clone().compat_write());
+    let driver = driver.with_subscriber(NoSubscriber::default()).await;
+    stream.allow(None);
+    driver
 }
 
 /// What the driver says when it greets a server and logs in: the two messages.
@@ -93,14 +98,14 @@ async fn rehearse(config: Config) -> io::Result<(Vec<u8>, Vec<u8>)> {
     Ok((prelogin, login))
 }
 
-/// Agrees on encryption, and does the TLS handshake. The second value tells whether the login alone is
-/// encrypted.
-async fn greet(target: &Target<'_>, socket: TcpStream, prelogin: Vec<u8>) -> Result<(Carrier, bool)> {
-    let wanted = target.options.encryption;
+/// Agrees on encryption, and does the TLS handshake. The second value is the server's answer to PRELOGIN.
+async fn greet(target: &Target<'_>, socket: TcpStream, prelogin: Vec<u8>) -> Result<(Carrier, Vec<u8>)> {
+    let wanted = target.encryption;
     let wish = tls::Wish {
         host: target.options.host_name_in_certificate.as_deref().unwrap_or(target.host),
         trusts_anybody: target.trusts_anybody,
-        authority: target.options.certificate_authority.as_deref(),
+        is_host_explicit: target.options.host_name_in_certificate.is_some(),
+        file: target.options.certificate_authority.as_deref(),
         is_strict: wanted == Encryption::Strict,
     };
     let mut carrier = match wanted {
@@ -116,13 +121,17 @@ async fn greet(target: &Target<'_>, socket: TcpStream, prelogin: Vec<u8>) -> Res
     send(&mut carrier, PRELOGIN, &messages::asking_for(prelogin, asked)).await?;
     let (_, answer) = read_message(&mut carrier).await.map_err(broken)?;
     let answered = messages::encryption_in(&answer)?;
-    match (carrier, answered) {
-        (Carrier::Plain(socket), _) if is_encrypted(asked, answered)? => {
-            let stream = Box::new(tls::encrypt(socket, &wish).await?);
-            Ok((Carrier::Tls(stream), answered == OnTheWire::Off))
+    let carrier = match carrier {
+        Carrier::Plain(socket) if is_encrypted(asked, answered)? => {
+            let tls = Box::new(tls::encrypt(socket, &wish).await?);
+            match answered {
+                OnTheWire::Off => Carrier::LoginOnly { tls, is_over: false },
+                _ => Carrier::Tls(tls),
+            }
         }
-        (carrier, _) => Ok((carrier, false)),
-    }
+        carrier => carrier,
+    };
+    Ok((carrier, answer))
 }
 
 /// Whether there is a TLS handshake, after what both sides have said.

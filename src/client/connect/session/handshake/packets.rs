@@ -18,7 +18,7 @@ const PACKET: usize = 4096;
 /// The flag of the packet that ends its message.
 pub(in super::super) const LAST: u8 = 1;
 /// No answer to a login comes near it.
-const LONGEST_MESSAGE: usize = 1 << 20;
+pub(super) const LONGEST_MESSAGE: usize = 1 << 20;
 
 /// The packets of a message, each with its header.
 pub(in super::super) fn packets(kind: u8, message: &[u8]) -> Vec<Bytes> {

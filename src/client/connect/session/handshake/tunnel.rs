@@ -29,7 +29,7 @@ pub(in super::super) struct Tunnel<S> {
 
 impl<S> Tunnel<S> {
     /// With the handshake in packets, as TDS 7 has it, or without, as TDS 8 does.
-    pub(super) fn new(stream: S, in_packets: bool) -> Self {
+    pub(in super::super) fn new(stream: S, in_packets: bool) -> Self {
         Self {
             stream,
             in_packets,
@@ -42,12 +42,8 @@ impl<S> Tunnel<S> {
     }
 
     /// The handshake is over: what follows is as it is.
-    pub(super) fn handshake_done(&mut self) {
+    pub(in super::super) fn handshake_done(&mut self) {
         self.in_packets = false;
-    }
-
-    pub(super) fn into_inner(self) -> S {
-        self.stream
     }
 }
 

@@ -6,7 +6,7 @@
 mod errors;
 
 use ssbroker_kerberos::{Failure, Initiator, ServiceName};
-use tiberius::{AuthMethod, Config};
+use tiberius::Config;
 use tokio::net::TcpStream;
 use tokio::sync::oneshot;
 
@@ -21,8 +21,7 @@ pub(super) use errors::refused_by_server;
 const FURTHER_TOKENS: usize = 4;
 
 /// Logs in over the socket. The stream holds the server's decision, for the driver to read.
-pub(super) async fn log_in(target: &Target<'_>, mut config: Config, socket: TcpStream) -> Result<Stream> {
-    config.authentication(AuthMethod::None);
+pub(super) async fn log_in(target: &Target<'_>, config: Config, socket: TcpStream) -> Result<Stream> {
     let (client, token) = ticket(target).await?;
     let with_token = |login| messages::with_token(login, &token);
     let mut carrier = handshake::send_login(target, config, socket, with_token).await?;

@@ -1,0 +1,47 @@
+//! What the connections of one broker tell each other: a failover or a lost connection usually affects all of
+//! them, and each idle one would otherwise fail a request of its own.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Instant;
+
+use crate::client::error::{Error, server_codes};
+
+/// When a connection last met a failover, and when one was last lost. Clones share the times.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Disruptions(Arc<Mutex<Latest>>);
+
+#[derive(Debug, Default)]
+struct Latest {
+    failover: Option<Instant>,
+    loss: Option<Instant>,
+}
+
+impl Disruptions {
+    /// Records the error that has made a connection unusable.
+    pub(super) fn note(&self, error: &Error) {
+        use server_codes::{DATABASE_NOT_JOINED, SECONDARY_NEEDS_READ_INTENT};
+        // A healthy connection gets these when a query names another database, which is a secondary here.
+        let may_concern_another_database =
+            matches!(error.server_number(), Some(DATABASE_NOT_JOINED | SECONDARY_NEEDS_READ_INTENT));
+        let mut latest = self.latest();
+        if error.is_failover() && !may_concern_another_database {
+            latest.failover = Some(Instant::now());
+        } else {
+            latest.loss = Some(Instant::now());
+        }
+    }
+
+    /// Whether a connection that was opened then may lead to an old primary.
+    pub(super) fn has_failed_over_since(&self, opened: Instant) -> bool {
+        self.latest().failover.is_some_and(|failover| opened < failover)
+    }
+
+    /// Whether a connection that was last used then may be dead.
+    pub(super) fn has_lost_one_since(&self, used: Instant) -> bool {
+        self.latest().loss.is_some_and(|loss| used < loss)
+    }
+
+    fn latest(&self) -> MutexGuard<'_, Latest> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,93 @@
+//! The procedures of `sql/07-sending.sql` see the transmission queue whoever owns their schema.
+
+use ssbroker::client::{Broker, Table};
+use ssbroker_emulator::Emulator;
+
+use crate::support::run_script;
+
+const SCRIPT: &str = include_str!("../../sql/07-sending.sql");
+const RELEASED_SCRIPT: &str = include_str!("../released/commit_2d4904c/written/sql/07-sending.sql");
+const PASSWORD: &str = "Secret-1234";
+
+/// A database with two pending messages, in which a login outside db_owner owns the schema `ssbroker`.
+struct Deployed {
+    _emulator: Emulator,
+    owner: Broker,
+    deploy: Broker,
+    application: Broker,
+}
+
+impl Deployed {
+    async fn start() -> Self {
+        let emulator = Emulator::start().await.unwrap();
+        let connection = emulator.connection_string("msdb");
+        let owner = Broker::connect(&connection).await.unwrap();
+        let log_in = async |name: &str| {
+            let sql = format!("CREATE LOGIN {name} WITH PASSWORD = '{PASSWORD}'; CREATE USER {name}");
+            owner.batch(&sql).await.unwrap();
+            Broker::connect(&format!("{connection};User ID={name};Password={PASSWORD}")).await.unwrap()
+        };
+        let (deploy, application) = (log_in("deploy").await, log_in("shop").await);
+        let sql = "GRANT CREATE SCHEMA, CREATE TABLE, CREATE PROCEDURE TO deploy;
+            CREATE QUEUE dbo.Replies; CREATE SERVICE web ON QUEUE dbo.Replies;
+            DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'nowhere' WITH ENCRYPTION = OFF;
+            SEND ON CONVERSATION @h (0x01); SEND ON CONVERSATION @h (0x02);";
+        owner.batch(sql).await.unwrap();
+        deploy.ensure_tables(&[Table::DeadLetters]).await.unwrap().into_result().unwrap();
+        Self { _emulator: emulator, owner, deploy, application }
+    }
+
+    async fn grant(&self) {
+        let sql = "GRANT EXECUTE ON ssbroker.count_pending TO shop; GRANT EXECUTE ON ssbroker.pending_messages TO shop";
+        self.owner.batch(sql).await.unwrap();
+    }
+
+    /// How many pending messages the application counts, and how many it can read.
+    async fn seen(&self) -> (i64, usize) {
+        let found = self.owner.batch("SELECT TOP (1) conversation_handle FROM sys.transmission_queue").await;
+        let handle = [found.unwrap().first_row().unwrap().value(0).unwrap().clone()];
+        let count = "DECLARE @n bigint; EXEC ssbroker.count_pending @P1, @n OUTPUT; SELECT @n";
+        let counted = self.application.execute(count, &handle).await.unwrap();
+        let read = self.application.execute("EXEC ssbroker.pending_messages @P1, -1", &handle).await.unwrap();
+        (counted.first_row().unwrap().get(0).unwrap(), read.into_rows().len())
+    }
+}
+
+#[tokio::test]
+async fn only_db_owner_can_create_the_procedures_and_they_see_what_is_pending() {
+    let deployed = Deployed::start().await;
+    let error = deployed.deploy.ensure_tables(&[Table::Sending]).await.unwrap_err();
+    assert!(error.server().unwrap().message.contains("as a member of db_owner"), "{error:?}");
+    run_script(&deployed.owner, SCRIPT).await;
+    deployed.grant().await;
+    assert_eq!(deployed.seen().await, (2, 2));
+    deployed.deploy.ensure_tables(&[Table::Sending]).await.unwrap().into_result().unwrap();
+}
+
+#[tokio::test]
+async fn released_procedures_are_reported_and_upgraded_with_their_permissions() {
+    for by_script in [true, false] {
+        let deployed = Deployed::start().await;
+        run_script(&deployed.owner, RELEASED_SCRIPT).await;
+        deployed.grant().await;
+        assert_eq!(deployed.seen().await, (0, 0));
+        let found = deployed.deploy.ensure_tables(&[Table::Sending]).await.unwrap();
+        assert!(found.different()[0].statement.contains("07-sending.sql"), "{found}");
+        match by_script {
+            true => run_script(&deployed.owner, SCRIPT).await,
+            false => deployed.owner.ensure_tables(&[Table::Sending]).await.unwrap().into_result().unwrap(),
+        }
+        assert_eq!(deployed.seen().await, (2, 2));
+        assert!(deployed.owner.verify_tables(&[Table::Sending]).await.unwrap().is_complete());
+    }
+}
+
+#[tokio::test]
+async fn a_procedure_that_cannot_see_the_transmission_queue_fails() {
+    let deployed = Deployed::start().await;
+    run_script(&deployed.owner, &SCRIPT.replace("EXECUTE AS ''dbo''", "EXECUTE AS OWNER")).await;
+    for call in ["count_pending NULL, NULL", "pending_messages NULL, -1"] {
+        let error = deployed.owner.batch(&format!("EXEC ssbroker.{call}")).await.unwrap_err();
+        assert!(error.server().unwrap().message.contains("cannot see sys.transmission_queue"), "{error:?}");
+    }
+}
