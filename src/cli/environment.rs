@@ -53,7 +53,8 @@ impl Resolver for Environment {
 
     /// What the activator cannot run with is a fault. Wishes of old strings that are passed over are told.
     fn check_connection(&self, connection: &str) -> Result<Option<String>, String> {
-        let options = BrokerOptions::from_connection_string(connection).map_err(|error| error.to_string())?;
+        let options = BrokerOptions::from_connection_string(connection).and_then(BrokerOptions::check_login);
+        let options = options.map_err(|error| error.to_string())?;
         let mut remarks = options.remarks().to_vec();
         let names_ticket = ["KRB5_CLIENT_KTNAME", "KRB5CCNAME"].iter().any(|name| self.get(name).is_some());
         if options.needs_ticket() && !names_ticket {

@@ -41,7 +41,7 @@ pub(crate) use connect::Interface;
 #[cfg(feature = "cli")]
 pub(crate) use connect::{BatchOutput, OutputListener};
 #[cfg(feature = "activator")]
-pub(crate) use connect::{embed_value, may_contain_secret};
+pub(crate) use connect::{embed_value, expects_access_token, may_contain_secret};
 #[cfg(feature = "activator")]
 pub(crate) use error::CREATE_TABLES;
 pub use error::server_codes;

@@ -145,6 +145,8 @@ const ABSENCES: &[Absence] = &[
             "src/activator/show/metrics.rs",
             "src/activator/config/diff",
             "src/diagnosis",
+            "src/client/connect/entra/failure.rs",
+            "src/client/connect/entra/plan.rs",
             "src/client/engine/batch_size.rs",
             "src/client/engine/endings.rs",
             "src/client/engine/failure/decision.rs",
@@ -187,7 +189,7 @@ const ABSENCES: &[Absence] = &[
     },
     Absence {
         below: &["src", "emulator/src"],
-        except: &["src/main.rs", "src/activator/platform"],
+        except: &["src/main.rs", "src/activator/platform", "src/client/connect/entra/variables.rs"],
         words: &["process::exit", "env::var", "env::vars"],
         why: "only main exits the process or reads the environment, which spawn hands on to new processes",
     },

@@ -6,7 +6,7 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
-use crate::client::embed_value;
+use crate::client::{BrokerOptions, embed_value, expects_access_token};
 
 /// What a configuration may refer to outside its own file.
 pub trait Resolver {
@@ -50,6 +50,12 @@ impl ConnectionString {
     pub fn expose(&self) -> &str {
         &self.0
     }
+
+    /// The environment variables that a login with Microsoft Entra ID takes its credentials from.
+    pub(crate) fn login_variables(&self) -> Vec<String> {
+        let Ok(options) = BrokerOptions::from_connection_string(&self.0) else { return Vec::new() };
+        options.secret_variables().into_iter().map(|(name, _)| name.to_owned()).collect()
+    }
 }
 
 impl fmt::Debug for ConnectionString {
@@ -83,6 +89,9 @@ fn references<'t>(written: &'t str, kind: &'static str) -> impl Iterator<Item = 
 /// A reference that is the whole text is inserted as it is. Inside a connection string it must be the whole
 /// value of a keyword, and is quoted there when it holds a character that would end the value. In a URL it
 /// is percent-encoded.
+///
+/// The file of `Access Token` stays a reference, with its absolute path, because the client reads it for each
+/// connection.
 pub(crate) fn resolve(
     written: &str,
     folder: &Path,
@@ -96,8 +105,12 @@ pub(crate) fn resolve(
             return Err("a reference that begins with '${' has no closing '}'".to_owned());
         };
         let (name, after) = (&reference[2..end], &reference[end + 1..]);
-        let value = look_up(name, folder, resolver)?;
+        let mut value = look_up(name, folder, resolver)?;
         resolved.push_str(before);
+        if let Some(path) = name.strip_prefix("file:").filter(|_| expects_access_token(&resolved)) {
+            let path = folder.join(path);
+            value = format!("${{file:{}}}", std::path::absolute(&path).unwrap_or(path).display());
+        }
         if resolved.is_empty() && after.is_empty() {
             resolved.push_str(&value);
         } else if let Some(embedded) = embed_value(&resolved, &value, after) {

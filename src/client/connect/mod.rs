@@ -1,9 +1,12 @@
 //! Connections: how a server is reached, who logs in, one session, and the pool of them.
 //!
 //! `options` reads connection strings, `session` holds one connection and is the only folder that speaks to
-//! the driver, `session_pool` lends sessions. Nothing here knows dialogs, queues or messages.
+//! the driver, `session_pool` lends sessions, `entra` gets access tokens. Nothing here knows dialogs, queues or
+//! messages.
 
 mod disruptions;
+#[cfg(feature = "entra")]
+mod entra;
 mod instance;
 mod options;
 mod session;
@@ -15,7 +18,7 @@ pub(crate) use instance::instance_of;
 pub(crate) use options::Interface;
 pub use options::{BrokerOptions, DEFAULT_PORT, Encryption, TokenProvider};
 #[cfg(feature = "activator")]
-pub(crate) use options::{embed_value, may_contain_secret};
+pub(crate) use options::{embed_value, expects_access_token, may_contain_secret};
 pub(crate) use session::{Arrival, Connection, Guest, Response, Session};
 #[cfg(feature = "cli")]
 pub(crate) use session::{BatchOutput, OutputListener};

@@ -14,6 +14,7 @@ use super::place;
 use super::raw::{Format, Located, RawConfig, RawLog, RawNotification, RawPair};
 use super::secret::{ConnectionString, Resolver, files, resolve, variables};
 use super::unique;
+use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -40,8 +41,10 @@ pub(super) fn validate(
     let pair = judge.pair(&raw);
     let connections = raw.notifications.iter().filter_map(|raw| raw.connection.as_ref());
     let secrets = connections.chain(&raw.alerts.url);
-    let secret_variables = secrets.flat_map(|written| variables(&written.value)).map(str::to_owned).collect();
+    let mut secret_variables: BTreeSet<_> =
+        secrets.flat_map(|written| variables(&written.value)).map(str::to_owned).collect();
     let notifications: Vec<_> = raw.notifications.into_iter().map(|raw| judge.notification(raw)).collect();
+    secret_variables.extend(notifications.iter().flatten().flat_map(|it| it.connection.login_variables()));
     let applications: Vec<_> = raw.applications.into_iter().map(|raw| judge.application(raw)).collect();
     let log = judge.log(raw.log);
     let state = judge.state(raw.state_dir);

@@ -115,7 +115,10 @@ impl Plan {
         let configured = app.environment.iter().map(|(name, value)| (platform::variable(name), value.into()));
         let configured = configured.filter(|(name, _)| !is_reserved(name));
         let connection = app.pass_connection.then(|| owned((CONNECTION, self.endpoint.connection.expose())));
-        self.inherited.with(user.chain(configured).chain(self.variables().map(owned)).chain(connection))
+        // The connection string is of no use without the credentials that it takes from the environment.
+        let credentials = app.pass_connection.then(|| self.endpoint.options.secret_variables());
+        let defaults = user.chain(credentials.into_iter().flatten().map(owned));
+        self.inherited.with(defaults.chain(configured).chain(self.variables().map(owned)).chain(connection))
     }
 
     /// What has to be set up. Pain 17: a handler that runs in another folder than configured.

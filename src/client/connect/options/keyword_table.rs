@@ -26,6 +26,7 @@ pub(super) enum Keyword {
     WorkstationId,
     IntegratedSecurity,
     Authentication,
+    AccessToken,
     ServerSpn,
     MaxPoolSize,
     MinPoolSize,
@@ -193,10 +194,7 @@ const KEYWORDS: &[(&str, Keyword)] = &[
     ("filename", NO_SOURCE),
     ("clientcertificate", NO_CERTIFICATE),
     ("clientkey", NO_CERTIFICATE),
-    (
-        "accesstoken",
-        Keyword::Refused("write 'Authentication=AccessToken' and call BrokerOptions::with_token_provider"),
-    ),
+    ("accesstoken", Keyword::AccessToken),
     // JDBC, Prisma, SQLAlchemy and the driver for Go. Those for parts of the address are read by `url`.
     ("databasename", Keyword::Database),
     ("username", Keyword::User),
@@ -206,6 +204,7 @@ const KEYWORDS: &[(&str, Keyword)] = &[
     ("certificate", Keyword::ServerCertificate),
     ("trustservercertificateca", Keyword::ServerCertificate),
     ("connectionlimit", Keyword::MaxPoolSize),
+    ("msiclientid", Keyword::User),
     ("fedauth", Keyword::Authentication),
     ("truststore", TRUST_STORE),
     ("sockettimeout", OWN_TIMEOUTS),

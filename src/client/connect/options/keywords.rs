@@ -4,10 +4,12 @@
 
 use std::time::Duration;
 
+use super::authentication::{Authentication, SUPPORTED, Unusable};
 use super::connection_string::{EXAMPLE, Pair, QUOTE_IT, split};
 use super::keyword_table::{Keyword, PassedOver, lookup, nearest};
 use super::login::{LoginWords, Secret};
 use super::secrets::contains_secret;
+use super::token_source::TokenSource;
 use super::{AddressPreference, BrokerOptions, Encryption, FOR_EVER, Interface, LARGEST_PACKET, url};
 use crate::client::error::{Error, Result};
 
@@ -45,7 +47,11 @@ pub(super) fn read(text: &str) -> Result<BrokerOptions> {
     let names_largest = settings.iter().any(|(keyword, _)| *keyword == Keyword::MaxPoolSize);
     for (keyword, pair) in settings {
         match keyword {
-            Keyword::User | Keyword::Password | Keyword::IntegratedSecurity | Keyword::Authentication => {
+            Keyword::User
+            | Keyword::Password
+            | Keyword::IntegratedSecurity
+            | Keyword::Authentication
+            | Keyword::AccessToken => {
                 apply_login(&mut login, keyword, pair)?;
             }
             _ => apply(&mut options, keyword, pair)?,
@@ -57,7 +63,7 @@ pub(super) fn read(text: &str) -> Result<BrokerOptions> {
             "'Integrated Security' logs in with the Kerberos ticket of this process",
         ));
     }
-    options.login = login.login()?;
+    options.login = login.login(&options.host)?;
     if !names_largest {
         // The default of ADO.NET is larger than ours, so the smallest size alone is no contradiction.
         options.max_pool_size = options.max_pool_size.max(options.min_pool_size);
@@ -88,7 +94,11 @@ fn unknown(Pair { keyword, position, may_be_secret, .. }: &Pair) -> Error {
 fn require_no_secret(keyword: Keyword, pair: &Pair) -> Result<()> {
     let is_never_shown = matches!(
         keyword,
-        Keyword::Password | Keyword::PassedOver(_) | Keyword::Refused(_) | Keyword::Ignored
+        Keyword::Password
+            | Keyword::AccessToken
+            | Keyword::PassedOver(_)
+            | Keyword::Refused(_)
+            | Keyword::Ignored
     );
     if is_never_shown || !contains_secret(&pair.value) {
         return Ok(());
@@ -119,7 +129,8 @@ fn apply_login(
         Keyword::IntegratedSecurity => {
             login.integrated = value.eq_ignore_ascii_case("sspi") || flag(&written, &value)?;
         }
-        _ => login.token = asks_for_token(&written, &value)?,
+        Keyword::AccessToken => login.token = Some(TokenSource::of_keyword(&value)?),
+        _ => login.authentication = authentication(&written, &value)?,
     }
     Ok(())
 }
@@ -259,17 +270,13 @@ fn require_disabled(keyword: &str, value: &str) -> Result<()> {
     Err(refusal(keyword, "always encrypted columns are not supported"))
 }
 
-fn asks_for_token(keyword: &str, value: &str) -> Result<bool> {
-    let plain: String = value.chars().filter(|c| !c.is_whitespace()).collect();
-    match plain.to_ascii_lowercase().as_str() {
-        "sqlpassword" | "notspecified" => Ok(false),
-        "accesstoken" => Ok(true),
-        method if method.starts_with("activedirectory") => Err(refusal(
-            keyword,
-            "get the token yourself: write 'AccessToken' and call BrokerOptions::with_token_provider",
+fn authentication(keyword: &str, value: &str) -> Result<Authentication> {
+    Authentication::parse(value).map_err(|unusable| match unusable {
+        Unusable::Unsupported(method) => Error::config(format!(
+            "connection string: '{keyword}={method}' is not supported; use {SUPPORTED}"
         )),
-        _ => Err(wrong(keyword, "SqlPassword or AccessToken")),
-    }
+        Unusable::Unknown => wrong(keyword, SUPPORTED),
+    })
 }
 
 fn refusal(keyword: &str, reason: &str) -> Error {

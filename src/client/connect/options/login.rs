@@ -4,9 +4,9 @@
 
 use std::fmt;
 use std::future::Future;
-use std::pin::Pin;
-use std::sync::Arc;
 
+use super::authentication::{Authentication, EntraMethod, Identity};
+use super::token_source::TokenSource;
 use crate::client::error::{Error, Result};
 
 /// A password. It does not print.
@@ -59,37 +59,6 @@ pub trait TokenProvider: Send + Sync + 'static {
     fn token(&self) -> impl Future<Output = Result<String>> + Send;
 }
 
-/// A provider whose type is forgotten.
-#[derive(Clone)]
-pub(crate) struct TokenSource(Arc<dyn AnyProvider>);
-
-impl TokenSource {
-    pub(super) fn new(provider: impl TokenProvider) -> Self {
-        Self(Arc::new(provider))
-    }
-
-    pub(crate) async fn token(&self) -> Result<Secret> {
-        let token = self.0.token().await.map_err(|error| error.during("asking for an access token"))?;
-        Ok(Secret(token))
-    }
-}
-
-impl fmt::Debug for TokenSource {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("token provider")
-    }
-}
-
-trait AnyProvider: Send + Sync {
-    fn token(&self) -> Pin<Box<dyn Future<Output = Result<String>> + Send + '_>>;
-}
-
-impl<P: TokenProvider> AnyProvider for P {
-    fn token(&self) -> Pin<Box<dyn Future<Output = Result<String>> + Send + '_>> {
-        Box::pin(TokenProvider::token(self))
-    }
-}
-
 /// How a connection logs in.
 #[derive(Clone, Debug)]
 pub(crate) enum Login {
@@ -116,37 +85,66 @@ pub(super) struct LoginWords {
     pub(super) user: String,
     pub(super) password: Secret,
     pub(super) integrated: bool,
-    pub(super) token: bool,
+    pub(super) authentication: Authentication,
+    /// The value of `Access Token`.
+    pub(super) token: Option<TokenSource>,
 }
 
 impl LoginWords {
     /// Whether a user is named that does not count, as in ADO.NET: the ticket says who logs in.
     pub(super) fn has_idle_user(&self) -> bool {
-        self.integrated && !self.token && !self.user.is_empty() && cfg!(not(feature = "ntlm"))
+        self.integrated && !self.user.is_empty() && cfg!(not(feature = "ntlm"))
     }
 
-    /// The login they mean.
+    /// The login they mean, for the server of that name.
     ///
     /// # Errors
     /// `Config` when they contradict each other or name nobody.
-    pub(super) fn login(self) -> Result<Login> {
-        let Self { user, password, integrated, token } = self;
-        let named = !user.is_empty();
-        match (integrated, token) {
-            (true, true) => {
-                Err(fault("'Integrated Security' and 'Authentication=AccessToken' exclude each other"))
+    pub(super) fn login(self, server: &str) -> Result<Login> {
+        let token_keyword = match (self.authentication, &self.token) {
+            (Authentication::SqlPassword, None) => return self.without_token(),
+            (Authentication::Entra(_), _) => "Authentication=Active Directory ..",
+            (_, Some(_)) => "Access Token",
+            (Authentication::AccessToken, None) => "Authentication=AccessToken",
+        };
+        let excluded = |other| Err(fault(&format!("'{other}' and '{token_keyword}' exclude each other")));
+        match self.authentication {
+            _ if self.integrated => excluded("Integrated Security"),
+            Authentication::Entra(_) if self.token.is_some() => excluded("Access Token"),
+            Authentication::Entra(method) => {
+                Ok(Login::Token(Some(TokenSource::of_identity(self.identity(method)?, server)?)))
             }
-            (false, true) if named => {
-                Err(fault("'User ID' and 'Authentication=AccessToken' exclude each other"))
-            }
-            (false, true) => Ok(Login::Token(None)),
+            _ if !self.user.is_empty() => excluded("User ID"),
+            _ => Ok(Login::Token(self.token)),
+        }
+    }
+
+    fn without_token(self) -> Result<Login> {
+        let Self { user, password, integrated, .. } = self;
+        match (integrated, !user.is_empty()) {
             #[cfg(feature = "ntlm")]
-            (true, false) if named => Ok(Login::Windows { user, password }),
-            (true, false) => Ok(Login::Integrated),
-            (false, false) if named => Ok(Login::Sql { user, password }),
+            (true, true) => Ok(Login::Windows { user, password }),
+            (true, _) => Ok(Login::Integrated),
+            (false, true) => Ok(Login::Sql { user, password }),
             (false, false) => Err(fault(
-                "'User ID' is missing (or 'Integrated Security=true', or 'Authentication=AccessToken')",
+                "'User ID' is missing (or 'Integrated Security=true', or 'Authentication=Active Directory \
+                 Default')",
             )),
+        }
+    }
+
+    fn identity(self, method: EntraMethod) -> Result<Identity> {
+        let client_id = Some(self.user).filter(|user| !user.is_empty());
+        let has_secret = !self.password.expose().is_empty();
+        match method {
+            EntraMethod::ServicePrincipal if client_id.is_none() || !has_secret => Err(fault(
+                "a service principal needs its client id in 'User ID' and its client secret in 'Password'",
+            )),
+            _ if has_secret && method != EntraMethod::ServicePrincipal => Err(fault(
+                "this 'Authentication' takes no 'Password'; remove it, or write 'Active Directory Service \
+                 Principal'",
+            )),
+            _ => Ok(Identity { method, client_id, secret: self.password }),
         }
     }
 }

@@ -1,8 +1,9 @@
 //! How to reach a broker: server, login, encryption, timeouts, pool size.
 //!
 //! Made from a connection string, a URL or field by field; checked here, used by `session` and
-//! `session_pool`. The password never prints. Nothing here connects or reads the environment.
+//! `session_pool`. The password never prints. Nothing here connects.
 
+mod authentication;
 mod connection_string;
 #[cfg(feature = "activator")]
 mod embed;
@@ -12,10 +13,12 @@ mod keywords;
 mod login;
 mod secrets;
 mod server;
+mod token_source;
 mod url;
 
 use std::path::PathBuf;
 use std::str::FromStr;
+use std::sync::Arc;
 use std::time::Duration;
 
 #[cfg(feature = "cli")]
@@ -23,14 +26,18 @@ use super::session::LOGS_IN_BY_ITSELF;
 use crate::client::error::{Error, Result};
 use server::ServerAddress;
 
+#[cfg(feature = "entra")]
+pub(super) use authentication::{EntraMethod, Identity};
 #[cfg(feature = "activator")]
-pub(crate) use embed::embed_value;
+pub(crate) use embed::{embed_value, expects_access_token};
 pub(crate) use interface::Interface;
 pub use login::TokenProvider;
-use login::TokenSource;
 pub(crate) use login::{Login, Secret};
 #[cfg(feature = "activator")]
 pub(crate) use secrets::may_contain_secret;
+pub(super) use token_source::TokenSource;
+#[cfg(feature = "entra")]
+pub(super) use token_source::check_token;
 
 /// The port of a default instance.
 pub const DEFAULT_PORT: u16 = 1433;
@@ -91,6 +98,13 @@ pub enum Encryption {
 /// [`remarks`](Self::remarks) say so. Refused is what would lead elsewhere (a database file, a data source
 /// name), and an unknown keyword, with the nearest known one: a mistyped `Encrypt` must not connect in the
 /// clear.
+///
+/// # Microsoft Entra ID
+///
+/// With the feature `entra`, `Authentication` can be `Active Directory Managed Identity`, `Active Directory
+/// Workload Identity`, `Active Directory Service Principal` or `Active Directory Default`. `User ID` is then the
+/// client id, and Azure's environment variables are read when the string is parsed. `Access Token=${file:PATH}`
+/// needs no feature, and reads the file for each new connection.
 ///
 /// # Limits of encryption
 ///
@@ -232,7 +246,7 @@ impl BrokerOptions {
     /// Logs in with access tokens of this provider, instead of the login given so far.
     #[must_use]
     pub fn with_token_provider(mut self, provider: impl TokenProvider) -> Self {
-        self.login = Login::Token(Some(TokenSource::new(provider)));
+        self.login = Login::Token(Some(TokenSource::Provider(Arc::new(provider))));
         self
     }
 
@@ -373,6 +387,15 @@ impl BrokerOptions {
         self.login.is_integrated() && !LOGS_IN_BY_ITSELF
     }
 
+    /// The environment variables that hold the credentials of the login, with their values.
+    #[cfg(feature = "activator")]
+    pub(crate) fn secret_variables(&self) -> Vec<(&'static str, &str)> {
+        match &self.login {
+            Login::Token(Some(source)) => source.secret_variables(),
+            _ => Vec::new(),
+        }
+    }
+
     /// Host with port or instance, for messages.
     pub(crate) fn describe_server(&self) -> String {
         match &self.instance {
@@ -406,7 +429,8 @@ impl BrokerOptions {
     pub(crate) fn check_login(self) -> Result<Self> {
         match self.login {
             Login::Token(None) => Err(Error::config(
-                "'Authentication=AccessToken' needs a provider: call BrokerOptions::with_token_provider",
+                "'Authentication=AccessToken' has no token: add 'Access Token=${file:PATH}' (or a token provider in \
+                 a Rust program), or write another method, such as 'Active Directory Managed Identity'",
             )),
             _ => Ok(self),
         }

@@ -8,7 +8,7 @@ const MARK: &str = "zq";
 const CASES: usize = 10_000;
 
 /// Strings as users write them; `%P` is the password, never quoted or encoded as it should be.
-const FORMS: [&str; 16] = [
+const FORMS: [&str; 17] = [
     "Server=db,1433;Database=Shop;User ID=u;Password=%P;Encrypt=true",
     "Password=%P;Server=db;User ID=u",
     "Server=db;User ID=u;Password='%P';Connect Timeout=5",
@@ -16,6 +16,7 @@ const FORMS: [&str; 16] = [
     "Driver={ODBC Driver 18 for SQL Server};Server=db;UID=u;PWD={%P};Encrypt=yes",
     "Server=db;User ID=u;Pasword=%P",
     "Server=db;Access Token=%P",
+    "Server=db;Authentication=Active Directory Service Principal;User ID=u;Password=%P",
     "jdbc:sqlserver://db:1433;databaseName=Shop;user=u;password=%P;encrypt=true",
     "jdbc:jtds:sqlserver://db/Shop;user=u;password=%P",
     "sqlserver://db;user=u;password={%P}",

@@ -64,8 +64,14 @@ fn what_cannot_be_honoured_is_refused_by_name() {
         ("server=db;user=u;frobnicate=1", "'frobnicate' is not known"),
         ("user=u", "'Server' is missing"),
         ("server=db", "'User ID' is missing"),
-        ("server=db;user=u;Authentication=ActiveDirectoryDefault", "with_token_provider"),
-        ("server=db;user=u;Authentication=Magic", "expected SqlPassword or AccessToken"),
+        ("server=db;user=u;Authentication=ActiveDirectoryInteractive", "Interactive' is not supported; use"),
+        ("server=db;pwd=p;Authentication=ActiveDirectoryDefault", "takes no 'Password'"),
+        ("server=db;user=u;Authentication=ActiveDirectoryServicePrincipal", "client secret in 'Password'"),
+        ("server=db;Trusted_Connection=yes;Authentication=ActiveDirectoryMSI", "exclude each other"),
+        ("server=db;Access Token=eyJ0;Authentication=ActiveDirectoryMSI", "exclude each other"),
+        #[cfg(not(feature = "entra"))]
+        ("server=db;Authentication=ActiveDirectoryMSI", "the Cargo feature `entra`"),
+        ("server=db;user=u;Authentication=Magic", "expected Active Directory Managed Identity"),
         ("server=db;user=u;Authentication=AccessToken", "exclude each other"),
         ("server=db;user=u;Column Encryption Setting=Enabled", "always encrypted"),
         ("server=db;user=u;Connect Retry Count=256", "expected 0 to 255"),
@@ -77,7 +83,8 @@ fn what_cannot_be_honoured_is_refused_by_name() {
         ("server=db;user=u;Packet Size=32769", "between 512 and 32768"),
         ("server=db;user=u;AttachDbFilename=C:\\x.mdf", "name the database"),
         ("DSN=shop;user=u", "a data source is not looked up"),
-        ("server=db;Access Token=eyJ0", "with_token_provider"),
+        ("server=db;user=u;Access Token=eyJ0", "exclude each other"),
+        ("server=db;Access Token=${env:TOKEN}", "expected ${file:PATH}"),
         ("server=db;user=u;Min Pool Size=20;Max Pool Size=10", "larger than Max Pool Size"),
     ];
     for (text, reason) in table {
@@ -190,7 +197,7 @@ fn a_token_login_needs_its_provider_before_it_connects() {
     let options = read("server=db;Authentication=AccessToken");
     assert_eq!(options.user(), None);
     let error = options.clone().check_login().unwrap_err().to_string();
-    assert!(error.contains("with_token_provider"), "{error}");
+    assert!(error.contains("add 'Access Token=${file:PATH}'"), "{error}");
     let options = options.with_token_provider(Fixed).check_login().unwrap();
     assert!(!format!("{options:?}").contains("hunter2"));
 }

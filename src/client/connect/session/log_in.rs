@@ -1,13 +1,15 @@
 //! Opens the socket and logs in. One attempt; repeating is the pool's and the receiver's business.
 
+use std::time::SystemTime;
+
 use tiberius::error::Error as DriverError;
 use tiberius::{AuthMethod, Config};
 use tokio::net::TcpStream;
 
-use super::super::options::{BrokerOptions, Encryption, Login};
+use super::super::options::{BrokerOptions, Encryption, Login, TokenSource};
 use super::direct::Direct;
 use super::handshake::{self, Target};
-use super::{Driver, driver_errors, kerberos, own_account, socket};
+use super::{Driver, driver_errors, kerberos, own_account, socket, token_inquiry};
 use crate::client::error::{Error, ErrorKind, Result};
 
 /// How many redirects one login follows, as in SqlClient.
@@ -16,8 +18,13 @@ const MOST_REDIRECTS: usize = 10;
 /// Connects, following the redirects of availability group listeners and Azure gateways. The caller bounds the
 /// time.
 pub(super) async fn connect(options: &BrokerOptions) -> Result<Connected> {
-    follow_redirection(options).await.map_err(|error| match error.kind() {
-        ErrorKind::Tls => error.reworded(|text| options.interface.reword(text)),
+    let began = SystemTime::now();
+    follow_redirection(options).await.map_err(|error| match (error.kind(), &options.login) {
+        (ErrorKind::Tls, _) => error.reworded(|text| options.interface.reword(text)),
+        (ErrorKind::LoginFailed, Login::Token(Some(source))) if error.server().is_some() => {
+            source.discard_token(began);
+            error
+        }
         _ => error,
     })
 }
@@ -67,7 +74,7 @@ enum Outcome {
 }
 
 async fn log_in(options: &BrokerOptions, place: &Place) -> Result<Outcome> {
-    let method = auth_method(&options.login).await?;
+    let method = method(options).await?;
     let (opened, port) = match &place.instance {
         None => (socket::open(options, &place.host, place.port).await?, place.port),
         Some(instance) => {
@@ -97,33 +104,49 @@ async fn log_in(options: &BrokerOptions, place: &Place) -> Result<Outcome> {
 async fn authenticate(
     target: &Target<'_>,
     mut config: Config,
-    method: Option<AuthMethod>,
+    method: Method<'_>,
     socket: TcpStream,
 ) -> Result<tiberius::Result<Connected>> {
-    config.authentication(method.clone().unwrap_or(AuthMethod::None));
+    config.authentication(AuthMethod::None);
     let stream = match method {
-        None => kerberos::log_in(target, config.clone(), socket).await?,
-        Some(_) => handshake::prepare(target, config.clone(), socket).await?,
+        Method::Driver(method) => {
+            config.authentication(method);
+            handshake::prepare(target, config.clone(), socket).await?
+        }
+        Method::Kerberos => kerberos::log_in(target, config.clone(), socket).await?,
+        Method::Inquiry(source, workflow) => {
+            token_inquiry::log_in(target, config.clone(), socket, source, workflow).await?
+        }
     };
     let direct = target.options.direct_requests.then(|| Direct::new(stream.clone()));
     Ok(handshake::hand_over(stream, config).await.map(|driver| (driver, direct)))
 }
 
-/// How the driver logs in; `None` where it cannot, and a Kerberos ticket does. A token is asked for anew with
-/// each connection, since an old one may have expired.
-async fn auth_method(login: &Login) -> Result<Option<AuthMethod>> {
-    let method = match login {
+/// Who writes the login message.
+enum Method<'a> {
+    Driver(AuthMethod),
+    Kerberos,
+    /// The server has to name its tenant before the source can get a token.
+    Inquiry(&'a TokenSource, u8),
+}
+
+/// A token is asked for anew with each connection, since an old one may have expired.
+async fn method(options: &BrokerOptions) -> Result<Method<'_>> {
+    let method = match &options.login {
         Login::Sql { user, password } => AuthMethod::sql_server(user, password.expose()),
         Login::Token(Some(source)) => {
-            let token = source.token().await.map_err(Error::connecting_may_succeed_later)?;
-            AuthMethod::aad_token(token.expose())
+            if let Some(workflow) = source.inquiry()? {
+                return Ok(Method::Inquiry(source, workflow));
+            }
+            let token = source.token(None, options.connect_timeout).await;
+            AuthMethod::aad_token(token.map_err(Error::connecting_may_succeed_later)?.expose())
         }
         Login::Token(None) => return Err(Error::config("a token login has no provider")),
         #[cfg(feature = "ntlm")]
         Login::Windows { user, password } => AuthMethod::windows(user, password.expose()),
-        Login::Integrated => return Ok(own_account::method()),
+        Login::Integrated => return Ok(own_account::method().map_or(Method::Kerberos, Method::Driver)),
     };
-    Ok(Some(method))
+    Ok(Method::Driver(method))
 }
 
 fn driver_config(options: &BrokerOptions, host: &str, port: u16) -> Config {

@@ -19,6 +19,7 @@ mod log_in;
 mod own_account;
 mod socket;
 mod stream;
+mod token_inquiry;
 
 use std::future::Future;
 use std::sync::Arc;

@@ -24,14 +24,14 @@ pub(in super::super) const PRELOGIN_WITHOUT_ENCRYPTION: [u8; 18] =
 
 const VERSION_OPTION: u8 = 0;
 const ENCRYPTION_OPTION: u8 = 1;
-const FEDERATED_AUTHENTICATION_OPTION: u8 = 6;
+pub(super) const FEDERATED_AUTHENTICATION_OPTION: u8 = 6;
 const NONCE_OPTION: u8 = 7;
 const END_OF_OPTIONS: u8 = 0xff;
 /// Bytes of an option in the list: its kind, and the place and length of its value.
 const OPTION: usize = 5;
 
 /// Where the value of an option begins.
-fn place_of(prelogin: &[u8], kind: u8) -> Option<usize> {
+pub(super) fn place_of(prelogin: &[u8], kind: u8) -> Option<usize> {
     let mut options = prelogin.chunks_exact(OPTION).take_while(|option| option[0] != END_OF_OPTIONS);
     let option = options.find(|option| option[0] == kind)?;
     Some(usize::from(u16::from_be_bytes([option[1], option[2]]))).filter(|place| *place < prelogin.len())

@@ -11,6 +11,7 @@
 //! The driver cannot log in with a Kerberos ticket, so that LOGIN7 is sent from here too. Nothing here knows a
 //! session.
 
+pub(super) mod federated;
 pub(super) mod messages;
 pub(super) mod packets;
 mod tls;
@@ -56,16 +57,16 @@ pub(super) async fn prepare(target: &Target<'_>, config: Config, socket: TcpStre
     Ok(stream)
 }
 
-/// Everything up to the driver's login message, which `amend` may change.
+/// Everything up to the driver's login message, which `amend` may change given the server's greeting.
 pub(super) async fn send_login(
     target: &Target<'_>,
     config: Config,
     socket: TcpStream,
-    amend: impl FnOnce(Vec<u8>) -> Result<Vec<u8>>,
+    amend: impl FnOnce(Vec<u8>, &[u8]) -> Result<Vec<u8>>,
 ) -> Result<Carrier> {
     let (prelogin, login) = rehearse(config).await.map_err(broken)?;
-    let (mut carrier, _) = greet(target, socket, prelogin).await?;
-    send(&mut carrier, LOGIN, &amend(login)?).await?;
+    let (mut carrier, greeting) = greet(target, socket, prelogin).await?;
+    send(&mut carrier, LOGIN, &amend(login, &greeting)?).await?;
     Ok(carrier)
 }
 

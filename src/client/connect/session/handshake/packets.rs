@@ -7,6 +7,7 @@ use tokio::io::{AsyncRead, AsyncReadExt};
 
 /// The kinds of message that a login knows.
 pub(in super::super) const LOGIN: u8 = 0x10;
+pub(in super::super) const ACCESS_TOKEN: u8 = 0x08;
 pub(in super::super) const TOKEN: u8 = 0x11;
 pub(in super::super) const PRELOGIN: u8 = 0x12;
 pub(in super::super) const ANSWER: u8 = 0x04;

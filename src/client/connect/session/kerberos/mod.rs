@@ -23,7 +23,7 @@ const FURTHER_TOKENS: usize = 4;
 /// Logs in over the socket. The stream holds the server's decision, for the driver to read.
 pub(super) async fn log_in(target: &Target<'_>, config: Config, socket: TcpStream) -> Result<Stream> {
     let (client, token) = ticket(target).await?;
-    let with_token = |login| messages::with_token(login, &token);
+    let with_token = |login, _: &[u8]| messages::with_token(login, &token);
     let mut carrier = handshake::send_login(target, config, socket, with_token).await?;
     let decision = negotiate(&mut carrier, client).await?;
     Ok(handshake::decided(carrier, &decision))
