@@ -1,7 +1,7 @@
 //! The time of the emulator: the machine's, or one that a test moves.
 //!
 //! Only sessions and background tasks ask a clock; the engine is told the time. The server's local time is
-//! UTC: `GETDATE()` and `GETUTCDATE()` agree, as they do on a server whose machine runs on UTC.
+//! UTC unless the fault plan sets a time zone.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};

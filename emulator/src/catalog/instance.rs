@@ -1,6 +1,6 @@
 //! Views of the server itself: its name, its files, its connections and locks, and who is asking.
 
-use super::{View, ViewColumn, always, datetime, name, off, on, optional, required, unset_datetime};
+use super::{View, ViewColumn, always, local_datetime, name, off, on, optional, required, unset_datetime};
 use crate::catalog::Same::{Null, Number, Text};
 use crate::engine::{DatabaseId, LockInfo, Op, Permission, Resource, Securable, Tx};
 use crate::value::{Length, SqlType, Value};
@@ -14,7 +14,6 @@ pub(super) const VIEWS: &[View] = &[
     View { schema: "sys", name: "user_token", columns: TOKEN, rows: user_token },
     View { schema: "sys", name: "dm_exec_connections", columns: CONNECTIONS, rows: connections },
     View { schema: "sys", name: "dm_tran_locks", columns: LOCKS, rows: locks },
-    View { schema: "sys", name: "dm_tran_session_transactions", columns: TRANSACTIONS, rows: transactions },
 ];
 
 const SERVERS: &[ViewColumn] = &[
@@ -164,7 +163,10 @@ const CONNECTIONS: &[ViewColumn] = &[
 fn connections(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     tx.require(Permission::ViewServerState, Securable::Server)?;
     let row = |spid: i16| i32::from(spid).into();
-    Ok(tx.sessions().map(|(_, it, _)| vec![row(it.spid), row(it.spid), datetime(it.login_time)]).collect())
+    Ok(tx
+        .sessions()
+        .map(|(_, it, _)| vec![row(it.spid), row(it.spid), local_datetime(tx, it.login_time)])
+        .collect())
 }
 
 const LOCKS: &[ViewColumn] = &[
@@ -222,25 +224,4 @@ fn described(resource: &Resource) -> (i32, String, Option<i32>) {
         Resource::Changes(transaction) => (0, format!("({})", transaction.0), None),
         Resource::Application(database, title) => (database.0, format!("0:[{title}]"), None),
     }
-}
-
-const TRANSACTIONS: &[ViewColumn] = &[
-    optional("session_id", SqlType::Int),
-    required("transaction_id", SqlType::BigInt),
-    always("transaction_descriptor", SqlType::Binary(8), Null),
-    always("enlist_count", SqlType::Int, Number(1)),
-    on("is_user_transaction"),
-    on("is_local"),
-    off("is_enlisted"),
-    off("is_bound"),
-    required("open_transaction_count", SqlType::Int),
-];
-
-/// The sessions that have an explicit transaction open.
-fn transactions(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
-    tx.require(Permission::ViewServerState, Securable::Server)?;
-    let open = tx.sessions().filter(|(.., count)| *count > 0);
-    Ok(open
-        .map(|(id, it, count)| vec![i32::from(it.spid).into(), (id.0 as i64).into(), count.into()])
-        .collect())
 }

@@ -31,6 +31,7 @@ mod schema_collections;
 mod security;
 mod sequences;
 mod synonyms;
+mod transactions;
 mod triggers;
 mod types;
 mod unbuilt;
@@ -150,6 +151,7 @@ fn families() -> impl Iterator<Item = &'static [View]> {
         synonyms::VIEWS,
         triggers::VIEWS,
         types::VIEWS,
+        transactions::VIEWS,
     ]
     .into_iter()
 }
@@ -261,6 +263,11 @@ fn binary_name(text: &str) -> Value {
 
 fn datetime(moment: Timestamp) -> Value {
     Value::DateTime(moment.to_datetime())
+}
+
+/// A time that SQL Server reports in its local time zone.
+fn local_datetime(tx: &Tx<'_>, moment: Timestamp) -> Value {
+    datetime(tx.conditions().local_time(moment))
 }
 
 /// `1900-01-01`, which the views show for "never".

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::{View, ViewColumn, always, datetime, name, off, on, optional, required};
+use super::{View, ViewColumn, always, datetime, local_datetime, name, off, on, optional, required};
 use crate::catalog::Same::{Null, Number, Text};
 use crate::engine::{DatabaseId, Op, Permission, Securable, Tx, WaitCount};
 use crate::request::IsolationLevel;
@@ -33,20 +33,24 @@ const QUEUE_MONITORS: &[ViewColumn] = &[
 /// Monitors of all databases, as the real view has them.
 fn queue_monitors(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     require_server_state(tx)?;
-    Ok(tx
-        .monitors()
-        .into_iter()
-        .map(|it| {
+    let mut rows = Vec::new();
+    for it in tx.monitors() {
+        let row = |state: &str, waiting: i32| {
             vec![
                 it.queue.database.0.into(),
                 it.queue.object.0.into(),
-                name(it.state.name()),
+                name(state),
                 it.last_empty_rowset_time.map_or(Value::Null, datetime),
                 it.last_activated_time.map_or(Value::Null, datetime),
-                i32::try_from(it.tasks_waiting).unwrap_or(i32::MAX).into(),
+                waiting.into(),
             ]
-        })
-        .collect())
+        };
+        if tx.conditions().has_dropped_monitors {
+            rows.push(row("DROPPED", 0));
+        }
+        rows.push(row(it.state.name(), i32::try_from(it.tasks_waiting).unwrap_or(i32::MAX)));
+    }
+    Ok(rows)
 }
 
 const ACTIVATED_TASKS: &[ViewColumn] = &[
@@ -161,13 +165,13 @@ fn exec_sessions(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
                 it.lock_timeout.map(|limit| i32::try_from(limit.as_millis()).unwrap_or(i32::MAX));
             vec![
                 Value::SmallInt(it.spid),
-                datetime(it.login_time),
+                local_datetime(tx, it.login_time),
                 name(&it.host),
                 name(&it.application),
                 sid.clone(),
                 login_name.clone(),
                 name(if request.is_some() { "running" } else { "sleeping" }),
-                datetime(request.map_or(it.login_time, |request| request.started)),
+                local_datetime(tx, request.map_or(it.login_time, |request| request.started)),
                 Value::SmallInt(isolation_number(it.isolation)),
                 lock_timeout.unwrap_or(-1).into(),
                 sid,

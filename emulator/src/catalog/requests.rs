@@ -1,7 +1,7 @@
 //! `sys.dm_exec_requests` and `sys.dm_os_waiting_tasks`: what the sessions are doing and what they wait for.
 
 use super::monitoring::{isolation_number, require_server_state};
-use super::{View, ViewColumn, always, datetime, name, off, on, optional, required};
+use super::{View, ViewColumn, always, local_datetime, name, off, on, optional, required};
 use crate::catalog::Same::{Null, Number, Text};
 use crate::engine::{DatabaseId, Op, Permission, RequestRow, Securable, Tx};
 use crate::value::{Length, SqlType, Value};
@@ -93,7 +93,7 @@ fn row(tx: &Tx<'_>, it: &RequestRow) -> Vec<Value> {
     let wait = it.wait.as_ref();
     vec![
         Value::SmallInt(it.info.spid),
-        datetime(it.request.started),
+        local_datetime(tx, it.request.started),
         name(if it.session == tx.call().session {
             "running"
         } else if wait.is_some() {

@@ -31,6 +31,13 @@ pub(crate) fn server_permission_denied(permission: &str) -> SqlError {
     SqlError::new(297, format!("the login lacks server permission {permission} for this action"))
 }
 
+/// 976: the database is a secondary replica that allows no reads.
+pub(crate) fn unreadable_replica(database: &str) -> SqlError {
+    let text =
+        format!("database '{database}' is in an availability group and cannot be read on this replica");
+    SqlError::with_severity(976, 14, text)
+}
+
 /// 596: the session was killed.
 pub(crate) fn killed() -> SqlError {
     SqlError::with_severity(596, 21, "cannot continue, the session was killed")

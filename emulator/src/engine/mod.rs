@@ -51,6 +51,7 @@ pub use ddl::triggers::Definition;
 pub use instance::activity::{Activity, Request};
 pub use instance::application_locks::LockOwner;
 pub use instance::core::{Core, CoreOptions, LockInfo};
+pub(crate) use instance::inspection::OpenTransaction;
 pub use instance::inspection::{RequestRow, WaitRow};
 pub use instance::locks::{LockDuration, LockMode, Resource};
 pub use instance::sessions::{LoginInfo, SessionInfo};

@@ -15,6 +15,7 @@
 //! A plan is deterministic: it counts occasions, and all its times are those of the emulator's clock. This
 //! module must not know statements or packets.
 
+mod conditions;
 mod gate;
 mod plan;
 mod replicas;

@@ -246,6 +246,7 @@ impl Tx<'_> {
         };
         let database =
             self.state().database_by_name(wanted).ok_or_else(|| errors::no_database(wanted))?.def.id;
+        self.require_readable(database)?;
         let open = permission_rule::has_permission(
             self.state(),
             self.principal(),

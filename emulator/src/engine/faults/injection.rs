@@ -3,6 +3,8 @@
 //!
 //! It must not know which occasion calls for a fault.
 
+use std::sync::Arc;
+
 use crate::engine::ddl::broker_options::BrokerOption;
 use crate::engine::ddl::databases::Termination;
 use crate::engine::ddl::objects::ObjectName;
@@ -10,8 +12,8 @@ use crate::engine::errors;
 use crate::engine::instance::core::Core;
 use crate::engine::instance::statement::Call;
 use crate::engine::instance::tx::{Op, Tx};
-use crate::engine::state::definitions::{Effect, ObjectKind, QueueDef};
-use crate::engine::state::ids::{DatabaseId, SessionId};
+use crate::engine::state::definitions::{Database, Effect, ObjectKind, QueueDef};
+use crate::engine::state::ids::{DatabaseId, LoginId, SessionId};
 use crate::error::SqlError;
 use crate::value::Timestamp;
 
@@ -69,6 +71,48 @@ impl Core {
             None => ObjectName { schema: Some("dbo".to_owned()), ..ObjectName::plain(queue) },
         };
         self.background(id, now, |tx| tx.force_queue_status(&name, on))
+    }
+
+    /// Makes a database unreadable, or readable again.
+    ///
+    /// # Errors
+    /// 911
+    pub(crate) fn set_unreadable(
+        &mut self,
+        name: &str,
+        is_unreadable: bool,
+        now: Timestamp,
+    ) -> Result<(), SqlError> {
+        let id = self.database_of_name(name)?;
+        if is_unreadable {
+            self.conditions.unreadable.insert(id);
+        } else {
+            self.conditions.unreadable.remove(&id);
+        }
+        // A change of the catalog makes compiled statements bind their names again.
+        self.change_database(id, now, |database| database)
+    }
+
+    /// Gives a database an owner that is not a login.
+    ///
+    /// # Errors
+    /// 911
+    pub(crate) fn orphan_database(&mut self, name: &str, now: Timestamp) -> Result<(), SqlError> {
+        let id = self.database_of_name(name)?;
+        self.change_database(id, now, |database| Database { owner: LoginId(-1), ..database })
+    }
+
+    fn change_database(
+        &mut self,
+        id: DatabaseId,
+        now: Timestamp,
+        change: impl FnOnce(Database) -> Database,
+    ) -> Result<(), SqlError> {
+        self.background(id, now, |tx| {
+            let changed = change(Database::clone(&tx.database_state(id).def));
+            tx.put_database(id, Some(Arc::new(changed)));
+            Ok(())
+        })
     }
 
     fn database_of_name(&self, name: &str) -> Result<DatabaseId, SqlError> {

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use foldhash::HashMap;
 
+use super::conditions::Conditions;
 use super::locks::{LockManager, LockMode, Resource};
 use super::sessions::{PendingAbort, Session};
 use super::statement::{Call, WaitOn};
@@ -19,7 +20,7 @@ use crate::engine::security::certificates::CertificateFiles;
 use crate::engine::security::master_keys::KeyBackups;
 use crate::engine::state::State;
 use crate::engine::state::definitions::Secret;
-use crate::engine::state::ids::{IdSource, SessionId, TxnId};
+use crate::engine::state::ids::{DatabaseId, IdSource, SessionId, TxnId};
 use crate::error::SqlError;
 use crate::size_limit::SizeLimit;
 use crate::value::Timestamp;
@@ -65,6 +66,7 @@ pub struct LockInfo {
 pub struct Core {
     pub(in crate::engine) options: CoreOptions,
     pub(crate) size_limit: SizeLimit,
+    pub(crate) conditions: Conditions,
     pub(in crate::engine) state: State,
     pub(in crate::engine) ids: Box<dyn IdSource + Send>,
     pub(in crate::engine) locks: LockManager,
@@ -89,6 +91,7 @@ impl Core {
         let mut core = Core {
             options,
             size_limit: SizeLimit::DEFAULT,
+            conditions: Conditions::default(),
             state: State::default(),
             ids,
             locks: LockManager::default(),
@@ -134,6 +137,13 @@ impl Core {
             Some(LockInfo { session, resource, mode, granted })
         })
         .collect()
+    }
+
+    /// Fails with 976 if the fault plan has made the database unreadable.
+    pub(crate) fn require_readable(&self, database: DatabaseId) -> Result<(), SqlError> {
+        let unreadable =
+            self.state.database(database).filter(|_| self.conditions.unreadable.contains(&database));
+        unreadable.map_or(Ok(()), |database| Err(errors::unreadable_replica(&database.def.name)))
     }
 
     /// Has a session run its operation again.

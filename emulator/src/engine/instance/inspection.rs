@@ -1,8 +1,10 @@
 //! What views show beyond the state itself: monitors, sessions, and who may look.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::activity::Request;
+use super::conditions::Conditions;
 use super::core::{Core, LockInfo};
 use super::locks::{LockMode, Resource};
 use super::sessions::{Session, SessionInfo};
@@ -13,6 +15,8 @@ use crate::engine::broker::activation::{MonitorRow, TaskRow};
 use crate::engine::security::principals;
 use crate::engine::state::definitions::User;
 use crate::engine::state::ids::{DatabaseId, PrincipalId, SessionId, TxnId};
+use crate::error::SqlError;
+use crate::value::Timestamp;
 
 /// A running request as views show it.
 #[derive(Debug, Clone)]
@@ -44,7 +48,59 @@ pub struct WaitRow {
     pub resource: String,
 }
 
+/// An explicit transaction as views show it.
+#[derive(Debug, Clone)]
+pub(crate) struct OpenTransaction {
+    pub(crate) id: i64,
+    /// `@@SPID` of its session.
+    pub(crate) spid: i16,
+    /// `@@TRANCOUNT`
+    pub(crate) trancount: i32,
+    /// The databases in which it has locked objects for writing, or else its session's database.
+    pub(crate) databases: BTreeSet<DatabaseId>,
+    /// When it first changed something.
+    pub(crate) first_write: Option<Timestamp>,
+}
+
 impl Tx<'_> {
+    /// The conditions that the fault plan simulates.
+    pub(crate) fn conditions(&self) -> &Conditions {
+        &self.core.conditions
+    }
+
+    /// Fails with 976 if the fault plan has made the database unreadable.
+    pub(crate) fn require_readable(&self, database: DatabaseId) -> Result<(), SqlError> {
+        self.core.require_readable(database)
+    }
+
+    /// The explicit transactions that are open.
+    pub(crate) fn open_transactions(&self) -> Vec<OpenTransaction> {
+        let locks = self.core.locks.list();
+        let row = |session: &Session| {
+            let id = session.transaction.filter(|_| session.trancount > 0)?;
+            // The transaction of the session that asks is not among the open ones while it runs.
+            let transaction = self.core.transactions.get(&id).unwrap_or(&self.transaction);
+            let written = locks.iter().filter_map(|lock| match lock {
+                (owner, Resource::Object(object), LockMode::IX | LockMode::X, true) if *owner == id => {
+                    Some(object.database)
+                }
+                _ => None,
+            });
+            let mut databases: BTreeSet<DatabaseId> = written.collect();
+            if databases.is_empty() {
+                databases.insert(session.info.database);
+            }
+            Some(OpenTransaction {
+                id: id.0 as i64,
+                spid: session.info.spid,
+                trancount: session.trancount,
+                databases,
+                first_write: transaction.first_write,
+            })
+        };
+        self.core.sessions.values().filter_map(row).collect()
+    }
+
     /// The queue monitors of all databases.
     pub fn monitors(&self) -> Vec<MonitorRow> {
         self.core.monitors()

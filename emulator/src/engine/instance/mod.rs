@@ -6,6 +6,7 @@
 
 pub(super) mod activity;
 pub(super) mod application_locks;
+pub(super) mod conditions;
 pub(super) mod core;
 mod impersonation;
 pub(super) mod inspection;

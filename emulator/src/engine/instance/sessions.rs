@@ -112,6 +112,7 @@ impl Core {
             login.database.as_deref().filter(|name| !name.is_empty()).unwrap_or(&known.default_database);
         let database = self.state.database_by_name(name).ok_or_else(|| errors::cannot_open_database(name))?;
         let database = database.def.id;
+        self.require_readable(database)?;
         let principal = self
             .enter(Some(known.id), &known.name, database, None)
             .map_err(|_| errors::cannot_open_database(name))?;
@@ -240,6 +241,7 @@ impl Core {
         self.raise_pending_abort(call)?;
         let found = self.state.database_by_name(name).ok_or_else(|| errors::no_database(name))?;
         let (database, exact) = (found.def.id, Arc::clone(&found.def.name));
+        self.require_readable(database)?;
         let session = self.session_mut(call.session);
         let own = session.principal();
         if own.database == database {

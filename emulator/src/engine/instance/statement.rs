@@ -190,7 +190,10 @@ impl Core {
         open.and_then(|id| self.transactions.remove(&id)).unwrap_or_else(|| self.new_transaction(call, false))
     }
 
-    fn keep_transaction(&mut self, call: &Call, transaction: Transaction) {
+    fn keep_transaction(&mut self, call: &Call, mut transaction: Transaction) {
+        if transaction.log.mark() != Mark::default() {
+            transaction.first_write.get_or_insert(call.now);
+        }
         if let Some(session) = self.sessions.get_mut(&call.session) {
             session.transaction = Some(transaction.id);
             self.transactions.insert(transaction.id, transaction);

@@ -13,6 +13,7 @@ use crate::engine::state::definitions::Effect;
 use crate::engine::state::ids::{DatabaseId, SessionId, TxnId};
 use crate::engine::state::undo::{Log, Mark, Undo};
 use crate::error::SqlError;
+use crate::value::Timestamp;
 
 /// Characters of a savepoint's name that count.
 const SAVEPOINT_NAME_LENGTH: usize = 32;
@@ -38,6 +39,8 @@ pub(in crate::engine) struct Transaction {
     /// For the engine's own work: the database it is about.
     pub(in crate::engine) background: Option<DatabaseId>,
     pub(in crate::engine) log: Log,
+    /// When it first changed something.
+    pub(super) first_write: Option<Timestamp>,
     savepoints: Vec<Savepoint>,
 }
 
@@ -51,6 +54,7 @@ impl Transaction {
             victim: false,
             background: None,
             log: Log::default(),
+            first_write: None,
             savepoints: Vec::new(),
         }
     }

@@ -1,6 +1,6 @@
 //! Date and time functions.
 //!
-//! The clock is the time of the statement; the emulator's time zone is UTC.
+//! The clock is the time of the statement; the emulator's time zone is UTC unless the fault plan sets another.
 
 use super::{Call, DatePart, Function, Parameter, bigint, datetime, int, of_session, pure};
 use crate::engine::Op;
@@ -17,10 +17,10 @@ const PART_AND_MOMENTS: &[Parameter] =
 
 /// The functions of this file.
 pub(super) const FUNCTIONS: &[Function] = &[
-    of_session("GETDATE", &[], datetime, now),
+    of_session("GETDATE", &[], datetime, local_now),
     of_session("GETUTCDATE", &[], datetime, now),
-    of_session("CURRENT_TIMESTAMP", &[], datetime, now),
-    of_session("SYSDATETIME", &[], |_| SqlType::DateTime2(7), precise_now),
+    of_session("CURRENT_TIMESTAMP", &[], datetime, local_now),
+    of_session("SYSDATETIME", &[], |_| SqlType::DateTime2(7), precise_local_now),
     of_session("SYSUTCDATETIME", &[], |_| SqlType::DateTime2(7), precise_now),
     of_session("SYSDATETIMEOFFSET", &[], |_| SqlType::DateTimeOffset(7), now_with_offset),
     pure("DATEADD", &[Parameter::DatePart, Parameter::BigInt, Parameter::Moment], third, date_add),
@@ -87,9 +87,17 @@ fn precise_now(_: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     Ok(Value::DateTime2(ctx.env.session().now.to_datetime2()))
 }
 
+fn local_now(_: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
+    Ok(Value::DateTime(ctx.tx.conditions().local_time(ctx.env.session().now).to_datetime()))
+}
+
+fn precise_local_now(_: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
+    Ok(Value::DateTime2(ctx.tx.conditions().local_time(ctx.env.session().now).to_datetime2()))
+}
+
 fn now_with_offset(_: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let utc = ctx.env.session().now.to_datetime2();
-    Ok(Value::DateTimeOffset(DateTimeOffset { utc, offset_minutes: 0 }))
+    Ok(Value::DateTimeOffset(DateTimeOffset { utc, offset_minutes: ctx.tx.conditions().utc_offset_minutes }))
 }
 
 fn part(call: &Call<'_>) -> DatePart {

@@ -191,7 +191,9 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
     fn database(&self, name: Option<&str>) -> Result<DatabaseId, SqlError> {
         let Some(name) = name else { return Ok(self.ctx.tx.database()) };
         let database = self.ctx.tx.state().database_by_name(name);
-        database.map(|database| database.def.id).ok_or_else(|| errors::unknown_database(name))
+        let database =
+            database.map(|database| database.def.id).ok_or_else(|| errors::unknown_database(name))?;
+        self.ctx.tx.require_readable(database).map(|()| database)
     }
 
     /// Whether this source is what the data change is about.

@@ -40,6 +40,10 @@ impl Tx<'_> {
         database: DatabaseId,
         service: &Service,
     ) -> Result<Initiator, Arc<str>> {
+        let has_owner = |id| self.state().logins.get(self.database_state(id).def.owner).is_some();
+        if !has_owner(sender.database) || !has_owner(database) {
+            return Err(Held::OwnerUnknown.status().into());
+        }
         let binding = self.binding_of(sender).filter(|_| sender.database != database && !sender.is_system);
         if let Some(binding) = binding {
             return self.authenticate(sender, &binding, database, service);

@@ -24,6 +24,8 @@ pub(crate) enum Held {
     /// The target is in another database, where nobody answers for those of the sender's (916): that is not
     /// TRUSTWORTHY.
     SenderNotTrusted,
+    /// The owner of the sender's or the target's database is not a login of this server (15517).
+    OwnerUnknown,
     /// The target queue is off (28021, M090).
     TargetQueueOff,
     /// The dialog was begun with encryption, or leaves the instance, and the sender's database has no master
@@ -59,6 +61,11 @@ impl Held {
                 "An exception occurred while enqueueing a message in the target queue. Error: 916, State: 3. \
                  The server principal is not able to access the database of the target under the current \
                  security context."
+            }
+            Held::OwnerUnknown => {
+                "An exception occurred while enqueueing a message in the target queue. Error: 15517, State: 1. \
+                 Cannot execute as the database principal because the principal \"dbo\" does not exist, this \
+                 type of principal cannot be impersonated, or you do not have permission."
             }
             Held::TargetQueueOff => {
                 "One or more messages could not be delivered to the local service targeted by this dialog."
