@@ -1,26 +1,49 @@
-//! Activation by the server: a procedure that is started when messages arrive.
+//! Checks of internal activation: the procedure that the server starts when messages arrive.
 
-use super::facts::{DBO, Facts, OWNER, age, named};
+use super::facts::{DBO, Facts, OWNER, age, counted};
 use super::finding::Sightings;
-use crate::client::inspect::snapshot::{Procedure, Queue};
+use super::fix;
+use crate::client::inspect::snapshot::Queue;
 use crate::client::quote;
 
-/// The queues that are to start a procedure.
+/// An activated procedure should have executed RECEIVE after this many seconds.
+const STARTED_SECONDS: i64 = 10;
+
+/// The queues that start a procedure.
 fn activated<'a>(facts: &Facts<'a>) -> impl Iterator<Item = (&'a Queue, &'a str)> {
     let active = facts.queues().filter(|queue| queue.is_activation_enabled);
     active.filter_map(|queue| Some((queue, queue.procedure.as_deref()?)))
 }
 
+fn is_missing(facts: &Facts<'_>, queue: &Queue) -> bool {
+    queue.procedure_id.is_none() && facts.sees_all()
+}
+
+/// The user that the procedure runs as, if that user may not execute it.
+fn denied_user(facts: &Facts<'_>, queue: &Queue) -> Option<i32> {
+    let user = queue.execute_as.filter(|user| *user != OWNER).unwrap_or(DBO);
+    let procedure = facts.seen.procedures.iter().find(|it| Some(it.id) == queue.procedure_id)?;
+    let scopes = [(0, 0), (1, procedure.id), (3, procedure.schema)];
+    let may = procedure.owner == user || facts.has_right(user, "EXECUTE", &scopes);
+    (facts.sees_all() && !may).then_some(user)
+}
+
+/// Makes the queue monitor start the procedure again.
+fn restart(queue: &Queue) -> String {
+    format!(
+        "ALTER QUEUE {0} WITH ACTIVATION (STATUS = OFF); ALTER QUEUE {0} WITH ACTIVATION (STATUS = ON);",
+        queue.quoted()
+    )
+}
+
 pub(super) fn procedure_missing(facts: &Facts<'_>, found: &mut Sightings) {
-    for (queue, procedure) in activated(facts) {
-        if queue.procedure_id.is_none() && facts.sees_all() {
-            found.add(
-                facts.queue(queue),
-                format!("the procedure it starts, {procedure}, does not exist"),
-                format!("OBJECT_ID('{procedure}') is NULL"),
-                format!("create it again, or: ALTER QUEUE {} WITH ACTIVATION (DROP);", named(queue)),
-            );
-        }
+    for (queue, procedure) in activated(facts).filter(|(queue, _)| is_missing(facts, queue)) {
+        found.add(
+            facts.queue(queue),
+            format!("the activation procedure {procedure} does not exist"),
+            format!("OBJECT_ID({}) is NULL", fix::literal(procedure)),
+            fix::after_note("Create the procedure again first.", &facts.sql(&restart(queue))),
+        );
     }
 }
 
@@ -28,9 +51,9 @@ pub(super) fn procedure_elsewhere(facts: &Facts<'_>, found: &mut Sightings) {
     for (queue, procedure) in activated(facts).filter(|(_, procedure)| procedure.matches("].[").count() > 1) {
         found.add(
             facts.queue(queue),
-            format!("it starts {procedure} in another database, where its user is not trusted"),
+            format!("the activation procedure {procedure} is in another database, which does not trust its user"),
             "sys.service_queues.activation_procedure has three parts",
-            "put the procedure into this database, and sign it if it needs the other one",
+            "Move the procedure into this database. Sign it with a certificate if it needs the other database.",
         );
     }
 }
@@ -39,9 +62,9 @@ pub(super) fn no_readers(facts: &Facts<'_>, found: &mut Sightings) {
     for (queue, procedure) in activated(facts).filter(|(queue, _)| queue.max_readers == 0) {
         found.add(
             facts.queue(queue),
-            format!("activation is on, but it may start {procedure} zero times"),
+            format!("activation is enabled, but MAX_QUEUE_READERS is 0, so {procedure} never starts"),
             "sys.service_queues.max_readers = 0",
-            format!("ALTER QUEUE {} WITH ACTIVATION (MAX_QUEUE_READERS = 1);", named(queue)),
+            facts.alter_queue(queue, "ACTIVATION (MAX_QUEUE_READERS = 1)"),
         );
     }
 }
@@ -52,29 +75,23 @@ pub(super) fn user_missing(facts: &Facts<'_>, found: &mut Sightings) {
         if !facts.seen.principals.iter().any(|it| it.id == user) {
             found.add(
                 facts.queue(queue),
-                "the user that its procedure runs as does not exist",
+                "the user that the activation procedure runs as does not exist",
                 format!("sys.service_queues.execute_as_principal_id = {user}"),
-                format!("ALTER QUEUE {} WITH ACTIVATION (EXECUTE AS OWNER);", named(queue)),
+                facts.alter_queue(queue, "ACTIVATION (EXECUTE AS OWNER)"),
             );
         }
     }
 }
 
 pub(super) fn not_allowed(facts: &Facts<'_>, found: &mut Sightings) {
-    for (queue, procedure) in activated(facts).filter(|_| facts.sees_all()) {
-        let user = queue.execute_as.filter(|user| *user != OWNER).unwrap_or(DBO);
-        let known = facts.seen.procedures.iter().find(|it| Some(it.id) == queue.procedure_id);
-        let Some(Procedure { id, schema, owner }) = known else { continue };
-        let may = *owner == user || facts.has_right(user, "EXECUTE", &[(0, 0), (1, *id), (3, *schema)]);
-        if !may {
-            let name = facts.user(user);
-            found.add(
-                facts.queue(queue),
-                format!("its procedure runs as {name}, who may not execute {procedure}"),
-                "no EXECUTE in sys.database_permissions for that user or its roles",
-                format!("GRANT EXECUTE ON {procedure} TO {};", quote(&name)),
-            );
-        }
+    for (queue, procedure) in activated(facts) {
+        let Some(user) = denied_user(facts, queue).map(|user| facts.user(user)) else { continue };
+        found.add(
+            facts.queue(queue),
+            format!("activation runs as {user}, who has no EXECUTE permission on {procedure}"),
+            "no EXECUTE in sys.database_permissions for that user or its roles",
+            facts.sql(&format!("GRANT EXECUTE ON {procedure} TO {}; {}", quote(&user), restart(queue))),
+        );
     }
 }
 
@@ -84,30 +101,47 @@ pub(super) fn switched_off(facts: &Facts<'_>, found: &mut Sightings) {
         if let (Some(procedure), 1..) = (&queue.procedure, ready) {
             found.add(
                 facts.queue(queue),
-                format!("messages wait ({ready}), and activation of {procedure} is off"),
+                format!(
+                    "the queue holds {}, and activation of {procedure} is disabled",
+                    counted(ready, "message")
+                ),
                 "sys.service_queues.is_activation_enabled = 0",
-                format!("ALTER QUEUE {} WITH ACTIVATION (STATUS = ON);", named(queue)),
+                facts.alter_queue(queue, "ACTIVATION (STATUS = ON)"),
             );
         }
     }
 }
 
+/// Stays silent where another check names why the procedure cannot start.
 pub(super) fn fails(facts: &Facts<'_>, found: &mut Sightings) {
     for (queue, procedure) in activated(facts) {
         let Some(monitor) = facts.monitor(queue) else { continue };
         let ready = facts.contents(queue).ready;
         let since = monitor.activated_seconds.unwrap_or_default();
-        if monitor.state == "NOTIFIED" && monitor.tasks == 0 && ready > 0 && since >= 10 {
-            found.add(
-                facts.queue(queue),
-                format!("{procedure} was started {} ago, ended without a RECEIVE, and is not started again", age(since)),
-                format!("monitor NOTIFIED, no activated task, {ready} messages ready"),
-                format!(
-                    "see the error log for its error (9724, 28087), mend it, then: ALTER QUEUE {0} WITH ACTIVATION \
-                     (STATUS = OFF); ALTER QUEUE {0} WITH ACTIVATION (STATUS = ON);",
-                    named(queue)
-                ),
-            );
+        let is_stuck =
+            monitor.state == "NOTIFIED" && monitor.tasks == 0 && ready > 0 && since >= STARTED_SECONDS;
+        if !is_stuck
+            || queue.max_readers == 0
+            || is_missing(facts, queue)
+            || denied_user(facts, queue).is_some()
+        {
+            continue;
         }
+        let restart = facts.sql(&restart(queue));
+        found.add(
+            facts.queue(queue),
+            format!(
+                "{procedure} was started {} ago and ended without a RECEIVE, so the server does not start it again",
+                age(since)
+            ),
+            format!("monitor NOTIFIED, no activated task, {} ready", counted(ready, "message")),
+            match facts.lacks_owner(&facts.here) {
+                true => format!("{}\n{restart}", fix::new_owner(facts, &facts.here.name)),
+                false => fix::after_note(
+                    "First find the procedure's error in the SQL Server error log (9724, 28087) and fix it.",
+                    &restart,
+                ),
+            },
+        );
     }
 }

@@ -1,39 +1,122 @@
-//! Conversations that are never ended, half ended, or too many; and the one that somebody asks about.
+//! Checks of conversations that are never ended, half ended or too many, and of the one that the user names.
 
-use super::facts::{Facts, age};
+use super::facts::{Facts, age, counted, typed};
 use super::finding::{Sightings, Subject, with_safe_order};
-use super::outbox::reason;
-use crate::client::inspect::snapshot::{CONVERSATIONS, Conversations};
+use super::fix;
+use super::outbox::{Undelivered, explain};
+use crate::client::inspect::snapshot::{Backlog, CONVERSATIONS, Conversations, QUEUED_MESSAGES, Queue};
+use crate::printable::shell_word;
 
-/// How many make a habit of it.
+/// This many conversations show a pattern.
 const MANY: i64 = 100;
+/// This many open conversations without a message are more than a dialog pool keeps.
+const NEVER_ENDED: i64 = 1_000;
+
+/// How many unread messages END CONVERSATION would delete.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Unread {
+    Exactly(i64),
+    /// Only the first messages of the queue were counted.
+    AtLeast(i64),
+    Unknown,
+}
+
+impl Unread {
+    pub(super) fn describe(self) -> String {
+        let deleted =
+            |count| format!("{}, which END CONVERSATION would delete", counted(count, "unread message"));
+        match self {
+            Self::Exactly(0) => "no application message is unread".to_owned(),
+            Self::Exactly(count) => format!("the backlog is {}", deleted(count)),
+            Self::AtLeast(count @ 1..) => format!("the backlog is at least {}", deleted(count)),
+            Self::AtLeast(_) | Self::Unknown => "unread messages could not be counted".to_owned(),
+        }
+    }
+}
+
+/// Counts the application's unread messages on some of a queue's conversations.
+pub(super) fn unread_in(
+    facts: &Facts<'_>,
+    queue: Option<&Queue>,
+    is_meant: impl Fn(&Backlog) -> bool,
+) -> Unread {
+    let (Some(queue), Some(backlogs)) = (queue.filter(|it| it.can_select), &facts.seen.backlogs) else {
+        return Unread::Unknown;
+    };
+    let of_queue =
+        backlogs.iter().filter(|it| facts.services_on(queue.id).any(|service| service.id == it.service));
+    let count = of_queue.filter(|it| is_meant(it)).map(|it| it.messages).sum();
+    let seen = facts.contents(queue).seen;
+    let is_complete =
+        seen < i64::from(QUEUED_MESSAGES) && (seen > 0 || queue.depth.is_none_or(|depth| depth == 0));
+    if is_complete { Unread::Exactly(count) } else { Unread::AtLeast(count) }
+}
+
+fn unread_on(facts: &Facts<'_>, conversations: &Conversations) -> Unread {
+    let Conversations { service, is_initiator, state, far_service, .. } = conversations;
+    unread_in(facts, facts.seen.queue_of(*service), |it| {
+        (&it.service, &it.is_initiator, &it.state, &it.far_service)
+            == (service, is_initiator, state, far_service)
+    })
+}
+
+/// The command that lists these conversations, and ends them with `--yes`.
+fn end_command(facts: &Facts<'_>, it: &Conversations, state: &str) -> String {
+    let service = facts.service_name(it.service).map(|name| format!(" --service {}", shell_word(name)));
+    format!(
+        "ssbroker end{} --to {} --state {state}",
+        service.unwrap_or_default(),
+        shell_word(&it.far_service)
+    )
+}
+
+/// Previews ending these conversations, or shows the unread messages that have to be handled first.
+fn end_safely(facts: &Facts<'_>, it: &Conversations, state: &str, advice: &str) -> String {
+    let end = end_command(facts, it, state);
+    match (unread_on(facts, it), facts.seen.queue_of(it.service)) {
+        (Unread::Exactly(1..) | Unread::AtLeast(1..), Some(queue)) => fix::command(
+            &format!("ssbroker peek {}", typed(queue)),
+            &format!(
+                "{advice} Handle the unread messages first, because END CONVERSATION deletes them. Then run: {end}"
+            ),
+        ),
+        _ => fix::command(
+            &end,
+            &format!(
+                "{advice} This dry run counts the messages that ending them deletes. Add --yes to end them."
+            ),
+        ),
+    }
+}
 
 pub(super) fn half_closed(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.conversations("DI").filter(|it| it.count >= MANY) {
         found.add(
             facts.subject_of(it),
             format!(
-                "{} conversations were ended by the other side and not by this one: they stay for ever",
-                it.count
+                "the peer has ended {} conversations that this side has not ended, so they stay forever; {}",
+                it.count,
+                unread_on(facts, it).describe()
             ),
             "sys.conversation_endpoints.state = DI",
-            with_safe_order!("end this side of a conversation when its EndDialog message is received"),
+            end_safely(facts, it, "disconnected-inbound", "Make the reader end a conversation on EndDialog."),
         );
     }
 }
 
+/// The conversations of event notifications have checks of their own.
 pub(super) fn in_error(facts: &Facts<'_>, found: &mut Sightings) {
-    for it in facts.conversations("ER") {
+    for it in facts.conversations("ER").filter(|it| !facts.is_for_events(it)) {
         found.add(
             facts.subject_of(it),
-            format!("broken conversations that were not ended ({}), for example {}", it.count, it.example),
-            "sys.conversation_endpoints.state = ER",
             format!(
-                with_safe_order!(
-                    "find the cause with ssbroker doctor --conversation {}, then end the conversation"
-                ),
-                it.example
+                "this side has not ended {}, for example {}; {}",
+                counted(it.count, "failed conversation"),
+                it.example,
+                unread_on(facts, it).describe()
             ),
+            "sys.conversation_endpoints.state = ER",
+            end_safely(facts, it, "error", "Read the Error messages beforehand, to learn the cause."),
         );
     }
 }
@@ -44,10 +127,13 @@ pub(super) fn leaking(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.conversations("CD").filter(kept) {
         found.add(
             facts.subject_of(it),
-            format!("{} finished conversations are kept until their lifetime ends, by default 68 years", it.kept_for_good),
+            format!(
+                "the server keeps {} closed conversations until their lifetime expires, by default for 68 years",
+                it.kept_for_good
+            ),
             "state = CD, security_timestamp = 1900-01-01",
-            "let the target end dialogs first, or begin them WITH LIFETIME. END CONVERSATION .. WITH CLEANUP removes these; \
-             use it only in state CD, because in other states it deletes unread and pending messages",
+            "Let the target end dialogs first, or begin them WITH LIFETIME. END CONVERSATION .. WITH CLEANUP removes \
+             these. Use it only in state CD, because in other states it deletes unread and pending messages.",
         );
     }
 }
@@ -56,10 +142,12 @@ pub(super) fn unused(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.conversations("SO").filter(|it| it.count >= MANY && !facts.is_for_events(it)) {
         found.add(
             facts.subject_of(it),
-            format!("{} dialogs were begun and nothing was sent on them", it.count),
+            format!("{} dialogs were begun, and nothing was sent on them", it.count),
             "sys.conversation_endpoints.state = SO",
-            "begin a dialog only when there is something to send. END CONVERSATION removes these, and deletes no \
-             message while they are in state SO",
+            fix::command(
+                &end_command(facts, it, "started-outbound"),
+                "Add --yes to end them, which deletes no message. Begin a dialog only when there is something to send.",
+            ),
         );
     }
 }
@@ -71,23 +159,79 @@ pub(super) fn one_message_each(facts: &Facts<'_>, found: &mut Sightings) {
         found.add(
             facts.subject_of(it),
             format!(
-                "{} dialogs carried one message each; sending on a few is about ten times as fast",
+                "{} dialogs carried one message each; reusing dialogs is about ten times as fast",
                 it.sent_once
             ),
             "sys.conversation_endpoints.send_sequence = 1",
-            "keep dialogs and send many messages on each, as the senders of this library do",
+            "Keep a few dialogs open and send many messages on each, as ssbroker's senders do.",
+        );
+    }
+}
+
+/// How many messages wait in a queue, if that is known. Retained messages do not count.
+fn waiting_in(facts: &Facts<'_>, queue: &Queue) -> Option<i64> {
+    let contents = facts.contents(queue);
+    let is_counted = queue.can_select && (queue.is_retention_enabled || queue.depth.is_none());
+    match is_counted && (contents.ready == 0 || contents.seen < i64::from(QUEUED_MESSAGES)) {
+        true => Some(contents.ready),
+        false => queue.depth,
+    }
+}
+
+/// Whether far more conversations are open than the waiting messages can explain. A target in another database
+/// may have a backlog that is not visible here, so its dialogs count only once they are two days old.
+fn is_never_ended(facts: &Facts<'_>, it: &Conversations) -> bool {
+    let (own, far) = (facts.seen.queue_of(it.service), facts.queue_of(&it.far_service));
+    if facts.is_for_events(it) || (it.is_initiator && far.is_none() && it.days.is_none_or(|days| days < 2)) {
+        return false;
+    }
+    let queued: Option<i64> = own.into_iter().chain(far).map(|queue| waiting_in(facts, queue)).sum();
+    let names = [facts.service_name(it.service), Some(it.far_service.as_str())];
+    let is_held = facts.seen.held.iter().any(|held| names.contains(&Some(&held.to_service)));
+    own.is_some() && !is_held && queued.is_some_and(|queued| it.count - queued >= NEVER_ENDED)
+}
+
+/// When both sides are in this database, only the target is reported: it should end the dialog first.
+pub(super) fn never_ended(facts: &Facts<'_>, found: &mut Sightings) {
+    let all: Vec<&Conversations> = facts.conversations("CO").filter(|it| is_never_ended(facts, it)).collect();
+    for it in &all {
+        let subject = facts.subject_of(it);
+        if it.is_initiator
+            && all.iter().any(|other| !other.is_initiator && facts.subject_of(other).label == subject.label)
+        {
+            continue;
+        }
+        found.add(
+            subject,
+            format!(
+                "{} conversations are open although their messages have been received, so the application is \
+                 missing an END CONVERSATION; {}",
+                it.count,
+                unread_on(facts, it).describe()
+            ),
+            "sys.conversation_endpoints.state = CO, far fewer messages in the queues",
+            end_safely(
+                facts,
+                it,
+                "conversing",
+                "Make the target end each dialog after its last message, and the initiator on EndDialog.",
+            ),
         );
     }
 }
 
 pub(super) fn old(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.conversations("CO").filter(|it| it.count >= MANY && !facts.is_for_events(it)) {
-        let Some(days) = it.days.filter(|days| *days >= 30) else { continue };
+        let Some(days) = it.days.filter(|days| *days >= 30 && !is_never_ended(facts, it)) else { continue };
         found.add(
             facts.subject_of(it),
-            format!("{} conversations are open, the oldest for {days} days: nobody ends them", it.count),
+            format!(
+                "{} conversations are open, the oldest for {days} days; {}",
+                it.count,
+                unread_on(facts, it).describe()
+            ),
             "state = CO, lifetime unlimited",
-            with_safe_order!("end a dialog when its work is done, or begin it WITH LIFETIME"),
+            with_safe_order!("End each dialog when its work is done, or begin it WITH LIFETIME"),
         );
     }
 }
@@ -98,44 +242,56 @@ pub(super) fn too_many(facts: &Facts<'_>, found: &mut Sightings) {
         found.add(
             facts.database(),
             format!(
-                "it has {all} conversations or more; they cost memory, room in tempdb and time at each start"
+                "the database has at least {all} conversations, which use memory and tempdb and slow startup"
             ),
             "rows of sys.conversation_endpoints",
-            "see which services keep them: ssbroker dialogs",
+            fix::command("ssbroker dialogs", "This shows which services keep them."),
         );
     }
 }
 
 pub(super) fn asked_held(facts: &Facts<'_>, found: &mut Sightings) {
-    let Some(it) = &facts.seen.conversation else { return };
-    if it.status.trim().is_empty() {
-        return;
-    }
-    let known = reason(&it.status);
+    let Some(it) = facts.seen.conversation.as_ref().filter(|it| !it.status.trim().is_empty()) else { return };
+    let from = facts.service_name(it.service).unwrap_or_default();
+    let undelivered =
+        Undelivered { status: &it.status, from, to: &it.far_service, broker: it.far_broker.as_deref() };
+    let explanation = explain(facts, undelivered);
     found.add(
         Subject::of_all(format!("conversation {}", it.handle)),
-        format!("what it sends waits: {}", known.map_or("see the server's words", |reason| reason.means)),
+        format!("its messages stay in the transmission queue: {}", explanation.cause),
         format!("GET_TRANSMISSION_STATUS: {}", it.status),
-        known.map_or("look for that text in sys.messages", |reason| reason.cure),
+        explanation.cure,
     );
 }
 
 pub(super) fn asked_over(facts: &Facts<'_>, found: &mut Sightings) {
     let Some(it) = &facts.seen.conversation else { return };
+    let unread = it.unread.map_or(Unread::Unknown, Unread::Exactly);
+    let end = match unread {
+        Unread::Exactly(0) => fix::command(
+            &format!("ssbroker end {}", shell_word(&it.handle)),
+            "Without --yes, this command deletes no unread or pending message.",
+        ),
+        _ => with_safe_order!("Let the reader handle the unread messages, then end the conversation")
+            .to_owned(),
+    };
     let (seen, cure) = match it.state.as_str() {
         "ER" => (
-            "it broke: an Error message says why",
-            with_safe_order!("read the Error in its queue, then end the conversation"),
+            format!("the conversation has failed, and its Error message says why; {}", unread.describe()),
+            end,
         ),
         "DI" => (
-            "the other side has ended it; nothing can be sent any more",
-            with_safe_order!("end this side as well"),
+            format!("the peer has ended the conversation, so nothing can be sent; {}", unread.describe()),
+            end,
         ),
         "DO" => (
-            "it was ended here, and the other side has not confirmed",
-            "run ssbroker doctor on the other server",
+            "this side has ended the conversation, and the peer has not confirmed that".to_owned(),
+            "Run ssbroker doctor in the peer's database.".to_owned(),
         ),
-        "CD" => ("it is over on both sides", "begin a new dialog; the server forgets this one by itself"),
+        "CD" => (
+            "both sides have ended the conversation".to_owned(),
+            "Begin a new dialog. The server removes this one by itself.".to_owned(),
+        ),
         _ => return,
     };
     found.add(
@@ -152,11 +308,12 @@ pub(super) fn asked_ends_soon(facts: &Facts<'_>, found: &mut Sightings) {
         found.add(
             Subject::of_all(format!("conversation {}", it.handle)),
             format!(
-                "its lifetime ends in {}: both sides then get Error -8489",
-                age(60 * it.minutes_left.max(0))
+                "the conversation's lifetime expires in {}, and both sides then get Error -8489; {}",
+                age(60 * it.minutes_left.max(0)),
+                it.unread.map_or(Unread::Unknown, Unread::Exactly).describe()
             ),
             "sys.conversation_endpoints.lifetime",
-            with_safe_order!("end it on both sides before then, or begin dialogs with a longer LIFETIME"),
+            with_safe_order!("End it on both sides before then, or begin dialogs with a longer LIFETIME"),
         );
     }
 }

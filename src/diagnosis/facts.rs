@@ -1,11 +1,13 @@
 //! A snapshot with the questions that several checks ask of it.
 
 use super::finding::Subject;
+use super::fix;
 use super::routing::{Host, RouteExplanation, Wanted, explain};
+use super::watching::Watcher;
+use crate::client::inspect::snapshot::read::services_part;
 use crate::client::inspect::snapshot::{
     Contents, Conversations, Database, Monitor, Queue, Route, Service, Snapshot,
 };
-use crate::client::quote;
 use crate::printable::shell_word;
 
 /// The contract of event notifications.
@@ -15,6 +17,8 @@ pub(super) const EVENT_CONTRACT: &str =
 const FIRST_USER_ID: i32 = 65_536;
 /// `execute_as_principal_id` of EXECUTE AS OWNER.
 pub(super) const OWNER: i32 = -2;
+/// `SERVERPROPERTY('EngineEdition')` of Azure SQL Managed Instance.
+const MANAGED_INSTANCE: i32 = 8;
 /// `principal_id` of dbo.
 pub(super) const DBO: i32 = 1;
 
@@ -25,6 +29,8 @@ pub(super) struct Facts<'a> {
     pub(super) here: Database,
     /// Who talks to whom.
     pub(super) pairs: Vec<Pair<'a>>,
+    /// The activator that asks, if the snapshot is of a queue that it watches.
+    pub(super) watcher: Option<&'a Watcher<'a>>,
 }
 
 /// A service of this database that has begun dialogs with another one, or is asked about.
@@ -40,7 +46,8 @@ pub(super) struct Pair<'a> {
 impl<'a> Facts<'a> {
     pub(super) fn new(seen: &'a Snapshot, asked: Option<(&'a str, &'a str)>) -> Self {
         let here = seen.databases.iter().find(|database| database.name == seen.server.database);
-        let mut facts = Self { seen, here: here.cloned().unwrap_or_default(), pairs: Vec::new() };
+        let mut facts =
+            Self { seen, here: here.cloned().unwrap_or_default(), pairs: Vec::new(), watcher: None };
         facts.pairs = facts.find_pairs(asked);
         facts
     }
@@ -78,12 +85,76 @@ impl<'a> Facts<'a> {
 
     /// Whether the services of every database are listed.
     pub(super) fn sees_neighbours(&self) -> bool {
-        let is_read = |part: &str| !self.seen.unread.iter().any(|unread| unread.part == part);
-        let hidden = |it: &&Database| it.is_broker_enabled && !it.is_accessible && it.name != "model";
-        self.sees_all()
-            && self.seen.server.sees_server_definitions
-            && is_read("elsewhere")
-            && !self.seen.databases.iter().any(|database| hidden(&database))
+        let can_have_services = |it: &&Database| it.is_broker_enabled || it.is_accessible;
+        let mut relevant =
+            self.seen.databases.iter().filter(can_have_services).filter(|it| it.name != "model");
+        self.seen.server.sees_server_definitions && relevant.all(|it| self.sees_services_in(it))
+    }
+
+    /// Whether the services of this database are listed.
+    pub(super) fn sees_services_in(&self, database: &Database) -> bool {
+        let part = services_part(&database.name);
+        let is_read = !self.seen.unread.iter().any(|it| it.part == part || it.part == "elsewhere");
+        let sees_other = self.seen.server.sees_server_definitions && database.is_accessible && is_read;
+        self.sees_all() && (database.id == self.here.id || sees_other)
+    }
+
+    pub(super) fn is_managed_instance(&self) -> bool {
+        self.seen.server.engine_edition == MANAGED_INSTANCE
+    }
+
+    /// Whether the database rejects writes without being set to READ_ONLY.
+    pub(super) fn is_secondary(&self) -> bool {
+        self.seen.server.is_read_only && !self.here.is_read_only
+    }
+
+    /// Describes the availability group of a database. The group that a Managed Instance runs internally does
+    /// not count.
+    pub(super) fn availability_group(&self, database: &Database) -> Option<String> {
+        let groups = &self.seen.availability_groups;
+        let group = groups.iter().find(|it| it.database == database.id && !self.is_managed_instance())?;
+        let named = |name: &String| format!("availability group {name}");
+        Some(group.name.as_ref().map_or_else(|| "an availability group".to_owned(), named))
+    }
+
+    /// Whether a database has a master key, usable or not. `None` if that cannot be seen.
+    pub(super) fn has_master_key(&self, database: &str) -> Option<bool> {
+        if self.database_named(database).is_some_and(|it| it.has_master_key) {
+            return Some(true);
+        }
+        let is_visible = database == self.here.name && self.seen.server.is_owner;
+        self.seen.master_keys.first().filter(|_| is_visible).map(|key| key.is_present)
+    }
+
+    /// Whether a database's owner is known not to be a login of this server.
+    pub(super) fn lacks_owner(&self, database: &Database) -> bool {
+        let is_mismatched =
+            database.id == self.here.id && self.seen.ownership.iter().any(|it| it.is_mismatched);
+        is_mismatched || (database.owner.is_none() && self.seen.server.sees_server_definitions)
+    }
+
+    pub(super) fn database_named(&self, name: &str) -> Option<&'a Database> {
+        self.seen.databases.iter().find(|it| it.name == name)
+    }
+
+    /// The database of this server that has a service: the one with that broker, or else the first one in
+    /// which the broker runs, or else any.
+    pub(super) fn database_with(&self, service: &str, broker: Option<&str>) -> Option<&'a Database> {
+        if let Some(broker) = broker {
+            return self.database_of(broker);
+        }
+        let hosts = self.hosts(service).into_iter().filter(|host| host.has_service);
+        self.database_named(hosts.min_by_key(|host| (!host.is_available, !host.is_home))?.database)
+    }
+
+    /// Statements that run in the snapshot's database.
+    pub(super) fn sql(&self, statements: &str) -> String {
+        fix::in_database(&self.here.name, statements)
+    }
+
+    /// Changes a queue: `ALTER QUEUE .. WITH settings`.
+    pub(super) fn alter_queue(&self, queue: &Queue, settings: &str) -> String {
+        self.sql(&format!("ALTER QUEUE {} WITH {settings};", queue.quoted()))
     }
 
     pub(super) fn queues(&self) -> impl Iterator<Item = &'a Queue> {
@@ -95,7 +166,7 @@ impl<'a> Facts<'a> {
     }
 
     pub(super) fn monitor(&self, queue: &Queue) -> Option<&'a Monitor> {
-        self.seen.monitors.iter().find(|it| it.queue == queue.id)
+        self.seen.monitor(queue.id)
     }
 
     pub(super) fn services(&self) -> impl Iterator<Item = &'a Service> {
@@ -104,6 +175,15 @@ impl<'a> Facts<'a> {
 
     pub(super) fn services_on(&self, queue: i32) -> impl Iterator<Item = &'a Service> {
         self.seen.services.iter().filter(move |service| service.queue == queue)
+    }
+
+    pub(super) fn service_name(&self, id: i32) -> Option<&'a str> {
+        self.seen.services.iter().find(|it| it.id == id).map(|it| it.name.as_str())
+    }
+
+    /// The queue of a service of this database.
+    pub(super) fn queue_of(&self, service: &str) -> Option<&'a Queue> {
+        self.seen.queue_of(self.seen.services.iter().find(|it| it.name == service)?.id)
     }
 
     pub(super) fn contract(&self, id: i32) -> Option<&'a str> {
@@ -200,8 +280,7 @@ impl<'a> Facts<'a> {
     }
 
     pub(super) fn subject_of(&self, conversations: &Conversations) -> Subject {
-        let own = self.seen.services.iter().find(|it| it.id == conversations.service);
-        let own = own.map_or("(hidden)", |it| it.name.as_str());
+        let own = self.service_name(conversations.service).unwrap_or("(hidden)");
         match conversations.is_initiator {
             true => Subject::pair(own, &conversations.far_service),
             false => Subject::pair(&conversations.far_service, own),
@@ -218,17 +297,12 @@ impl<'a> Facts<'a> {
     }
 }
 
-/// A queue as a statement names it.
-pub(super) fn named(queue: &Queue) -> String {
-    format!("{}.{}", quote(&queue.schema), quote(&queue.name))
-}
-
 /// A queue as a shell takes it.
 pub(super) fn typed(queue: &Queue) -> String {
     let is_plain = |name: &str| name.chars().all(|c| c.is_alphanumeric() || c == '_');
     match is_plain(&queue.schema) && is_plain(&queue.name) {
         true => format!("{}.{}", queue.schema, queue.name),
-        false => shell_word(named(queue)),
+        false => shell_word(queue.quoted()),
     }
 }
 
@@ -245,4 +319,9 @@ pub(crate) fn age(seconds: i64) -> String {
         7_200..=172_799 => format!("{} h", seconds / 3_600),
         _ => format!("{} days", seconds / 86_400),
     }
+}
+
+/// A number with its noun: "1 message", "2 messages".
+pub(super) fn counted(count: i64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

@@ -8,8 +8,8 @@ macro_rules! with_safe_order {
     ($suggestion:literal) => {
         concat!(
             $suggestion,
-            ". END CONVERSATION deletes the conversation's unread and pending messages: first receive the unread \
-             ones, and copy the pending ones from sys.transmission_queue"
+            ". END CONVERSATION deletes the conversation's unread and pending messages, so first receive the unread \
+             ones and copy the pending ones from sys.transmission_queue."
         )
     };
 }
@@ -54,7 +54,7 @@ pub struct Finding {
     pub seen: String,
     /// What that rests on: the columns and their values.
     pub evidence: String,
-    /// What helps: a statement, or a command.
+    /// The suggested fix: a T-SQL batch, a shell command, or advice.
     pub cure: String,
 }
 

@@ -46,7 +46,9 @@ impl Focus {
             return None;
         }
         let near = snapshot.services.iter().find(|it| it.name.to_lowercase() == name.to_lowercase());
-        let near = near.map(|near| format!("; there is {}, and case counts", near.name)).unwrap_or_default();
+        let near = near
+            .map(|near| format!("; there is {}, and service names are case-sensitive", near.name))
+            .unwrap_or_default();
         Some(format!("this login sees no service {name} in database {database}{near}"))
     }
 

@@ -1,4 +1,4 @@
-//! What a login does not see, and the right that would show it.
+//! What could not be checked, and the permission or the server's error behind that.
 
 use super::finding::NotVisible;
 use crate::client::inspect::Snapshot;
@@ -20,18 +20,22 @@ pub(super) fn not_visible(snapshot: &Snapshot) -> Vec<NotVisible> {
     };
     hide(
         !server.sees_definitions,
-        "services, contracts, routes, event notifications, users and permissions that it has no right on",
+        "services, contracts, routes, event notifications, users and permissions on which it has no permission",
         format!("VIEW DEFINITION on database {database}"),
     );
-    hide(!server.is_owner, "messages that wait to be sent", format!("membership in db_owner of {database}"));
+    hide(
+        !server.is_owner,
+        "messages in the transmission queue",
+        format!("membership in db_owner of {database}"),
+    );
     hide(
         !server.sees_server_state,
-        "queue monitors, activated procedures, waits",
+        "blocking sessions and locks, uncommitted RECEIVEs, queue monitors, activated procedures and waits",
         "VIEW SERVER STATE".to_owned(),
     );
     hide(
         !server.sees_server_definitions,
-        "endpoints for other servers, owners of databases",
+        "Service Broker endpoints and database owners",
         "VIEW ANY DEFINITION".to_owned(),
     );
     let queues = snapshot.queues.iter().filter(|queue| !queue.is_shipped && !queue.can_select);
@@ -56,8 +60,8 @@ pub(super) fn not_visible(snapshot: &Snapshot) -> Vec<NotVisible> {
     );
     let unread = snapshot.unread.iter();
     hidden.extend(unread.map(|it| NotVisible {
-        what: it.part.replace('_', " "),
-        right: format!("the server answers: {}", it.reason),
+        what: if it.part.contains(' ') { it.part.clone() } else { it.part.replace('_', " ") },
+        right: format!("the server reports: {}", it.reason),
     }));
     hidden
 }

@@ -1,4 +1,4 @@
-//! Why messages do not arrive: the judgement of a [`Snapshot`].
+//! Finds out why messages do not arrive, by running checks over a [`Snapshot`].
 //!
 //! ```no_run
 //! # async fn example() -> ssbroker::Result<()> {
@@ -12,16 +12,21 @@
 //! ```
 
 // Pure: no server, no file, no clock. `facts` answers what several checks ask, `checks` is the table, the
-// others hold the checks by subject. `routing` also serves the command that explains routes.
+// others hold the checks by subject. `routing` also serves the command that explains routes, and `watching`
+// runs the same checks for the activator.
 
 mod activation;
+mod availability;
 mod checks;
 mod conversations;
 mod database;
 mod facts;
 mod finding;
+mod fix;
 mod focus;
+mod held_reasons;
 mod hidden;
+mod neighbours;
 mod notifications;
 mod outbox;
 mod queues;
@@ -29,7 +34,11 @@ mod routes;
 mod routing;
 mod security;
 mod services;
+mod sessions;
+mod stored;
 mod waits;
+#[cfg_attr(not(feature = "activator"), allow(dead_code))]
+pub(crate) mod watching;
 
 use crate::client::inspect::Snapshot;
 pub use checks::{CHECKS, Check};
@@ -40,9 +49,9 @@ pub use routing::{RouteChoice, RouteEnd, RouteExplanation, RouteRule, explain_ro
 pub use waits::{WAIT_TYPES, WaitType};
 
 #[cfg(feature = "cli")]
-pub(crate) use {facts::age, outbox::held_reason, waits::is_trouble};
+pub(crate) use {facts::age, held_reasons::held_reason, waits::is_trouble};
 
-/// Runs every check over a snapshot, and keeps what concerns the focus.
+/// Runs every check over a snapshot, and keeps the findings that concern the focus.
 #[must_use]
 pub fn judge(snapshot: &Snapshot, focus: &Focus) -> Diagnosis {
     let facts = Facts::new(snapshot, focus.pair());
@@ -50,14 +59,7 @@ pub fn judge(snapshot: &Snapshot, focus: &Focus) -> Diagnosis {
     let mut findings: Vec<Finding> = Vec::new();
     for check in CHECKS {
         for sighting in check.run(&facts).0.into_iter().filter(|it| scope.includes(&it.subject)) {
-            let finding = Finding {
-                id: check.id,
-                severity: check.severity,
-                subject: sighting.subject.label,
-                seen: sighting.seen,
-                evidence: sighting.evidence,
-                cure: sighting.cure,
-            };
+            let finding = check.finding(sighting);
             if !findings.contains(&finding) {
                 findings.push(finding);
             }

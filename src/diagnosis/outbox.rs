@@ -1,218 +1,166 @@
-//! Messages that wait in the transmission queue: each text the server gives as reason, explained.
+//! Checks of the transmission queue: why messages wait there, and the fix for the objects involved.
 
-use super::facts::{Facts, age};
-use super::finding::{Sightings, Subject, with_safe_order};
+use std::collections::BTreeSet;
 
-/// A reason to wait.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Reason {
-    pub(super) id: &'static str,
-    /// Numbers in `sys.messages` of the texts, for readers of error logs.
-    numbers: &'static str,
-    /// Parts of the server's English texts; one of them is enough.
-    phrases: &'static [&'static str],
-    /// What it means.
-    pub(super) means: &'static str,
-    /// What helps.
-    pub(super) cure: &'static str,
-}
+use super::facts::{Facts, age, counted};
+use super::finding::{Sightings, Subject};
+use super::held_reasons::{Reason, by_id, reason};
+use super::neighbours::USE_CERTIFICATES;
+use super::{fix, queues};
+use crate::client::inspect::snapshot::{Database, Held};
+use crate::client::quote;
 
-/// The reasons; the first that fits counts.
-pub(super) const REASONS: &[Reason] = &[
-    Reason {
-        id: "held-broker-off",
-        numbers: "9791",
-        phrases: &["broker is disabled in the sender's database"],
-        means: "the broker of this database is off",
-        cure: "ALTER DATABASE CURRENT SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE;",
-    },
-    Reason {
-        id: "held-no-route",
-        numbers: "9750",
-        phrases: &["No route matches"],
-        means: "no route leads to the service",
-        cure: "CREATE ROUTE .. WITH SERVICE_NAME = .., ADDRESS = ..; see: ssbroker routes explain",
-    },
-    Reason {
-        id: "held-no-service",
-        numbers: "9793, 9796",
-        phrases: &["target service name could not be found", "service name matched a LOCAL route"],
-        means: "no service of that name is on this server, where the route leads",
-        cure: "correct the name (upper and lower case count), create the service, or route to its server",
-    },
-    Reason {
-        id: "held-no-instance",
-        numbers: "9795",
-        phrases: &["Could not find the target broker"],
-        means: "the dialog belongs to a broker that this server does not have",
-        cure: with_safe_order!(
-            "route to the server that has it; if that broker is gone, end the dialog and send its messages on a new one"
-        ),
-    },
-    Reason {
-        id: "held-target-off",
-        numbers: "28012 to 28018",
-        phrases: &["Service Broker in the target database is unavailable", "target database is unavailable"],
-        means: "the broker of the target's database is off or the database cannot be used",
-        cure: "there: ALTER DATABASE .. SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE;",
-    },
-    Reason {
-        id: "held-queue-off",
-        numbers: "28021, 9749",
-        phrases: &["could not be delivered to the local service", "target queue is busy"],
-        means: "the queue of the target service is off",
-        cure: "ALTER QUEUE .. WITH STATUS = ON; after the message that switched it off has been found",
-    },
-    Reason {
-        id: "held-no-binding",
-        numbers: "9727",
-        phrases: &["no remote service binding"],
-        means: "the dialog was begun with encryption (the default), and no binding says who the other side is",
-        cure: "BEGIN DIALOG .. WITH ENCRYPTION = OFF; or CREATE REMOTE SERVICE BINDING .. TO SERVICE '..' WITH USER = ..;",
-    },
-    Reason {
-        id: "held-no-certificate",
-        numbers: "9731",
-        phrases: &["no security certificate bound"],
-        means: "a user has no certificate to secure the dialog with",
-        cure: "CREATE CERTIFICATE .. AUTHORIZATION that user; and give its public part to the other side",
-    },
-    Reason {
-        id: "held-no-private-key",
-        numbers: "9733, 9737",
-        phrases: &["no private key", "password protected"],
-        means: "the private key of a certificate is not here, or a password protects it",
-        cure: "make or import the certificate of that user with its key, ENCRYPTION BY the master key",
-    },
-    Reason {
-        id: "held-certificate-inactive",
-        numbers: "9767",
-        phrases: &["disabled for use with BEGIN DIALOG"],
-        means: "a certificate may not be used to begin dialogs",
-        cure: "ALTER CERTIFICATE .. WITH ACTIVE FOR BEGIN_DIALOG = ON;",
-    },
-    Reason {
-        id: "held-certificate-dates",
-        numbers: "28024, 28025",
-        phrases: &["not yet valid", "has expired"],
-        means: "a certificate has expired, or is not valid yet",
-        cure: "make a new one for the same user, and give its public part to the other side",
-    },
-    Reason {
-        id: "held-certificate-unknown",
-        numbers: "11229",
-        phrases: &["security context could not be retrieved"],
-        means: "the other side does not know the certificate of this one, or lacks the key of its own",
-        cure: "there: CREATE CERTIFICATE .. AUTHORIZATION the user that stands for this side, FROM FILE = '..';",
-    },
-    Reason {
-        id: "held-no-control",
-        numbers: "28056",
-        phrases: &["control permission on the service"],
-        means: "the user whose certificate secures the target service neither owns nor controls it",
-        cure: "there: GRANT CONTROL ON SERVICE::.. TO that user;",
-    },
-    Reason {
-        id: "held-target-key",
-        numbers: "28054",
-        phrases: &["needs to access the master key"],
-        means: "the target's database has no master key that the broker can open",
-        cure: "there: CREATE MASTER KEY ..; or ALTER MASTER KEY ADD ENCRYPTION BY SERVICE MASTER KEY;",
-    },
-    Reason {
-        id: "held-no-key",
-        numbers: "28050, 28051",
-        phrases: &["master key"],
-        means: "the dialog was begun with encryption (the default), and the database has no master key",
-        cure: "BEGIN DIALOG .. WITH ENCRYPTION = OFF; or CREATE MASTER KEY ENCRYPTION BY PASSWORD = '..';",
-    },
-    Reason {
-        id: "held-no-access",
-        numbers: "28005 with 916",
-        phrases: &["Error: 916", "916,"],
-        means: "the target's database does not let in who sends",
-        cure: "secure the dialog with certificates, or make the sender's database TRUSTWORTHY",
-    },
-    Reason {
-        id: "held-security",
-        numbers: "9728 to 9735, 9762 to 9768",
-        phrases: &["certificate", "security", "principal"],
-        means: "the dialog is to be secured, and something for it is missing",
-        cure: "each database needs the other's certificate; ssbroker setup print dialog-security writes the script",
-    },
-    Reason {
-        id: "held-no-transport",
-        numbers: "9666, 9748",
-        phrases: &["transport is disabled or not configured", "transport is not available"],
-        means: "the route leads to another server, and this one has no endpoint for Service Broker",
-        cure: "CREATE ENDPOINT .. FOR SERVICE_BROKER; or correct the route",
-    },
-    Reason {
-        id: "held-unreachable",
-        numbers: "9736, 9751 to 9759, 9783, 9785, 28026 to 28039",
-        phrases: &["unreachable", "onnection", "Authentication failed", "DNS", "address"],
-        means: "the other server cannot be reached, or refuses the connection",
-        cure: "check host and port of the route, firewalls, and CONNECT on the endpoint there",
-    },
-    Reason {
-        id: "held-peer-ended",
-        numbers: "9779",
-        phrases: &["received an END CONVERSATION message"],
-        means: "the other side has ended the conversation, and this one sends on",
-        cure: with_safe_order!("send the pending messages on a new dialog, then end this one"),
-    },
-    Reason {
-        id: "held-peer-failed",
-        numbers: "9784",
-        phrases: &["received an error message on this conversation"],
-        means: "the other side has refused a message; what follows it is kept back",
-        cure: with_safe_order!(
-            "read the Error in the sender's queue (ssbroker peek) and fix its cause; send the pending messages on a \
-             new dialog, then end this one"
-        ),
-    },
-];
-
-/// Blank for longer than this many seconds: the other side does not acknowledge.
+/// A message without a status counts as unacknowledged after this many seconds.
 const UNACKNOWLEDGED: i64 = 120;
+/// The advice for a status that no reason matches.
+const LOOK_IT_UP: &str =
+    "Search sys.messages for this text to find its error number, then look that number up.";
 
-/// Why a message with this status waits.
-pub(super) fn reason(status: &str) -> Option<&'static Reason> {
-    let fits = |reason: &&Reason| reason.phrases.iter().any(|phrase| status.contains(phrase));
-    REASONS.iter().find(fits)
+/// Messages that the server could not deliver.
+#[derive(Clone, Copy)]
+pub(super) struct Undelivered<'a> {
+    pub(super) status: &'a str,
+    pub(super) from: &'a str,
+    pub(super) to: &'a str,
+    pub(super) broker: Option<&'a str>,
 }
 
-/// The same in words, with its cure.
-#[cfg(feature = "cli")]
-pub(crate) fn held_reason(status: &str) -> Option<(&'static str, &'static str)> {
-    reason(status).map(|reason| (reason.means, reason.cure))
-}
-
-/// Messages that wait for this reason.
-pub(super) fn held_for(wanted: &Reason, facts: &Facts<'_>, found: &mut Sightings) {
-    for it in &facts.seen.held {
-        if reason(&it.status).is_none_or(|reason| reason.id != wanted.id) {
-            continue;
+impl<'a> From<&'a Held> for Undelivered<'a> {
+    fn from(it: &'a Held) -> Self {
+        Self {
+            status: &it.status,
+            from: &it.from_service,
+            to: &it.to_service,
+            broker: it.to_broker.as_deref(),
         }
-        found.add(
-            Subject::pair(&it.from_service, &it.to_service),
-            format!(
-                "{} waiting, the oldest for {}: {}{}",
-                it.count,
-                age(it.seconds),
-                wanted.means,
-                user_in(&it.status).map(|user| format!(" ({})", facts.user(user))).unwrap_or_default()
-            ),
-            format!("sys.transmission_queue.transmission_status (errors {}): {}", wanted.numbers, it.status),
-            wanted.cure,
-        );
     }
 }
 
-/// The user that a text names by its number.
+/// Why messages wait, and what to do.
+pub(super) struct Explanation {
+    /// `None` for a status that is not known.
+    pub(super) reason: Option<&'static Reason>,
+    pub(super) cause: String,
+    pub(super) cure: String,
+}
+
+pub(super) fn explain(facts: &Facts<'_>, it: Undelivered<'_>) -> Explanation {
+    let target = facts.database_with(it.to, it.broker);
+    let Some(reason) = real_reason(facts, it.status, target) else {
+        let cause = "the server gives a reason that ssbroker does not know".to_owned();
+        return Explanation { reason: None, cause, cure: LOOK_IT_UP.to_owned() };
+    };
+    let user = user_in(it.status).map(|user| format!(" ({})", facts.user(user))).unwrap_or_default();
+    let cure = exact_fix(facts, reason, it, target).unwrap_or_else(|| reason.cure.to_owned());
+    Explanation { reason: Some(reason), cause: format!("{}{user}", reason.means), cure }
+}
+
+/// The server says that it cannot find a service when Service Broker is disabled in the service's database.
+fn real_reason(facts: &Facts<'_>, status: &str, target: Option<&Database>) -> Option<&'static Reason> {
+    let stated = reason(status)?;
+    match target.filter(|target| stated.id == "held-no-service" && !target.is_broker_enabled) {
+        Some(target) if target.id == facts.here.id => by_id("held-broker-off"),
+        Some(_) => by_id("held-target-off"),
+        None => Some(stated),
+    }
+}
+
+/// The fix with the names of the objects, where the snapshot shows them.
+fn exact_fix(
+    facts: &Facts<'_>,
+    reason: &Reason,
+    it: Undelivered<'_>,
+    target: Option<&Database>,
+) -> Option<String> {
+    let here = &facts.here;
+    match reason.id {
+        "held-owner" => Some(new_owners(facts, it.status, target)),
+        "held-broker-off" => Some(fix::enable_broker(facts, here)),
+        "held-target-off" => {
+            target.filter(|it| !it.is_broker_enabled).map(|it| fix::enable_broker(facts, it))
+        }
+        "held-no-route" => target.map(|_| fix::local_route(facts)),
+        "held-queue-off" => {
+            let mut queues = [it.to, it.from].into_iter().filter_map(|service| facts.queue_of(service));
+            queues.find(|queue| !queue.is_receive_enabled).map(|queue| queues::enable(facts, queue))
+        }
+        "held-no-key" => {
+            // If the server can open the sender's key, the error is about the target's.
+            let other = target.filter(|target| here.has_master_key && !target.has_master_key);
+            Some(fix::usable_master_key(facts, &other.unwrap_or(here).name))
+        }
+        "held-target-key" => database_in(it.status).map(|name| fix::usable_master_key(facts, name)),
+        "held-no-access" if facts.lacks_owner(here) && here.is_trustworthy => {
+            Some(fix::new_owner(facts, &here.name))
+        }
+        "held-no-access" => {
+            let is_bound = facts.seen.bindings.iter().any(|binding| binding.service == it.to);
+            (!here.is_trustworthy && !is_bound).then(|| fix::trust(facts, USE_CERTIFICATES))
+        }
+        "held-certificate-inactive" => {
+            let user = user_in(it.status)?;
+            let certificate = facts.seen.certificates.iter().find(|it| it.owner == user && !it.is_active)?;
+            Some(facts.sql(&format!(
+                "ALTER CERTIFICATE {} WITH ACTIVE FOR BEGIN_DIALOG = ON;",
+                quote(&certificate.name)
+            )))
+        }
+        _ => None,
+    }
+}
+
+/// Gives a new owner to each database of the dialog that lacks one, or that the status points to by its name or
+/// its owner. Without any such sign, it is the sender's database.
+fn new_owners(facts: &Facts<'_>, status: &str, target: Option<&Database>) -> String {
+    let is_meant = |it: &&Database| {
+        facts.lacks_owner(it) || it.owner.as_ref().is_some_and(|owner| status.contains(&format!("'{owner}'")))
+    };
+    let databases = [Some(&facts.here), target].into_iter().flatten().filter(is_meant);
+    let mut names: BTreeSet<&str> = databases.map(|it| it.name.as_str()).chain(database_in(status)).collect();
+    if names.is_empty() {
+        names.insert(&facts.here.name);
+    }
+    names.iter().map(|name| fix::new_owner(facts, name)).collect::<Vec<_>>().join("\n")
+}
+
+/// The database that a status names.
+fn database_in(status: &str) -> Option<&str> {
+    let (_, rest) = status.split_once("database '")?;
+    Some(rest.split_once("'. ").or_else(|| rest.rsplit_once('\''))?.0)
+}
+
+/// The user that a status names by its number.
 fn user_in(status: &str) -> Option<i32> {
     let (_, rest) = status.split_once("(Id: ").or_else(|| status.split_once("(ID "))?;
     rest.split(')').next()?.parse().ok()
+}
+
+fn waiting(it: &Held) -> String {
+    format!(
+        "the transmission queue holds {}, the oldest for {}",
+        counted(it.count, "message"),
+        age(it.seconds)
+    )
+}
+
+/// Messages that wait for the reason with this id, or for an unknown reason.
+pub(super) fn held_for(id: Option<&str>, facts: &Facts<'_>, found: &mut Sightings) {
+    for it in facts.seen.held.iter().filter(|it| !it.status.trim().is_empty()) {
+        let Explanation { reason, cause, cure } = explain(facts, it.into());
+        if reason.map(|reason| reason.id) == id {
+            let numbers = reason.map(|reason| format!(" (errors {})", reason.numbers)).unwrap_or_default();
+            found.add(
+                Subject::pair(&it.from_service, &it.to_service),
+                format!("{}: {cause}", waiting(it)),
+                format!("sys.transmission_queue.transmission_status{numbers}: {}", it.status),
+                cure,
+            );
+        }
+    }
+}
+
+pub(super) fn unexplained(facts: &Facts<'_>, found: &mut Sightings) {
+    held_for(None, facts, found);
 }
 
 /// C107 and C108: sent, never acknowledged.
@@ -221,27 +169,9 @@ pub(super) fn unacknowledged(facts: &Facts<'_>, found: &mut Sightings) {
     {
         found.add(
             Subject::pair(&it.from_service, &it.to_service),
-            format!("{} sent and not acknowledged, the oldest {} ago", it.count, age(it.seconds)),
+            format!("{}: the peer has not acknowledged them", waiting(it)),
             "rows of sys.transmission_queue with an empty transmission_status",
-            "run ssbroker doctor on the other server: it may lack a route back; do not send them again",
+            "Run ssbroker doctor on the other server, which may lack a return route. Do not send the messages again.",
         );
-    }
-}
-
-/// Texts in other languages than English, and rare ones.
-pub(super) fn unexplained(facts: &Facts<'_>, found: &mut Sightings) {
-    for it in &facts.seen.held {
-        if reason(&it.status).is_none() && !it.status.trim().is_empty() {
-            found.add(
-                Subject::pair(&it.from_service, &it.to_service),
-                format!(
-                    "{} waiting, the oldest for {}, for the reason that the server gives",
-                    it.count,
-                    age(it.seconds)
-                ),
-                format!("sys.transmission_queue.transmission_status: {}", it.status),
-                "look for that text in sys.messages; its number is explained in docs/contributing/service-broker.md",
-            );
-        }
     }
 }

@@ -1,28 +1,40 @@
-//! Queues: switched off, unread, full of what nobody expects, or read by more than can work.
+//! Checks of queues: disabled, unread, full of unexpected messages, or with the wrong number of readers.
 
-use super::facts::{Facts, age, named, typed};
-use super::finding::{Sightings, with_safe_order};
+use super::conversations::unread_in;
+use super::facts::{Facts, age, counted, typed};
+use super::finding::Sightings;
+use super::fix;
+use super::sessions::is_stalled;
 use crate::client::inspect::snapshot::{QUEUED_MESSAGES, Queue};
 
-/// From how many seconds on a message counts as left lying.
-const LEFT_LYING: i64 = 600;
-/// How many messages make a backlog.
+/// A message counts as stuck after this many seconds.
+const STUCK_SECONDS: i64 = 600;
+/// This many messages make a backlog.
 const BACKLOG: i64 = 100;
+
+/// Enables a queue, after the advice that keeps it from being disabled again.
+pub(super) fn enable(facts: &Facts<'_>, queue: &Queue) -> String {
+    fix::after_note(
+        &format!(
+            "If a message keeps failing (ssbroker peek {}), first fix its reader or have the reader dead-letter it. \
+             Ending its conversation deletes the other unread messages too.",
+            typed(queue)
+        ),
+        &facts.alter_queue(queue, "STATUS = ON"),
+    )
+}
 
 pub(super) fn off(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues().filter(|queue| !queue.is_receive_enabled) {
-        let why = if queue.detects_poison { "; five rollbacks of a RECEIVE in a row do that" } else { "" };
+        let why = match queue.detects_poison {
+            true => "; the server disables a queue after five consecutive rollbacks of a RECEIVE",
+            false => "",
+        };
         found.add(
             facts.queue(queue),
-            format!("it is off: nothing is received from it or delivered to it{why}"),
+            format!("the queue is disabled, so nothing is received from it or delivered to it{why}"),
             "sys.service_queues.is_receive_enabled = 0",
-            format!(
-                "find the message that fails (ssbroker peek {}) and fix its reader, or have the reader move it to the \
-                 dead-letter table (sql/05-dead-letters.sql). Do not end its conversation: that deletes the other \
-                 unread messages too. Then: ALTER QUEUE {} WITH STATUS = ON;",
-                typed(queue),
-                named(queue)
-            ),
+            enable(facts, queue),
         );
     }
 }
@@ -31,29 +43,31 @@ pub(super) fn poison_undetected(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues().filter(|queue| !queue.detects_poison) {
         found.add(
             facts.queue(queue),
-            "a message that always fails is tried for ever: the server does not switch the queue off",
+            "poison message handling is disabled, so the server lets a failing message be retried forever",
             "sys.service_queues.is_poison_message_handling_enabled = 0",
-            format!(
-                "have its readers move such messages to the dead-letter table (sql/05-dead-letters.sql), or: ALTER \
-                 QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = ON);",
-                named(queue)
+            fix::after_note(
+                "Do nothing if the readers dead-letter failing messages, as ssbroker's workers do.",
+                &facts.alter_queue(queue, "POISON_MESSAGE_HANDLING (STATUS = ON)"),
             ),
         );
     }
 }
 
 pub(super) fn poison_suspected(facts: &Facts<'_>, found: &mut Sightings) {
-    for queue in facts.queues() {
+    for queue in facts.queues().filter(|queue| !is_stalled(facts, queue)) {
         let contents = facts.contents(queue);
         let is_read = facts.monitor(queue).is_some_and(|it| it.state == "RECEIVES_OCCURRING");
         let is_short = contents.ready > 0 && contents.seen < i64::from(QUEUED_MESSAGES);
-        let Some(seconds) = contents.seconds.filter(|seconds| *seconds >= LEFT_LYING) else { continue };
+        let Some(seconds) = contents.seconds.filter(|seconds| *seconds >= STUCK_SECONDS) else { continue };
         if is_read && is_short {
             found.add(
                 facts.queue(queue),
-                format!("somebody reads it, and yet its oldest message has been there for {}", age(seconds)),
-                format!("monitor RECEIVES_OCCURRING, {} messages ready", contents.ready),
-                format!("see whether its readers roll back again and again: ssbroker peek {}", typed(queue)),
+                format!("the queue has readers, but its oldest message has waited for {}", age(seconds)),
+                format!("monitor RECEIVES_OCCURRING, {} ready", counted(contents.ready, "message")),
+                fix::command(
+                    &format!("ssbroker peek {}", typed(queue)),
+                    "Check whether the readers keep rolling back the first message.",
+                ),
             );
         }
     }
@@ -65,28 +79,28 @@ pub(super) fn retention(facts: &Facts<'_>, found: &mut Sightings) {
         if retained >= BACKLOG {
             found.add(
                 facts.queue(queue),
-                "it keeps every message until its conversation ends, and the conversations go on",
-                format!("is_retention_enabled = 1, {retained} or more messages kept"),
-                format!(
-                    with_safe_order!("ALTER QUEUE {} WITH RETENTION = OFF; or end conversations sooner"),
-                    named(queue)
-                ),
+                "the queue retains every message until its conversation ends, and the conversations stay open",
+                format!("is_retention_enabled = 1, at least {retained} retained messages"),
+                facts.alter_queue(queue, "RETENTION = OFF"),
             );
         }
     }
 }
 
+/// A queue also has no monitor while its broker or its activation is disabled, which other checks report.
 pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
-    for queue in facts.queues().filter(|queue| queue.is_receive_enabled) {
+    if !facts.seen.server.sees_server_state || !facts.here.is_broker_enabled || facts.is_secondary() {
+        return;
+    }
+    for queue in facts.queues().filter(|queue| queue.is_receive_enabled && queue.procedure.is_none()) {
         let contents = facts.contents(queue);
-        let Some(seconds) = contents.seconds.filter(|seconds| *seconds >= LEFT_LYING) else { continue };
-        // A monitor says that something is to start; who waits in RECEIVE shows only there.
-        if contents.ready > 0 && facts.seen.server.sees_server_state && facts.monitor(queue).is_none() {
+        let Some(seconds) = contents.seconds.filter(|seconds| *seconds >= STUCK_SECONDS) else { continue };
+        if contents.ready > 0 && facts.monitor(queue).is_none() && !is_stalled(facts, queue) {
             found.add(
                 facts.queue(queue),
-                format!("nobody reads it, and nothing is started for it; a message waits for {}", age(seconds)),
-                format!("{} messages ready, no row in sys.dm_broker_queue_monitors", contents.ready),
-                "start its reader; or have one started: ALTER QUEUE .. WITH ACTIVATION, or ssbroker activator",
+                format!("a message has waited for {}, and the queue has no activation", age(seconds)),
+                format!("{} ready, no row in sys.dm_broker_queue_monitors", counted(contents.ready, "message")),
+                "Start the queue's reader, or have one started by ALTER QUEUE .. WITH ACTIVATION or by the activator.",
             );
         }
     }
@@ -97,18 +111,18 @@ pub(super) fn without_service(facts: &Facts<'_>, found: &mut Sightings) {
         if facts.services_on(queue.id).next().is_none() {
             found.add(
                 facts.queue(queue),
-                "no service uses it, so no message can reach it",
+                "no service uses the queue, so no message can reach it",
                 "no row of sys.services has it as service_queue_id",
                 format!(
-                    "CREATE SERVICE .. ON QUEUE {0}; or DROP QUEUE {0}; -- deletes any message in it",
-                    named(queue)
+                    "Create a service ON QUEUE {}, or drop the queue, which deletes any message in it.",
+                    queue.quoted()
                 ),
             );
         }
     }
 }
 
-/// C109: programs that make a queue for each of their processes leave it behind when they crash.
+/// C109: programs that create a queue for each of their processes leave it behind when they crash.
 pub(super) fn left_over(facts: &Facts<'_>, found: &mut Sightings) {
     let is_idle = |queue: &&Queue| facts.monitor(queue).is_none_or(|it| it.waiting == 0 && it.tasks == 0);
     let made = |queue: &&Queue| {
@@ -118,12 +132,12 @@ pub(super) fn left_over(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues().filter(|queue| sees && made(queue) && is_idle(queue)) {
         found.add(
             facts.queue(queue),
-            "a program made it for one of its processes, and nobody reads it: it may be left over from a crash",
-            format!("a guid in its name, no reader, {} messages", queue.depth.unwrap_or_default()),
+            "the queue seems to belong to one process and has no reader; it may be left over from a crash",
+            format!("a GUID in its name, no reader, {}", counted(queue.depth.unwrap_or_default(), "message")),
             format!(
-                "once the process is known to be gone, receive its messages, because dropping deletes them; then drop \
-                 its services and: DROP QUEUE {};",
-                named(queue)
+                "Make sure that the process is gone. Receive the messages, because dropping the queue deletes them. \
+                 Then drop its services and run DROP QUEUE {}.",
+                queue.quoted()
             ),
         );
     }
@@ -138,15 +152,19 @@ pub(super) fn errors_unread(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues() {
         let errors = facts.contents(queue).errors;
         if errors > 0 {
+            let unread = unread_in(facts, Some(queue), |it| it.state == "ER");
             found.add(
                 facts.queue(queue),
-                format!("unread Error messages ({errors}): the other side has refused or ended something"),
-                "messages of type http://schemas.microsoft.com/SQL/ServiceBroker/Error",
                 format!(
-                    with_safe_order!(
-                        "read the errors (ssbroker peek {}), then receive them and end their conversations"
-                    ),
-                    typed(queue)
+                    "the queue holds {} about failed conversations; {}",
+                    counted(errors, "unread Error message"),
+                    unread.describe()
+                ),
+                "messages of type http://schemas.microsoft.com/SQL/ServiceBroker/Error",
+                fix::command(
+                    &format!("ssbroker peek {}", typed(queue)),
+                    "This shows the errors. Have the reader handle the other messages of a failed conversation \
+                     before END CONVERSATION, which deletes the unread and pending ones.",
                 ),
             );
         }
@@ -161,11 +179,12 @@ pub(super) fn too_many_readers(facts: &Facts<'_>, found: &mut Sightings) {
             found.add(
                 facts.queue(queue),
                 format!(
-                    "{} readers are allowed, but only {} can work: one for each conversation group",
+                    "MAX_QUEUE_READERS is {}, but only {} can work, because a conversation group has one reader at \
+                     a time",
                     queue.max_readers, contents.groups
                 ),
-                format!("{} messages ready in {} groups", contents.ready, contents.groups),
-                "send over more dialogs (a pool of them, one for each key)",
+                format!("{} messages ready in {}", contents.ready, counted(contents.groups, "group")),
+                "Spread the messages over more dialogs, for example with a dialog pool and a key.",
             );
         }
     }
@@ -173,19 +192,16 @@ pub(super) fn too_many_readers(facts: &Facts<'_>, found: &mut Sightings) {
 
 pub(super) fn readers_at_limit(facts: &Facts<'_>, found: &mut Sightings) {
     for queue in facts.queues().filter(|queue| queue.is_activation_enabled && queue.max_readers > 0) {
-        let Some(monitor) = facts.monitor(queue) else { continue };
+        let Some(monitor) = facts.monitor(queue).filter(|_| !is_stalled(facts, queue)) else { continue };
         let contents = facts.contents(queue);
         let is_late = contents.seconds.is_some_and(|seconds| seconds >= 60);
         if monitor.tasks >= queue.max_readers && is_late && contents.groups > i64::from(monitor.tasks) {
+            let more = queue.max_readers.saturating_mul(2).min(i16::MAX.into());
             found.add(
                 facts.queue(queue),
-                format!("all {} readers work, and messages still wait", monitor.tasks),
+                "every allowed reader is busy, and messages still wait",
                 format!("MAX_QUEUE_READERS = {}, {} groups wait", queue.max_readers, contents.groups),
-                format!(
-                    "ALTER QUEUE {} WITH ACTIVATION (MAX_QUEUE_READERS = {});",
-                    named(queue),
-                    queue.max_readers * 2
-                ),
+                facts.alter_queue(queue, &format!("ACTIVATION (MAX_QUEUE_READERS = {more})")),
             );
         }
     }
@@ -197,9 +213,12 @@ pub(super) fn lost_events(facts: &Facts<'_>, found: &mut Sightings) {
     if let (Some(queue), 1..) = (errors, depth) {
         found.add(
             facts.queue(queue),
-            format!("its messages ({depth}) tell of event notifications that failed"),
+            format!("the queue holds {} about event notifications that failed", counted(depth, "message")),
             "rows in dbo.EventNotificationErrorsQueue",
-            "read them (ssbroker peek dbo.EventNotificationErrorsQueue) and make these notifications again",
+            fix::command(
+                "ssbroker peek dbo.EventNotificationErrorsQueue",
+                "This shows the errors. Fix their cause, then create the event notifications again.",
+            ),
         );
     }
 }

@@ -3,9 +3,14 @@
 
 use super::facts::{Facts, of_route};
 use super::finding::{Sightings, Subject};
+use super::fix;
 use super::routing::{RouteEnd, is_local};
 use crate::client::inspect::snapshot::Route;
 use crate::client::quote;
+
+fn drop_route(facts: &Facts<'_>, name: &str) -> String {
+    facts.sql(&format!("DROP ROUTE {};", quote(name)))
+}
 
 /// Routes that lead to another server.
 fn leaving<'a>(facts: &Facts<'a>) -> impl Iterator<Item = &'a Route> {
@@ -32,8 +37,8 @@ pub(super) fn missing(facts: &Facts<'_>, found: &mut Sightings) {
             found.add(
                 Subject::pair(pair.from, pair.to),
                 format!("no route leads to {}", pair.to),
-                "sys.routes has neither one for the service nor one for all",
-                "for services of this server: CREATE ROUTE [AutoCreatedLocal] WITH ADDRESS = 'LOCAL';",
+                "sys.routes has no route for the service and no default route",
+                fix::local_route(facts),
             );
         }
     }
@@ -43,9 +48,12 @@ pub(super) fn expired(facts: &Facts<'_>, found: &mut Sightings) {
     for route in facts.seen.routes.iter().filter(|route| route.minutes_left.is_some_and(|left| left <= 0)) {
         found.add(
             of_route(route),
-            "its lifetime is over: it is still listed and no longer used",
-            "sys.routes.lifetime lies in the past",
-            format!("ALTER ROUTE {} WITH LIFETIME = ..; or DROP ROUTE {0};", quote(&route.name)),
+            "the route's lifetime has expired, so the server no longer uses it",
+            "sys.routes.lifetime is in the past",
+            fix::after_note(
+                "If the route is still needed, extend it with ALTER ROUTE .. WITH LIFETIME instead.",
+                &drop_route(facts, &route.name),
+            ),
         );
     }
 }
@@ -60,13 +68,13 @@ pub(super) fn case(facts: &Facts<'_>, found: &mut Sightings) {
         if let Some(actual) = known().find(|name| name.to_lowercase() == service.to_lowercase()) {
             found.add(
                 of_route(route),
-                format!("it is for {service}, the service is written {actual}: it is never used"),
-                "names of services are compared byte by byte",
-                format!(
-                    "ALTER ROUTE {} WITH SERVICE_NAME = '{}';",
+                format!("the route is for {service}, but the service is named {actual}, so it is never used"),
+                "service names are case-sensitive",
+                facts.sql(&format!(
+                    "ALTER ROUTE {} WITH SERVICE_NAME = {};",
                     quote(&route.name),
-                    actual.replace('\'', "''")
-                ),
+                    fix::literal(actual)
+                )),
             );
         }
     }
@@ -78,10 +86,10 @@ pub(super) fn split(facts: &Facts<'_>, found: &mut Sightings) {
         if let Some(choice) = way.split() {
             found.add(
                 Subject::service(service),
-                "one message may go to each of these servers: it is handled twice, and the dialog may get stuck \
-                 between them",
+                "the same message can go to several servers, so it can be handled twice and the dialog can get \
+                 stuck between them",
                 format!("routes {} name no broker; addresses {}", choice.routes.join(", "), choice.addresses.join(", ")),
-                "give each route the BROKER_INSTANCE of its server: SELECT service_broker_guid FROM sys.databases",
+                "Set each route's BROKER_INSTANCE to the service_broker_guid of its target database.",
             );
         }
     }
@@ -93,9 +101,9 @@ pub(super) fn without_broker(facts: &Facts<'_>, found: &mut Sightings) {
         if facts.way_to(service, None).split().is_none() {
             found.add(
                 of_route(route),
-                "it names no broker: a second server with such a service would go unnoticed",
+                "the route names no broker instance, so a second server with this service would go unnoticed",
                 "sys.routes.broker_instance is NULL",
-                format!("ALTER ROUTE {} WITH BROKER_INSTANCE = '..';", quote(&route.name)),
+                "Set the route's BROKER_INSTANCE to the service_broker_guid of the target database.",
             );
         }
     }
@@ -109,14 +117,21 @@ pub(super) fn shadowed(facts: &Facts<'_>, found: &mut Sightings) {
             found.add(
                 Subject::service(service),
                 format!(
-                    "new dialogs never take {}, since {} names no broker and comes first",
+                    "new dialogs never use {}, because {} names no broker instance and takes precedence",
                     way.ignored.join(", "),
                     winner.routes.join(", ")
                 ),
                 "routes for one service with and without sys.routes.broker_instance",
-                format!(
-                    "DROP ROUTE {}; then dialogs spread over the brokers",
-                    winner.routes.join("; DROP ROUTE ")
+                fix::with_note(
+                    &facts.sql(
+                        &winner
+                            .routes
+                            .iter()
+                            .map(|name| format!("DROP ROUTE {};", quote(name)))
+                            .collect::<Vec<_>>()
+                            .join(" "),
+                    ),
+                    "New dialogs then spread over the broker instances.",
                 ),
             );
         }
@@ -132,11 +147,11 @@ pub(super) fn twice(facts: &Facts<'_>, found: &mut Sightings) {
             found.add(
                 of_route(route),
                 format!(
-                    "it says the same as {}: dialogs are spread over brokers, not over routes",
+                    "the route duplicates {} and has no effect, because dialogs are spread over broker instances",
                     first.name
                 ),
                 "two rows of sys.routes with the same service, broker and address",
-                format!("DROP ROUTE {};", quote(&route.name)),
+                drop_route(facts, &route.name),
             );
         }
     }
@@ -148,12 +163,9 @@ pub(super) fn to_nowhere(facts: &Facts<'_>, found: &mut Sightings) {
         if facts.service_names().all(|name| name.to_lowercase() != service.to_lowercase()) {
             found.add(
                 of_route(route),
-                format!("it says that {service} is on this server, and no database here has it"),
+                format!("the route says that {service} is on this server, but no database here has it"),
                 "sys.routes.address = LOCAL, no such row in sys.services of any database",
-                format!(
-                    "ALTER ROUTE {} WITH ADDRESS = 'TCP://host:4022'; or create the service",
-                    quote(&route.name)
-                ),
+                "Create the service, or set the route's ADDRESS to the server that has it.",
             );
         }
     }
@@ -167,13 +179,12 @@ pub(super) fn broker_gone(facts: &Facts<'_>, found: &mut Sightings) {
             let host = host.into_iter().find(|host| host.has_service);
             found.add(
                 of_route(route),
-                "no database of this server has that broker: it was given a new one, or was restored",
+                "no database of this server has the route's broker instance; the target may have been given a new one",
                 format!("sys.routes.broker_instance = {broker}"),
-                format!(
-                    "ALTER ROUTE {} WITH BROKER_INSTANCE = '{}';",
-                    quote(&route.name),
-                    host.map_or("..", |host| host.broker)
-                ),
+                match host {
+                    Some(host) => facts.sql(&format!("ALTER ROUTE {} WITH BROKER_INSTANCE = {};", quote(&route.name), fix::literal(host.broker))),
+                    None => "Set the route's BROKER_INSTANCE to the service_broker_guid of the target database.".to_owned(),
+                },
             );
         }
     }
@@ -188,9 +199,12 @@ pub(super) fn hides_local(facts: &Facts<'_>, found: &mut Sightings) {
         if way.choices.iter().any(|choice| choice.end == RouteEnd::Leaves) {
             found.add(
                 of_route(route),
-                format!("{} is in this database, and yet messages for it leave the server", service.name),
+                format!(
+                    "{} is in this database, but the route sends its messages to another server",
+                    service.name
+                ),
                 format!("sys.routes.address = {}", route.address),
-                format!("DROP ROUTE {};", quote(&route.name)),
+                drop_route(facts, &route.name),
             );
         }
     }
@@ -210,11 +224,11 @@ pub(super) fn contradict(facts: &Facts<'_>, found: &mut Sightings) {
             found.add(
                 Subject::service(service),
                 format!(
-                    "{} says it is here, {} says it is elsewhere; the first counts while it is here",
+                    "route {} is LOCAL and route {} is remote; the LOCAL route wins while the service is on this server",
                     near.name, far.name
                 ),
                 format!("sys.routes.address = {} and {}", near.address, far.address),
-                format!("DROP ROUTE {}; or DROP ROUTE {};", quote(&near.name), quote(&far.name)),
+                format!("Drop either route {} or route {}.", quote(&near.name), quote(&far.name)),
             );
         }
     }
@@ -231,27 +245,31 @@ pub(super) fn no_address_in_name(facts: &Facts<'_>, found: &mut Sightings) {
             found.add(
                 Subject::pair(pair.from, pair.to),
                 format!(
-                    "the route takes the address from the name of the service, and {} holds none",
+                    "the route takes its address from the service name, and {} does not begin with TCP://",
                     pair.to
                 ),
                 "sys.routes.address = TRANSPORT",
-                "CREATE ROUTE .. WITH SERVICE_NAME = .., ADDRESS = 'TCP://host:4022'",
+                "Create a route for this service with the address of its server.",
             );
         }
     }
 }
 
+/// Azure manages the endpoint of a Managed Instance.
 pub(super) fn no_transport(facts: &Facts<'_>, found: &mut Sightings) {
     let Some(route) = leaving(facts).next() else { return };
-    if facts.seen.transports.is_empty() && facts.seen.server.sees_server_definitions {
+    if facts.seen.transports.is_empty()
+        && facts.seen.server.sees_server_definitions
+        && !facts.is_managed_instance()
+    {
         found.add(
             Subject::of_all(format!("server {}", facts.seen.server.name)),
             format!(
-                "routes lead to other servers ({}), but this one has no endpoint for Service Broker",
+                "route {} leads to another server, but this server has no Service Broker endpoint",
                 route.name
             ),
             "sys.service_broker_endpoints is empty",
-            "CREATE ENDPOINT [Broker] STATE = STARTED AS TCP (LISTENER_PORT = 4022) FOR SERVICE_BROKER (..);",
+            "Create the endpoint. ssbroker setup print transport-security writes the script.",
         );
     }
 }
@@ -260,7 +278,7 @@ pub(super) fn transport_stopped(facts: &Facts<'_>, found: &mut Sightings) {
     for endpoint in facts.seen.transports.iter().filter(|endpoint| endpoint.state != "STARTED") {
         found.add(
             Subject::of_all(format!("endpoint {}", endpoint.name)),
-            "it does not run, so nothing goes to other servers or comes from them",
+            "the endpoint is not started, so no message goes to other servers or comes from them",
             format!("sys.service_broker_endpoints.state_desc = {}", endpoint.state),
             format!("ALTER ENDPOINT {} STATE = STARTED;", quote(&endpoint.name)),
         );
@@ -276,7 +294,7 @@ pub(super) fn no_way_in(facts: &Facts<'_>, found: &mut Sightings) {
     }
     found.add(
         Subject::of_all("database msdb"),
-        "messages from other servers find no way in, acknowledgements neither: they are sent again for ever",
+        "no route accepts messages or acknowledgements from other servers, so they are resent forever",
         "msdb.sys.routes has no LOCAL route",
         "USE msdb; CREATE ROUTE [AutoCreatedLocal] WITH ADDRESS = 'LOCAL';",
     );
@@ -287,7 +305,7 @@ pub(super) fn no_forwarding(facts: &Facts<'_>, found: &mut Sightings) {
     for endpoint in facts.seen.transports.iter().filter(|endpoint| !endpoint.forwards) {
         found.add(
             Subject::of_all(format!("endpoint {}", endpoint.name)),
-            format!("route {} of msdb passes messages on, and forwarding is off", onward.name),
+            format!("route {} of msdb forwards messages, but forwarding is disabled", onward.name),
             "sys.service_broker_endpoints.is_message_forwarding_enabled = 0",
             format!(
                 "ALTER ENDPOINT {} FOR SERVICE_BROKER (MESSAGE_FORWARDING = ENABLED);",

@@ -2,6 +2,7 @@
 
 use super::facts::{DBO, Facts};
 use super::finding::{Sightings, Subject};
+use super::fix;
 use crate::client::inspect::snapshot::{Binding, Certificate};
 use crate::client::quote;
 
@@ -19,7 +20,8 @@ fn of_binding(binding: &Binding) -> Subject {
 
 fn renew(it: &Certificate) -> String {
     format!(
-        "make a new one for the same user, give its public part to the other side, then: DROP CERTIFICATE {};",
+        "Create a new certificate for the same user, install its public key in the peer's database, and then drop \
+         certificate {}.",
         quote(&it.name)
     )
 }
@@ -27,14 +29,24 @@ fn renew(it: &Certificate) -> String {
 pub(super) fn expired(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.certificates.iter().filter(|it| it.hours_left <= 0) {
         let days = -it.hours_left / 24;
-        found.add(of(it), format!("it expired {days} days ago"), "sys.certificates.expiry_date", renew(it));
+        found.add(
+            of(it),
+            format!("the certificate expired {days} days ago"),
+            "sys.certificates.expiry_date",
+            renew(it),
+        );
     }
 }
 
 pub(super) fn expiring(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.certificates.iter().filter(|it| (1..SOON).contains(&it.hours_left)) {
         let days = it.hours_left / 24;
-        found.add(of(it), format!("it expires in {days} days"), "sys.certificates.expiry_date", renew(it));
+        found.add(
+            of(it),
+            format!("the certificate expires in {days} days"),
+            "sys.certificates.expiry_date",
+            renew(it),
+        );
     }
 }
 
@@ -42,9 +54,9 @@ pub(super) fn too_early(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.certificates.iter().filter(|it| it.hours_to_start > 0) {
         found.add(
             of(it),
-            format!("it is valid from {} hours on", it.hours_to_start),
+            format!("the certificate becomes valid in {} hours", it.hours_to_start),
             "sys.certificates.start_date",
-            "wait, or make it again with an earlier START_DATE (in UTC)",
+            "Wait, or create it again with an earlier START_DATE, which is in UTC.",
         );
     }
 }
@@ -53,9 +65,9 @@ pub(super) fn inactive(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.certificates.iter().filter(|it| !it.is_active) {
         found.add(
             of(it),
-            "no dialog may be begun with it",
+            "the certificate is not active for BEGIN DIALOG",
             "sys.certificates.is_active_for_begin_dialog = 0",
-            format!("ALTER CERTIFICATE {} WITH ACTIVE FOR BEGIN_DIALOG = ON;", quote(&it.name)),
+            facts.sql(&format!("ALTER CERTIFICATE {} WITH ACTIVE FOR BEGIN_DIALOG = ON;", quote(&it.name))),
         );
     }
 }
@@ -64,11 +76,11 @@ pub(super) fn key_locked(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.certificates.iter().filter(|it| it.private_key == "PW") {
         found.add(
             of(it),
-            "a password protects its key, so the broker cannot use it",
+            "a password protects the certificate's private key, so Service Broker cannot use it",
             "sys.certificates.pvt_key_encryption_type = PW",
-            format!(
-                "ALTER CERTIFICATE {} REMOVE PRIVATE KEY; and make one ENCRYPTION BY the master key",
-                quote(&it.name)
+            fix::with_note(
+                &facts.sql(&format!("ALTER CERTIFICATE {} WITH PRIVATE KEY (DECRYPTION BY PASSWORD = '<password>');", quote(&it.name))),
+                "Replace <password> with the key's password. The database master key protects the key afterwards.",
             ),
         );
     }
@@ -80,10 +92,13 @@ pub(super) fn user_without_certificate(facts: &Facts<'_>, found: &mut Sightings)
             let user = facts.user(it.user);
             found.add(
                 of_binding(it),
-                format!("its user {user} has no certificate, so {} cannot be known by one", it.service),
+                format!(
+                    "the binding's user {user} has no certificate, so {} cannot be authenticated",
+                    it.service
+                ),
                 "no row of sys.certificates with that principal_id",
                 format!(
-                    "CREATE CERTIFICATE .. AUTHORIZATION {} FROM FILE = '..'; -- that of the other side",
+                    "Import the peer's certificate with CREATE CERTIFICATE .. AUTHORIZATION {} FROM FILE.",
                     quote(&user)
                 ),
             );
@@ -95,10 +110,12 @@ pub(super) fn no_master_key(facts: &Facts<'_>, found: &mut Sightings) {
     if let (Some(binding), false) = (facts.seen.bindings.first(), facts.here.has_master_key) {
         found.add(
             facts.database(),
-            format!("dialogs to {} are secured, and there is no master key that the broker can open", binding.service),
+            format!(
+                "dialogs to {} are secured, and the database has no master key that the server can open",
+                binding.service
+            ),
             "sys.databases.is_master_key_encrypted_by_server = 0",
-            "CREATE MASTER KEY ENCRYPTION BY PASSWORD = '..'; if there is one: ALTER MASTER KEY ADD ENCRYPTION BY \
-             SERVICE MASTER KEY;",
+            fix::usable_master_key(facts, &facts.here.name),
         );
     }
 }
@@ -114,9 +131,9 @@ pub(super) fn owner_without_certificate(facts: &Facts<'_>, found: &mut Sightings
             let owner = facts.user(from.owner);
             found.add(
                 Subject::pair(pair.from, pair.to),
-                format!("{owner} owns {} and has no certificate to show to the other side", pair.from),
+                format!("{owner} owns {} and has no certificate with a private key", pair.from),
                 format!("remote service binding {}, no certificate with a key for that user", binding.name),
-                format!("CREATE CERTIFICATE .. AUTHORIZATION {} WITH SUBJECT = '..';", quote(&owner)),
+                format!("Create a certificate with AUTHORIZATION {}, and install its public key in the peer's database.", quote(&owner)),
             );
         }
     }
@@ -128,9 +145,12 @@ pub(super) fn binding_here(facts: &Facts<'_>, found: &mut Sightings) {
         if facts.services().any(|service| service.name == it.service) {
             found.add(
                 of_binding(it),
-                format!("{} is in this database, and a binding is for services of others", it.service),
+                format!(
+                    "{} is in this database, but remote service bindings are for other databases",
+                    it.service
+                ),
                 "sys.remote_service_bindings.remote_service_name is in sys.services",
-                format!("DROP REMOTE SERVICE BINDING {};", quote(&it.name)),
+                facts.sql(&format!("DROP REMOTE SERVICE BINDING {};", quote(&it.name))),
             );
         }
     }
@@ -143,14 +163,16 @@ pub(super) fn binding_case(facts: &Facts<'_>, found: &mut Sightings) {
         if let Some(actual) = targets.find(near) {
             found.add(
                 of_binding(it),
-                format!("it is for {}, the dialogs go to {actual}: they are not secured", it.service),
-                "names of services are compared byte by byte",
-                format!(
-                    "DROP REMOTE SERVICE BINDING {0}; CREATE REMOTE SERVICE BINDING {0} TO SERVICE '{1}' WITH USER = {2};",
+                format!("the binding is for {}, but the dialogs go to {actual}, so they are not secured", it.service),
+                "service names are case-sensitive",
+                facts.sql(&format!(
+                    "DROP REMOTE SERVICE BINDING {0}; CREATE REMOTE SERVICE BINDING {0} TO SERVICE {1} WITH USER = \
+                     {2}{3};",
                     quote(&it.name),
-                    actual.replace('\'', "''"),
-                    quote(&facts.user(it.user))
-                ),
+                    fix::literal(actual),
+                    quote(&facts.user(it.user)),
+                    if it.is_anonymous { ", ANONYMOUS = ON" } else { "" }
+                )),
             );
         }
     }
@@ -166,10 +188,10 @@ pub(super) fn peer_is_owner(facts: &Facts<'_>, found: &mut Sightings) {
     {
         found.add(
             of_binding(it),
-            format!("the other side acts here as {}, who may do everything in this database", facts.user(it.user)),
+            format!("the peer acts as {}, who controls the whole database", facts.user(it.user)),
             "sys.remote_service_bindings.remote_principal_id is dbo or in db_owner",
             format!(
-                "CREATE USER .. WITHOUT LOGIN; give it the certificate; ALTER REMOTE SERVICE BINDING {} WITH USER = ..;",
+                "Create a user WITHOUT LOGIN, make it the certificate's owner, and set it as the USER of binding {}.",
                 quote(&it.name)
             ),
         );

@@ -2,6 +2,7 @@
 
 use super::facts::{DBO, Facts, Pair};
 use super::finding::{Sightings, Subject};
+use super::fix;
 use super::routing::RouteEnd;
 use crate::client::quote;
 
@@ -22,22 +23,32 @@ fn arriving<'a>(facts: &Facts<'a>) -> Vec<(Pair<'a>, i32)> {
     all
 }
 
+/// The server does not find a service whose broker is disabled either, but that service exists.
 pub(super) fn target_missing(facts: &Facts<'_>, found: &mut Sightings) {
     for pair in facts.pairs.iter().filter(|_| facts.sees_neighbours()) {
         let way = facts.way_to(pair.to, pair.broker);
-        let is_lost =
-            way.choices.iter().all(|choice| matches!(choice.end, RouteEnd::Waits(9793) | RouteEnd::Refused));
-        if is_lost && facts.other_case(pair.to).is_none() {
-            found.add(
-                Subject::pair(pair.from, pair.to),
-                format!("no database of this server has a service {}, and no route leads out", pair.to),
-                "no such row in sys.services of any database",
-                format!(
-                    "CREATE SERVICE {} ON QUEUE .. (..); or CREATE ROUTE .. to the server that has it",
-                    quote(pair.to)
-                ),
-            );
-        }
+        let all_end = |end: RouteEnd<'_>| way.choices.iter().all(|choice| choice.end == end);
+        let exists = facts.service_names().any(|name| name.to_lowercase() == pair.to.to_lowercase());
+        let seen = if all_end(RouteEnd::Refused) && facts.other_case(pair.to).is_none() {
+            format!("the broker instance that the dialog names has no service {}", pair.to)
+        } else if all_end(RouteEnd::Waits(9793)) && !exists {
+            format!(
+                "no database of this server has a service {}, and no route leads to another server",
+                pair.to
+            )
+        } else {
+            continue;
+        };
+        found.add(
+            Subject::pair(pair.from, pair.to),
+            seen,
+            "no such row in sys.services",
+            format!(
+                "Run CREATE SERVICE {} on the queue that should get the messages, or create a route to the \
+                 server that has the service.",
+                quote(pair.to)
+            ),
+        );
     }
 }
 
@@ -46,9 +57,9 @@ pub(super) fn target_case(facts: &Facts<'_>, found: &mut Sightings) {
         if let Some(actual) = facts.other_case(pair.to) {
             found.add(
                 Subject::pair(pair.from, pair.to),
-                format!("the service is written {actual}, and names of services are compared byte by byte"),
+                format!("the service is named {actual}, and service names are case-sensitive"),
                 format!("TO SERVICE '{}', sys.services.name = {actual}", pair.to),
-                format!("BEGIN DIALOG .. TO SERVICE '{actual}'"),
+                format!("Change the sender to begin its dialogs TO SERVICE {}.", fix::literal(actual)),
             );
         }
     }
@@ -61,17 +72,21 @@ pub(super) fn contract_refused(facts: &Facts<'_>, found: &mut Sightings) {
         let is_near = accepted.iter().any(|it| it.to_lowercase() == contract.to_lowercase());
         if facts.sees_all() && !is_near {
             let (service, contract) = (quote(pair.to), quote(contract));
+            let home = &facts.seen.databases.iter().find(|it| it.id == database).unwrap_or(&facts.here).name;
             found.add(
                 Subject::pair(pair.from, pair.to),
                 format!(
-                    "{} does not accept dialogs on contract {contract}: it answers with Error -8408",
+                    "{} does not accept dialogs on contract {contract}, so they fail with Error -8408",
                     pair.to
                 ),
                 format!(
                     "it accepts {}",
                     if accepted.is_empty() { "none".to_owned() } else { accepted.join(", ") }
                 ),
-                format!("ALTER SERVICE {service} (ADD CONTRACT {contract});"),
+                fix::with_note(
+                    &fix::in_database(home, &format!("ALTER SERVICE {service} (ADD CONTRACT {contract});")),
+                    "Dialogs that have already failed stay failed. Send their messages on new dialogs.",
+                ),
             );
         }
     }
@@ -85,9 +100,9 @@ pub(super) fn contract_case(facts: &Facts<'_>, found: &mut Sightings) {
         if let Some(near) = near.filter(|_| !accepted.contains(&contract)) {
             found.add(
                 Subject::pair(pair.from, pair.to),
-                format!("the dialog is on contract {contract}, the service accepts {near}: two contracts"),
-                "names of contracts are compared byte by byte",
-                format!("BEGIN DIALOG .. ON CONTRACT {}", quote(near)),
+                format!("the dialog uses contract {contract}, but the service accepts {near}"),
+                "contract names are case-sensitive",
+                format!("Change the sender to begin its dialogs ON CONTRACT {}.", quote(near)),
             );
         }
     }
@@ -101,13 +116,13 @@ pub(super) fn nothing_in_common(facts: &Facts<'_>, found: &mut Sightings) {
         if pair.contract.is_none() && facts.sees_all() && !offered.iter().any(known) {
             found.add(
                 Subject::pair(pair.from, pair.to),
-                format!("no contract of this database is accepted by {}, so no dialog can be held", pair.to),
+                format!("{} accepts no contract of this database, so every dialog with it fails", pair.to),
                 format!(
                     "it accepts {}",
                     if offered.is_empty() { "none".to_owned() } else { offered.join(", ") }
                 ),
                 format!(
-                    "ALTER SERVICE {} (ADD CONTRACT ..); the contract has to be in both databases",
+                    "Create the contract in both databases, and add it with ALTER SERVICE {} (ADD CONTRACT ..).",
                     quote(pair.to)
                 ),
             );
@@ -119,9 +134,9 @@ pub(super) fn secure_scheme(facts: &Facts<'_>, found: &mut Sightings) {
     for (what, name) in names(facts).filter(|(_, name)| name.starts_with(WITH_S)) {
         found.add(
             Subject::of_all(format!("{what} {name}")),
-            "the server's own names begin with http://, so this one is another",
+            "the server's built-in names begin with http://, so this is a different object",
             format!("{name} in the catalog"),
-            format!("use {}", name.replacen("https:", "http:", 1)),
+            format!("Use {} instead.", name.replacen("https:", "http:", 1)),
         );
     }
 }
@@ -143,10 +158,10 @@ pub(super) fn alike(facts: &Facts<'_>, found: &mut Sightings) {
         if let Some((_, twin)) = all[..at].iter().find(is_twin) {
             found.add(
                 Subject::of_all(format!("{what} {name}")),
-                format!("{twin} is another {what}: names that differ by case alone are two"),
+                format!("{twin} is a different {what}, because these names are case-sensitive"),
                 "two rows in the catalog",
-                "each dialog uses the name as it is written; drop the unintended one after its messages are received, \
-                 because dropping a service deletes them",
+                "Drop the unintended one after its messages have been received, because dropping a service \
+                 deletes them.",
             );
         }
     }
@@ -158,9 +173,9 @@ pub(super) fn named_any(facts: &Facts<'_>, found: &mut Sightings) {
     {
         found.add(
             Subject::of_all(format!("{what} {name}")),
-            "CREATE BROKER PRIORITY takes this name for all of them",
+            "CREATE BROKER PRIORITY treats this name as a wildcard",
             format!("a {what} called {name}"),
-            "give it another name",
+            "Create it again under another name.",
         );
     }
 }
@@ -170,9 +185,9 @@ pub(super) fn blank_at_end(facts: &Facts<'_>, found: &mut Sightings) {
     for (what, name) in names(facts).chain(routes).filter(|(_, name)| name.trim() != *name) {
         found.add(
             Subject::of_all(format!("{what} '{name}'")),
-            "its name begins or ends with a blank, which nobody sees and which counts",
+            "the name begins or ends with a space, which is part of the name",
             format!("'{name}'"),
-            "make it again without the blank",
+            "Create it again without the space.",
         );
     }
 }
@@ -184,9 +199,9 @@ pub(super) fn send_denied(facts: &Facts<'_>, found: &mut Sightings) {
         let user = facts.user(it.to);
         found.add(
             Subject::service(&service.name),
-            format!("{user} may not send to it; their messages are answered with Error -8494"),
+            format!("{user} is denied SEND on the service, so that user's dialogs fail with Error -8494"),
             "DENY SEND in sys.database_permissions",
-            format!("GRANT SEND ON SERVICE::{} TO {};", quote(&service.name), quote(&user)),
+            facts.sql(&format!("GRANT SEND ON SERVICE::{} TO {};", quote(&service.name), quote(&user))),
         );
     }
 }
@@ -199,9 +214,9 @@ pub(super) fn send_by_group(facts: &Facts<'_>, found: &mut Sightings) {
         if of_service().next().is_some() && of_service().all(|it| is_group(it.to)) {
             found.add(
                 Subject::service(&service.name),
-                "only Windows groups may send to it, and the broker does not look into groups",
+                "SEND is granted only to Windows groups, and Service Broker ignores group membership",
                 "every GRANT SEND on it is to a principal of type G",
-                format!("GRANT SEND ON SERVICE::{} TO a user, or TO public;", quote(&service.name)),
+                format!("Grant SEND ON SERVICE::{} to a user or to public.", quote(&service.name)),
             );
         }
     }
@@ -218,9 +233,12 @@ pub(super) fn send_missing(facts: &Facts<'_>, found: &mut Sightings) {
             let owner = facts.user(from.owner);
             found.add(
                 Subject::pair(pair.from, pair.to),
-                format!("{owner} owns {} and may not send to {}: Error -8494 comes back", pair.from, pair.to),
+                format!(
+                    "{owner} owns {} and has no SEND permission on {}, so dialogs fail with Error -8494",
+                    pair.from, pair.to
+                ),
                 "no SEND in sys.database_permissions for that user or its roles",
-                format!("GRANT SEND ON SERVICE::{} TO {};", quote(pair.to), quote(&owner)),
+                facts.sql(&format!("GRANT SEND ON SERVICE::{} TO {};", quote(pair.to), quote(&owner))),
             );
         }
     }

@@ -97,9 +97,12 @@ pub(super) fn trouble(facts: &Facts<'_>, found: &mut Sightings) {
         let Some(known) = known(&it.name) else { continue };
         found.add(
             Subject::of_all(format!("server {}", facts.seen.server.name)),
-            format!("its broker waits for {} more than is healthy ({})", known.means, known.healthy),
+            format!(
+                "Service Broker waits unusually often or long for {} (normal: {})",
+                known.means, known.healthy
+            ),
             format!("sys.dm_os_wait_stats: {} {} times, {} ms", it.name, it.count, it.milliseconds),
-            "see the error log for messages of the broker (9643 to 9701)",
+            "Search the SQL Server error log for Service Broker errors 9643 to 9701.",
         );
     }
 }

@@ -33,6 +33,7 @@ mod pair;
 mod passwords;
 #[cfg(unix)]
 mod permissions;
+mod polling;
 #[cfg(unix)]
 mod process;
 #[cfg(unix)]

@@ -153,7 +153,7 @@ async fn what_it_takes_is_named_and_granting_it_is_enough() {
     site.run("GRANT VIEW DEFINITION TO ea;").await;
     let _daemon = site.daemon_as(state.path(), &connection, &app("{ after = \"0s\" }"));
     let told = warning(state.path(), "Orders", "disabled-unheard").await;
-    assert!(told.text.ends_with("and it is never switched on again"), "{told:?}");
+    assert!(told.text.ends_with("so the activator never enables it again"), "{told:?}");
     site.run(&told.cure).await;
     site.run("USE Sales;").await;
     cured(state.path(), "Orders", "disabled-unheard").await;

@@ -136,7 +136,6 @@ const ABSENCES: &[Absence] = &[
             "src/activator/notification.rs",
             "src/activator/watch/reconcile/hanging.rs",
             "src/activator/watch/reconcile/missing_handler.rs",
-            "src/activator/watch/reconcile/event_notifications.rs",
             "src/activator/watch/reconcile/findings.rs",
             "src/activator/watch/reconcile/rights.rs",
             "src/activator/watch/reenabling/guard.rs",

@@ -249,7 +249,7 @@ async fn what_switching_a_queue_on_again_takes_is_checked_where_it_is_asked_for(
     assert_eq!(place.check(ORDERS).await.0, 0, "without it a warning");
     let (code, text) = place.check(&on).await;
     assert!(
-        code == 1 && text.contains("and it is never switched on again [disabled-unheard]"),
+        code == 1 && text.contains("so the activator never enables it again [disabled-unheard]"),
         "{code}\n{text}"
     );
     place.run(&cure(&text, "disabled-unheard")).await;
@@ -356,8 +356,8 @@ async fn c066_a_service_in_another_database_takes_its_broker_id_and_trust() {
     assert_eq!(waiting(&notes).await, 0, "(b)");
 
     let trust = self::cure(&text, "notification-held");
-    assert!(trust.starts_with("make a notification service in database [Sales]"), "{trust}");
-    place.run(&trust[trust.find("ALTER DATABASE").unwrap()..]).await;
+    assert!(trust.starts_with("/* Safer: create a notification service in [Sales]"), "{trust}");
+    place.run(&trust).await;
     assert_eq!(waiting(&notes).await, 1, "(c)");
     let (code, text) = place.check_as(&connection, ORDERS).await;
     assert_eq!(code, 0, "{text}");

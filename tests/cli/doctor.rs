@@ -19,7 +19,7 @@ async fn a_healthy_database_exits_0_and_a_broken_one_1_with_the_cure() {
     server.batch("ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
     let ill = server.run(&["doctor"]).await;
     assert_eq!(ill.code, Some(1), "{ill:?}");
-    assert!(ill.out.starts_with("error: queue dbo.Orders: it is off"), "{ill:?}");
+    assert!(ill.out.starts_with("error: queue dbo.Orders: the queue is disabled"), "{ill:?}");
     assert!(ill.out.contains("ALTER QUEUE [dbo].[Orders] WITH STATUS = ON;"), "{ill:?}");
 }
 
@@ -81,9 +81,15 @@ async fn one_conversation_can_be_asked_about() {
 }
 
 #[tokio::test]
-async fn the_checks_are_listed_with_their_sources_in_100_columns() {
+async fn the_checks_are_listed_in_plain_words_in_100_columns() {
     let listed = without_server(&["doctor", "--checks"]).output().await.unwrap();
     let listed = String::from_utf8(listed.stdout).unwrap();
     assert!(listed.lines().count() > 60);
     assert!(listed.lines().all(|line| line.chars().count() <= 100), "{listed}");
+    let is_case_number = |word: &str| word.len() == 4 && word[1..].bytes().all(|byte| byte.is_ascii_digit());
+    assert!(!listed.split([' ', ',', '\n']).any(is_case_number), "{listed}");
+    assert!(
+        listed.lines().any(|line| line.split_whitespace().eq(["queue-off", "queue-disabled"])),
+        "{listed}"
+    );
 }

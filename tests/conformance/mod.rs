@@ -41,8 +41,8 @@ mod refusals;
 mod runner;
 #[cfg(unix)]
 mod script;
-mod session;
-mod sql;
+pub(crate) mod session;
+pub(crate) mod sql;
 mod states;
 mod timers;
 mod transactions;

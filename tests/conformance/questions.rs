@@ -42,6 +42,9 @@ questions! {
     "dialog of an event notification" => notification_dialog;
     "event notifications seen with the rights of an activator" => notifications_seen;
     "minutes between message_enqueue_time and UTC" => enqueue_time;
+    "minutes between last_activated_time and UTC" => activated_time;
+    "write lock on the queue, and first write, of an open transaction" => open_transactions;
+    "transmission_status follows SET LANGUAGE us_english" => status_language;
     "XACT_STATE() after errors of SEND" => state_after_errors;
     "group of a receiver whose connection died" => dead_receiver;
     "CAST(message_body AS xml) of UTF-16 without a byte order mark" => body_as_xml;
@@ -190,6 +193,56 @@ async fn enqueue_time(fixture: &Fixture) -> String {
         "SELECT CAST(DATEDIFF(minute, SYSUTCDATETIME(), message_enqueue_time) AS nvarchar(9)) FROM [qb_#]";
     let zone = "SELECT CAST(DATEDIFF(minute, SYSUTCDATETIME(), SYSDATETIME()) AS nvarchar(9))";
     format!("{}, server's zone {}", outcome(fixture, sql).await, outcome(fixture, zone).await)
+}
+
+async fn activated_time(fixture: &Fixture) -> String {
+    fixture.run("CREATE PROCEDURE [p_#] AS RETURN", &[]).await;
+    let activate =
+        "ALTER QUEUE [qb_#] WITH ACTIVATION (STATUS = ON, PROCEDURE_NAME = [p_#], MAX_QUEUE_READERS = 1,
+        EXECUTE AS OWNER)";
+    fixture.run(activate, &[]).await;
+    with_a_message(fixture).await;
+    let sql = "SELECT CAST(DATEDIFF(second, last_activated_time, GETUTCDATE()) / 600 * 10 AS nvarchar(9))
+        FROM sys.dm_broker_queue_monitors WHERE database_id = DB_ID() AND queue_id = OBJECT_ID(N'[qb_#]') AND state = N'NOTIFIED'";
+    fixture.until("the procedure was started", || async { outcome(fixture, sql).await != "no row" }).await;
+    outcome(fixture, sql).await
+}
+
+/// `doctor` takes both together for an uncommitted RECEIVE.
+async fn open_transactions(fixture: &Fixture) -> String {
+    const SIGNS: &str = "SELECT CASE WHEN EXISTS (SELECT 1 FROM sys.dm_tran_locks AS l LEFT JOIN sys.internal_tables AS t
+        ON t.object_id = l.resource_associated_entity_id WHERE l.request_session_id = @@SPID AND l.resource_type = N'OBJECT'
+        AND l.request_mode = N'IX' AND COALESCE(t.parent_object_id, l.resource_associated_entity_id) = OBJECT_ID(N'[qb_#]'))
+        THEN N'lock' ELSE N'no lock' END + CASE WHEN EXISTS (SELECT 1 FROM sys.dm_tran_session_transactions AS s JOIN
+        sys.dm_tran_database_transactions AS d ON d.transaction_id = s.transaction_id WHERE s.session_id = @@SPID AND
+        d.database_id = DB_ID() AND d.database_transaction_begin_time IS NOT NULL) THEN N', write' ELSE N', no write' END";
+    let session = fixture.session().await;
+    let id: i32 = session.value("SELECT CAST(@@SPID AS int)", &[]).await;
+    let after = async |statement: &str| {
+        session.run(&format!("BEGIN TRANSACTION; {statement}"), &[]).await;
+        let signs = outcome(fixture, &SIGNS.replace("@@SPID", &id.to_string())).await;
+        session.roll_back().await;
+        signs
+    };
+    let empty = after("WAITFOR (RECEIVE message_body FROM [qb_#]), TIMEOUT 1").await;
+    let handle = fixture.begin().await;
+    let send =
+        after(&format!("DECLARE @h uniqueidentifier = '{handle}'; SEND ON CONVERSATION @h (0x01)")).await;
+    with_a_message(fixture).await;
+    let receive = after("RECEIVE message_body FROM [qb_#]").await;
+    format!("empty WAITFOR: {empty}; SEND: {send}; RECEIVE: {receive}")
+}
+
+/// It is a question only for a login whose default language is not English.
+async fn status_language(fixture: &Fixture) -> String {
+    let handle = fixture.begin_with("FROM SERVICE [a_#] TO SERVICE N'nobody_#' WITH ENCRYPTION = OFF").await;
+    fixture.send(handle, "m0").await;
+    let sql = format!(
+        "SET LANGUAGE us_english; SELECT LEFT(transmission_status, 23) FROM sys.transmission_queue WHERE
+        conversation_handle = '{handle}' AND LEN(transmission_status) > 0"
+    );
+    fixture.until("the status is there", || async { outcome(fixture, &sql).await != "no row" }).await;
+    outcome(fixture, &sql).await
 }
 
 /// 8429, 8431 and 8433: the peer has ended, the type is not in the contract, the body is NULL.

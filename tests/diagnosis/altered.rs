@@ -7,7 +7,8 @@ use ssbroker::client::inspect::Snapshot;
 use super::shop::{Street, found};
 
 /// A healthy shop whose orders also go to another database of the server.
-const HEALTHY: &str = "ALTER DATABASE CURRENT SET TRUSTWORTHY ON; EXEC ask '//orders'; EXEC ask '//far'";
+pub(super) const HEALTHY: &str =
+    "ALTER DATABASE CURRENT SET TRUSTWORTHY ON; EXEC ask '//orders'; EXEC ask '//far'";
 
 /// What makes a healthy snapshot another one.
 pub(super) type Change = fn(&mut Value);
@@ -26,6 +27,33 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
         it["server"]["engine_edition"] = json!(8);
         network(it);
     }),
+    ("managed-instance-notifications", |it| it["server"]["engine_edition"] = json!(8)),
+    ("database-secondary", |it| it["server"]["is_read_only"] = json!(true)),
+    ("availability-group", in_availability_group),
+    ("reader-blocked", |it| {
+        on_orders(it, json!({ "id": 60, "wait": "LCK_M_X", "wait_seconds": 10, "blocked_by": -2 }));
+    }),
+    ("receive-uncommitted", |it| {
+        on_orders(it, json!({ "id": 60, "uncommitted_seconds": 20, "transaction": 7 }))
+    }),
+    ("session-blocked", |it| {
+        let send = json!({ "id": 60, "runs_here": true, "command": "SEND", "wait": "LCK_M_X", "wait_seconds": 10, "blocked_by": 61 });
+        push(it, "sessions", send);
+    }),
+    ("dead-letters", |it| push(it, "kept", json!({ "name": "dead_letters", "rows": 2 }))),
+    ("messages-unsent", |it| push(it, "kept", json!({ "name": "unsent", "rows": 2 }))),
+    ("retries-overdue", |it| {
+        push(it, "due_retries", json!({ "queue": "[dbo].[Orders]", "count": 1, "seconds": 60 }))
+    }),
+    ("conversations-never-ended", |it| {
+        let service = row(it, "services", "name", "//orders")["id"].clone();
+        push(
+            it,
+            "conversations",
+            json!({ "service": service, "state": "CO", "far_service": "//x", "count": 2_000 }),
+        );
+    }),
+    ("held-owner", |it| held(it, "An exception occurred. Error: 15404, State: 19.")),
     ("database-owners-differ", |it| row(it, "databases", "name", "Far")["owner"] = json!("somebody")),
     ("peer-database-off", |it| row(it, "databases", "name", "Far")["is_broker_enabled"] = json!(false)),
     ("poison-suspected", |it| {
@@ -157,7 +185,7 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
 ];
 
 /// The row of a part whose column has this value.
-fn row<'a>(it: &'a mut Value, part: &str, column: &str, value: &str) -> &'a mut Value {
+pub(super) fn row<'a>(it: &'a mut Value, part: &str, column: &str, value: &str) -> &'a mut Value {
     row_of(it, part, column, &json!(value))
 }
 
@@ -170,6 +198,18 @@ fn row_of<'a>(it: &'a mut Value, part: &str, column: &str, value: &Value) -> &'a
 
 pub(super) fn push(it: &mut Value, part: &str, row: Value) {
     it[part].as_array_mut().unwrap().push(row);
+}
+
+pub(super) fn in_availability_group(it: &mut Value) {
+    let database = row(it, "databases", "name", "Shop")["id"].clone();
+    push(it, "availability_groups", json!({ "database": database, "name": "AG1" }));
+}
+
+/// A session that holds a lock on the queue `Orders`.
+fn on_orders(it: &mut Value, session: Value) {
+    let queue = row(it, "queues", "name", "Orders")["id"].clone();
+    push(it, "queue_sessions", json!({ "queue": queue, "session": session["id"], "holds_lock": true }));
+    push(it, "sessions", session);
 }
 
 fn monitored(it: &mut Value, state: &str, tasks: i32) -> Value {
@@ -206,7 +246,7 @@ pub(super) fn endpoint(it: &mut Value, state: &str) {
     push(it, "transports", json!({ "name": "Broker", "state": state, "forwards": false }));
 }
 
-fn held(it: &mut Value, status: &str) {
+pub(super) fn held(it: &mut Value, status: &str) {
     let one = json!({ "to_service": "//far", "from_service": "//web", "contract": "//order", "status": status, "count": 1, "seconds": 600 });
     push(it, "held", one);
 }
@@ -225,7 +265,8 @@ pub(super) fn binding(it: &mut Value, service: &str, user: i32) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn faults_written_into_a_snapshot_are_found() {
-    let healthy = Street::open().await.snapshot(HEALTHY, 0).await;
+    let street = Street::open().await;
+    let healthy = street.snapshot(HEALTHY, 0).await;
     assert_eq!(found(&healthy).findings, []);
     let healthy: Value = serde_json::from_str(&healthy.to_json().unwrap()).unwrap();
     let mut missed = Vec::new();
@@ -234,6 +275,7 @@ async fn faults_written_into_a_snapshot_are_found() {
         change(&mut broken);
         let found = found(&Snapshot::from_json(&broken.to_string()).unwrap()).findings;
         super::assert_deletions_are_stated(&found);
+        street.assert_fixes_parse(&found).await;
         if !found.iter().any(|finding| finding.id == *id) {
             missed.push(format!(
                 "{id}: found {:?}",

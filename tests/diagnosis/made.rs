@@ -224,6 +224,7 @@ async fn faults_made_on_the_embedded_broker_are_found() {
         };
         let found = judge(&snapshot, &focus).findings;
         super::assert_deletions_are_stated(&found);
+        street.assert_fixes_parse(&found).await;
         let others: Vec<&str> = found.iter().map(|finding| finding.id).collect();
         let lost = fault.ids.iter().filter(|id| !others.contains(id));
         missed.extend(lost.map(|id| format!("{id}: found {others:?}")));

@@ -4,11 +4,15 @@
 //! where that cannot show it.
 
 mod altered;
+mod blocking;
+mod fixes;
 mod healthy;
+mod leftovers;
 mod made;
 mod rights;
 mod routing;
 mod secured;
+mod servers;
 mod shop;
 
 use std::collections::BTreeSet;

@@ -4,8 +4,11 @@ use std::time::Duration;
 
 use ssbroker::client::Broker;
 use ssbroker::client::inspect::Snapshot;
-use ssbroker::diagnosis::{Diagnosis, Focus, judge};
+use ssbroker::diagnosis::{Diagnosis, Finding, Focus, Severity, judge};
+use ssbroker_emulator::Emulator;
 
+use crate::conformance::session::Session;
+use crate::conformance::sql::Sql;
 use crate::support::{Backend, Embedded, run_script};
 
 /// A web side that orders, an orders side that answers, and a procedure that sends on new dialogs.
@@ -63,16 +66,58 @@ impl Street {
         Self { embedded, master }
     }
 
-    /// What a shop looks like after this script and so many minutes.
-    pub(super) async fn snapshot(&self, script: &str, minutes: u64) -> Snapshot {
+    /// Creates the database `Shop`, and runs a script in it.
+    pub(super) async fn shop(&self, script: &str) -> Broker {
         self.master.batch("CREATE DATABASE Shop;").await.unwrap();
-        let shop = Broker::connect(&self.embedded.emulator.connection_string("Shop")).await.unwrap();
+        let shop = self.connect("Shop").await;
         run_script(&shop, OBJECTS).await;
         for batch in script.split("\nGO\n").filter(|batch| !batch.trim().is_empty()) {
             shop.batch(batch).await.unwrap_or_else(|error| panic!("{batch}: {error:?}"));
         }
+        shop
+    }
+
+    pub(super) async fn connect(&self, database: &str) -> Broker {
+        Broker::connect(&self.embedded.emulator.connection_string(database)).await.unwrap()
+    }
+
+    /// A connection to `Shop` that keeps its transaction between batches, with its session id.
+    pub(super) async fn session(&self) -> (Session, i32) {
+        let session = Session::open(&self.embedded.emulator.connection_string("Shop"), None, "").await;
+        let id = session.value("SELECT CAST(@@SPID AS int)", &[]).await;
+        (session, id)
+    }
+
+    pub(super) fn emulator(&self) -> &Emulator {
+        &self.embedded.emulator
+    }
+
+    pub(super) fn pass_seconds(&self, seconds: u64) {
+        self.embedded.manual_clock().unwrap().advance(Duration::from_secs(seconds));
+    }
+
+    /// Runs a fix as an operator would: unchanged but for the password, in a new connection to master.
+    pub(super) async fn paste(&self, finding: &Finding) {
+        let batch = finding.cure.replace("<password>", "Password#1");
+        self.connect("master").await.batch(&batch).await.unwrap_or_else(|error| panic!("{batch}: {error:?}"));
+    }
+
+    /// Fails if a fix that begins like T-SQL is not valid T-SQL as a whole.
+    pub(super) async fn assert_fixes_parse(&self, findings: &[Finding]) {
+        let is_sql = |it: &&Finding| {
+            ["USE ", "ALTER ", "IF ", "KILL ", "/*"].iter().any(|start| it.cure.starts_with(start))
+        };
+        for finding in findings.iter().filter(is_sql) {
+            let batch = format!("RETURN; {}", finding.cure);
+            self.master.batch(&batch).await.unwrap_or_else(|error| panic!("{batch}: {error:?}"));
+        }
+    }
+
+    /// What a shop looks like after this script and so many minutes.
+    pub(super) async fn snapshot(&self, script: &str, minutes: u64) -> Snapshot {
+        let shop = self.shop(script).await;
         if minutes > 0 {
-            self.embedded.manual_clock().unwrap().advance(Duration::from_secs(60 * minutes));
+            self.pass_seconds(60 * minutes);
         }
         let snapshot = shop.snapshot(None).await.unwrap();
         drop(shop);
@@ -87,4 +132,27 @@ impl Street {
 /// Everything that is found.
 pub(super) fn found(snapshot: &Snapshot) -> Diagnosis {
     judge(snapshot, &Focus::default())
+}
+
+/// The errors and warnings of a database.
+pub(super) async fn problems(broker: &Broker) -> Vec<Finding> {
+    let findings = found(&broker.snapshot(None).await.unwrap()).findings;
+    findings.into_iter().filter(|finding| finding.severity != Severity::Info).collect()
+}
+
+pub(super) fn ids(findings: &[Finding]) -> Vec<&str> {
+    findings.iter().map(|finding| finding.id).collect()
+}
+
+/// Waits until a query for `COUNT(*)` of these rows returns `count`.
+pub(super) async fn until_count(broker: &Broker, rows: &str, count: i32) {
+    let query = format!("SELECT COUNT(*) AS n FROM {rows}");
+    let waiting = async {
+        while broker.batch(&query).await.unwrap().first_row().unwrap().get::<i32>("n").unwrap() != count {
+            tokio::time::sleep(Duration::from_millis(5)).await;
+        }
+    };
+    tokio::time::timeout(Duration::from_secs(60), waiting)
+        .await
+        .unwrap_or_else(|_| panic!("{query} is not {count}"));
 }

@@ -1,20 +1,20 @@
 //! Whether the servers are as a configuration needs them: `activator check --live`.
 //!
 //! Connects to every enabled notification service with its own login, looks, and changes nothing. What a
-//! running daemon would warn of is found here by the same rules (`reconcile::findings`), and besides what
+//! running daemon would warn of is found here by the same checks, which are those of `doctor`, and besides what
 //! keeps it from running at all.
 
 use super::permission_check;
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
 use crate::activator::show::status::warnings::Found;
 use crate::activator::text::errors;
-use crate::activator::watch::reconcile::event_notifications::{self, Destination};
 use crate::activator::watch::reconcile::findings::{self, bracketed};
-use crate::activator::watch::reconcile::{missing_queue, rights};
+use crate::activator::watch::reconcile::{concerns_only, missing_queue, rights};
 use crate::client::{
     self, Broker, BrokerOptions, DatabaseState, Error, ErrorKind, QueueLocation, QueueName, QueueState,
     ServiceName, ServiceState, Table, Visible,
 };
+use crate::diagnosis::watching::Watcher;
 use serde::Serialize;
 use std::fmt;
 
@@ -116,7 +116,16 @@ impl Check<'_> {
             self.add(Severity::Fault, &service.name, found);
         }
         for (position, app) in self.config.applications.iter().enumerate().filter(|(_, app)| app.enabled) {
-            self.app(&broker, service, &here, position, app).await?;
+            match self.app(&broker, service, &here, position, app).await {
+                Err(error)
+                    if error.kind() == ErrorKind::Failover
+                        && concerns_only(&app.on.database, Some(&here.database), &error) =>
+                {
+                    self.placed[position] = true;
+                    self.add(Severity::Fault, &app.name, findings::unseen(&app.on, &errors::chain(&error)));
+                }
+                other => other?,
+            }
         }
         Ok(())
     }
@@ -193,15 +202,21 @@ impl Check<'_> {
         }
         let known_services: Vec<String> =
             self.config.notifications.iter().map(|one| one.name.clone()).collect();
-        let to = Destination {
+        let watcher = Watcher {
             service: &service.name,
-            broker_id: here.broker_id.to_string(),
+            broker: here.broker_id.to_string(),
             known_services: &known_services,
+            reenables: app.reenable.is_some(),
+            busy_seconds: 0,
         };
-        for found in findings::of_queue(&app.on, &state, &to) {
-            self.add(severity(found.id), &app.name, found);
+        let snapshot = broker.snapshot_of_queue(&state).await?;
+        for found in findings::of_queue(&app.on, &state, &snapshot, &watcher) {
+            let is_needed = found.id == "disabled-unheard" && watcher.reenables;
+            self.add(if is_needed { Severity::Fault } else { severity(found.id) }, &app.name, found);
         }
-        self.switched_off(app, &state, &to);
+        if watcher.reenables && !state.can_alter {
+            self.add(Severity::Fault, &app.name, rights::no_alter(&app.on, &state));
+        }
         if state.database.is_accessible && (app.pass_connection || app.kind.feed().is_some()) {
             if !state.can_receive {
                 self.add(Severity::Fault, &app.name, rights::no_receive(&app.on, &state));
@@ -283,17 +298,6 @@ impl Check<'_> {
         );
     }
 
-    /// Pain 27, and what `reenable` takes besides.
-    fn switched_off(&mut self, app: &Application, state: &QueueState, to: &Destination<'_>) {
-        let is_wanted = app.reenable.is_some();
-        if let Some(found) = event_notifications::disabled_unheard(&app.on, state, to, is_wanted) {
-            self.add(if is_wanted { Severity::Fault } else { Severity::Warning }, &app.name, found);
-        }
-        if is_wanted && !state.can_alter {
-            self.add(Severity::Fault, &app.name, rights::no_alter(&app.on, state));
-        }
-    }
-
     /// Applications whose database is on no server that could be asked.
     fn nowhere(&mut self) {
         if self.findings.iter().any(|found| found.severity == Severity::Unreachable) {
@@ -342,9 +346,15 @@ impl Check<'_> {
 /// The activator does with fewer rights what it can; everything else keeps something from working.
 fn severity(id: &str) -> Severity {
     match id {
-        "stuck-notified" | "notifications-wait" | "notification-stray" | "notification-queue-shared" => {
-            Severity::Warning
-        }
+        "stuck-notified"
+        | "notifications-wait"
+        | "notification-stray"
+        | "notification-queue-shared"
+        | "disabled-unheard"
+        | "managed-instance-notifications"
+        | "reader-blocked"
+        | "receive-uncommitted"
+        | "session-blocked" => Severity::Warning,
         right if right.starts_with("right-") => Severity::Warning,
         _ => Severity::Fault,
     }

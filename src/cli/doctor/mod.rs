@@ -15,33 +15,33 @@ use crate::client::ConversationHandle;
 use crate::client::inspect::Snapshot;
 use crate::diagnosis::{CHECKS, Focus, judge};
 
-/// Says why messages do not arrive, or what will keep them from arriving, and what cures it.
+/// Find out why messages do not arrive, and print the fix.
 ///
-/// Only looks: takes no message, changes nothing, and works with the rights that the login has.
+/// It only reads: it takes no message and changes nothing. It lists what the login has no permission to check.
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// Judge this snapshot, saved elsewhere with --save, instead of a server
+    /// Check this snapshot, saved with --save, instead of a server
     #[arg(value_name = "FILE", conflicts_with_all = ["connection", "server", "conversation", "save"])]
     file: Option<PathBuf>,
-    /// Only what concerns this service, the one that begins dialogs
+    /// Report only on this initiator service
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
-    /// Only what concerns this service, the one that dialogs go to
+    /// Report only on this target service
     #[arg(long, value_name = "NAME")]
     to: Option<String>,
-    /// Only what concerns this queue and its services
+    /// Report only on this queue and its services
     #[arg(long, value_name = "QUEUE", conflicts_with_all = ["service", "to"])]
     queue: Option<String>,
-    /// Only what concerns this conversation
+    /// Report only on this conversation
     #[arg(long, value_name = "HANDLE", conflicts_with_all = ["service", "to", "queue"])]
     conversation: Option<ConversationHandle>,
-    /// Save what is seen, to be judged elsewhere: names, settings and counts, no message and no password
+    /// Save a snapshot to check elsewhere; it has names, settings and counts, but no messages or passwords
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
-    /// One JSON object
+    /// Print one JSON object
     #[arg(long)]
     json: bool,
-    /// List the checks and where their rules come from
+    /// List the checks and what each one finds
     #[arg(long, exclusive = true)]
     checks: bool,
     #[command(flatten)]
@@ -71,7 +71,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     }
     if let (Some(handle), None) = (arguments.conversation, snapshot.conversation()) {
         return Err(CliError::not_well(format!(
-            "there is no conversation {handle} in database {}: it is over and forgotten, or in another database",
+            "there is no conversation {handle} in database {}: it has ended and was removed, or is in another database",
             snapshot.database()
         )));
     }

@@ -7,6 +7,7 @@ use console::style;
 
 use crate::cli::table::{paragraph, table};
 use crate::client::inspect::Snapshot;
+use crate::diagnosis::watching::other_ids;
 use crate::diagnosis::{Check, Diagnosis, Finding, Severity};
 use crate::printable;
 
@@ -17,7 +18,7 @@ pub(super) fn diagnosis(snapshot: &Snapshot, diagnosis: &Diagnosis) -> String {
         writeln!(text, "{}", one(finding)).expect("writing to a string does not fail");
     }
     if !diagnosis.not_visible.is_empty() {
-        text.push_str("not visible to this login:\n");
+        text.push_str("not checked, because this login cannot read it:\n");
         for hidden in &diagnosis.not_visible {
             text.push_str(&paragraph(&format!("{}: {}", hidden.what, hidden.right), "    "));
         }
@@ -28,13 +29,16 @@ pub(super) fn diagnosis(snapshot: &Snapshot, diagnosis: &Diagnosis) -> String {
     text
 }
 
-/// The table of checks.
+/// The table of checks, and the other ids that the activator uses for some of them.
 pub(super) fn checks(checks: &[Check]) -> String {
-    let mut rows = vec![["check", "severity", "source"].map(str::to_owned)];
+    let mut rows = vec![["check", "severity", "finds"].map(str::to_owned)];
     rows.extend(
-        checks.iter().map(|check| [check.id, check.severity.word(), check.source].map(str::to_owned)),
+        checks.iter().map(|check| [check.id, check.severity.word(), check.summary].map(str::to_owned)),
     );
-    table(&rows)
+    let mut others =
+        vec![["check", "id in `activator status` and `activator check --live`"].map(str::to_owned)];
+    others.extend(other_ids().map(|(id, other)| [id, other].map(str::to_owned)));
+    format!("{}\n{}", table(&rows), table(&others))
 }
 
 /// What it is about and what is wrong; what shows it; the statement on lines of its own, to be copied.
@@ -61,6 +65,9 @@ fn summary(diagnosis: &Diagnosis) -> String {
         many => format!("{many} {}s", severity.word()),
     });
     match diagnosis.findings.is_empty() {
+        true if !diagnosis.not_visible.is_empty() => {
+            format!("{} checks, nothing found in what this login can read", diagnosis.checks)
+        }
         true => format!("{} checks, nothing found", diagnosis.checks),
         false => format!("{} checks, {}", diagnosis.checks, counts.join(", ")),
     }

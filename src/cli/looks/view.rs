@@ -37,7 +37,7 @@ pub(super) fn queues(seen: &Snapshot) -> Vec<QueueRow> {
 }
 
 fn queue_row(seen: &Snapshot, queue: &Queue) -> QueueRow {
-    let monitor = seen.monitors.iter().find(|it| it.queue == queue.id);
+    let monitor = seen.monitor(queue.id);
     let of_monitor =
         |number: fn(&Monitor) -> i32| seen.server.sees_server_state.then(|| monitor.map_or(0, number));
     let is_activation = |it: &&Notification| it.queue == queue.id && it.event == "QUEUE_ACTIVATION";

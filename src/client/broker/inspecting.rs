@@ -4,6 +4,8 @@ use super::Broker;
 use crate::client::error::{Error, Result};
 #[cfg(feature = "cli")]
 use crate::client::inspect::messages::Place;
+#[cfg(feature = "activator")]
+use crate::client::inspect::snapshot::of_queue;
 #[cfg(feature = "json")]
 use crate::client::inspect::snapshot::{Snapshot, read};
 #[cfg(feature = "activator")]
@@ -186,7 +188,13 @@ impl Broker {
         read::snapshot(self.sessions(), conversation).await
     }
 
-    /// The same with these parts alone.
+    /// Turns what was seen of one queue into a snapshot, and adds the sessions that hold the queue up.
+    #[cfg(feature = "activator")]
+    pub(crate) async fn snapshot_of_queue(&self, state: &QueueState) -> Result<Snapshot> {
+        of_queue::with_sessions(self.sessions(), state).await
+    }
+
+    /// A snapshot with these parts alone.
     #[cfg(feature = "cli")]
     pub(crate) async fn look_at(&self, parts: &[&str]) -> Result<Snapshot> {
         read::look_at(self.sessions(), parts).await

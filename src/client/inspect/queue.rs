@@ -10,6 +10,9 @@ use crate::client::error::{ErrorKind, Result};
 use crate::client::statements::inspect as texts;
 use crate::client::values::{QueueLocation, QueueName, Results, Row, quote};
 
+/// The state of a leftover row that SQL Server can list beside a queue's live monitor (KB 3163368).
+pub(super) const DROPPED_MONITOR: &str = "DROPPED";
+
 /// How far a queue monitor is (specification section 5.1).
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
@@ -309,7 +312,8 @@ async fn monitor(
 }
 
 fn read_monitor(results: &Results) -> Result<Option<Monitor>> {
-    let Some(row) = results.first_row() else { return Ok(None) };
+    let is_live = |row: &&Row| !row.get::<String>("state").is_ok_and(|state| state == DROPPED_MONITOR);
+    let Some(row) = results.sets().iter().flat_map(|set| set.rows()).find(is_live) else { return Ok(None) };
     let tasks_waiting = row.get::<Option<i32>>("tasks_waiting")?.unwrap_or_default();
     Ok(Some(Monitor {
         state: MonitorState::named(row.get::<Option<String>>("state")?.unwrap_or_default()),

@@ -23,7 +23,7 @@ pub(crate) const AGE_SAMPLE: u32 = 1000;
 const EVENT_NOTIFICATION: &str = "http://schemas.microsoft.com/SQL/Notifications/EventNotification";
 
 /// Contract of the conversations that carry events.
-pub(super) const EVENT_NOTIFICATIONS: &str =
+pub(crate) const EVENT_NOTIFICATIONS: &str =
     "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
 
 /// The server's own name, who is logged in, and one database. No row: there is no such database.
@@ -180,7 +180,8 @@ pub(crate) fn depth_by_state(location: &QueueLocation, queue_id: i32) -> Stateme
     .bind_int("@queue", queue_id)
 }
 
-/// The queue's monitor. No row: it has none, since the queue has neither activation nor event notifications.
+/// The queue's monitor, and any DROPPED ones that the server still lists. A queue without activation and event
+/// notifications has none.
 pub(crate) fn monitor(database: &str, queue_id: i32) -> Statement<'_> {
     Statement::look(
         "SELECT m.state AS state, m.tasks_waiting AS tasks_waiting FROM sys.dm_broker_queue_monitors AS m \
@@ -198,7 +199,7 @@ pub(crate) fn monitor(database: &str, queue_id: i32) -> Statement<'_> {
 /// known.
 pub(crate) fn event_notifications(location: &QueueLocation, queue_id: i32) -> Statement<'static> {
     let prefix = location.prefix();
-    Statement::look(format!(
+    Statement::look_in_english(format!(
         "SELECT n.name AS name, e.type_desc AS event, n.service_name AS service, n.broker_instance AS \
          broker_instance, CASE WHEN EXISTS (SELECT 1 FROM {prefix}sys.conversation_endpoints AS c WITH \
          (NOLOCK) WHERE c.far_service = n.service_name AND c.is_initiator = 1 AND c.state IN ('SO', 'CO')) \

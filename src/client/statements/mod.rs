@@ -130,6 +130,12 @@ impl<'a> Statement<'a> {
         Self::new(format!("{PATIENCE}{text}"))
     }
 
+    /// Like [`look`](Self::look), for a query whose `transmission_status` is matched against English phrases.
+    /// That the column follows the session's language is assumed. The setting lasts for this statement only.
+    pub(crate) fn look_in_english(text: impl std::fmt::Display) -> Self {
+        Self::look(format_args!("SET LANGUAGE us_english; {text}"))
+    }
+
     /// A text of the caller's with the values `@P1`, `@P2`, ...
     pub(crate) fn with_values(text: &'a str, values: &[SqlValue]) -> Self {
         let numbered = values.iter().enumerate().map(|(at, value)| Parameter {

@@ -5,8 +5,7 @@
 //! first rows: the cost does not depend on how many there are. Only columns documented for SQL Server 2016
 //! and later; no message body.
 
-use std::fmt::Write as _;
-
+use super::guard::IS_USER_MESSAGE;
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, quote};
 
@@ -27,7 +26,8 @@ pub(crate) const SERVER: &str = "SELECT CAST(SERVERPROPERTY(N'ServerName') AS nv
      sees_definitions, CAST(COALESCE(HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW ANY DEFINITION'), 0) AS bit) AS \
      sees_server_definitions, CAST(CASE WHEN HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW SERVER STATE') = 1 OR \
      HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW SERVER PERFORMANCE STATE') = 1 THEN 1 ELSE 0 END AS bit) AS \
-     sees_server_state;";
+     sees_server_state, CAST(CASE WHEN CAST(DATABASEPROPERTYEX(DB_NAME(), N'Updateability') AS nvarchar(60)) = \
+     N'READ_ONLY' THEN 1 ELSE 0 END AS bit) AS is_read_only;";
 
 /// What the login sees of the catalog, one result set for each entry, with the name of its part.
 pub(crate) const CATALOG: &[(&str, &str)] = &[
@@ -39,6 +39,24 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
          is_read_only, d.is_master_key_encrypted_by_server AS has_master_key, SUSER_SNAME(d.owner_sid) AS \
          owner, CAST(COALESCE(HAS_DBACCESS(d.name), 0) AS bit) AS is_accessible FROM sys.databases AS d WITH \
          (NOLOCK);",
+    ),
+    (
+        "availability_groups",
+        "SELECT d.database_id AS [database], g.name AS name FROM sys.databases AS d WITH (NOLOCK) LEFT JOIN \
+         sys.availability_replicas AS r WITH (NOLOCK) ON r.replica_id = d.replica_id LEFT JOIN \
+         sys.availability_groups AS g WITH (NOLOCK) ON g.group_id = r.group_id WHERE d.replica_id IS NOT NULL;",
+    ),
+    // A restore keeps the SID of dbo, and records the login that restored as the owner in master.
+    (
+        "ownership",
+        "SELECT CAST(CASE WHEN p.sid <> d.owner_sid THEN 1 ELSE 0 END AS bit) AS is_mismatched FROM \
+         sys.database_principals AS p WITH (NOLOCK) JOIN sys.databases AS d WITH (NOLOCK) ON d.database_id = \
+         DB_ID() WHERE p.principal_id = 1;",
+    ),
+    (
+        "master_keys",
+        "SELECT CAST(COUNT(*) AS bit) AS is_present FROM sys.symmetric_keys AS k WITH (NOLOCK) WHERE k.name = \
+         N'##MS_DatabaseMasterKey##';",
     ),
     (
         "queues",
@@ -162,10 +180,11 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
 
 /// What takes VIEW SERVER STATE, in the same form.
 pub(crate) const SERVER_STATE: &[(&str, &str)] = &[
+    // `last_activated_time` is in UTC.
     (
         "monitors",
-        "SELECT m.queue_id AS queue, m.state AS state, m.tasks_waiting AS waiting, DATEDIFF(second, \
-         m.last_activated_time, GETDATE()) AS activated_seconds, (SELECT COUNT(*) FROM \
+        "SELECT m.queue_id AS queue, m.state AS state, m.tasks_waiting AS waiting, DATEDIFF_BIG(second, \
+         m.last_activated_time, GETUTCDATE()) AS activated_seconds, (SELECT COUNT(*) FROM \
          sys.dm_broker_activated_tasks AS t WITH (NOLOCK) WHERE t.queue_id = m.queue_id AND t.database_id = \
          m.database_id) AS tasks FROM sys.dm_broker_queue_monitors AS m WITH (NOLOCK) WHERE m.database_id = \
          DB_ID();",
@@ -182,43 +201,99 @@ pub(crate) const INCOMING_ROUTES: &str = "SELECT r.name AS name, r.remote_servic
      r.broker_instance AS broker, r.address AS address, r.mirror_address AS mirror, DATEDIFF(minute, \
      GETUTCDATE(), r.lifetime) AS minutes_left FROM msdb.sys.routes AS r WITH (NOLOCK);";
 
-/// The services of other databases with their contracts, one row for each contract. Empty without databases.
-pub(crate) fn services_elsewhere<'a>(databases: impl Iterator<Item = (i32, &'a str)>) -> String {
-    let each = databases.map(|(id, name)| {
-        let sys = format!("{}.sys", quote(name));
-        format!(
-            "SELECT {id} AS [database], v.name AS service, c.name AS contract FROM {sys}.services AS v WITH \
-             (NOLOCK) LEFT JOIN {sys}.service_contract_usages AS u WITH (NOLOCK) ON u.service_id = \
-             v.service_id LEFT JOIN {sys}.service_contracts AS c WITH (NOLOCK) ON c.service_contract_id = \
-             u.service_contract_id WHERE v.service_id > 65535"
-        )
-    });
-    united(each)
+/// The services of another database, one row for each of their contracts. Without a final semicolon, so that
+/// several can be joined by UNION ALL.
+pub(crate) fn services_in(id: i32, database: &str) -> String {
+    let sys = format!("{}.sys", quote(database));
+    format!(
+        "SELECT {id} AS [database], v.name AS service, c.name AS contract FROM {sys}.services AS v WITH (NOLOCK) \
+         LEFT JOIN {sys}.service_contract_usages AS u WITH (NOLOCK) ON u.service_id = v.service_id LEFT JOIN \
+         {sys}.service_contracts AS c WITH (NOLOCK) ON c.service_contract_id = u.service_contract_id WHERE \
+         v.service_id > 65535"
+    )
 }
 
-/// What the first messages of queues tell, one row for each queue. Empty without queues.
-pub(crate) fn contents<'a>(queues: impl Iterator<Item = (i32, &'a str, &'a str)>) -> String {
-    let each = queues.map(|(id, schema, name)| {
-        format!(
-            "SELECT {id} AS queue, COUNT(m.status) AS seen, SUM(CASE WHEN m.status = 1 THEN 1 ELSE 0 END) AS ready, \
-             SUM(CASE WHEN m.status IN (0, 3) THEN 1 ELSE 0 END) AS retained, COUNT(DISTINCT \
-             m.conversation_group_id) AS groups, SUM(CASE WHEN m.message_type_name = \
-             N'http://schemas.microsoft.com/SQL/ServiceBroker/Error' THEN 1 ELSE 0 END) AS errors, SUM(CASE \
-             WHEN m.message_type_name = N'http://schemas.microsoft.com/SQL/Notifications/EventNotification' \
-             THEN 1 ELSE 0 END) AS events, DATEDIFF(second, MIN(CASE WHEN m.status = 1 THEN \
-             m.message_enqueue_time END), GETUTCDATE()) AS seconds FROM (SELECT TOP ({QUEUED_MESSAGES}) \
-             status, conversation_group_id, message_type_name, message_enqueue_time FROM {}.{} WITH (NOLOCK)) \
-             AS m",
-            quote(schema),
-            quote(name)
-        )
-    });
-    united(each)
+/// A summary of a queue's first messages in one row. Without a final semicolon.
+pub(crate) fn contents(id: i32, queue: &str) -> String {
+    format!(
+        "SELECT {id} AS queue, COUNT(m.status) AS seen, SUM(CASE WHEN m.status = 1 THEN 1 ELSE 0 END) AS ready, \
+         SUM(CASE WHEN m.status IN (0, 3) THEN 1 ELSE 0 END) AS retained, COUNT(DISTINCT m.conversation_group_id) \
+         AS groups, SUM(CASE WHEN m.message_type_name = N'http://schemas.microsoft.com/SQL/ServiceBroker/Error' \
+         THEN 1 ELSE 0 END) AS errors, SUM(CASE WHEN m.message_type_name = \
+         N'http://schemas.microsoft.com/SQL/Notifications/EventNotification' THEN 1 ELSE 0 END) AS events, \
+         DATEDIFF(second, MIN(CASE WHEN m.status = 1 THEN m.message_enqueue_time END), GETUTCDATE()) AS seconds \
+         FROM (SELECT TOP ({QUEUED_MESSAGES}) status, conversation_group_id, message_type_name, \
+         message_enqueue_time FROM {queue} WITH (NOLOCK)) AS m"
+    )
 }
 
-/// One conversation in full, and why it does not get on. One row, or none if there is no such conversation.
-pub(crate) fn conversation(handle: ConversationHandle) -> Statement<'static> {
+/// Counts the application's messages among a queue's first ones, by the kind of conversation that they belong
+/// to. Without a final semicolon.
+pub(crate) fn backlogs(queue: &str) -> String {
+    format!(
+        "SELECT c.service_id AS service, CAST(c.is_initiator AS bit) AS is_initiator, RTRIM(c.state) AS state, \
+         c.far_service AS far_service, COUNT(*) AS messages FROM (SELECT TOP ({QUEUED_MESSAGES}) \
+         conversation_handle FROM {queue} WITH (NOLOCK) WHERE status = 1 AND {IS_USER_MESSAGE}) AS m JOIN \
+         sys.conversation_endpoints AS c WITH (NOLOCK) ON c.conversation_handle = m.conversation_handle GROUP BY \
+         c.service_id, c.is_initiator, c.state, c.far_service"
+    )
+}
+
+/// The first dead letters, counted for each queue. Requeued ones are not dead letters.
+pub(crate) const DEAD_LETTERS: &str = "SELECT d.queue_name AS queue, SUM(CASE WHEN d.cause = N'requeued' THEN 0 \
+     ELSE 1 END) AS count, DATEDIFF(second, MIN(CASE WHEN d.cause <> N'requeued' THEN d.parked END), \
+     SYSUTCDATETIME()) AS seconds FROM (SELECT TOP (1000) queue_name, cause, parked FROM \
+     [ssbroker].[dead_letters] WITH (NOLOCK)) AS d GROUP BY d.queue_name;";
+
+/// The first retries that are due, counted for each queue. Rows in flight are locked and left out.
+pub(crate) const DUE_RETRIES: &str = "SELECT r.queue_name AS queue, COUNT(*) AS count, DATEDIFF(second, \
+     MIN(r.due), SYSUTCDATETIME()) AS seconds FROM (SELECT TOP (1000) queue_name, due FROM [ssbroker].[retries] \
+     WITH (READPAST, READCOMMITTEDLOCK) WHERE due <= SYSUTCDATETIME()) AS r GROUP BY r.queue_name;";
+
+/// The sessions of the server that wait for a lock, that block another session, or whose changes to a database
+/// have been uncommitted for five seconds. It needs VIEW SERVER STATE.
+///
+/// A transaction's age counts from its first write, so time spent in an empty `WAITFOR (RECEIVE ..)` is left
+/// out. It is measured against the start of this request, which is in the same time zone.
+pub(crate) fn sessions(database: &str) -> Statement<'_> {
     Statement::look(
+        "SELECT TOP (1000) s.session_id AS id, s.login_name AS login, s.host_name AS host, s.program_name AS \
+         program, CAST(CASE WHEN r.database_id = DB_ID(@database) THEN 1 ELSE 0 END AS bit) AS runs_here, \
+         r.command AS command, r.wait_type AS wait, r.wait_time / 1000 AS wait_seconds, \
+         NULLIF(r.blocking_session_id, 0) AS blocked_by, t.transaction_id AS [transaction], DATEDIFF(second, \
+         d.database_transaction_begin_time, o.start_time) AS uncommitted_seconds FROM sys.dm_exec_sessions AS s \
+         WITH (NOLOCK) JOIN sys.dm_exec_requests AS o WITH (NOLOCK) ON o.session_id = @@SPID LEFT JOIN \
+         sys.dm_exec_requests AS r WITH (NOLOCK) ON r.session_id = s.session_id LEFT JOIN \
+         sys.dm_tran_session_transactions AS t WITH (NOLOCK) ON t.session_id = s.session_id LEFT JOIN \
+         sys.dm_tran_database_transactions AS d WITH (NOLOCK) ON d.transaction_id = t.transaction_id AND \
+         d.database_id = DB_ID(@database) WHERE s.session_id <> @@SPID AND (r.blocking_session_id <> 0 OR \
+         DATEDIFF(second, d.database_transaction_begin_time, o.start_time) >= 5 OR s.session_id IN (SELECT \
+         b.blocking_session_id FROM sys.dm_exec_requests AS b WITH (NOLOCK))) ORDER BY \
+         COALESCE(r.blocking_session_id, 0), s.session_id;",
+    )
+    .bind("@database", "nvarchar(128)", Argument::Text(database))
+}
+
+/// Which session works on which queue of a database: it holds a write lock on the queue or its internal table,
+/// waits for a lock on one of them, or runs the queue's activation procedure. It needs VIEW SERVER STATE.
+pub(crate) fn queue_sessions(database: &str) -> Statement<'_> {
+    let sys = format!("{}.sys", quote(database));
+    Statement::look(format!(
+        "SELECT q.object_id AS queue, l.request_session_id AS [session], CAST(CASE WHEN l.request_status = \
+         N'GRANT' THEN 1 ELSE 0 END AS bit) AS holds_lock FROM sys.dm_tran_locks AS l WITH (NOLOCK) LEFT JOIN \
+         {sys}.internal_tables AS t WITH (NOLOCK) ON t.object_id = l.resource_associated_entity_id JOIN \
+         {sys}.service_queues AS q WITH (NOLOCK) ON q.object_id = COALESCE(t.parent_object_id, \
+         l.resource_associated_entity_id) WHERE l.resource_type = N'OBJECT' AND l.resource_database_id = \
+         DB_ID(@database) AND (l.request_status <> N'GRANT' OR l.request_mode IN (N'IX', N'SIX', N'X')) UNION \
+         SELECT a.queue_id, a.spid, CAST(0 AS bit) FROM sys.dm_broker_activated_tasks AS a WITH (NOLOCK) WHERE \
+         a.database_id = DB_ID(@database);"
+    ))
+    .bind("@database", "nvarchar(128)", Argument::Text(database))
+}
+
+/// One conversation with its transmission status. One row, or none if there is no such conversation.
+pub(crate) fn conversation(handle: ConversationHandle) -> Statement<'static> {
+    Statement::look_in_english(
         "SELECT CAST(c.conversation_handle AS nvarchar(36)) AS handle, c.service_id AS service, \
          CAST(c.is_initiator AS bit) AS is_initiator, RTRIM(c.state) AS state, c.far_service AS far_service, \
          c.far_broker_instance AS far_broker, c.send_sequence AS sent, c.receive_sequence AS received, \
@@ -226,17 +301,14 @@ pub(crate) fn conversation(handle: ConversationHandle) -> Statement<'static> {
          GET_TRANSMISSION_STATUS(c.conversation_handle) AS status FROM sys.conversation_endpoints AS c WITH \
          (NOLOCK) WHERE c.conversation_handle = @conversation;",
     )
-    .bind("@conversation", "uniqueidentifier", Argument::Value(handle.as_uuid().into()))
+    .bind_handle("@conversation", handle)
 }
 
-fn united(selects: impl Iterator<Item = String>) -> String {
-    let mut text = String::new();
-    for select in selects {
-        let before = if text.is_empty() { "" } else { " UNION ALL " };
-        write!(text, "{before}{select}").expect("writing to a string does not fail");
-    }
-    if !text.is_empty() {
-        text.push(';');
-    }
-    text
+/// How many unread messages of the application a conversation has in its queue. One row.
+pub(crate) fn conversation_backlog(queue: &str, handle: ConversationHandle) -> Statement<'static> {
+    Statement::look(format!(
+        "SELECT COUNT(*) AS messages FROM {queue} WITH (NOLOCK) WHERE conversation_handle = @conversation AND \
+         status = 1 AND {IS_USER_MESSAGE};"
+    ))
+    .bind_handle("@conversation", handle)
 }

@@ -97,14 +97,19 @@ fn every_text() -> Vec<String> {
 fn snapshot_texts() -> Vec<String> {
     let handle = ConversationHandle::from_uuid(uuid::Uuid::from_u128(2));
     let parts = snapshot::CATALOG.iter().chain(snapshot::SERVER_STATE).map(|(_, text)| (*text).to_owned());
-    let names = [(5, "a ]database"), (6, "other")];
-    let queues = [(5, "dbo", "a ]queue"), (6, "shop", "other")];
+    let queue = "[dbo].[a ]]queue]";
     parts
         .chain([
             snapshot::SERVER.to_owned(),
             snapshot::INCOMING_ROUTES.to_owned(),
-            snapshot::services_elsewhere(names.into_iter()),
-            snapshot::contents(queues.into_iter()),
+            snapshot::DEAD_LETTERS.to_owned(),
+            snapshot::DUE_RETRIES.to_owned(),
+            snapshot::services_in(5, "a ]database"),
+            snapshot::contents(5, queue),
+            snapshot::backlogs(queue),
+            snapshot::sessions("a ]database").text().to_owned(),
+            snapshot::queue_sessions("a ]database").text().to_owned(),
+            snapshot::conversation_backlog(queue, handle).text().to_owned(),
             snapshot::conversation(handle).text().to_owned(),
         ])
         .collect()

@@ -5,8 +5,9 @@ use super::{of_handlers, of_queue, of_service};
 use crate::activator::config::QueueAddress;
 use crate::activator::show::status::Handlers;
 use crate::activator::show::status::warnings::Found;
-use crate::activator::watch::reconcile::event_notifications::Destination;
+use crate::client::inspect::Snapshot;
 use crate::client::{DatabaseState, QueueDetails, QueueName, QueueState, ServiceState, Visible};
+use crate::diagnosis::watching::Watcher;
 use std::time::{Duration, Instant};
 use uuid::Uuid;
 
@@ -62,19 +63,22 @@ fn notifications_that_nobody_takes_for_a_minute_are_warned_of_with_number_and_ag
     assert_eq!(ids(&aged(59)), [""; 0]);
     let found = aged(60);
     assert_eq!(ids(&found), ["notifications-wait"]);
-    assert!(found[0].text.starts_with("7 notifications wait in [dbo].[Notifications], the oldest for 60 s"));
+    assert!(
+        found[0].text.ends_with("the 7 event notifications in the queue, the oldest for 60 s"),
+        "{found:?}"
+    );
 }
 
 #[test]
 fn a_database_that_is_not_online_and_a_queue_with_its_own_procedure_are_named() {
-    let to = Destination { service: "//n", broker_id: String::new(), known_services: &[] };
+    let watcher = Watcher { service: "//n", ..Watcher::default() };
     let mut state = queue();
     state.database.state = "RESTORING".into();
     let Visible::Known(Some(details)) = &mut state.details else { panic!() };
     details.is_activation_enabled = true;
-    let found = of_queue(&on(), &state, &to);
-    assert_eq!(ids(&found), ["database-offline", "right-view-definition", "internal-activation"]);
-    assert_eq!(found[2].cure, "USE [Sales]; ALTER QUEUE [dbo].[Orders] WITH ACTIVATION (DROP);");
+    let found = of_queue(&on(), &state, &Snapshot::of_queue(&state), &watcher);
+    assert_eq!(ids(&found), ["database-offline", "internal-activation", "right-view-definition"]);
+    assert_eq!(found[1].cure, "USE [Sales]; ALTER QUEUE [dbo].[Orders] WITH ACTIVATION (DROP);");
 }
 
 #[test]

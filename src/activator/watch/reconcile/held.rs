@@ -99,7 +99,7 @@ impl Held {
 }
 
 /// Whether no handler runs, or all of them wait in RECEIVE. Only the queue monitor shows the latter.
-fn handlers_are_idle(board: &Board, app: &Application, state: &QueueState) -> bool {
+pub(super) fn handlers_are_idle(board: &Board, app: &Application, state: &QueueState) -> bool {
     let monitor = state.monitor.as_ref().known().and_then(Option::as_ref);
     board.handlers(&app.name).running <= monitor.map_or(0, |monitor| monitor.tasks_waiting)
 }

@@ -9,18 +9,19 @@
 //!   rights, depth, age, monitor and event notifications of each queue, from which the pure [`findings`] make
 //!   warnings.
 //! - the tables of dead letters and retries, every five seconds and with each full look ([`stored`]).
+//! - the backlog of a busy queue without a working event notification, every second ([`scaling`]).
 //! - the end of a process wakes it at once.
 //!
 //! With fewer rights it does less, and says once what is lost. A scan that fails starts nothing and ends
 //! nothing: launches by notification go on. It changes nothing on the server, but for one thing an
 //! application may ask for ([`switching`]).
 
-pub(crate) mod event_notifications;
 pub(crate) mod findings;
 mod hanging;
 mod held;
 mod missing_handler;
 pub(crate) mod rights;
+mod scaling;
 mod set;
 mod stored;
 mod switching;
@@ -39,8 +40,8 @@ use crate::activator::tasks::beat;
 use crate::activator::tasks::guarded;
 use crate::activator::text::errors;
 use crate::activator::watch::reenabling::Reenabling;
-use crate::client::{self, Broker, DatabaseState, Error, QueueLocation, ServiceName};
-use event_notifications::Destination;
+use crate::client::{self, Broker, DatabaseState, Error, ErrorKind, QueueLocation, ServiceName};
+use crate::diagnosis::watching::Watcher;
 use missing_handler::NextStep;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -183,8 +184,14 @@ impl Reconciler {
             self.look_sooner_at_those_that_run();
             self.stored.hurry();
         }
-        let next = self.sweep(broker).await?;
-        Ok(next.min(self.stored.poll(broker, &self.parts, &self.queues).await?))
+        let mut next = self.sweep(broker).await?;
+        for queue in &mut self.queues {
+            match queue.scale(broker, &self.parts).await {
+                Ok(again) => next = again.map_or(next, |at| next.min(at)),
+                Err(error) => self.full_look_at = self.full_look_at.min(queue.set_aside(&self.parts, error)?),
+            }
+        }
+        Ok(next.min(self.full_look_at).min(self.stored.poll(broker, &self.parts, &self.queues).await?))
     }
 
     /// A process that hangs is to be found in time.
@@ -204,10 +211,11 @@ impl Reconciler {
         self.look_at_service(broker, &service).await?;
         let known_services: Vec<String> =
             self.parts.config.borrow().notifications.iter().map(|one| one.name.clone()).collect();
-        let to = Destination {
+        let to = Watcher {
             service: &service,
-            broker_id: here.broker_id.to_string(),
+            broker: here.broker_id.to_string(),
             known_services: &known_services,
+            ..Watcher::default()
         };
         for queue in &mut self.queues {
             let look_at = match queue.look(broker, &self.parts, &here, &to).await {
@@ -244,6 +252,7 @@ impl Reconciler {
             readable.iter().map(|at| self.queues[*at].location.clone()).collect();
         let ready = match broker.ready_queues(&locations).await {
             Ok(ready) => ready,
+            Err(error) if error.kind() == ErrorKind::Failover => self.poll_each(broker, &readable).await?,
             Err(error) => {
                 // Something has changed: a queue is gone, or a right. The full look finds out which.
                 self.full_look_at = Instant::now() + RETRY;
@@ -257,6 +266,22 @@ impl Reconciler {
             next = next.min(self.judge(at, ready, broker).await?);
         }
         Ok(next)
+    }
+
+    /// Polls these queues one by one, so that a database that cannot be read on this replica hides no other.
+    async fn poll_each(&mut self, broker: &Broker, queues: &[usize]) -> client::Result<Vec<bool>> {
+        let mut ready = Vec::new();
+        for at in queues {
+            let queue = &mut self.queues[*at];
+            match broker.has_ready_messages(&queue.location).await {
+                Ok(is_ready) => ready.push(is_ready),
+                Err(error) => {
+                    self.full_look_at = self.full_look_at.min(queue.set_aside(&self.parts, error)?);
+                    ready.push(false);
+                }
+            }
+        }
+        Ok(ready)
     }
 
     async fn judge(&mut self, at: usize, ready: Option<bool>, broker: &Broker) -> client::Result<Instant> {
@@ -302,6 +327,14 @@ impl Reconciler {
             vec![Found { id: "scan-failing", text, cure }],
         );
     }
+}
+
+/// Whether an error of a query about `database` leaves the server's other databases usable. A failover error
+/// does, unless it is about the connection's own database.
+pub(crate) fn concerns_only(database: &str, own_database: Option<&str>, error: &Error) -> bool {
+    let is_own = own_database.is_some_and(|own| own.to_lowercase() == database.to_lowercase());
+    error.server_number().is_some()
+        && (!error.is_connection_lost() || (error.kind() == ErrorKind::Failover && !is_own))
 }
 
 /// What is shown of a queue nobody has looked at.

@@ -3,8 +3,8 @@
 //! It reports the dead letters of every application's queue, and launches a feed-mode handler for a retry or a
 //! requeued dead letter that is due. One request serves all queues of a database.
 
-use super::Parts;
 use super::watched::Watched;
+use super::{Parts, concerns_only};
 use crate::activator::connections::Health;
 use crate::activator::inbox::Until;
 use crate::activator::supervisor::Event;
@@ -74,7 +74,9 @@ impl StoredPoll {
         let health = self.health.entry(database.to_owned()).or_default();
         let stored = match broker.stored_messages(database).await {
             Ok(stored) => stored,
-            Err(error) if error.server_number().is_none() || error.is_connection_lost() => return Err(error),
+            Err(error) if !concerns_only(database, parts.link.options().database(), &error) => {
+                return Err(error);
+            }
             Err(error) => {
                 if health.fails(&error) {
                     tracing::warn!(

@@ -1,12 +1,12 @@
 //! One application's queue on one server: where it is, what may be seen of it, and whether a handler is
 //! missing.
 
-use super::event_notifications::{self, Destination};
 use super::findings;
 use super::hanging::{self, Backlog};
-use super::held::Held;
+use super::held::{Held, handlers_are_idle};
 use super::missing_handler::{Look, MissingHandler};
-use super::{Parts, RETRY, nothing};
+use super::scaling::Scaling;
+use super::{Parts, RETRY, concerns_only, nothing};
 use crate::activator::config::Application;
 use crate::activator::inbox::Until;
 use crate::activator::launch::Target;
@@ -20,6 +20,7 @@ use crate::client::{
     self, Broker, DatabaseState, Error, EventNotification, QueueDetails, QueueLocation, QueueName,
     QueueState, Visible,
 };
+use crate::diagnosis::watching::Watcher;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
@@ -29,6 +30,7 @@ pub(super) struct Watched {
     pub(super) app: Arc<Application>,
     pub(super) location: QueueLocation,
     pub(super) missing_handler: MissingHandler,
+    pub(super) scaling: Scaling,
     /// The names to give a handler; `None` while the queue is not known to be on this server.
     pub(super) target: Option<Target>,
     backlog: Backlog,
@@ -49,6 +51,7 @@ impl Watched {
         Some(Self {
             location: QueueLocation::in_database(&app.on.database, name),
             app: Arc::clone(app),
+            scaling: Scaling::default(),
             missing_handler: MissingHandler::new(launches, has_taken_over),
             target: None,
             backlog: Backlog::default(),
@@ -96,7 +99,7 @@ impl Watched {
         broker: &Broker,
         parts: &Parts,
         here: &DatabaseState,
-        to: &Destination<'_>,
+        to: &Watcher<'_>,
     ) -> client::Result<Option<Instant>> {
         let looked_at = Instant::now();
         if self.belongs_elsewhere(parts, &here.server_name) {
@@ -114,16 +117,21 @@ impl Watched {
             return Ok(None);
         }
         self.learn(&state);
-        let mut found = findings::of_queue(&self.app.on, &state, to);
+        let watcher = Watcher {
+            reenables: self.app.reenable.is_some(),
+            busy_seconds: self.busy_seconds(&parts.board, &state),
+            ..to.clone()
+        };
+        let snapshot = broker.snapshot_of_queue(&state).await?;
+        let mut found = findings::of_queue(&self.app.on, &state, &snapshot, &watcher);
         found.extend(findings::of_handlers(&self.app.on, &self.missing_handler, self.monitor.is_some()));
         if self.missing_handler.is_lost() && self.missing_handler.futile() == 0 {
-            found.extend(event_notifications::lost(&self.app.on, &state, to, &found));
+            found.extend(findings::lost(&self.app.on, &snapshot, &watcher, &found));
         }
+        self.scaling.learn(&found);
+        found.retain(|found| findings::is_standing(found, &watcher));
         let attended = self.attend(broker, parts, &state, looked_at).await;
         found.extend(attended.found);
-        if self.app.reenable.is_some() {
-            found.extend(event_notifications::disabled_unheard(&self.app.on, &state, to, true));
-        }
         if self.app.kind.feed().is_some() && self.is_accessible && !state.can_receive {
             found.push(super::rights::no_receive(&self.app.on, &state));
         }
@@ -132,6 +140,14 @@ impl Watched {
         let status = QueueStatus { held: self.held.seconds(), ..status(&state, to) };
         parts.board.look(parts.index, &self.app.name, self.target.clone(), status, found);
         Ok(attended.look_at)
+    }
+
+    /// How long a RECEIVE may stay uncommitted because it may be that of a working handler.
+    fn busy_seconds(&self, board: &Board, state: &QueueState) -> i64 {
+        if handlers_are_idle(board, &self.app, state) {
+            return 0;
+        }
+        self.app.hang.after.and_then(|after| i64::try_from(after.as_secs()).ok()).unwrap_or(i64::MAX)
     }
 
     /// Finds processes that hang, and has them ended where that is wanted.
@@ -153,8 +169,8 @@ impl Watched {
         Some(found)
     }
 
-    /// Where every process hangs the server notifies no more, and there may be room for one that works.
-    async fn ask_for_another(&self, parts: &Parts) {
+    /// Asks for another handler as a notification would, where the server sends none.
+    pub(super) async fn ask_for_another(&self, parts: &Parts) {
         let Some(Target { server, database, schema, queue }) = self.target.clone() else { return };
         let event = QueueEvent::QueueActivation;
         let notice = Notice { event, server, database, schema, queue, post_time: None };
@@ -186,7 +202,7 @@ impl Watched {
     /// # Errors
     /// The same one, if it says nothing of a single queue: the server does not answer, or is about to leave.
     pub(super) fn set_aside(&mut self, parts: &Parts, error: Error) -> client::Result<Instant> {
-        if error.server_number().is_none() || error.is_connection_lost() {
+        if !concerns_only(&self.app.on.database, parts.link.options().database(), &error) {
             return Err(error);
         }
         (self.target, self.monitor, self.can_select) = (None, None, false);
@@ -224,7 +240,7 @@ pub(crate) async fn missing_queue(broker: &Broker, app: &Application) -> client:
 }
 
 /// What is shown.
-fn status(state: &QueueState, to: &Destination<'_>) -> QueueStatus {
+fn status(state: &QueueState, to: &Watcher<'_>) -> QueueStatus {
     let monitor = state.monitor.as_ref().known();
     let monitor =
         monitor.map(|monitor| monitor.as_ref().map_or_else(|| "NONE".to_owned(), |it| it.state.to_string()));
@@ -238,7 +254,7 @@ fn status(state: &QueueState, to: &Destination<'_>) -> QueueStatus {
 }
 
 /// The name of the event notification that starts the application, or what is wrong with it.
-fn notification(all: &[EventNotification], to: &Destination<'_>) -> String {
+fn notification(all: &[EventNotification], to: &Watcher<'_>) -> String {
     let mut ours =
         all.iter().filter(|one| one.event == "QUEUE_ACTIVATION" && to.known_services.contains(&one.service));
     match ours.next() {

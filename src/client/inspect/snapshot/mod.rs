@@ -4,18 +4,22 @@
 //! settings and counts: no message body, no secret, nothing a connection string says. What the login does not
 //! see is missing from it, and [`Server`] says by which rights it was taken.
 
+#[cfg(feature = "activator")]
+pub(crate) mod of_queue;
 mod parts;
 pub(crate) mod read;
 
 use serde::{Deserialize, Serialize};
 
+use super::queue::DROPPED_MONITOR;
 use crate::client::error::{Error, ErrorKind, Result};
 
 pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, HELD_MESSAGES, QUEUED_MESSAGES};
 pub(crate) use parts::{
-    Binding, Certificate, Contents, Contract, Conversation, Conversations, Database, Held, HostedService,
-    Kept, Membership, MessageType, Monitor, Notification, Offer, Permission, Principal, Priority, Procedure,
-    Queue, Route, Server, Service, Transport, Unread, Wait,
+    AvailabilityGroup, Backlog, Binding, Certificate, Contents, Contract, Conversation, Conversations,
+    Database, Held, HostedService, Kept, MasterKey, Membership, MessageType, Monitor, Notification, Offer,
+    Ownership, Permission, Principal, Priority, Procedure, Queue, QueueSession, Route, Server, Service,
+    Session, Stored, Transport, Unread, Wait,
 };
 
 /// The form of a saved snapshot. Fields may be added to it; it counts up when one changes its meaning.
@@ -31,6 +35,9 @@ pub struct Snapshot {
     pub(crate) ssbroker_snapshot: u32,
     pub(crate) server: Server,
     pub(crate) databases: Vec<Database>,
+    pub(crate) availability_groups: Vec<AvailabilityGroup>,
+    pub(crate) ownership: Vec<Ownership>,
+    pub(crate) master_keys: Vec<MasterKey>,
     pub(crate) queues: Vec<Queue>,
     pub(crate) contents: Vec<Contents>,
     pub(crate) monitors: Vec<Monitor>,
@@ -48,6 +55,12 @@ pub struct Snapshot {
     /// The transmission queue.
     pub(crate) held: Vec<Held>,
     pub(crate) kept: Vec<Kept>,
+    pub(crate) dead_letters: Vec<Stored>,
+    pub(crate) due_retries: Vec<Stored>,
+    /// `None` if unread messages were not counted, as in snapshots of earlier versions.
+    pub(crate) backlogs: Option<Vec<Backlog>>,
+    pub(crate) sessions: Vec<Session>,
+    pub(crate) queue_sessions: Vec<QueueSession>,
     pub(crate) notifications: Vec<Notification>,
     pub(crate) bindings: Vec<Binding>,
     pub(crate) certificates: Vec<Certificate>,
@@ -68,6 +81,17 @@ impl Snapshot {
     #[must_use]
     pub fn database(&self) -> &str {
         &self.server.database
+    }
+
+    /// The live monitor of a queue.
+    pub(crate) fn monitor(&self, queue: i32) -> Option<&Monitor> {
+        self.monitors.iter().find(|it| it.queue == queue && it.state != DROPPED_MONITOR)
+    }
+
+    /// The queue of a service.
+    pub(crate) fn queue_of(&self, service: i32) -> Option<&Queue> {
+        let service = self.services.iter().find(|it| it.id == service)?;
+        self.queues.iter().find(|queue| queue.id == service.queue)
     }
 
     /// The conversation that was asked for, if it is there.

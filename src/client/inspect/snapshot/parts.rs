@@ -3,6 +3,8 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::client::values::quote;
+
 /// Declares plain data that is written and read.
 macro_rules! parts {
     ($($(#[$doc:meta])* $name:ident { $($(#[$field_doc:meta])* $field:ident: $type:ty,)* })*) => {$(
@@ -28,6 +30,8 @@ parts! {
         sees_definitions: bool,
         sees_server_definitions: bool,
         sees_server_state: bool,
+        /// Whether the database rejects writes here, as a secondary replica does.
+        is_read_only: bool,
     }
 
     Database {
@@ -47,6 +51,15 @@ parts! {
         owner: Option<String>,
         is_accessible: bool,
     }
+
+    /// A database that is in an availability group. The group's name can be hidden.
+    AvailabilityGroup { database: i32, name: Option<String>, }
+
+    /// Whether the SID of dbo differs from the database owner that master records.
+    Ownership { is_mismatched: bool, }
+
+    /// Whether the database has a master key. Only its owners see that.
+    MasterKey { is_present: bool, }
 
     Queue {
         id: i32,
@@ -73,6 +86,39 @@ parts! {
         /// As the server counts them by itself.
         rows: i64,
     }
+
+    /// The dead letters or the due retries of one queue.
+    Stored {
+        /// Quoted as in T-SQL.
+        queue: String,
+        count: i64,
+        /// Age of the oldest dead letter, or how long the first retry has been due.
+        seconds: i64,
+    }
+
+    /// A session that waits for a lock, blocks another session, or has old uncommitted changes.
+    Session {
+        id: i32,
+        login: String,
+        host: String,
+        program: String,
+        /// Whether it runs a request in the snapshot's database.
+        runs_here: bool,
+        /// The statement that it runs; `None` while it is idle.
+        command: Option<String>,
+        wait: Option<String>,
+        wait_seconds: i64,
+        blocked_by: Option<i32>,
+        transaction: Option<i64>,
+        /// Time since its open transaction first wrote to the snapshot's database.
+        uncommitted_seconds: Option<i64>,
+    }
+
+    /// A session that works on a queue. Without `holds_lock` it waits for the queue or was activated for it.
+    QueueSession { queue: i32, session: i32, holds_lock: bool, }
+
+    /// The unread messages of conversations that are alike.
+    Backlog { service: i32, is_initiator: bool, state: String, far_service: String, messages: i64, }
 
     /// What the first messages of a queue tell.
     Contents {
@@ -190,8 +236,17 @@ parts! {
         received: i64,
         minutes_left: i64,
         status: String,
+        /// Its unread messages; `None` if they could not be counted.
+        unread: Option<i64>,
     }
 
     /// A part that could not be read, and what the server said.
     Unread { part: String, reason: String, }
+}
+
+impl Queue {
+    /// Its name as T-SQL writes it: `[dbo].[Orders]`.
+    pub(crate) fn quoted(&self) -> String {
+        format!("{}.{}", quote(&self.schema), quote(&self.name))
+    }
 }

@@ -1,18 +1,18 @@
-//! Taking a snapshot: four requests, or five with a conversation.
+//! Taking a snapshot with a few requests.
 //!
-//! Rows become JSON as they come, and the snapshot is read from that: the columns are its fields. A request
-//! asks for several parts; when the server refuses it, they are asked for one by one, so that one missing
-//! right hides one part.
+//! Rows become JSON as they arrive, and the snapshot is read from that: the columns are its fields. One request
+//! asks for several parts. When the server rejects it, each part is asked for alone, so that a missing
+//! permission, a locked queue or an unreadable database hides only itself.
 
 use serde_json::{Map, Value};
 
 use super::{FORM, Snapshot, unreadable};
-use crate::client::connect::{PooledSession, SessionPool};
+use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{Statement, snapshot as texts};
-use crate::client::values::{ConversationHandle, ResultSet, SqlValue};
+use crate::client::values::{ConversationHandle, ResultSet, Results, SqlValue, quote};
 
-/// Of more queues and databases than these no contents are read.
+/// The contents of at most this many queues and databases are read.
 pub(crate) const AT_MOST: usize = 200;
 
 /// See [`Broker::snapshot`](crate::Broker::snapshot).
@@ -20,12 +20,17 @@ pub(crate) async fn snapshot(
     sessions: &SessionPool,
     conversation: Option<ConversationHandle>,
 ) -> Result<Snapshot> {
-    let mut session = sessions.get().await?;
-    let mut taking = Taking::new(&mut session);
+    let mut taking = Taking::new(sessions);
     taking.parts(|_| true).await?;
-    taking.neighbours().await?;
+    let seen = taking.snapshot()?;
+    if seen.server.sees_server_state {
+        taking.blocking(&seen.server.database).await?;
+    }
+    taking.stored_messages(&seen).await?;
+    taking.backlogs(&seen).await?;
+    taking.neighbours(&seen).await?;
     if let Some(handle) = conversation {
-        taking.single("conversation", &texts::conversation(handle)).await?;
+        taking.conversation(&seen, handle).await?;
     }
     taking.snapshot()
 }
@@ -33,25 +38,35 @@ pub(crate) async fn snapshot(
 /// The same with these parts alone.
 #[cfg(feature = "cli")]
 pub(crate) async fn look_at(sessions: &SessionPool, parts: &[&str]) -> Result<Snapshot> {
-    let mut session = sessions.get().await?;
-    let mut taking = Taking::new(&mut session);
+    let mut taking = Taking::new(sessions);
     taking.parts(|part| parts.contains(&part)).await?;
+    taking.snapshot()
+}
+
+/// The server, and the sessions that hold up the queues of a database.
+#[cfg(feature = "activator")]
+pub(super) async fn server_and_sessions(sessions: &SessionPool, database: &str) -> Result<Snapshot> {
+    let mut taking = Taking::new(sessions);
+    taking.parts(|_| false).await?;
+    if taking.snapshot()?.server.sees_server_state {
+        taking.blocking(database).await?;
+    }
     taking.snapshot()
 }
 
 /// A snapshot that is being taken.
 struct Taking<'a> {
-    session: &'a mut PooledSession,
+    sessions: &'a SessionPool,
     document: Map<String, Value>,
     unread: Vec<Value>,
 }
 
 impl<'a> Taking<'a> {
-    fn new(session: &'a mut PooledSession) -> Self {
-        Self { session, document: Map::new(), unread: Vec::new() }
+    fn new(sessions: &'a SessionPool) -> Self {
+        Self { sessions, document: Map::new(), unread: Vec::new() }
     }
 
-    /// What is wanted of the catalog, of the server's state if that is visible, and of the queues.
+    /// Reads the wanted parts of the catalog, of the server's state if that is visible, and of the queues.
     async fn parts(&mut self, is_wanted: impl Fn(&str) -> bool) -> Result<()> {
         let server = [("server", texts::SERVER)].into_iter();
         let catalog = texts::CATALOG.iter().copied().filter(|(part, _)| is_wanted(part));
@@ -63,84 +78,179 @@ impl<'a> Taking<'a> {
         }
         if is_wanted("contents") {
             let full = seen.queues.iter().filter(|queue| queue.can_select && queue.depth != Some(0));
-            let full = full.take(AT_MOST).map(|queue| (queue.id, queue.schema.as_str(), queue.name.as_str()));
-            self.several(&[("contents", &texts::contents(full))]).await?;
+            let selects = full.take(AT_MOST).map(|queue| {
+                (format!("messages in {}", queue.quoted()), texts::contents(queue.id, &queue.quoted()))
+            });
+            self.united("contents", selects.collect()).await?;
         }
         Ok(())
     }
 
-    /// What dialogs with other databases and servers depend on.
-    async fn neighbours(&mut self) -> Result<()> {
-        let seen = self.snapshot()?;
+    /// Reads the blocked and blocking sessions. Listing the locks is expensive on a busy server, so that is done
+    /// only if there are such sessions.
+    async fn blocking(&mut self, database: &str) -> Result<()> {
+        self.part("sessions", "sessions", &texts::sessions(database)).await?;
+        if self.document.get("sessions").and_then(|rows| rows.get(0)).is_some() {
+            self.part("queue_sessions", "locks on queues", &texts::queue_sessions(database)).await?;
+        }
+        Ok(())
+    }
+
+    /// Reads the dead letters and due retries, if their tables have rows.
+    async fn stored_messages(&mut self, seen: &Snapshot) -> Result<()> {
+        let tables = [
+            ("dead_letters", ("dead_letters", texts::DEAD_LETTERS)),
+            ("retries", ("due_retries", texts::DUE_RETRIES)),
+        ];
+        let has_rows = |table: &str| seen.kept.iter().any(|it| it.name == table && it.rows > 0);
+        let parts = tables.into_iter().filter(|(table, _)| has_rows(table)).map(|(_, part)| part);
+        self.several(&parts.collect::<Vec<_>>()).await
+    }
+
+    /// Counts the unread messages, which ending their conversations would delete.
+    async fn backlogs(&mut self, seen: &Snapshot) -> Result<()> {
+        let has_ready = |id: i32| seen.contents.iter().any(|it| it.queue == id && it.ready > 0);
+        let selects = seen.queues.iter().filter(|queue| has_ready(queue.id)).map(|queue| {
+            (format!("unread messages in {}", queue.quoted()), texts::backlogs(&queue.quoted()))
+        });
+        let failures = self.unread.len();
+        self.document.insert("backlogs".to_owned(), Value::Array(Vec::new()));
+        self.united("backlogs", selects.collect()).await?;
+        if self.unread.len() > failures {
+            self.document.remove("backlogs");
+        }
+        Ok(())
+    }
+
+    /// Reads what dialogs with other databases and servers depend on.
+    async fn neighbours(&mut self, seen: &Snapshot) -> Result<()> {
         let neighbours = seen.databases.iter().filter(|database| {
             let is_plain = !matches!(database.name.as_str(), "tempdb" | "model");
             let is_other = database.name != seen.server.database;
             is_plain && is_other && database.is_accessible && database.state == "ONLINE"
         });
-        let neighbours = neighbours.take(AT_MOST).map(|database| (database.id, database.name.as_str()));
-        let services = texts::services_elsewhere(neighbours);
-        self.several(&[("incoming_routes", texts::INCOMING_ROUTES), ("elsewhere", &services)]).await
+        let selects = neighbours
+            .take(AT_MOST)
+            .map(|database| (services_part(&database.name), texts::services_in(database.id, &database.name)));
+        self.united("elsewhere", selects.collect()).await?;
+        self.several(&[("incoming_routes", texts::INCOMING_ROUTES)]).await
     }
 
-    /// A part of one row.
-    async fn single(&mut self, part: &str, statement: &Statement<'_>) -> Result<()> {
-        let results = self.session.execute(statement).await?;
-        let row = results.into_sets().first().map(rows).transpose()?.and_then(|rows| rows.into_iter().next());
-        self.document.insert(part.to_owned(), row.unwrap_or(Value::Null));
+    /// Reads one conversation, and counts its unread messages if the login may.
+    async fn conversation(&mut self, seen: &Snapshot, handle: ConversationHandle) -> Result<()> {
+        let Some(mut row) = first_set(&self.execute(&texts::conversation(handle)).await??)?.pop() else {
+            return Ok(());
+        };
+        let service = row["service"].as_i64().and_then(|id| i32::try_from(id).ok());
+        if let Some(queue) = service.and_then(|id| seen.queue_of(id)).filter(|queue| queue.can_select) {
+            let count = texts::conversation_backlog(&queue.quoted(), handle);
+            let counted = self.attempt("unread messages of the conversation", &count).await?.pop();
+            row["unread"] = counted.map_or(Value::Null, |counted| counted["messages"].clone());
+        }
+        self.document.insert("conversation".to_owned(), row);
         Ok(())
     }
 
-    /// Parts with a result set each; those without a text have nothing to ask.
+    /// Reads parts that have one result set each.
     async fn several(&mut self, parts: &[(&str, &str)]) -> Result<()> {
-        let parts: Vec<_> = parts.iter().filter(|(_, text)| !text.is_empty()).collect();
         if parts.is_empty() {
             return Ok(());
         }
         let text = parts.iter().map(|(_, text)| *text).collect::<Vec<_>>().join(" ");
-        match self.session.execute(&Statement::look(text)).await {
+        match self.execute(&Statement::look_in_english(text)).await? {
             Ok(results) => {
-                for ((part, _), set) in parts.into_iter().zip(results.sets()) {
-                    self.document.insert((*part).to_owned(), Value::Array(rows(set)?));
+                for ((part, _), set) in parts.iter().zip(results.sets()) {
+                    self.append(part, rows(set)?);
                 }
-                Ok(())
             }
-            Err(error) if is_refusal(&error) => self.one_by_one(&parts).await,
+            Err(error) if is_rejection(&error) => {
+                for (part, text) in parts {
+                    self.part(part, part, &Statement::look_in_english(text)).await?;
+                }
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// Reads a part from several queries with the same columns. Each query comes with a description of what it
+    /// reads.
+    async fn united(&mut self, part: &str, selects: Vec<(String, String)>) -> Result<()> {
+        if selects.is_empty() {
+            return Ok(());
+        }
+        let text = selects.iter().map(|(_, select)| select.as_str()).collect::<Vec<_>>().join(" UNION ALL ");
+        match self.execute(&Statement::look(text)).await? {
+            Ok(results) => self.append(part, first_set(&results)?),
+            Err(error) if is_rejection(&error) => {
+                for (what, select) in &selects {
+                    self.part(part, what, &Statement::look(select)).await?;
+                }
+            }
+            Err(error) => return Err(error),
+        }
+        Ok(())
+    }
+
+    /// Adds the rows of one query to a part.
+    async fn part(&mut self, part: &str, what: &str, statement: &Statement<'_>) -> Result<()> {
+        let rows = self.attempt(what, statement).await?;
+        self.append(part, rows);
+        Ok(())
+    }
+
+    /// Returns the rows of one query. If the server rejects it, notes that `what` is unread and returns none.
+    async fn attempt(&mut self, what: &str, statement: &Statement<'_>) -> Result<Vec<Value>> {
+        // These parts name no other database, so a failover error there is about the connection's own.
+        let is_fatal = |error: &Error| matches!(what, "server" | "services") && error.is_connection_lost();
+        match self.execute(statement).await? {
+            Ok(results) => first_set(&results),
+            Err(error) if is_rejection(&error) && !is_fatal(&error) => {
+                let reason = error.server().map(|error| error.message.as_str()).unwrap_or_default();
+                self.unread.push(serde_json::json!({ "part": what, "reason": reason }));
+                Ok(Vec::new())
+            }
             Err(error) => Err(error),
         }
     }
 
-    async fn one_by_one(&mut self, parts: &[&(&str, &str)]) -> Result<()> {
-        for (part, text) in parts {
-            match self.session.execute(&Statement::look(text)).await {
-                Ok(results) => {
-                    let set = results.sets().first().map(rows).transpose()?.unwrap_or_default();
-                    self.document.insert((*part).to_owned(), Value::Array(set));
-                }
-                Err(error) if is_refusal(&error) => {
-                    let reason = error.server().map(|error| error.message.as_str()).unwrap_or_default();
-                    self.unread.push(serde_json::json!({ "part": part, "reason": reason }));
-                }
-                Err(error) => return Err(error),
-            }
+    /// Each request borrows a connection, because an error about a secondary replica discards the last one. The
+    /// outer error is a failure to connect, which ends the snapshot.
+    async fn execute(&self, statement: &Statement<'_>) -> Result<Result<Results>> {
+        let mut session = self.sessions.get().await?;
+        Ok(session.execute(statement).await)
+    }
+
+    fn append(&mut self, part: &str, rows: Vec<Value>) {
+        if let Value::Array(all) = self.document.entry(part).or_insert_with(|| Value::Array(Vec::new())) {
+            all.extend(rows);
         }
-        Ok(())
     }
 
     fn snapshot(&self) -> Result<Snapshot> {
         let mut document = self.document.clone();
         if let Some(server) = document.get_mut("server") {
-            *server = server.get(0).cloned().unwrap_or_default();
+            *server = server.get(0).cloned().unwrap_or_else(|| Map::new().into());
         }
         document.insert("ssbroker_snapshot".to_owned(), FORM.into());
         document.insert("unread".to_owned(), Value::Array(self.unread.clone()));
         serde_json::from_value(Value::Object(document))
-            .map_err(|error| unreadable("the server answers otherwise than its documents say", &error))
+            .map_err(|error| unreadable("the server returned a value of an unexpected type", &error))
     }
 }
 
-/// Whether the server itself answered, and the connection is good for more.
-fn is_refusal(error: &Error) -> bool {
+/// The name under which the services of another database are listed when they cannot be read.
+pub(crate) fn services_part(database: &str) -> String {
+    format!("services in {}", quote(database))
+}
+
+/// Whether the server itself rejected the request, so that other requests can still succeed.
+fn is_rejection(error: &Error) -> bool {
     error.server().is_some() && !matches!(error.kind(), ErrorKind::ConnectionLost | ErrorKind::Timeout)
+}
+
+fn first_set(results: &Results) -> Result<Vec<Value>> {
+    Ok(results.sets().first().map(rows).transpose()?.unwrap_or_default())
 }
 
 fn rows(set: &ResultSet) -> Result<Vec<Value>> {

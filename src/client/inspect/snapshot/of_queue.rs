@@ -1,0 +1,132 @@
+//! Partial snapshots of one queue, so that the activator's polls are judged by the same checks as a full one.
+//!
+//! A full snapshot reads a whole database, which is too much for every poll. These hold only what
+//! [`QueueState`] and [`ServiceState`] have.
+
+use super::read::server_and_sessions;
+use super::{
+    Contents, Contract, Conversations, Database, Held, Monitor, Notification, Offer, Queue, Server, Service,
+    Snapshot,
+};
+use crate::client::connect::SessionPool;
+use crate::client::error::Result;
+use crate::client::inspect::{EventNotification, QueueDetails, QueueState, ServiceState, Visible};
+use crate::client::statements::inspect::EVENT_NOTIFICATIONS;
+
+/// See [`Broker::snapshot_of_queue`](crate::Broker::snapshot_of_queue).
+pub(crate) async fn with_sessions(sessions: &SessionPool, state: &QueueState) -> Result<Snapshot> {
+    let mut snapshot = Snapshot::of_queue(state);
+    if !snapshot.queues.is_empty() {
+        let read = server_and_sessions(sessions, &state.database.database).await?;
+        snapshot.server.engine_edition = read.server.engine_edition;
+        (snapshot.sessions, snapshot.queue_sessions) = (read.sessions, read.queue_sessions);
+    }
+    Ok(snapshot)
+}
+
+impl Snapshot {
+    /// A queue with its database, monitor and event notifications. `sees_definitions` says whether the list of
+    /// event notifications is complete.
+    pub(crate) fn of_queue(state: &QueueState) -> Self {
+        let database = &state.database;
+        let server = Server {
+            name: database.server_name.clone(),
+            login: database.login.clone(),
+            database: database.database.clone(),
+            sees_definitions: state.notifications.missing().is_none(),
+            sees_server_state: state.monitor.missing().is_none(),
+            ..Server::default()
+        };
+        let database = Database {
+            name: database.database.clone(),
+            broker: database.broker_id.to_string().to_uppercase(),
+            is_broker_enabled: database.is_broker_enabled,
+            is_trustworthy: database.is_trustworthy,
+            state: database.state.clone(),
+            is_accessible: database.is_accessible,
+            ..Database::default()
+        };
+        let mut snapshot = Self { server, databases: vec![database], ..Self::default() };
+        if let Visible::Known(Some(details)) = &state.details {
+            snapshot.add_queue(details, state);
+            for notification in state.notifications.as_ref().known().into_iter().flatten() {
+                snapshot.add_notification(details.id, notification);
+            }
+        }
+        snapshot
+    }
+
+    /// A notification service with its contracts and its queue, whose messages count as events.
+    pub(crate) fn of_notification_service(name: &str, service: &ServiceState, queue: &QueueState) -> Self {
+        let mut snapshot = Self::of_queue(queue);
+        for contents in &mut snapshot.contents {
+            contents.events = contents.ready;
+        }
+        if let Visible::Known(contracts) = &service.contracts {
+            snapshot.services.push(Service { name: name.to_owned(), ..Service::default() });
+            for (id, name) in (1..).zip(contracts) {
+                snapshot.contracts.push(Contract { id, name: name.clone() });
+                snapshot.offers.push(Offer { contract: id, ..Offer::default() });
+            }
+        }
+        snapshot
+    }
+
+    fn add_queue(&mut self, details: &QueueDetails, state: &QueueState) {
+        let is_ready = state.ready == Visible::Known(true);
+        // The server's row count is approximate, and was read at another moment.
+        let depth = state.depth.known().map(|depth| saturating(depth).max(is_ready.into()));
+        self.queues.push(Queue {
+            id: details.id,
+            schema: details.name.schema().unwrap_or_default().to_owned(),
+            name: details.name.name().to_owned(),
+            is_activation_enabled: details.is_activation_enabled,
+            is_receive_enabled: details.is_receive_enabled,
+            // Not read by a poll; this is the server's default.
+            detects_poison: true,
+            depth,
+            can_select: state.ready.missing().is_none(),
+            ..Queue::default()
+        });
+        let seconds = state.oldest.known().flatten().map(|age| saturating(age.as_secs()));
+        let ready = if is_ready { depth.unwrap_or(1) } else { 0 };
+        self.contents.push(Contents { queue: details.id, ready, seconds, ..Contents::default() });
+        if let Visible::Known(Some(monitor)) = &state.monitor {
+            self.monitors.push(Monitor {
+                queue: details.id,
+                state: monitor.state.to_string(),
+                waiting: i32::try_from(monitor.tasks_waiting).unwrap_or(i32::MAX),
+                ..Monitor::default()
+            });
+        }
+    }
+
+    /// One row stands for the notification's open conversations, and one for its undelivered messages.
+    fn add_notification(&mut self, queue: i32, it: &EventNotification) {
+        self.notifications.push(Notification {
+            name: it.name.clone(),
+            queue,
+            event: it.event.clone(),
+            service: it.service.clone(),
+            broker: it.broker_instance.clone(),
+        });
+        if it.has_conversation {
+            self.conversations.push(Conversations {
+                is_initiator: true,
+                state: "CO".to_owned(),
+                far_service: it.service.clone(),
+                ..Conversations::default()
+            });
+        }
+        self.held.extend(it.held.iter().map(|status| Held {
+            to_service: it.service.clone(),
+            contract: EVENT_NOTIFICATIONS.to_owned(),
+            status: status.clone(),
+            ..Held::default()
+        }));
+    }
+}
+
+fn saturating(number: u64) -> i64 {
+    i64::try_from(number).unwrap_or(i64::MAX)
+}

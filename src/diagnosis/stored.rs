@@ -1,0 +1,80 @@
+//! Checks of the messages that ssbroker keeps in its own tables: dead letters, retries and unsent messages.
+
+use super::facts::{Facts, age, counted};
+use super::finding::{Sightings, Subject};
+use super::fix;
+use crate::client::inspect::snapshot::Stored;
+use crate::printable::shell_word;
+
+/// A retry is overdue this many seconds after it became due.
+const OVERDUE_SECONDS: i64 = 60;
+/// Follows a command that lists dead letters.
+const REQUEUE: &str = "This shows why each message failed. Fix the handler, then use ssbroker dlq requeue.";
+
+fn subject(facts: &Facts<'_>, stored: &Stored) -> Subject {
+    let queue = facts.queues().find(|queue| queue.quoted().to_lowercase() == stored.queue.to_lowercase());
+    queue.map_or_else(|| Subject::of_all(format!("queue {}", stored.queue)), |queue| facts.queue(queue))
+}
+
+fn rows(facts: &Facts<'_>, table: &str) -> i64 {
+    facts.seen.kept.iter().find(|it| it.name == table).map_or(0, |it| it.rows)
+}
+
+pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in facts.seen.dead_letters.iter().filter(|it| it.count > 0) {
+        found.add(
+            subject(facts, it),
+            format!(
+                "the dead-letter queue holds {} from this queue, the oldest for {}",
+                counted(it.count, "failed message"),
+                age(it.seconds)
+            ),
+            "the first 1000 rows of ssbroker.dead_letters",
+            fix::command(&format!("ssbroker dlq list --queue {}", shell_word(&it.queue)), REQUEUE),
+        );
+    }
+    // The row count is visible without SELECT on the table, and is all that older snapshots have.
+    let count = rows(facts, "dead_letters");
+    if facts.seen.dead_letters.is_empty() && count > 0 {
+        found.add(
+            facts.database(),
+            format!("the dead-letter queue holds {}", counted(count, "failed message")),
+            "the row count of ssbroker.dead_letters",
+            fix::command("ssbroker dlq list", REQUEUE),
+        );
+    }
+}
+
+pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in facts.seen.due_retries.iter().filter(|it| it.seconds >= OVERDUE_SECONDS) {
+        found.add(
+            subject(facts, it),
+            format!(
+                "no worker has retried {}, due for up to {}; a retry is in a table, where RECEIVE and activation do \
+                 not see it",
+                counted(it.count, "failed message"),
+                age(it.seconds)
+            ),
+            "rows of ssbroker.retries whose due time has passed",
+            fix::command(
+                &format!("ssbroker retries --queue {}", shell_word(&it.queue)),
+                "This lists them. Start the queue's worker or feed-mode handler with its retry schedule.",
+            ),
+        );
+    }
+}
+
+pub(super) fn unsent(facts: &Facts<'_>, found: &mut Sightings) {
+    let count = rows(facts, "unsent");
+    if count > 0 {
+        found.add(
+            facts.database(),
+            format!("senders have saved {} that could not be delivered", counted(count, "message")),
+            "the row count of ssbroker.unsent",
+            fix::command(
+                "ssbroker unsent list",
+                "This shows why. Fix the cause, then use ssbroker unsent resend.",
+            ),
+        );
+    }
+}

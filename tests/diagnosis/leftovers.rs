@@ -1,0 +1,86 @@
+//! What applications leave behind: open conversations, unread messages, dead letters and retries.
+
+use ssbroker::diagnosis::{Focus, judge};
+
+use super::shop::{Street, found, ids, problems};
+use crate::support::run_script;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_missing_end_conversation_is_named_at_once_and_a_backlog_is_not() {
+    let street = Street::open().await;
+    let shop = street.shop("EXEC ask '//orders', 1000").await;
+    assert_eq!(problems(&shop).await, [], "the messages still wait");
+    let read = "DECLARE @h uniqueidentifier = NEWID(); WHILE @h IS NOT NULL BEGIN SET @h = NULL; RECEIVE TOP (1) @h = \
+                conversation_handle FROM dbo.Orders; END";
+    shop.batch(read).await.unwrap();
+    let found = problems(&shop).await;
+    assert_eq!(ids(&found), ["conversations-never-ended"], "{found:#?}");
+    assert!(
+        found[0].seen.contains("1000 conversations") && found[0].seen.contains("END CONVERSATION"),
+        "{found:?}"
+    );
+    assert!(
+        found[0].cure.starts_with("ssbroker end --service //orders --to //web --state conversing  #"),
+        "{found:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unread_messages_are_counted_before_end_conversation_is_suggested() {
+    let street = Street::open().await;
+    let fail = "EXEC ask '//orders', 1, 3; DECLARE @h uniqueidentifier = (SELECT conversation_handle FROM \
+                sys.conversation_endpoints WHERE is_initiator = 1); END CONVERSATION @h WITH ERROR = 1 DESCRIPTION = \
+                'no'; EXEC ask '//orders', 1, 7";
+    let shop = street.shop(fail).await;
+    let failed = "SELECT conversation_handle FROM sys.conversation_endpoints WHERE state = 'ER'";
+    let handle = shop.batch(failed).await.unwrap().first_row().unwrap().get("conversation_handle").unwrap();
+    let findings = found(&shop.snapshot(Some(handle)).await.unwrap()).findings;
+    assert_eq!(ids(&findings), ["errors-unread", "conversations-broken", "conversation-over"]);
+    for finding in &findings {
+        assert!(finding.seen.contains("is 3 unread messages"), "{finding:?}");
+        assert!(!finding.cure.starts_with("ssbroker end"), "{finding:?}");
+    }
+    shop.batch(&format!(
+        "DECLARE @h uniqueidentifier = '{handle}'; RECEIVE * FROM dbo.Orders WHERE conversation_handle = @h"
+    ))
+    .await
+    .unwrap();
+    let findings = found(&shop.snapshot(Some(handle)).await.unwrap()).findings;
+    assert_eq!(ids(&findings), ["conversations-broken", "conversation-over"]);
+    assert!(findings.iter().all(|it| it.cure.starts_with("ssbroker end")), "{findings:#?}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dead_letters_and_overdue_retries_are_reported_for_their_queue() {
+    const MESSAGE: &str = "queue_name, service_name, service_contract_name, message_type_name, conversation_handle, \
+                           conversation_group_id, message_sequence_number, attempts";
+    const VALUES: &str = "N'[dbo].[Orders]', N's', N'c', N't', NEWID(), NEWID(), 0, 3";
+    let street = Street::open().await;
+    let shop = street.shop("").await;
+    run_script(&shop, include_str!("../../sql/05-dead-letters.sql")).await;
+    run_script(&shop, include_str!("../../sql/10-retries.sql")).await;
+    let dead_letter = |cause: &str| {
+        format!(
+            "INSERT ssbroker.dead_letters ({MESSAGE}, parked, cause, reason) VALUES ({VALUES}, SYSUTCDATETIME(), N'{cause}', N'')"
+        )
+    };
+    let retry = format!(
+        "INSERT ssbroker.retries ({MESSAGE}, due, retries, validation, priority) VALUES ({VALUES}, DATEADD(minute, 5, \
+         SYSUTCDATETIME()), 0, N'N', 5)"
+    );
+    shop.batch(&format!("{}; {retry}", dead_letter("requeued"))).await.unwrap();
+    street.pass_seconds(5 * 60 + 30);
+    assert_eq!(
+        problems(&shop).await,
+        [],
+        "a requeued message is no dead letter, and the retry has just become due"
+    );
+
+    shop.batch(&dead_letter("attempts")).await.unwrap();
+    street.pass_seconds(60);
+    let snapshot = shop.snapshot(None).await.unwrap();
+    let findings = judge(&snapshot, &Focus::queue("Orders")).findings;
+    assert_eq!(ids(&findings), ["dead-letters", "retries-overdue"]);
+    assert!(findings.iter().all(|it| it.seen.contains(" 1 failed message")), "{findings:#?}");
+    assert_eq!(judge(&snapshot, &Focus::queue("Web")).findings, []);
+}
