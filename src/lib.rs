@@ -151,6 +151,13 @@
 //! With `default-features = false` only [`client`] remains, and `json` adds typed JSON bodies to it.
 //! `docs/reference/features.md` describes every feature.
 
+// The activator and the client hold helpers that only the command line calls. Builds of the whole program and builds without
+// the activator still report unused code.
+#![cfg_attr(
+    all(feature = "activator", not(all(feature = "cli", feature = "emulator"))),
+    allow(dead_code, unused_imports, reason = "the command line is not part of this build")
+)]
+
 pub mod client;
 
 pub use client::{

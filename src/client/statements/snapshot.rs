@@ -12,6 +12,7 @@ use crate::client::values::{ConversationHandle, quote};
 /// How many conversations are looked at.
 pub(crate) const CONVERSATIONS: u32 = 10_000;
 /// How many messages of a transmission queue are looked at.
+#[cfg(any(feature = "cli", test))]
 pub(crate) const HELD_MESSAGES: u32 = 2_000;
 /// How many messages of a queue are looked at.
 pub(crate) const QUEUED_MESSAGES: u32 = 1_000;

@@ -14,7 +14,9 @@ use serde::{Deserialize, Serialize};
 use super::queue::DROPPED_MONITOR;
 use crate::client::error::{Error, ErrorKind, Result};
 
-pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, HELD_MESSAGES, QUEUED_MESSAGES};
+#[cfg(feature = "cli")]
+pub(crate) use crate::client::statements::snapshot::HELD_MESSAGES;
+pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, QUEUED_MESSAGES};
 pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Certificate, Contents, Contract, Conversation, Conversations,
     Database, Held, HostedService, Kept, MasterKey, Membership, MessageType, Monitor, Notification, Offer,
