@@ -30,6 +30,9 @@ mod foreign;
 mod gate;
 #[cfg(test)]
 #[cfg(unix)]
+mod manual;
+#[cfg(test)]
+#[cfg(unix)]
 mod packaging;
 #[cfg(test)]
 mod released;

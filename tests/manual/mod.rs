@@ -1,0 +1,14 @@
+//! The manual and the READMEs: their links lead somewhere, their code works, and their wording is plain.
+
+mod code_blocks;
+mod links;
+mod page;
+mod reference;
+mod tutorial;
+mod wording;
+
+/// Fails with every problem on a line of its own.
+#[track_caller]
+fn assert_none(problems: &[String]) {
+    assert!(problems.is_empty(), "\n{}\n", problems.join("\n"));
+}

@@ -1,0 +1,73 @@
+//! Follows "Getting started" and "Installing and running" as printed, with the handler of "Feed protocol".
+
+use std::collections::BTreeSet;
+use std::fs::{self, File};
+use std::os::unix::process::CommandExt;
+use std::path::Path;
+use std::process::Command;
+
+use serde_json::Value;
+
+use super::page::Page;
+
+/// Runs a script in a directory that has the example handler and configuration, and returns its stdout.
+fn run_script(script: &str) -> String {
+    let directory = tempfile::tempdir().unwrap();
+    let file = |name: &str| directory.path().join(name);
+    fs::write(file("handler.py"), Page::read("docs/activator/feed-protocol.md").code("python")[0]).unwrap();
+    fs::write(file("activator.toml"), Page::read("docs/activator/installing.md").code("toml")[0]).unwrap();
+    let programs = Path::new(env!("CARGO_BIN_EXE_ssbroker")).parent().unwrap();
+    let mut shell = Command::new("sh");
+    // The trap stops what a failed script leaves running. The shell has a process group of its own.
+    shell.args(["-e", "-c", &format!("trap 'trap \"\" TERM; kill 0; wait' EXIT\n{script}")]).process_group(0);
+    shell.env("PATH", format!("{}:{}", programs.display(), std::env::var("PATH").unwrap()));
+    shell.stdout(File::create(file("stdout")).unwrap()).stderr(File::create(file("stderr")).unwrap());
+    let status = shell.current_dir(directory.path()).status().unwrap();
+    let [stdout, stderr, log] =
+        ["stdout", "stderr", "activator.log"].map(|name| fs::read_to_string(file(name)).unwrap_or_default());
+    assert!(status.success(), "{script}\n{stdout}\n{stderr}\n{log}");
+    stdout
+}
+
+fn json_lines<'a>(lines: impl Iterator<Item = &'a str>) -> Vec<Value> {
+    lines.map(|line| serde_json::from_str(line).unwrap()).collect()
+}
+
+/// The lines of the sample exchange that begin with `direction`, without it.
+fn sample_exchange(direction: &str) -> Vec<Value> {
+    let page = Page::read("docs/activator/feed-protocol.md");
+    json_lines(page.code("text")[0].lines().filter_map(|line| line.strip_prefix(direction)))
+}
+
+#[test]
+fn the_tutorials_lead_from_an_empty_database_to_a_reply_from_python() {
+    let (first, second) = (Page::read("docs/getting-started.md"), Page::read("docs/activator/installing.md"));
+    let [start, create, send, stop_emulator] = first.code("sh")[..] else {
+        panic!("{} has other blocks", first.path)
+    };
+    let [notify, run, control, stop, _systemd] = second.code("sh")[..] else {
+        panic!("{} has other blocks", second.path)
+    };
+    // The page's port may be in use here, so the system chooses one.
+    let start = start.replace(":14330", ":0").replace(",14330", ",'\"$(sed -n '1s/.*://p' emulator.out)\"'");
+    let wait = "wait \"$(cat activator.pid)\"\n";
+    let stdout =
+        run_script(&[&start, create, send, notify, run, control, stop, wait, stop_emulator].concat());
+
+    let printed = json_lines(stdout.lines().filter(|line| line.starts_with('{')));
+    let [_sent, received, reply] = &printed[..] else { panic!("{stdout}") };
+    assert_eq!(received["body"]["text"], "one teapot");
+    assert_eq!(reply["body"]["text"], "teapot is yours");
+
+    let fields = |line: &Value| line.as_object().unwrap().keys().cloned().collect::<BTreeSet<_>>();
+    let mut expected = fields(received);
+    expected.extend(["id", "attempt"].map(str::to_owned));
+    assert_eq!(fields(&sample_exchange("> ")[1]), expected, "the fields of a message in the sample exchange");
+}
+
+#[test]
+fn the_example_handler_answers_as_in_the_sample_exchange() {
+    let input: Vec<String> = sample_exchange("> ").iter().map(Value::to_string).collect();
+    let stdout = run_script(&format!("python3 handler.py <<'END'\n{}\nEND", input.join("\n")));
+    assert_eq!(json_lines(stdout.lines()), sample_exchange("< "));
+}
