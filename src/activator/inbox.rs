@@ -33,7 +33,7 @@ pub struct NotHandled;
 
 impl fmt::Display for NotHandled {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("the activator could neither act on the event nor keep it")
+        f.write_str("the activator could neither act on the event nor save it")
     }
 }
 

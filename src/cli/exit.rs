@@ -128,7 +128,7 @@ impl From<Error> for CliError {
             _ => ExitStatus::NotWell,
         };
         let text = error.to_string();
-        let cause = StdError::source(&error).map(|cause| cause.to_string().into());
+        let cause = StdError::source(&error).map(|cause| format!("{cause:#}").into());
         Self { status, text, cause }
     }
 }

@@ -17,7 +17,7 @@ pub(super) struct ManualArguments {
 
 #[derive(Debug, clap::Args)]
 pub(super) struct CompletionArguments {
-    /// For this shell
+    /// Shell to print the script for
     shell: Shell,
 }
 

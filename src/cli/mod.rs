@@ -51,75 +51,88 @@ pub struct Arguments {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Show the whole product at work on the embedded broker: send, activate, receive, reply, verify
+    /// Run an end-to-end demo on the emulator: send, activate, receive, reply, verify
+    #[command(after_help = "Example:\n  ssbroker demo --messages 100")]
     Demo(demo::Arguments),
-    /// Run the embedded broker alone, for any SQL Server client
+    /// Run the emulator (embedded broker), a server that any SQL Server client can connect to
+    #[command(after_help = "Example:\n  \
+        ssbroker emulator --listen 127.0.0.1:14330 --database Shop --script shop.sql")]
     Emulator(emulator::Arguments),
-    /// The external activator: launch handlers when messages arrive
+    /// Run and control the external activator, which launches handlers when messages arrive
     #[command(subcommand)]
     Activator(activator::Command),
-    /// Find out why messages do not arrive, with the statement that cures it
+    /// Find out why messages do not arrive, and print the statement that fixes it
+    #[command(after_help = "Examples:\n  \
+        ssbroker doctor --save snapshot.json\n  \
+        ssbroker doctor snapshot.json --queue dbo.OrderQueue")]
     Doctor(doctor::Arguments),
     /// Send a message, or one for each line of standard input
     Send(messages::SendArguments),
     /// Send a message and wait for the reply
     Request(messages::RequestArguments),
-    /// Take messages off a queue, one JSON object a line
+    /// Receive messages from a queue and print one JSON object per line
     Receive(messages::ReceiveArguments),
-    /// Show the next messages of a queue, which stay there
+    /// Show the next messages of a queue without removing them
     Peek(messages::PeekArguments),
-    /// Show messages as they come to a queue, where they stay
+    /// Show messages as they arrive in a queue, without removing them
     Tail(messages::TailArguments),
-    /// End a conversation, or all that a filter finds
+    /// End a conversation, or all conversations that match a filter
     End(messages::EndArguments),
-    /// Have a DialogTimer message come to the queue of a conversation after some time
+    /// Start a conversation timer, which delivers a DialogTimer message after a delay
     Timer(messages::TimerArguments),
-    /// Look at dead letters, mend them and give them back
+    /// List, edit, requeue and delete the messages in the dead-letter queue
     #[command(subcommand)]
     Dlq(kept::DeadLetterCommand),
-    /// Look at messages that were given up before they left, and send them again
+    /// List and resend messages whose dialog failed before they were delivered
     #[command(subcommand)]
     Unsent(kept::UnsentCommand),
     /// List failed messages that will be tried again
     Retries(kept::RetriesArguments),
-    /// List requests that are remembered until their reply was used
+    /// List stored requests whose reply has not been used yet
     Requests(kept::RequestsArguments),
-    /// Wait until nothing waits to be sent any more
+    /// Wait until the transmission queue is empty
     Drain(kept::DrainArguments),
-    /// List the queues of a database: whether they are on, how much waits, what reads them
+    /// List the queues of a database with their status, depth and readers
+    #[command(after_help = "Example:\n  ssbroker queues")]
     Queues(looks::Arguments),
-    /// List conversations by services and state, to find those that nobody ends
+    /// Count conversations by service and state, to find those that are never ended
+    #[command(after_help = "Example:\n  ssbroker dialogs")]
     Dialogs(looks::Arguments),
-    /// List messages that wait to be sent (the transmission queue), each with the reason
+    /// List the messages in the transmission queue, with the reason why each is waiting
+    #[command(after_help = "Example:\n  ssbroker outbox --json")]
     Outbox(looks::Arguments),
-    /// Show what the server's broker waits for, and whether that is healthy
+    /// Show the server's Service Broker wait statistics, and whether they are healthy
+    #[command(after_help = "Example:\n  ssbroker waits")]
     Waits(looks::Arguments),
-    /// Show queues, dialogs, messages that wait and waits on one page, again and again
+    /// Monitor queues, dialogs, the transmission queue and waits on one screen
+    #[command(after_help = "Example:\n  ssbroker top --every 1s --rounds 2")]
     Top(looks::top::Arguments),
-    /// Explain which route wins
+    /// Explain how dialogs are routed
     #[command(subcommand)]
     Routes(routes::Command),
-    /// Measure how fast messages go from one service to another
+    /// Measure throughput and latency between two services
     #[command(subcommand)]
     Bench(bench::Command),
-    /// Tell KEDA when queues have messages, so that it starts handlers in pods: an external scaler
+    /// Run an external scaler, which reports queue depth to KEDA so that it starts handler pods
     #[cfg(feature = "scaler")]
+    #[command(after_help = "Example:\n  ssbroker scaler --listen 127.0.0.1:9466")]
     Scaler(scaler::Arguments),
-    /// Print and run scripts that set Service Broker up: objects, rights, certificates, routes
+    /// Print and run setup scripts: objects, permissions, certificates, routes
     #[command(subcommand)]
     Setup(setup::Command),
-    /// Print the script that has a shell complete these commands
+    /// Print a shell completion script
+    #[command(after_help = "Example:\n  ssbroker completions bash > ssbroker.bash")]
     Completions(manual::CompletionArguments),
     /// Write the man pages to a folder
     #[command(hide = true)]
     Manual(manual::ManualArguments),
-    /// Handler of the demo: answer each request with the SHA-256 digest of its body
+    /// Run the demo's handler, which answers each request with the SHA-256 digest of its body
     #[command(hide = true)]
     DigestHandler(digest_handler::Arguments),
-    /// First step of a handler process: settle into its surroundings, then become the handler
+    /// Prepare a handler process, then execute the handler
     #[command(hide = true)]
     LaunchHandler(activator::LaunchArguments),
-    /// Guard of a pair's activator: end its handlers when it is dead or stuck
+    /// Stop the handlers of an active/standby activator when it exits or hangs
     #[command(hide = true)]
     GuardHandlers(activator::GuardArguments),
     /// Copy the output of running handlers to their files after the activator has exited

@@ -12,7 +12,8 @@ use crate::diagnosis::{RouteChoice, RouteEnd, RouteExplanation, RouteRule, expla
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {
-    /// Say which route new dialogs from one service to another take, which broker gets them, and why
+    /// Show which route new dialogs between two services take, which broker gets them, and why
+    #[command(after_help = "Example:\n  ssbroker routes explain //shop/web //shop/orders")]
     Explain(Arguments),
 }
 
@@ -21,13 +22,13 @@ pub(super) struct Arguments {
     /// The service that begins the dialogs, in the database of the connection
     #[arg(value_name = "FROM")]
     from: String,
-    /// The service they go to
+    /// The target service
     #[arg(value_name = "TO")]
     to: String,
     /// The broker that the dialogs name: BEGIN DIALOG .. TO SERVICE '..', 'GUID'
     #[arg(long, value_name = "GUID")]
     broker: Option<uuid::Uuid>,
-    /// One JSON object
+    /// Print one JSON object
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -48,7 +49,7 @@ pub(super) async fn run(command: &Command, environment: &Environment) -> Result<
     let seen = arguments.server.connect(environment).await?.snapshot(None).await?;
     if !seen.has_service(&arguments.from) {
         return Err(CliError::usage(format!(
-            "this login sees no service {} in database {}; case counts",
+            "this login cannot see a service {} in database {}; service names are case-sensitive",
             arguments.from,
             seen.database()
         )));
@@ -59,7 +60,9 @@ pub(super) async fn run(command: &Command, environment: &Environment) -> Result<
     if arguments.json {
         let answer = Answer { from: &arguments.from, to: &arguments.to, way: &way, remarks };
         let answer = serde_json::to_string(&answer);
-        terminal::say(answer.map_err(|error| CliError::usage("this is no JSON").because(error))?);
+        terminal::say(
+            answer.map_err(|error| CliError::usage("cannot write the output as JSON").because(error))?,
+        );
     } else {
         terminal::say(text(&arguments.from, &arguments.to, &way, &remarks).trim_end());
     }
@@ -70,10 +73,8 @@ pub(super) async fn run(command: &Command, environment: &Environment) -> Result<
 fn text(from: &str, to: &str, way: &RouteExplanation<'_>, remarks: &[String]) -> String {
     let mut text = format!("{from} to {to}\n\n{}", paragraph(rule(way.rule), ""));
     if let [_, _, ..] = way.choices.as_slice() {
-        let many = format!(
-            "Each new dialog gets one of {} brokers, as its id decides; they spread evenly.",
-            way.choices.len()
-        );
+        let many =
+            format!("Each new dialog goes to one of {} brokers, chosen evenly by its id.", way.choices.len());
         text.push_str(&paragraph(&many, ""));
     }
     for choice in &way.choices {
@@ -96,9 +97,9 @@ fn rule(rule: RouteRule) -> &'static str {
         RouteRule::OneBrokerOfSeveral => {
             "Every route for the service names a broker, and the dialog names none."
         }
-        RouteRule::CatchAll => "No route is for the service, so one that is for all services counts.",
+        RouteRule::CatchAll => "No route names the service, so a route for all services applies.",
         RouteRule::NoneNeeded => "No route is needed: the broker that the dialog names is on this server.",
-        _ => "No route is for the service, and none is for all services.",
+        _ => "No route names the service, and there is no route for all services.",
     }
 }
 
@@ -111,12 +112,12 @@ fn outcome(choice: &RouteChoice<'_>) -> String {
     };
     let end = match choice.end {
         RouteEnd::Arrives(database) => format!("arrives in database {database} of this server"),
-        RouteEnd::Refused => "is refused: that broker has no such service (Error -8490)".to_owned(),
+        RouteEnd::Refused => "is rejected: that broker has no such service (Error -8490)".to_owned(),
         RouteEnd::Leaves => format!("leaves this server for {}", choice.addresses.join(" or ")),
         RouteEnd::Waits(9750) => "waits until there is a route (9750)".to_owned(),
         RouteEnd::Waits(9793) => "waits until a database of this server has such a service (9793)".to_owned(),
         RouteEnd::Waits(9795) => "waits: this server does not have that broker (9795)".to_owned(),
-        RouteEnd::Waits(28012) => "waits until the broker of that database is on (28012)".to_owned(),
+        RouteEnd::Waits(28012) => "waits until Service Broker is enabled in that database (28012)".to_owned(),
         _ => "waits".to_owned(),
     };
     format!("{broker}{by}: {end}")
@@ -140,7 +141,7 @@ fn remarks(seen: &Snapshot, to: &str, way: &RouteExplanation<'_>) -> Vec<String>
         );
     }
     if !way.ignored.is_empty() {
-        remarks.push(format!("Not looked at: {}.", way.ignored.join(", ")));
+        remarks.push(format!("Not checked: {}.", way.ignored.join(", ")));
     }
     let hosts = seen.databases_with(to);
     let is_open = way

@@ -15,8 +15,7 @@ use crate::client::{Error, ErrorKind, ServiceName};
 pub(super) struct Arguments {
     #[command(flatten)]
     server: ServerArguments,
-    /// Service of its own that gets event notifications QUEUE_ACTIVATION; without one each queue is looked at
-    /// twice a second
+    /// Dedicated service that receives QUEUE_ACTIVATION notifications [default: poll each queue twice a second]
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
     /// Address for KEDA

@@ -20,19 +20,20 @@ const PASSWORD: &str = "SQLCMDPASSWORD";
 #[derive(Clone, Default, clap::Args)]
 #[command(next_help_heading = "Server")]
 pub(super) struct ServerArguments {
-    /// Connection string (ADO.NET, ODBC) or URL (jdbc:sqlserver://, sqlserver://, mssql://); without it that of SSBROKER_CONNECTION
+    /// Connection string (ADO.NET, ODBC) or URL (jdbc:sqlserver://, sqlserver://, mssql://) [default:
+    /// SSBROKER_CONNECTION]
     #[arg(long, value_name = "STRING", conflicts_with_all = ["server", "user", "integrated"])]
     connection: Option<String>,
     /// Server: HOST, HOST,PORT or HOST\INSTANCE
     #[arg(short = 'S', long, value_name = "HOST,PORT")]
     server: Option<String>,
-    /// Database; without it the login's own
+    /// Database [default: the login's default database]
     #[arg(short = 'd', long, value_name = "NAME")]
     database: Option<String>,
-    /// SQL login; its password comes from SQLCMDPASSWORD or is asked for
+    /// SQL login; its password is read from SQLCMDPASSWORD or prompted for
     #[arg(short = 'U', long, value_name = "LOGIN", requires = "server")]
     user: Option<String>,
-    /// Log in as a Windows account, which is also what leaving -U out means
+    /// Log in as a Windows account; this is the default without -U
     #[arg(short = 'E', long, requires = "server", conflicts_with = "user")]
     integrated: bool,
     /// Trust the server's certificate without checking it
@@ -41,10 +42,10 @@ pub(super) struct ServerArguments {
     /// Trust the certificate, or the certificate authority, in this file
     #[arg(short = 'J', long, value_name = "FILE", conflicts_with = "trust_certificate")]
     server_certificate: Option<PathBuf>,
-    /// Expect this name in the server's certificate; without it the host that is connected to
+    /// Expect this name in the server's certificate [default: the host name]
     #[arg(short = 'F', long, value_name = "NAME")]
     host_name_in_certificate: Option<String>,
-    /// Give up connecting after this time
+    /// Stop connecting after this many seconds
     #[arg(short = 'l', long, value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..))]
     login_timeout: Option<u32>,
 }

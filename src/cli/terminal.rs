@@ -63,7 +63,7 @@ pub(super) fn chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(error) = cause {
-        let part = error.to_string();
+        let part = format!("{error:#}");
         if !text.contains(&part) {
             text.push_str(": ");
             text.push_str(&part);

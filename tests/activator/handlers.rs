@@ -256,7 +256,7 @@ async fn a_program_that_cannot_start_is_a_failed_launch_with_its_reason() {
         (&plain, "", "Permission denied"),
         (&script, "", "interpreter named in it"),
         (Path::new("no-such-program-on-the-path"), "", "No such file"),
-        (Path::new("sh"), "work_dir = \"/no/such/folder\"", "working folder /no/such/folder"),
+        (Path::new("sh"), "work_dir = \"/no/such/folder\"", "working directory /no/such/folder"),
     ] {
         let daemon = place.daemon(&app(command, keys));
         daemon.notify("one").await.unwrap();
@@ -275,7 +275,7 @@ async fn a_program_that_cannot_start_is_a_failed_launch_with_its_reason() {
 async fn a_helper_that_says_nothing_is_a_failed_launch_too() {
     let place = Place::new();
     for (program, reason) in
-        [("/bin/true", "helper process ended"), ("/no/such/helper", "cannot start the helper process")]
+        [("/bin/true", "helper process exited"), ("/no/such/helper", "cannot start the helper process")]
     {
         let daemon = Daemon::with_program(
             config(&place.state(), &shell("orders", "exit 0", "umask = \"022\"")),

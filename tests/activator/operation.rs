@@ -79,11 +79,11 @@ async fn a_kick_starts_a_handler_without_a_notification() {
     daemon.launched(1).await;
     order(state.path(), Request::Kick { app: "orders".into() }).await;
     let told = order(state.path(), Request::Kick { app: "orders".into() }).await;
-    assert_eq!(told, "orders: remembered, to be started as soon as it may");
+    assert_eq!(told, "orders: recorded; it starts as soon as it is allowed to");
     assert_eq!(pids(&daemon.records()).len(), 2);
     let output = cli(state.path(), &["kick", "order"]).await;
     assert_eq!(output.status.code(), Some(1));
-    assert!(String::from_utf8_lossy(&output.stderr).contains("the nearest is orders"), "{output:?}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("did you mean orders?"), "{output:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -212,7 +212,7 @@ async fn a_crash_loop_stands_in_status_metrics_and_readiness_with_the_time_of_th
         Some((app.next_launch.clone()?, warning.clone()))
     })
     .await;
-    assert!(told.text.contains("times in a row") && told.text.contains("launched again at"), "{told:?}");
+    assert!(told.text.contains("times in a row") && told.text.contains("next launch at"), "{told:?}");
     assert!(next.starts_with("20") && next.ends_with('Z'), "{next}");
     let unready = get(port, "/readyz").await;
     assert!(unready.starts_with("HTTP/1.1 503") && unready.contains("orders failed"), "{unready}");

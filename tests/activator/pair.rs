@@ -94,12 +94,12 @@ async fn one_that_stands_by_says_so_everywhere_starts_nothing_and_takes_over_wha
         let output = cli(folder.path(), arguments).await;
         String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned()
     };
-    assert!(said(&["status"]).await.contains("stands by since"));
+    assert!(said(&["status"]).await.contains("standby since"));
     let refused = said(&["kick", "Orders"]).await;
-    assert!(refused.contains("kick Orders at the active one: the-other"), "{refused}");
+    assert!(refused.contains("kick Orders on the active one: the-other"), "{refused}");
     text(&(orders.clone() + &shell("Returns", "exec sleep 300", "")));
     let reloaded = said(&["reload"]).await;
-    assert!(reloaded.contains("in effect") || reloaded.contains("the same as before"), "{reloaded}");
+    assert!(reloaded.contains("in effect") || reloaded.contains("is unchanged"), "{reloaded}");
     assert!(said(&["status"]).await.contains("Returns"));
     assert_eq!(site.waiting("Orders").await, 1);
     assert!(!log().contains("starting"), "{}", log());
@@ -109,10 +109,10 @@ async fn one_that_stands_by_says_so_everywhere_starts_nothing_and_takes_over_wha
     says(port, "/metrics", "ssbroker_activator_pair_active 1").await;
     says(port, "/metrics", "ssbroker_activator_handlers{app=\"Orders\"} 1").await;
     says(port, "/readyz", "ready").await;
-    assert!(said(&["status"]).await.contains("active one of the pair since"));
+    assert!(said(&["status"]).await.contains("active since"));
 
     // Somebody else has taken the lease, whatever this one believes.
     site.run("UPDATE ssbroker.leases SET holder = NEWID(), beat = beat + 1;").await;
     says(port, "/metrics", "ssbroker_activator_handlers{app=\"Orders\"} 0").await;
-    assert!(log().contains("the other one has taken over"), "{}", log());
+    assert!(log().contains("the standby has taken over"), "{}", log());
 }

@@ -28,7 +28,9 @@ async fn saving_the_password_file_ends_the_pause_of_feeds_and_reconnects_listene
     site.drained("Orders").await;
     activator.ready().await;
     until(activator.state(), "Orders", |app| (app.depth == Some(0)).then_some(())).await;
-    eventually("the reload is logged", || activator.log().contains("has another connection").then_some(()))
-        .await;
+    eventually("the reload is logged", || {
+        activator.log().contains("has a new connection string").then_some(())
+    })
+    .await;
     assert!(!activator.log().contains("Secret-"), "{}", activator.log());
 }

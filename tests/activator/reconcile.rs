@@ -294,9 +294,9 @@ async fn with_fewer_rights_less_is_seen_and_each_missing_one_is_named() {
     let _daemon = site.daemon_as(state.path(), &connection, &shell("Orders", "exit 0", ""));
     let mut cures = Vec::new();
     for (id, lost) in [
-        ("right-select", "whether messages wait"),
-        ("right-view-definition", "event notification are not noticed"),
-        ("right-server-state", "is guessed"),
+        ("right-select", "waiting messages cannot be counted"),
+        ("right-view-definition", "event notification are not detected"),
+        ("right-server-state", "has to guess"),
     ] {
         let told = warning(state.path(), "Orders", id).await;
         assert!(told.text.contains(lost) && told.text.starts_with("login ea lacks"), "{told:?}");
@@ -327,7 +327,7 @@ async fn a_queue_that_cannot_be_looked_at_keeps_no_other_from_its_handler() {
     let _daemon = site.daemon(state.path(), &apps);
     site.drained("Orders").await;
     let told = warning(state.path(), "Sick", "queue-unseen").await;
-    assert!(told.text.starts_with("queue Sales.dbo.Sick cannot be looked at: "), "{told:?}");
+    assert!(told.text.starts_with("cannot poll queue Sales.dbo.Sick: "), "{told:?}");
     fault.end();
     cured(state.path(), "Sick", "queue-unseen").await;
     site.drained("Sick").await;

@@ -68,7 +68,7 @@ async fn a_queue_that_the_server_switches_off_is_switched_on_again_within_its_li
     for time in 1..=2 {
         poison(&site).await;
         switched_on(&site).await;
-        let text = format!("switched on again {time} of at most 2 times");
+        let text = format!("re-enabled {time} of at most 2 times");
         let told = |app: &ssbroker::activator::status::AppStatus| {
             app.warnings
                 .iter()
@@ -80,16 +80,16 @@ async fn a_queue_that_the_server_switches_off_is_switched_on_again_within_its_li
     }
     poison(&site).await;
     let told = warning(state.path(), "Orders", "reenable-given-up").await;
-    assert!(told.text.contains("stays off") && !is_on(&site).await, "{told:?}");
+    assert!(told.text.contains("stays disabled") && !is_on(&site).await, "{told:?}");
     let lines = std::fs::read_to_string(&log).unwrap();
     let count = |level: &str, text: &str| {
         lines.lines().filter(|line| line.contains(level) && line.contains(text)).count()
     };
     for time in ["1 of at most 2 times", "2 of at most 2 times"] {
-        let switching = format!("on again, which the server had switched off after five roll backs: {time}");
+        let switching = format!("which the server disabled after five rollbacks: {time}");
         assert_eq!(count("WARN", &switching), 1, "{lines}");
     }
-    assert_eq!(count("ERROR", "is off once more: it stays off"), 1, "{lines}");
+    assert_eq!(count("ERROR", "is disabled again: it stays disabled"), 1, "{lines}");
     // A person may, and then it is that person's.
     site.run("ALTER QUEUE dbo.Orders WITH STATUS = ON;").await;
     cured(state.path(), "Orders", "reenable-given-up").await;
@@ -110,7 +110,7 @@ async fn a_queue_that_a_person_switches_off_stays_off() {
     until(state.path(), "Orders", |app| app.notification.clone()).await;
     site.run("ALTER QUEUE dbo.Orders WITH STATUS = OFF;").await;
     let told = warning(state.path(), "Orders", "reenable-untold").await;
-    assert!(told.text.contains("a person may have switched it off") && !is_on(&site).await, "{told:?}");
+    assert!(told.text.contains("an administrator may have disabled it") && !is_on(&site).await, "{told:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -214,7 +214,7 @@ async fn c058_a_reload_never_lets_a_second_process_run_beside_the_first() {
     fs::write(&file, format!("{}stop_grace = \"5s\"\n", folder.with_max(1))).unwrap();
     // Either the request or the watch takes it up first.
     handle.reload().await;
-    told(&daemon, "application q is different from its next launch on: stop_grace").await;
+    told(&daemon, "application q has changed, starting with its next launch: stop_grace").await;
     daemon.notify("q").await.unwrap();
     let at_max = |record: &Record| matches!(record, Record::AtMax { .. });
     daemon.until(|records| records.iter().any(at_max).then_some(())).await;

@@ -249,7 +249,7 @@ async fn c077_after_kill_9_its_handlers_are_taken_up_and_no_stranger_is_signalle
     assert_eq!(adopted, expected);
     for _ in 0..3 {
         let told = order(state.path(), Request::Kick { app: "orders".into() }).await;
-        assert_eq!(told, "orders: remembered, to be started as soon as it may");
+        assert_eq!(told, "orders: recorded; it starts as soon as it is allowed to");
     }
     assert_eq!(started(), handlers, "none is started beside them");
     signal(&second.id().unwrap().to_string(), "TERM");

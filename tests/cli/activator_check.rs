@@ -110,9 +110,12 @@ fn a_program_that_cannot_be_started_here_is_named_with_what_to_do() {
     for (app, told) in [
         ("command = \"/no/such/program\"", "program /no/such/program does not exist"),
         ("command = \"no-such-program\"", "there is no program no-such-program on PATH"),
-        ("command = \"sh\"\nwork_dir = \"/no/such/folder\"", "working folder /no/such/folder does not exist"),
+        (
+            "command = \"sh\"\nwork_dir = \"/no/such/folder\"",
+            "working directory /no/such/folder does not exist",
+        ),
         ("command = \"./plain\"", "is not executable; run: chmod +x"),
-        ("command = \"./Old.exe\"", "it is a program for Windows; publish the handler for this system"),
+        ("command = \"./Old.exe\"", "it is a Windows program; publish the handler for this system"),
     ] {
         let output = check(&written(folder.path(), CONNECTION, app));
         let said = String::from_utf8_lossy(&output.stderr);
@@ -123,7 +126,10 @@ fn a_program_that_cannot_be_started_here_is_named_with_what_to_do() {
     std::fs::rename(&exe, folder.path().join("New.exe")).unwrap();
     let output = check(&written(folder.path(), CONNECTION, "command = \"./New.exe\""));
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("name ") && said.contains("New.dll instead, which `dotnet` starts here"), "{said}");
+    assert!(
+        said.contains("name ") && said.contains("New.dll instead, which `dotnet` can run here"),
+        "{said}"
+    );
     let output = check(&written(folder.path(), CONNECTION, "command = \"sh\""));
     assert!(!String::from_utf8_lossy(&output.stderr).contains("application orders"), "{output:?}");
 }
@@ -160,5 +166,5 @@ fn a_number_in_words_is_told_as_that() {
     let folder = tempfile::tempdir().unwrap();
     let output = check(&written(folder.path(), CONNECTION, "command = \"sh\"\nmax = four"));
     let said = String::from_utf8_lossy(&output.stderr);
-    assert!(said.contains("max = four: a number is written in digits, and a text in quotes"), "{said}");
+    assert!(said.contains("max = four: write a number in digits, and a string in quotes"), "{said}");
 }

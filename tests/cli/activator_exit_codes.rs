@@ -137,7 +137,7 @@ async fn without_a_daemon_every_question_exits_3() {
     for command in [&["status"][..], &["kick", "x"], &["pause"], &["resume"], &["reload"]] {
         let command = [command, &["--state", folder.path().to_str().unwrap()]].concat();
         let (code, said) = ended(activator(&command)).await;
-        assert!(code == Some(3) && said.contains("no activator can be asked"), "{code:?}\n{said}");
+        assert!(code == Some(3) && said.contains("no activator answers"), "{code:?}\n{said}");
     }
 }
 

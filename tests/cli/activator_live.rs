@@ -76,7 +76,7 @@ fn told(output: &Output) -> (i32, String) {
 async fn a_server_that_is_as_it_should_be_exits_0() {
     let place = Place::new().await;
     let (code, text) = place.check(ORDERS).await;
-    assert!(code == 0 && text.contains("the servers are as they should be"), "{code}\n{text}");
+    assert!(code == 0 && text.contains("no problems were found on the servers"), "{code}\n{text}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -173,7 +173,7 @@ async fn another_name_of_the_server_is_a_warning_unless_it_decides() {
     let on = r#"on = { server = "ELSEWHERE", database = "Sales", schema = "dbo", queue = "Orders" }"#;
     let (code, text) = place.check(on).await;
     assert!(
-        code == 0 && text.contains("calls itself SSBROKER; it is launched all the same"),
+        code == 0 && text.contains("name is SSBROKER; its handlers are launched anyway"),
         "{code}\n{text}"
     );
 }
@@ -235,7 +235,7 @@ async fn c132_a_name_with_a_dead_address_is_reached_by_the_command_line() {
         let mut command = twofold.command(Path::new(env!("CARGO_BIN_EXE_ssbroker")));
         let output = command.args(["activator", "check", "--live"]).arg(&file).output().await.unwrap();
         let (code, text) = told(&output);
-        assert!(code == 0 && text.contains("the servers are as they should be"), "{code}\n{text}");
+        assert!(code == 0 && text.contains("no problems were found on the servers"), "{code}\n{text}");
     }
 }
 

@@ -98,12 +98,12 @@ async fn notification_services_come_and_go_with_the_file_and_sighup_has_it_read_
     let mut daemon = Daemon::start(&file, &[]);
     daemon.says("listening on //a, queue").await;
     save(&["a", "b"]);
-    daemon.says("configuration: notification service //b is listened on").await;
+    daemon.says("configuration: notification service //b is added").await;
     daemon.says("listening on //b, queue").await;
     save(&["b"]);
-    daemon.says("configuration: notification service //a is not listened on any more").await;
+    daemon.says("configuration: notification service //a is removed").await;
     daemon.signal("HUP");
-    daemon.says("the configuration was read again and is the same").await;
+    daemon.says("the configuration was reloaded and is unchanged").await;
     daemon.stop().await;
 }
 

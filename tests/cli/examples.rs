@@ -1,11 +1,15 @@
 //! The examples that `--help` gives, run by a shell as they stand, each by a login with the rights its command needs.
 
 use std::path::Path;
+use std::process::Stdio;
 
 use ssbroker::client::{Broker, ConversationHandle, OutgoingMessage};
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::{Child, Command};
 
 use super::at_server::{AtServer, Ended, without_server};
 use super::kept::start_with_tables;
+use super::messages::SHOP;
 
 const SENDS: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; GRANT SEND ON SERVICE::[//shop/orders] TO u; \
                      GRANT REFERENCES ON CONTRACT::[//shop/order] TO u;";
@@ -34,6 +38,43 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("bench plot", &["ALTER ROLE db_owner ADD MEMBER u;"]),
 ];
 
+/// Commands whose examples an administrator runs.
+const ADMINISTRATION: &[&str] = &[
+    "demo",
+    "doctor",
+    "queues",
+    "dialogs",
+    "outbox",
+    "waits",
+    "top",
+    "routes explain",
+    "setup print",
+    "setup run",
+    "completions",
+    "activator check",
+    "activator convert",
+    "activator status",
+    "activator kick",
+    "activator pause",
+    "activator resume",
+    "activator reload",
+];
+
+/// Commands that run until they are stopped.
+const SERVERS: &[&str] = &["emulator", "scaler", "activator run"];
+
+/// Commands for Windows and macOS, which point to systemd on Linux.
+const SERVICE: &[&str] = &[
+    "activator service install",
+    "activator service start",
+    "activator service stop",
+    "activator service status",
+    "activator service remove",
+];
+
+const NOTIFICATIONS: &str = "CREATE QUEUE dbo.Notifications; CREATE SERVICE [//shop/notifications] ON QUEUE \
+    dbo.Notifications ([http://schemas.microsoft.com/SQL/Notifications/PostEventNotification]);";
+
 /// One message of each kind that the examples name.
 const KEPT: &str = "INSERT INTO ssbroker.dead_letters (parked, queue_name, service_name, service_contract_name, \
     message_type_name, conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason) \
@@ -48,8 +89,6 @@ async fn every_example_runs_with_the_rights_of_its_role() {
     server.batch(KEPT).await;
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("orders.jsonl"), r#"{"body": {"item": "teapot"}}"#).unwrap();
-    let program = Path::new(env!("CARGO_BIN_EXE_ssbroker")).parent().unwrap();
-    let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
     for (command, rights) in COMMANDS.iter().copied() {
         let login = format!("{command}er");
         let rights = rights.concat().replace(" u;", &format!(" [{login}];"));
@@ -67,10 +106,8 @@ async fn every_example_runs_with_the_rights_of_its_role() {
             let owner = Broker::connect(&connection).await.unwrap();
             let begins = rights.contains("SEND");
             let conversation = begin(if begins { &owner } else { &server.owner }).await.to_string();
-            let mut shell = tokio::process::Command::new("sh");
-            shell.args(["-c", &example]).env("PATH", &path).env("CONVERSATION", conversation);
-            shell.env("SSBROKER_CONNECTION", connection);
-            shell.current_dir(folder.path());
+            let mut shell = shell(&example, folder.path(), &connection);
+            shell.env("CONVERSATION", conversation);
             let answering = async {
                 if command == "request" {
                     answer(&server).await;
@@ -85,9 +122,89 @@ async fn every_example_runs_with_the_rights_of_its_role() {
     }
 }
 
+#[tokio::test]
+async fn the_examples_for_administrators_run() {
+    let server = AtServer::start(SHOP).await;
+    server.batch(NOTIFICATIONS).await;
+    let (folder, connection) = (tempfile::tempdir().unwrap(), server.connection_of("sa", server.password()));
+    let configuration = format!(
+        "[state]\ndir = 'state'\n[[notification]]\nname = '//shop/notifications'\nconnection = '{connection}'\n\
+         [[app]]\nname = 'orders'\non = {{ database = 'Sales', schema = 'dbo', queue = 'OrderQueue' }}\n\
+         command = 'true'\n"
+    );
+    std::fs::write(folder.path().join("activator.toml"), configuration).unwrap();
+    std::fs::write(folder.path().join("shop.sql"), SHOP).unwrap();
+    let mut running = Vec::new();
+    for command in SERVERS {
+        for example in examples(command).await {
+            running.push(start_listening(&example, folder.path(), &connection).await);
+        }
+    }
+    let service = if cfg!(target_os = "linux") { SERVICE } else { &[] };
+    for command in ADMINISTRATION.iter().chain(service) {
+        for example in examples(command).await {
+            let ended = Ended::from(shell(&example, folder.path(), &connection).output().await.unwrap());
+            match service.contains(command) {
+                true => assert!(ended.err.contains("on Linux, use systemd"), "{example}\n{ended:?}"),
+                false => assert_eq!(ended.code, Some(0), "{example}\n{ended:?}"),
+            }
+        }
+    }
+}
+
+#[tokio::test]
+async fn every_command_has_an_example_that_a_test_runs() {
+    let tested = [ADMINISTRATION, SERVERS, SERVICE].concat();
+    let mut commands = vec![String::new()];
+    while let Some(command) = commands.pop() {
+        let help = help(&command).await;
+        let listed =
+            help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
+        let names =
+            listed.filter(|line| !line.starts_with("   ")).filter_map(|line| line.split_whitespace().next());
+        commands.extend(
+            names.filter(|name| *name != "help").map(|name| format!("{command} {name}").trim().to_owned()),
+        );
+        if !help.contains("\nCommands:\n") {
+            assert!(help.contains("\nExample"), "`{command} --help` has no example");
+            let is_tested = tested.contains(&&*command) || COMMANDS.iter().any(|(name, _)| *name == command);
+            assert!(is_tested, "no test runs the examples of `{command}`");
+        }
+    }
+}
+
+fn shell(example: &str, folder: &Path, connection: &str) -> Command {
+    let program = Path::new(env!("CARGO_BIN_EXE_ssbroker")).parent().unwrap();
+    let path = format!("{}:{}", program.display(), std::env::var("PATH").unwrap());
+    let mut shell = Command::new("sh");
+    shell.args(["-c", example]).env("PATH", path).env("SSBROKER_CONNECTION", connection).current_dir(folder);
+    shell.stdin(Stdio::null()).kill_on_drop(true);
+    shell
+}
+
+/// Starts the example of a server on a free port, and waits until it says that it listens.
+async fn start_listening(example: &str, folder: &Path, connection: &str) -> Child {
+    let on_free_port = example.replace(":14330", ":0").replace(":9466", ":0");
+    let mut server = shell(&format!("exec {on_free_port} 2>&1"), folder, connection);
+    let mut child = server.stdout(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines();
+    loop {
+        let line = lines.next_line().await.unwrap().unwrap_or_else(|| panic!("{example} has exited"));
+        assert!(!line.contains("not listening"), "{example}: {line}");
+        if line.contains("listening on") {
+            tokio::spawn(async move { while let Ok(Some(_)) = lines.next_line().await {} });
+            return child;
+        }
+    }
+}
+
+async fn help(command: &str) -> String {
+    let words: Vec<&str> = command.split_whitespace().chain(["--help"]).collect();
+    Ended::from(without_server(&words).output().await.unwrap()).out
+}
+
 async fn examples(command: &str) -> Vec<String> {
-    let words: Vec<&str> = command.split(' ').chain(["--help"]).collect();
-    let help = Ended::from(without_server(&words).output().await.unwrap()).out;
+    let help = help(command).await;
     let examples = help.lines().skip_while(|line| !line.starts_with("Example"));
     examples.filter(|line| line.starts_with("  ")).map(|line| line.trim().to_owned()).collect()
 }

@@ -99,7 +99,7 @@ async fn dead_letters_are_listed_by_filter_shown_given_back_and_removed() {
     let top = server.run(&["top", "--rounds=1"]).await;
     assert!(top.out.contains("kept: 2 by ssbroker dlq"), "{top:?}");
     let preview = server.run(&["dlq", "requeue", "--all"]).await;
-    assert_eq!(preview.err.trim(), "would requeue 2; --yes does it");
+    assert_eq!(preview.err.trim(), "would requeue 2; add --yes to confirm");
     assert_eq!(server.run(&["dlq", "requeue", "1"]).await.code, Some(0));
     let retries = server.run(&["retries", "--json"]).await;
     assert_eq!(serde_json::from_str::<Value>(retries.out.trim()).unwrap()["type"], "//shop/new");
@@ -136,7 +136,10 @@ async fn drain_ends_well_when_nothing_is_on_its_way() {
     let server = start_with_tables().await;
     assert_eq!(server.run(&["drain"]).await.code, Some(0));
     assert_eq!(server.run(&["requests"]).await.err.trim(), "no request is open");
-    assert_eq!(server.run(&["unsent", "resend", "--all"]).await.err.trim(), "would send 0; --yes does it");
+    assert_eq!(
+        server.run(&["unsent", "resend", "--all"]).await.err.trim(),
+        "would send 0; add --yes to confirm"
+    );
     server.owner.batch("ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF").await.unwrap();
     let sent = ["send", "//shop/web", "//shop/orders", "--contract=//shop/order", "--type=//shop/new", "1"];
     assert_eq!(server.run(&sent).await.code, Some(0));

@@ -23,16 +23,19 @@ async fn json(server: &AtServer, arguments: &[&str]) -> Vec<Value> {
 }
 
 #[tokio::test]
-async fn looks_fit_a_page_and_have_a_form_for_scripts() {
+async fn tables_are_complete_in_a_pipe_and_have_a_json_form() {
     let server = AtServer::start(SET_UP).await;
     for look in [vec!["queues"], vec!["dialogs"], vec!["outbox"], vec!["waits"], vec!["top", "--rounds", "1"]]
     {
         let ended = server.run(&look).await;
         assert_eq!((ended.code, ended.err.as_str()), (Some(0), ""), "{look:?}: {ended:?}");
         assert!(ended.out.lines().count() >= 2, "{look:?}: {ended:?}");
-        assert!(ended.out.lines().all(|line| line.chars().count() <= 100), "{look:?}: {}", ended.out);
+        assert!(!ended.out.contains('…'), "{look:?}: {}", ended.out);
         assert!(!ended.out.contains('\u{1b}'), "colours belong on a terminal: {ended:?}");
     }
+    assert!(
+        server.run(&["outbox"]).await.out.contains("//nobody/with/a/name/that/is/so/long/that/no/table/for")
+    );
     let dialogs = json(&server, &["dialogs"]).await;
     let open = dialogs.iter().find(|it| it["to"] == "//orders" && it["side"] == "initiator").unwrap();
     assert_eq!((&open["from"], &open["state"], &open["count"]), (&json!("//web"), &json!("open"), &json!(3)));
@@ -83,7 +86,7 @@ async fn the_route_that_wins_is_explained() {
     let nowhere = server.run(&["routes", "explain", "//web", "//nobody"]).await;
     assert!(nowhere.code == Some(1) && nowhere.out.contains("9793"), "{nowhere:?}");
     let unknown = server.run(&["routes", "explain", "//Web", "//x"]).await;
-    assert!(unknown.code == Some(2) && unknown.err.contains("case counts"), "{unknown:?}");
+    assert!(unknown.code == Some(2) && unknown.err.contains("case-sensitive"), "{unknown:?}");
 }
 
 #[cfg(unix)]

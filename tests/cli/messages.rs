@@ -72,7 +72,7 @@ async fn lines_of_receive_are_lines_for_send() {
     assert_eq!(texts(&server.run(&["receive", "dbo.OrderQueue"]).await), ["a", "c"]);
     let odd = server.run_with(&arguments, b"{\"body\":{\"text\":\"a\"}}\nhello\n").await;
     assert_eq!(odd.code, Some(2));
-    assert!(odd.err.contains("line 2 is no message"), "{odd:?}");
+    assert!(odd.err.contains("line 2 is not a valid message"), "{odd:?}");
 }
 
 #[tokio::test]
@@ -105,7 +105,7 @@ async fn a_request_prints_the_reply_or_says_what_became_of_it() {
     assert!(silent.err.contains("no reply within 10ms"), "{silent:?}");
     server.owner.batch("ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF").await.unwrap();
     let held = server.run(&[&arguments[..], &["--wait=300ms"]].concat()).await;
-    assert!(held.err.contains("not delivered: "), "{held:?}");
+    assert!(held.err.contains("has not been delivered: "), "{held:?}");
 }
 
 #[tokio::test]

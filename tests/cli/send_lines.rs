@@ -37,7 +37,7 @@ async fn an_invalid_line_in_a_file_sends_nothing() {
     for ended in [server.run(&named).await, redirected] {
         assert_eq!(ended.code, Some(2));
         assert!(
-            ended.err.contains("nothing was sent: line 151 is no message: unknown key \"item\""),
+            ended.err.contains("nothing was sent: line 151 is not a valid message: unknown key \"item\""),
             "{ended:?}"
         );
     }

@@ -336,7 +336,7 @@ async fn an_error_names_the_line_of_the_script() {
     assert!(failed.err.contains("all.sql: 2 batches failed"), "{failed:?}");
     let secret = server.run(&["setup", "run", &path("all.sql"), "-v", "KeyPassword=a"]).await;
     assert_eq!(secret.code, Some(2));
-    assert!(secret.err.contains("never an argument"), "{secret:?}");
+    assert!(secret.err.contains("cannot be passed as an argument"), "{secret:?}");
 }
 
 #[tokio::test]

@@ -128,7 +128,7 @@ async fn a_delivery_that_outlives_its_handler_does_nothing_in_the_transaction_of
         }
     });
     worker.drain_then_exit(IDLE).run_forever().await.unwrap();
-    assert!(refused.lock().unwrap().contains("has ended"), "{refused:?}");
+    assert!(refused.lock().unwrap().contains("has returned"), "{refused:?}");
     assert_eq!(count(&broker, "SELECT COUNT(*) FROM dbo.WebQueue").await, 0);
 }
 

@@ -289,7 +289,7 @@ async fn faults_written_into_a_snapshot_are_found() {
 #[test]
 fn a_file_that_is_no_snapshot_is_refused_with_the_reason() {
     let refused = |text: &str| Snapshot::from_json(text).unwrap_err().to_string();
-    assert!(refused("hello").contains("this is no snapshot"));
-    assert!(refused("{}").contains("no snapshot of a broker"));
-    assert!(refused(r#"{"ssbroker_snapshot":99}"#).contains("use the newer ssbroker"));
+    assert!(refused("hello").contains("this is not a doctor snapshot"));
+    assert!(refused("{}").contains("not a doctor snapshot"));
+    assert!(refused(r#"{"ssbroker_snapshot":99}"#).contains("use a newer ssbroker"));
 }

@@ -220,7 +220,7 @@ fn the_page_leads_to_a_daemon_that_logs_in_as_a_windows_account() {
     assert!(said.contains("krbtgt/CORP.EXAMPLE") && said.contains("MSSQLSvc/localhost"), "{said}");
     follow(configure);
     let said = follow(check);
-    assert!(said.contains("the servers are as they should be"), "{said}");
+    assert!(said.contains("no problems were found on the servers"), "{said}");
     let mut daemon = shell(&format!("exec {run}")).stderr(Stdio::piped()).spawn().unwrap();
     let log = BufReader::new(daemon.stderr.take().unwrap()).lines();
     let mut said = Vec::new();

@@ -60,10 +60,10 @@ fn unheard(listener: &ListenerStatus) -> Option<Warning> {
         id: "not-listening".to_owned(),
         since: listener.since.clone(),
         text: match &listener.error {
-            Some(error) => format!("notifications do not arrive: {error}"),
-            None => "notifications do not arrive: the connection is being made anew".to_owned(),
+            Some(error) => format!("notifications are not arriving: {error}"),
+            None => "notifications are not arriving: the activator is reconnecting".to_owned(),
         },
-        cure: "see whether the server runs and the connection string of the notification service fits"
+        cure: "check that the server is running and that the notification service's connection string is correct"
             .to_owned(),
     })
 }

@@ -69,13 +69,13 @@ impl Hook {
         let program = async {
             if let Some(command) = &self.command {
                 let told = persist(|| self.start(command, alert, &body)).await;
-                complain("the program of [alerts]", alert, told);
+                complain("the alert command", alert, told);
             }
         };
         let address = async {
             if let Some((url, client)) = &self.address {
                 let told = persist(|| post(client, url, body.clone())).await;
-                complain("the address of [alerts]", alert, told);
+                complain("the alert webhook", alert, told);
             }
         };
         tokio::join!(program, address);
@@ -114,7 +114,7 @@ impl Drop for Known<'_> {
     }
 }
 
-/// The fields of an alert, for programs that read no JSON. A variable cannot hold a NUL character.
+/// The fields of an alert, for programs that read no JSON. A variable cannot contain a NUL character.
 fn variables(alert: &Alert) -> [(&'static str, String); 6] {
     let warning = &alert.warning;
     [
@@ -139,7 +139,7 @@ async fn hand_over(mut child: Child, body: &[u8]) -> Result<(), String> {
     }
     let said =
         String::from_utf8_lossy(&output.stderr[..output.stderr.len().min(COMPLAINT)]).trim().to_owned();
-    Err(format!("it ended with {}: {said}", output.status))
+    Err(format!("it exited with {}: {said}", output.status))
 }
 
 /// Only an `https` address needs the system's CA certificates.
@@ -160,7 +160,7 @@ fn client(url: &AlertUrl) -> io::Result<Https> {
 async fn post(client: &Https, url: &AlertUrl, body: Bytes) -> Result<(), String> {
     let request = Request::builder().method(Method::POST).uri(url.expose());
     let request = request.header(CONTENT_TYPE, "application/json").body(Full::new(body));
-    let answer = client.request(request.map_err(|_| "the address cannot be used".to_owned())?).await;
+    let answer = client.request(request.map_err(|_| "the URL is not valid".to_owned())?).await;
     let status = answer.map_err(|error| chain(&error))?.status();
     if status.is_success() { Ok(()) } else { Err(format!("it answered {status}")) }
 }
@@ -184,7 +184,7 @@ fn complain(whom: &str, alert: &Alert, told: Result<(), String>) {
     let Err(reason) = told else { return };
     let (event, subject, warning) = (alert.event.name(), &alert.subject, &alert.warning.id);
     tracing::error!(
-        target: "activator", subject, warning, "{whom} could not be told that it has {event}: {reason}"
+        target: "activator", subject, warning, "{whom} was not notified that an alert has {event}: {reason}"
     );
 }
 

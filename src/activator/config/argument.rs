@@ -62,8 +62,7 @@ impl fmt::Display for UnknownMacro {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(
             f,
-            "'%{}%' is not a macro; there are %sqlserver%, %database%, %schema% and %queue%, and '%%' for a \
-             percent sign",
+            "'%{}%' is not a macro; use %sqlserver%, %database%, %schema% or %queue%, or '%%' for a percent sign",
             self.0
         )
     }

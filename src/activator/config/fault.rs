@@ -121,7 +121,7 @@ impl Report {
     /// warning where the reading is lenient.
     pub(crate) fn deviation(&mut self, line: u32, message: impl Into<String>) {
         if self.lenient {
-            self.warn(line, format!("{}; passed over", message.into()));
+            self.warn(line, format!("{}; ignored", message.into()));
         } else {
             self.fault(line, message);
         }

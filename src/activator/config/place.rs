@@ -43,14 +43,14 @@ fn has_drive(written: &str) -> bool {
 /// found.
 fn refuse_macros(written: &str) -> Result<(), String> {
     if written.contains('\0') {
-        return Err("a path cannot hold a NUL character".to_owned());
+        return Err("a path cannot contain a NUL character".to_owned());
     }
     let mut pieces = written.split('%').skip(1);
     let is_name =
         |name: &str| !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');
     match (pieces.next(), pieces.next()) {
         (Some(name), Some(_)) if is_name(name) => {
-            Err(format!("'%{name}%' is not replaced in a path; only arguments may hold macros"))
+            Err(format!("'%{name}%' is not replaced in a path; only arguments may contain macros"))
         }
         _ => Ok(()),
     }

@@ -47,7 +47,7 @@ pub(crate) fn parse_size(text: &str) -> Result<u64, String> {
         ));
     };
     let bytes = number.and_then(|number| number.checked_mul(each));
-    bytes.ok_or_else(|| format!("'{text}' is larger than any size of this system"))
+    bytes.ok_or_else(|| format!("'{text}' is too large for this system"))
 }
 
 /// The shortest text that [`parse_size`] reads as `bytes`.

@@ -128,9 +128,9 @@ fn an_address_for_alerts_is_checked_and_never_prints() {
     for (url, reason) in [
         ("ftp://x/s3cret", "must begin with http:// or https://"),
         ("/s3cret", "must begin with http:// or https://"),
-        ("https://x/${env:EA_PASSWORD}", "must be the whole address"),
+        ("https://x/${env:EA_PASSWORD}", "must be the whole URL"),
         ("${env:NOT_SET}", "'NOT_SET' is not set"),
-        ("https://a b/s3cret", "no address"),
+        ("https://a b/s3cret", "not a valid URL"),
     ] {
         let faults = with(url).unwrap_err().to_string();
         assert!(faults.contains(reason) && !faults.contains("s3cret"), "{url}: {faults}");
@@ -177,7 +177,7 @@ fn c067_names_are_compared_without_case_and_two_entries_for_one_queue_are_refuse
     let head = "[[notification]]\nname = \"//t/N\"\nconnection = \"server=x\"\n";
     let parsed = |apps: &str| parse_named("a.toml", format!("{head}{apps}").as_bytes());
     let twice = parsed(&format!("{}{}", app("a", "dbo", "qt"), app("b", "DBO", "QT"))).unwrap_err();
-    assert_eq!(twice.to_string(), "a.toml:11: queue 'ssb1.DBO.QT' is used already on line 7");
+    assert_eq!(twice.to_string(), "a.toml:11: queue 'ssb1.DBO.QT' is already used on line 7");
     assert!(parsed(&format!("{}{}", app("a", "dbo", "qt"), app("b", "sales", "qt"))).is_ok());
     let quoted = parsed(&app("a", "[dbo]", "[qt]")).unwrap().warnings;
     assert_eq!(quoted.len(), 2, "{quoted:?}");
@@ -224,7 +224,7 @@ fn a_lenient_reading_passes_over_what_the_format_does_not_know() {
                 parse_with(Path::new(name), Path::new("/etc/ea"), &bytes, lenient, &TestResolver)
         {
             let strict = std::fs::read_to_string(path.with_extension("expected")).unwrap();
-            assert_eq!(report(&loaded.warnings), strict.replace('\n', "; passed over\n"), "{name}");
+            assert_eq!(report(&loaded.warnings), strict.replace('\n', "; ignored\n"), "{name}");
             passed.push(name.to_owned());
         }
     }
@@ -249,7 +249,7 @@ fn a_file_can_ask_for_a_lenient_reading() {
     let strange = format!("{new}\nfuture_key = 1\n");
     assert!(parse_named("f.toml", strange.as_bytes()).is_err());
     let warnings = parse_named("f.toml", format!("lenient = true\n{strange}").as_bytes()).unwrap().warnings;
-    assert!(report(&warnings).contains("'future_key' is not a key of [[app]]; passed over"));
+    assert!(report(&warnings).contains("'future_key' is not a key of [[app]]; ignored"));
 }
 
 #[test]

@@ -41,7 +41,7 @@ pub(super) fn applications(all: &[RawApplication], report: &mut Report) {
         let others = queues.entry(name.to_lowercase()).or_default();
         if let Some(other) = others.iter().find(|other| !told_apart(other, raw)) {
             let other_line = queue_name(other).map_or(other.line, |(_, line)| line);
-            report.fault(line, format!("queue '{name}' is used already on line {other_line}"));
+            report.fault(line, format!("queue '{name}' is already used on line {other_line}"));
         }
         others.push(raw);
     }
@@ -60,7 +60,7 @@ impl Seen {
 
     fn check(&mut self, key: String, shown: &str, line: u32, report: &mut Report) {
         if let Some(first) = self.lines.get(&key) {
-            report.fault(line, format!("{} '{shown}' is used already on line {first}", self.what));
+            report.fault(line, format!("{} '{shown}' is already used on line {first}", self.what));
         } else {
             self.lines.insert(key, line);
         }
@@ -74,8 +74,8 @@ fn one_enabled(all: &[RawNotification], report: &mut Report) {
         report.deviation(
             second.line,
             format!(
-                "only one notification service may be enabled in EAService.config, and the one on line {} \
-                 is; activator.toml allows several",
+                "EAService.config allows only one enabled notification service, and line {} already enables one; \
+                 activator.toml allows several",
                 first.line
             ),
         );

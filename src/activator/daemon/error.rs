@@ -53,13 +53,13 @@ impl fmt::Display for ActivatorError {
             Self::Connection { service, .. } => {
                 write!(f, "the connection string of notification service {service} is not valid")
             }
-            Self::Journal(_) => f.write_str("the journal cannot be kept"),
+            Self::Journal(_) => f.write_str("cannot open or write the journal"),
             Self::Output { dir, .. } => {
                 write!(f, "cannot use the folder for the handlers' output in {}", dir.display())
             }
             Self::Metrics { listen, .. } => write!(f, "cannot listen on {listen} for metrics"),
-            Self::Account { app, .. } => write!(f, "application {app} cannot have the account it asks for"),
-            Self::System(_) => f.write_str("processes cannot be watched here"),
+            Self::Account { app, .. } => write!(f, "application {app} cannot run as its configured account"),
+            Self::System(_) => f.write_str("cannot monitor processes on this system"),
         }
     }
 }

@@ -219,7 +219,7 @@ impl EventLoop {
     /// A pause that cannot be kept holds until the end of this daemon.
     fn keep_pause(&mut self, app: &str, paused: bool) {
         if let Err(error) = self.pauses.set(app, paused) {
-            tracing::error!(target: "activator", app, "the next start will not know what is paused: {error}");
+            tracing::error!(target: "activator", app, "cannot save which applications are paused, so a restart will resume them: {error}");
         }
     }
 
@@ -278,8 +278,8 @@ impl EventLoop {
             let reason = errors::chain(error);
             tracing::error!(
                 target: "activator",
-                "a notification cannot be kept ({reason}); it comes again from its queue, or at the next \
-                 start"
+                "cannot save a notification ({reason}); it will be received again from its queue, or after a \
+                 restart"
             );
         }
         outcome.is_ok()

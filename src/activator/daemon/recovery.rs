@@ -64,7 +64,7 @@ impl EventLoop {
             let (line, reason) = (damaged.line, &damaged.reason);
             tracing::error!(
                 target: "activator",
-                "line {line} of the journal is damaged and passed over ({reason}); the old file is kept as \
+                "line {line} of the journal is damaged and is ignored ({reason}); the old file is kept as \
                  journal.damaged"
             );
         }
@@ -98,8 +98,7 @@ impl EventLoop {
                 // configuration.
                 None => tracing::error!(
                     target: "activator", app = kept.app,
-                    "a notification for {} waits for notification service {}, which is not configured any \
-                     more",
+                    "a notification for {} waits for notification service {}, which is no longer configured",
                     kept.target, kept.service
                 ),
             }
@@ -186,7 +185,7 @@ impl Recovered {
 
     /// The daemon died before the process was started, or both are gone.
     fn give_up(&mut self, launch: LaunchId, notice: KeptNotice) {
-        let reason = "the activator ended before the process was reported".to_owned();
+        let reason = "the activator stopped before the process was recorded".to_owned();
         self.act_again(notice);
         self.entries.push(Entry::Failed { launch, reason });
     }

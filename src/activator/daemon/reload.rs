@@ -88,14 +88,14 @@ impl Reloader {
             Ok((watch, problem)) => {
                 if let Some(problem) = problem {
                     tracing::warn!(
-                        target: "activator", "changes of {path} are noticed late: {}", errors::chain(&problem)
+                        target: "activator", "changes to {path} will be detected late: {}", errors::chain(&problem)
                     );
                 }
                 Some(watch)
             }
             Err(error) => {
                 tracing::warn!(
-                    target: "activator", "changes of {path} are not noticed: {}", errors::chain(&error)
+                    target: "activator", "changes to {path} will not be detected: {}", errors::chain(&error)
                 );
                 None
             }
@@ -168,7 +168,7 @@ impl Reloader {
             self.current = config;
             return Reloaded::Applied;
         }
-        Reloaded::Refused(vec!["the activator stops".to_owned()])
+        Reloaded::Refused(vec!["the activator is stopping".to_owned()])
     }
 
     async fn refuse(&mut self, faults: Vec<String>, cause: Cause) -> Reloaded {

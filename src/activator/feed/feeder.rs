@@ -131,7 +131,7 @@ impl Feeder {
         if !error.is_retryable() && !error.is_connection_lost() {
             return Err(Halt::Broken(format!("its messages cannot be received or committed: {reason}")));
         }
-        tracing::warn!(target: "activator", app, "messages for {app} were not committed and come again: {reason}");
+        tracing::warn!(target: "activator", app, "messages for {app} were not committed and will be delivered again: {reason}");
         let pause = UNREACHABLE.delay(failures, self.assignment.launch.chance());
         self.listen_during(tokio::time::sleep(pause)).await
     }
@@ -163,12 +163,14 @@ impl Feeder {
         let spooled = match self.shared.spool.put(&self.assignment, id, content.bytes()) {
             Ok(spooled) => spooled,
             Err(error) => {
-                return Err(self.not_read(format!("a body cannot be put into a file for it: {error}")));
+                return Err(
+                    self.not_read(format!("cannot write a message body to a file for the handler: {error}"))
+                );
             }
         };
         let (attempt, noted) = self.shared.deliveries.begin(message, delivery.attempt - 1);
         if let Err(error) = noted {
-            tracing::error!(target: "activator", "a delivery cannot be recorded: {error}");
+            tracing::error!(target: "activator", "cannot record a delivery: {error}");
         }
         let body = content.into_fields_with(spooled.body());
         let line = protocol::line(&Fed::new(id, message, attempt, body));
@@ -181,7 +183,8 @@ impl Feeder {
         self.assignment.progress.take_back();
         self.assignment.progress.handler_took(begun.elapsed());
         self.broken = problem.err();
-        let reason = || self.broken.clone().unwrap_or_else(|| "it has not decided".to_owned());
+        let reason =
+            || self.broken.clone().unwrap_or_else(|| "it did not answer done, retry or dead".to_owned());
         match decided {
             // A decision holds whatever happens to the handler afterwards.
             Some(decided) => Ok(decided),
@@ -288,7 +291,7 @@ impl Consumer for Feeder {
         let counted = failed.filter(|failed| failed.is_counted && failed.is_retried);
         let recorded = counted.map_or(Ok(()), |failed| deliveries.fail(failed.message));
         if let Err(error) = recorded.and(deliveries.settle(&outcome.messages[..committed])) {
-            tracing::warn!(target: "activator", "the file of deliveries cannot be written: {error}");
+            tracing::warn!(target: "activator", "cannot write the deliveries file: {error}");
         }
         let handled =
             outcome.messages[..handled].iter().filter(|message| self.is_for_handler(message)).count();

@@ -134,9 +134,9 @@ async fn read_line(output: &mut (impl AsyncBufRead + Unpin)) -> Option<Result<Ve
             Some(Ok(line))
         }
         Ok(read) if read == LONGEST as usize => {
-            Some(Err(format!("a line of it is longer than {LONGEST} bytes")))
+            Some(Err(format!("it wrote a line longer than {LONGEST} bytes")))
         }
-        Ok(_) => Some(Err("its last line has no end".to_owned())),
+        Ok(_) => Some(Err("its last line does not end with a line break".to_owned())),
         Err(error) => Some(Err(format!("its standard output cannot be read: {error}"))),
     }
 }

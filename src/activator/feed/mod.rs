@@ -199,12 +199,12 @@ async fn connect(
             Some(Err(error)) => error,
         };
         if !error.is_retryable() && !error.is_connection_lost() {
-            return Err(Halt::Broken(format!("nothing can be received for it: {}", errors::chain(&error))));
+            return Err(Halt::Broken(format!("cannot receive messages for it: {}", errors::chain(&error))));
         }
         if attempt == 0 {
             let (app, reason) = (&assignment.app, errors::chain(&error));
             tracing::warn!(
-                target: "activator", app, "nothing can be received for {app}: {reason}; trying until it works"
+                target: "activator", app, "cannot receive messages for {app}: {reason}; retrying"
             );
         }
         let pause = tokio::time::sleep(UNREACHABLE.delay(attempt, assignment.launch.chance()));

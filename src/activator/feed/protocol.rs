@@ -108,8 +108,9 @@ pub(super) enum Instruction {
 impl Answer {
     /// Reads one line, without its end.
     pub(super) fn parse(line: &[u8]) -> Result<Self, String> {
-        let raw: Raw = serde_json::from_slice(line)
-            .map_err(|error| format!("a line is not of the protocol ({error}): {}", excerpt(line)))?;
+        let raw: Raw = serde_json::from_slice(line).map_err(|error| {
+            format!("a line is not valid in the feed protocol ({error}): {}", excerpt(line))
+        })?;
         raw.read().map_err(|reason| format!("{reason}: {}", excerpt(line)))
     }
 }
@@ -149,7 +150,7 @@ impl Raw {
     fn read(self) -> Result<Answer, String> {
         match (self.id, self.log.is_some()) {
             (None, true) => self.read_log(),
-            (Some(_), true) => Err("a log line is about no message".to_owned()),
+            (Some(_), true) => Err("a log line cannot have a message id or an answer".to_owned()),
             (None, false) => Err("an answer needs the id of its message".to_owned()),
             (Some(_), false) if self.level.is_some() => Err("only a log line has a level".to_owned()),
             (Some(id), false) => Ok(Answer::About { id, instructions: self.instructions()? }),
@@ -163,10 +164,10 @@ impl Raw {
             "info" => LogLevel::Info,
             "debug" => LogLevel::Debug,
             "trace" => LogLevel::Trace,
-            other => return Err(format!("there is no level '{other}'")),
+            other => return Err(format!("'{other}' is not a log level")),
         };
         if self.is_about_a_message() {
-            return Err("a log line is about no message".to_owned());
+            return Err("a log line cannot have a message id or an answer".to_owned());
         }
         Ok(Answer::Log { level, text: self.log.unwrap_or_default() })
     }
@@ -194,7 +195,7 @@ impl Raw {
         }
         if let Some(RawError { code, text }) = self.end_error {
             if code <= 0 {
-                return Err("the code of end_error has to be positive".to_owned());
+                return Err("the code of end_error must be positive".to_owned());
             }
             if text.encode_utf16().count() > LONGEST_ERROR {
                 return Err(format!("the text of end_error is longer than {LONGEST_ERROR} characters"));
@@ -211,8 +212,8 @@ impl Raw {
         instructions.extend(self.dead.map(Instruction::Dead));
         match instructions.len() - before {
             0 | 1 if !instructions.is_empty() => Ok(instructions),
-            0 => Err("an answer has to ask for something".to_owned()),
-            _ => Err("an answer decides once: done, retry or dead".to_owned()),
+            0 => Err("an answer needs at least one instruction".to_owned()),
+            _ => Err("an answer may have only one of done, retry and dead".to_owned()),
         }
     }
 }
@@ -220,7 +221,7 @@ impl Raw {
 /// `true` says it; `false` is nothing anybody would write on purpose.
 fn said(field: &str, value: Option<bool>) -> Result<bool, String> {
     match value {
-        Some(false) => Err(format!("\"{field}\":false means nothing; leave it out")),
+        Some(false) => Err(format!("\"{field}\":false has no meaning; omit it")),
         Some(true) => Ok(true),
         None => Ok(false),
     }
@@ -329,24 +330,24 @@ mod tests {
     #[test]
     fn anything_else_is_a_fault_that_is_told() {
         for (json, reason) in [
-            ("hello", "not of the protocol"),
-            ("", "not of the protocol"),
-            ("[]", "not of the protocol"),
+            ("hello", "not valid in the feed protocol"),
+            ("", "not valid in the feed protocol"),
+            ("[]", "not valid in the feed protocol"),
             (r#"{"id":1,"don":true}"#, "unknown field `don`"),
             (r#"{"done":true}"#, "needs the id"),
-            (r#"{"id":1}"#, "ask for something"),
-            (r#"{"id":1,"done":false}"#, "means nothing"),
-            (r#"{"id":1,"done":true,"retry":"1s"}"#, "decides once"),
+            (r#"{"id":1}"#, "at least one instruction"),
+            (r#"{"id":1,"done":false}"#, "has no meaning"),
+            (r#"{"id":1,"done":true,"retry":"1s"}"#, "only one of done, retry and dead"),
             (r#"{"id":1,"retry":"soon"}"#, "not a duration"),
             (r#"{"id":1,"end_error":{"code":0,"text":""}}"#, "positive"),
-            (r#"{"id":1,"log":"x"}"#, "about no message"),
-            (r#"{"log":"x","done":true}"#, "about no message"),
-            (r#"{"log":"x","done":false}"#, "about no message"),
-            (r#"{"log":"x","retry":"soon"}"#, "about no message"),
-            (r#"{"log":"x","end_error":{"code":0,"text":""}}"#, "about no message"),
-            (r#"{"log":"x","level":"loud"}"#, "no level 'loud'"),
+            (r#"{"id":1,"log":"x"}"#, "cannot have a message id"),
+            (r#"{"log":"x","done":true}"#, "cannot have a message id"),
+            (r#"{"log":"x","done":false}"#, "cannot have a message id"),
+            (r#"{"log":"x","retry":"soon"}"#, "cannot have a message id"),
+            (r#"{"log":"x","end_error":{"code":0,"text":""}}"#, "cannot have a message id"),
+            (r#"{"log":"x","level":"loud"}"#, "'loud' is not a log level"),
             (r#"{"id":1,"done":true,"level":"info"}"#, "only a log line"),
-            (r#"{"id":-1,"done":true}"#, "not of the protocol"),
+            (r#"{"id":-1,"done":true}"#, "not valid in the feed protocol"),
         ] {
             let told = Answer::parse(json.as_bytes()).unwrap_err();
             assert!(told.contains(reason), "{json}: {told}");

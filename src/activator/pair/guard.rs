@@ -96,10 +96,12 @@ pub fn run(state: &Path, activator: u32, started: u64) {
     let until = last_word(&said());
     match end_handlers(state, activator.as_ref(), until) {
         Ok(0) => {}
-        Ok(ended) => tell(&format!("the activator is gone, and {ended} of its handlers were killed")),
+        Ok(ended) => tell(&format!("the activator has exited, so {ended} of its handlers were killed")),
         // The next activator has it, and does the same.
         Err(JournalError::InUse(_)) => {}
-        Err(error) => tell(&format!("handlers of an activator that is gone may still run: {error}")),
+        Err(error) => {
+            tell(&format!("handlers of an activator that has exited may still be running: {error}"))
+        }
     }
 }
 
@@ -148,7 +150,7 @@ fn end_handlers(
     }
     for (launch, process) in &processes {
         if let Err(error) = platform::kill_tree(process, *launch) {
-            tell(&format!("process {} cannot be killed: {error}", process.pid));
+            tell(&format!("cannot kill process {}: {error}", process.pid));
         }
     }
     Ok(running)
@@ -171,7 +173,7 @@ fn take_journal(
         let stuck = activator.filter(|activator| platform::is_running(activator));
         if let Some(stuck) = stuck.filter(|_| until.is_some_and(|until| until <= platform::uptime())) {
             if !std::mem::replace(&mut is_killed, true) {
-                tell("the activator is stuck while its lease runs out, so it is killed");
+                tell("the activator is unresponsive and its lease is expiring, so it is killed");
             }
             platform::kill(stuck);
         } else if begun.elapsed() > LOCK_PATIENCE {

@@ -45,7 +45,7 @@ impl Keeper {
         let stop = self.stop.clone();
         loop {
             let Some(taken) = stop.run_until_cancelled(self.stand_by()).await else { return };
-            tracing::info!(target: "activator", lease = self.lease, "this activator of the pair is active");
+            tracing::info!(target: "activator", lease = self.lease, "this activator is now the active one");
             self.board.pair(PairRole::Active, &self.me.host, None);
             if self.turns.send(Turn::Active).await.is_err() {
                 return;
@@ -53,8 +53,7 @@ impl Keeper {
             let End::Lost(reason) = self.hold(taken).await else { return };
             tracing::error!(
                 target: "activator", lease = self.lease,
-                "this activator is not the active one of the pair any more, and its handlers are killed: \
-                 {reason}"
+                "this activator is no longer the active one, and its handlers are killed: {reason}"
             );
             self.board.pair(PairRole::Standby, "", Some(reason));
             let (gone, all_gone) = oneshot::channel();
@@ -76,7 +75,7 @@ impl Keeper {
                     if self.health.works() {
                         tracing::info!(
                             target: "activator", lease = self.lease,
-                            "this activator of the pair stands by{}", on(&lease)
+                            "this activator is the standby{}", on(&lease)
                         );
                     }
                     match standby.judge(&lease, self.me.id, self.terms.pace, uptime()) {
@@ -111,15 +110,16 @@ impl Keeper {
             let answer = self.within(left, renew).await;
             match answer {
                 Ok(true) => (renewed, trouble) = (sent, None),
-                Ok(false) => return End::Lost("the other one has taken over".to_owned()),
+                Ok(false) => return End::Lost("the standby has taken over".to_owned()),
                 Err(error) => trouble = Some(errors::chain(&error)),
             }
             if uptime() >= renewed + self.terms.good_for {
-                let reason = trouble.unwrap_or_else(|| "the machine is too busy to renew it".to_owned());
+                let reason =
+                    trouble.unwrap_or_else(|| "the machine is too busy to renew the lease".to_owned());
                 return End::Lost(format!("its lease was not renewed in time: {reason}"));
             }
             if let Err(error) = self.guard.watch_until(Some(renewed + self.terms.guarded_for)).await {
-                return End::Lost(format!("its handlers have no guard: {error}"));
+                return End::Lost(format!("cannot start the guard process for its handlers: {error}"));
             }
         }
     }
@@ -132,7 +132,8 @@ impl Keeper {
     async fn take(&mut self, beat: i64) -> client::Result<Option<Duration>> {
         let sent = uptime();
         let no_guard = |error| {
-            Error::new(ErrorKind::Handler, "the guard of the handlers does not run").with_cause(error)
+            Error::new(ErrorKind::Handler, "the guard process for the handlers is not running")
+                .with_cause(error)
         };
         self.guard.watch_until(Some(sent + self.terms.guarded_for)).await.map_err(no_guard)?;
         let take = async |broker: &Broker| broker.take_lease(&self.lease, beat, &self.me).await;
@@ -162,7 +163,7 @@ impl Keeper {
         if self.health.fails(error) {
             tracing::error!(
                 target: "activator", lease = self.lease,
-                "which one of the pair is active cannot be seen, so this one starts nothing: {reason}"
+                "cannot determine which activator is active, so this one launches no handlers: {reason}"
             );
         }
         self.board.pair(PairRole::Standby, "", Some(reason));

@@ -100,7 +100,7 @@ impl Pair {
         let ended = async { while self.keeper.join_next().await.is_some() {} };
         if tokio::time::timeout(PATIENCE, ended).await.is_err() {
             tracing::warn!(
-                target: "activator", lease = self.lease, "the lease is not given back; it runs out by itself"
+                target: "activator", lease = self.lease, "the lease was not released; it will expire"
             );
         }
     }

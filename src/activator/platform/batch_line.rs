@@ -11,7 +11,7 @@ pub(crate) fn batch_line(script: &str, words: &[&str]) -> Result<String, String>
     let mut line = format!("cmd.exe /e:ON /v:OFF /d /c \"\"{script}\"");
     for word in words {
         if word.contains(['\r', '\n']) {
-            return Err("an argument of a batch file cannot hold a line break".to_owned());
+            return Err("an argument of a batch file cannot contain a line break".to_owned());
         }
         line.push_str(" \"");
         let mut backslashes = 0;

@@ -43,12 +43,12 @@ impl fmt::Display for AccountError {
         match self {
             Self::NoUser(user @ Account::Name(_)) => write!(f, "there is no user {user} in /etc/passwd"),
             Self::NoUser(user @ Account::Id(_)) => {
-                write!(f, "user {user} is not in /etc/passwd, so a group has to be given with it")
+                write!(f, "user {user} is not in /etc/passwd, so 'group' must be set too")
             }
             Self::NoGroup(group) => write!(f, "there is no group {group} in /etc/group"),
             Self::NotRoot { own, wanted } => write!(
                 f,
-                "the activator runs as user {own}, and only root can run handlers as another one (user \
+                "the activator runs as user {own}, and only root can run handlers as a different user (user \
                  {wanted})"
             ),
             Self::Unreadable(_) => f.write_str("/etc/passwd or /etc/group cannot be read"),
@@ -213,7 +213,7 @@ mod tests {
     fn what_is_unknown_is_told_by_name() {
         let told = |user, group| as_root(user, group).unwrap_err().to_string();
         assert_eq!(told(Some(name("nobody")), None), "there is no user nobody in /etc/passwd");
-        assert!(told(Some(Account::Id(5000)), None).contains("a group has to be given"));
+        assert!(told(Some(Account::Id(5000)), None).contains("'group' must be set"));
         assert_eq!(told(None, Some(name("wheel"))), "there is no group wheel in /etc/group");
     }
 

@@ -97,7 +97,7 @@ impl Children {
         self.processes.remove(&launch);
         while let Some(finished) = self.tasks.try_join_next() {
             if let Err(error) = finished {
-                tracing::error!(target: "activator", "the watch over a process failed: {error}");
+                tracing::error!(target: "activator", "monitoring a process failed: {error}");
             }
         }
     }
@@ -158,7 +158,7 @@ impl Children {
 fn tell_not_signalled(app: &str, launch: LaunchId, pid: u32, error: &std::io::Error) {
     let launch = tracing::field::display(launch);
     tracing::error!(
-        target: "activator", app, launch, pid, "{app} process {pid} cannot be signalled: {error}"
+        target: "activator", app, launch, pid, "cannot signal {app} process {pid}: {error}"
     );
 }
 
@@ -192,8 +192,7 @@ impl Watcher {
         let (app, launch, pid) = (&self.app, tracing::field::display(self.launch), self.process.pid);
         tracing::error!(
             target: "activator", app, launch, pid,
-            "the watch over {app} failed by a fault of the activator, its end is waited for all the same: \
-             {fault}"
+            "monitoring {app} failed with an internal error; still waiting for it to exit: {fault}"
         );
         platform::ended(&self.process).await;
         self.runs.release(self.launch);
@@ -246,7 +245,7 @@ impl Watcher {
                 Ending::Broken(reason) => reason,
                 Ending::Finished => match tokio::time::timeout(grace, platform::ended(&process)).await {
                     Ok(()) => return,
-                    Err(_elapsed) => format!("it did not finish within {grace:?} after the end of its input"),
+                    Err(_elapsed) => format!("it did not exit within {grace:?} after its input was closed"),
                 },
             };
             reports.report(Event::Unfit { launch, reason }, Receipt::none()).await;
@@ -303,7 +302,7 @@ impl Watcher {
         if let Err(error) = finished {
             tracing::warn!(
                 target: "activator", app, launch = &launch, pid,
-                "its output files cannot be looked after: {error}"
+                "cannot maintain its output files: {error}"
             );
         }
         // Line by line they are in the log already, where that holds such lines.
@@ -325,7 +324,7 @@ impl Watcher {
     async fn end_leftovers(&self, pids: &[u32]) {
         let (app, launch) = (&self.app, tracing::field::display(self.launch));
         tracing::warn!(
-            target: "activator", app, launch, "{app} has ended and left {pids:?} running, which are ended too"
+            target: "activator", app, launch, "{app} has exited and left {pids:?} running; stopping them too"
         );
         let asked = platform::ask_to_end(&self.process, self.launch);
         let deadline = Instant::now() + LEFTOVERS_PATIENCE;
@@ -356,7 +355,7 @@ pub(crate) fn image_of(program: &Path) -> Option<ImageStamp> {
 /// connection.
 async fn wait_for_feed(app: &str, mut feed: JoinHandle<()>) {
     if tokio::time::timeout(FEED_PATIENCE, &mut feed).await.is_err() {
-        tracing::warn!(target: "activator", app, "a feed of {app} does not come to its end and is dropped");
+        tracing::warn!(target: "activator", app, "a feed of {app} did not stop and is abandoned");
         feed.abort();
     }
 }

@@ -103,22 +103,22 @@ fn file(path: &Path) -> Option<String> {
 fn missing(path: &Path) -> Option<String> {
     match fs::metadata(path) {
         Ok(file) if file.is_file() => None,
-        Ok(_) => Some(format!("program {} is no file", path.display())),
+        Ok(_) => Some(format!("program {} is not a file", path.display())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
             Some(format!("program {} does not exist", path.display()))
         }
-        Err(error) => Some(format!("program {} cannot be looked at: {error}", path.display())),
+        Err(error) => Some(format!("cannot access program {}: {error}", path.display())),
     }
 }
 
 fn folder(path: &Path) -> Option<String> {
     match fs::metadata(path) {
         Ok(folder) if folder.is_dir() => None,
-        Ok(_) => Some(format!("working folder {} is no folder", path.display())),
+        Ok(_) => Some(format!("working directory {} is not a directory; check `work_dir`", path.display())),
         Err(error) if error.kind() == io::ErrorKind::NotFound => {
-            Some(format!("working folder {} does not exist", path.display()))
+            Some(format!("working directory {} does not exist; check `work_dir`", path.display()))
         }
-        Err(error) => Some(format!("working folder {} cannot be looked at: {error}", path.display())),
+        Err(error) => Some(format!("cannot access working directory {}: {error}", path.display())),
     }
 }
 

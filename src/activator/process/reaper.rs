@@ -51,7 +51,7 @@ impl Reaper {
         }
         let Ok(mut ended) = ChildSignals::listen() else {
             tracing::error!(
-                target: "activator", "ended orphans cannot be reaped: there is no signal for them"
+                target: "activator", "cannot reap orphaned processes: their exit signal is not available"
             );
             return;
         };
@@ -74,7 +74,7 @@ impl Reaper {
         let reaped = platform::reap_children(|pid| !known.pids.contains(&pid));
         drop(known);
         if reaped > 0 {
-            tracing::debug!(target: "activator", reaped, "orphans that had ended were reaped");
+            tracing::debug!(target: "activator", reaped, "orphaned processes were reaped");
         }
     }
 

@@ -96,7 +96,7 @@ fn number(metadata: &HashMap<String, String>, key: &str, least: i64) -> Result<O
     let Some(written) = metadata.get(key) else { return Ok(None) };
     let number = written.trim().parse().ok().filter(|number| (least..=1_000_000_000).contains(number));
     number.map(Some).ok_or_else(|| {
-        format!("metadata: {key}: '{written}' is no whole number from {least} to 1000000000, as in \"10\"")
+        format!("metadata: {key}: '{written}' is not a whole number from {least} to 1000000000, as in \"10\"")
     })
 }
 
@@ -154,9 +154,9 @@ mod tests {
             (&[("queue", "a.b.c")], "more than two parts"),
             (&[("Queue", "dbo.q")], "'Queue' is written queue"),
             (&[("queue", "dbo.q"), ("messages_per_replica", "1")], "is written messagesPerReplica"),
-            (&[("queue", "dbo.q"), ("messagesPerReplica", "0")], "'0' is no whole number from 1"),
-            (&[("queue", "dbo.q"), ("activationThreshold", "-1")], "'-1' is no whole number from 0"),
-            (&[("queue", "dbo.q"), ("messagesPerReplica", "many")], "'many' is no whole number from 1"),
+            (&[("queue", "dbo.q"), ("messagesPerReplica", "0")], "'0' is not a whole number from 1"),
+            (&[("queue", "dbo.q"), ("activationThreshold", "-1")], "'-1' is not a whole number from 0"),
+            (&[("queue", "dbo.q"), ("messagesPerReplica", "many")], "'many' is not a whole number from 1"),
         ] {
             let told = of(keys).unwrap_err();
             assert!(told.contains(reason), "{told}");

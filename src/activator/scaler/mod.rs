@@ -52,7 +52,7 @@ pub async fn serve_with(
         match listener.accept().await {
             Ok((stream, _)) => drop(tasks.spawn(converse(stream, server.clone()))),
             Err(error) => {
-                tracing::warn!(target: "scaler", "a client is turned away: {error}");
+                tracing::warn!(target: "scaler", "cannot accept a client: {error}");
                 tokio::time::sleep(ACCEPT_PAUSE).await;
             }
         }

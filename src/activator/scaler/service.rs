@@ -28,7 +28,7 @@ impl Scaler {
     async fn look(&self, object: &ScaledObjectRef) -> Result<(Seen, u64), Status> {
         let Wanted { queue, activation_threshold: threshold, .. } = wanted(object)?;
         let (answer, answered) = oneshot::channel();
-        let gone = || Status::unavailable("the scaler ends");
+        let gone = || Status::unavailable("the scaler is stopping");
         self.questions.send(Question { queue, threshold, answer }).await.map_err(|_| gone())?;
         let seen = answered.await.map_err(|_| gone())?.map_err(|error| status(&error))?;
         Ok((seen, threshold))
@@ -106,8 +106,7 @@ impl ExternalScaler for Scaler {
         let depth = match self.look(&object).await?.0.depth {
             Visible::Known(depth) => depth,
             Visible::Hidden(right) => {
-                let text =
-                    format!("the login lacks {right}, without which nobody knows how many messages wait");
+                let text = format!("the login lacks {right}, which is needed to count the waiting messages");
                 return Err(Status::permission_denied(text));
             }
         };

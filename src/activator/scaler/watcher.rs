@@ -97,7 +97,7 @@ impl Watcher {
             let Err(error) = self.watch().await;
             if self.health.fails(&error) {
                 let reason = errors::chain(&error);
-                tracing::error!(target: "scaler", "queues cannot be looked at: {reason}; trying again until it works");
+                tracing::error!(target: "scaler", "cannot poll the queues: {reason}; retrying");
             }
             let pause = tokio::time::sleep(RETRY);
             tokio::pin!(pause);
@@ -126,7 +126,7 @@ impl Watcher {
             }
             self.sweep(&broker).await?;
             if self.health.works() {
-                tracing::info!(target: "scaler", "looking at queues works");
+                tracing::info!(target: "scaler", "polling the queues works again");
             }
         }
     }
@@ -167,8 +167,8 @@ impl Watcher {
         if let MessageKind::EndDialog | MessageKind::Error(_) = message.kind {
             tracing::error!(
                 target: "scaler",
-                "the server has ended an event notification; without it a queue is heard of half a second \
-                 later: create it again"
+                "the server has ended an event notification, so new messages are detected up to half a second \
+                 later; create it again"
             );
         } else if let Some(names) = activated(message) {
             for watched in self.queues.values().filter(|watched| watched.names == names) {
@@ -253,7 +253,7 @@ impl Watcher {
                 Err(error) if concerns_all(&error) => return Err(error),
                 Err(error) => {
                     let reason = errors::chain(&error);
-                    tracing::warn!(target: "scaler", "{queue} is not looked at any more: {reason}");
+                    tracing::warn!(target: "scaler", "{queue} is no longer polled: {reason}");
                 }
                 // Nobody has asked.
                 Ok(_) => {
@@ -300,12 +300,12 @@ fn names(state: &QueueState) -> [String; 3] {
 fn visible(queue: &QueueLocation, state: Option<QueueState>) -> client::Result<QueueState> {
     let missing = |what: String| Err(Error::new(ErrorKind::ObjectMissing, what));
     let Some(state) = state else {
-        return missing(format!("the database of {queue} does not exist, or the login does not see it"));
+        return missing(format!("the database of {queue} does not exist, or the login cannot see it"));
     };
     if state.details == Visible::Known(None) {
         let (database, login) = (&state.database.database, &state.database.login);
         return missing(format!(
-            "there is no queue {queue} in database {database}, or login {login} does not see it"
+            "there is no queue {queue} in database {database}, or login {login} cannot see it"
         ));
     }
     match state.ready.missing().or(state.details.as_ref().missing()) {

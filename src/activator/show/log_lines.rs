@@ -32,20 +32,20 @@ pub(crate) fn write_recovered(entry: &Entry, app: &str) {
         Entry::Ended { launch, outcome } => {
             let launch = display(launch);
             tracing::info!(
-                target: "activator", app, launch, "{app} ended while no activator ran, with {outcome}"
+                target: "activator", app, launch, "{app} exited while no activator was running, with {outcome}"
             );
         }
         Entry::Failed { launch, .. } => {
             let launch = display(launch);
             tracing::warn!(
                 target: "activator", app, launch,
-                "a launch of {app} was intended and no process is found; it is made again"
+                "a launch of {app} was recorded but its process was not found; launching it again"
             );
         }
         Entry::Started { launch, process } => {
             let (launch, pid) = (display(launch), process.pid);
             tracing::info!(
-                target: "activator", app, launch, pid, "{app} process {pid} is found by its launch id"
+                target: "activator", app, launch, pid, "{app} process {pid} was found by its launch id"
             );
         }
         // Told when they are acted on.

@@ -66,7 +66,7 @@ pub(crate) fn exposition(
     let mut families = Families { registry: Registry::with_prefix("ssbroker_activator") };
     families.gauge(
         "build",
-        "1, with the version of the program",
+        "Always 1; the label holds the version of the program",
         [(vec![("version", status.version.clone())], 1)],
     );
     families.of_handlers(apps);
@@ -76,15 +76,15 @@ pub(crate) fn exposition(
     let warnings = status.warnings.iter().map(|warning| (vec![("id", warning.id.clone())], 1));
     families.gauge("daemon_warning", "1 for each active warning about the activator as a whole", warnings);
     let active = status.pair.iter().map(|pair| (Vec::new(), u64::from(pair.role == PairRole::Active)));
-    families.gauge("pair_active", "1 for the active one of a pair, 0 for the one that stands by", active);
+    families.gauge("pair_active", "1 for the active activator, 0 for the standby", active);
     families.counter(
         "notifications_unmatched",
-        "Notifications for queues that no application is for",
+        "Notifications for queues that match no application",
         [(Vec::new(), unmatched)],
     );
     families.counter(
         "notifications_unreadable",
-        "Messages that were no event notification",
+        "Messages that were not event notifications",
         [(Vec::new(), unreadable)],
     );
     let mut page = String::new();
@@ -122,23 +122,27 @@ impl Families {
             let sample = move |app: &AppCounts| (label(app), count(app));
             apps.iter().map(sample).collect::<Vec<_>>()
         };
-        self.gauge(
-            "handlers",
-            "Processes that run or are being started",
-            of(|app| app.status.running.into()),
-        );
-        self.gauge("handlers_max", "Most processes at one time", of(|app| app.status.max.into()));
+        self.gauge("handlers", "Processes that are running or starting", of(|app| app.status.running.into()));
+        self.gauge("handlers_max", "Maximum number of concurrent processes", of(|app| app.status.max.into()));
         self.gauge(
             "notification_pending",
-            "1 if a notification waits to be acted on",
+            "1 if a notification is waiting to be acted on",
             of(|app| app.status.pending.into()),
         );
-        self.gauge("paused", "1 if a person has paused it", of(|app| app.status.paused.into()));
+        self.gauge(
+            "paused",
+            "1 if an operator has paused the application",
+            of(|app| app.status.paused.into()),
+        );
         self.counter("notifications", "Notifications received", of(|app| app.status.notifications));
         self.counter("launches", "Processes launched", of(|app| app.status.launches));
         self.counter("launch_failures", "Launches that failed", of(|app| app.failed_launches));
-        self.counter("queue_reenables", "Times its queue was switched on again", of(|app| app.reenabled));
-        self.gauge("failures_in_a_row", "Failures since it ended well", of(|app| app.status.failures.into()));
+        self.counter("queue_reenables", "Times that its queue was re-enabled", of(|app| app.reenabled));
+        self.gauge(
+            "failures_in_a_row",
+            "Failures since its last success",
+            of(|app| app.status.failures.into()),
+        );
         self.counter("handler_failures", "Processes that did not exit with 0", of(|app| app.failed_exits));
     }
 
@@ -169,7 +173,7 @@ impl Families {
             let labels = |id: &str| vec![("app", app.status.name.clone()), ("id", id.to_owned())];
             app.status.warnings.iter().map(move |warning| (labels(&warning.id), 1))
         });
-        self.gauge("warning", "1 for each warning of an application that stands", warnings);
+        self.gauge("warning", "1 for each active warning of an application", warnings);
     }
 
     fn of_listeners(&mut self, status: &Status) {
@@ -180,14 +184,14 @@ impl Families {
         let enabled = || status.listeners.iter().filter(|one| !is_off(one.state));
         let up = enabled()
             .map(|one| (labels(&one.service, &one.server), u64::from(one.state == ListenerState::Listening)));
-        self.gauge("listener_up", "1 if the notification service is listened on", up);
+        self.gauge("listener_up", "1 if the activator is listening on the notification service", up);
         let depth = enabled().filter_map(|one| Some((labels(&one.service, &one.server), one.depth?)));
         self.gauge("notification_queue_depth", "Messages in the notification queue, approximately", depth);
         let warnings = enabled().flat_map(|one| {
             let labels = |id: &str| vec![("service", one.service.clone()), ("id", id.to_owned())];
             one.warnings.iter().map(move |warning| (labels(&warning.id), 1))
         });
-        self.gauge("listener_warning", "1 for each warning of a notification service that stands", warnings);
+        self.gauge("listener_warning", "1 for each active warning of a notification service", warnings);
     }
 }
 

@@ -49,9 +49,9 @@ fn role(pair: &PairStatus) -> Markup {
     html! {
         p {
             @match pair.role {
-                PairRole::Active => { "active one of the pair since " (moment(&pair.since)) }
+                PairRole::Active => { "active since " (moment(&pair.since)) }
                 PairRole::Standby => {
-                    "stands by since " (moment(&pair.since))
+                    "standby since " (moment(&pair.since))
                     @if !pair.active_on.is_empty() { "; the active one is on " (pair.active_on) }
                 }
             }
@@ -72,7 +72,7 @@ fn warnings(status: &Status) -> impl Iterator<Item = (&str, &Warning)> {
 fn all_warnings(status: &Status) -> Markup {
     html! {
         section aria-label="Warnings" {
-            @if warnings(status).next().is_none() { p.well { "Nothing is known to be wrong." } }
+            @if warnings(status).next().is_none() { p.well { "No warnings are active." } }
             @for (subject, warning) in warnings(status) {
                 article.warning id=(warning.id) {
                     h2 { (subject) ": " (warning.text) }
@@ -131,7 +131,7 @@ fn processes(apps: &[AppStatus]) -> Markup {
             }
         })
     });
-    table("Processes", &["process", "application", "since", "messages fed"], rows)
+    table("Processes", &["process", "application", "since", "messages delivered"], rows)
 }
 
 fn services(listeners: &[ListenerStatus]) -> Markup {

@@ -66,7 +66,7 @@ impl Web {
                 }
                 Err(error) => {
                     tracing::warn!(
-                        target: "activator", "a client of the metrics address is turned away: {error}"
+                        target: "activator", "cannot accept a client on the metrics address: {error}"
                     );
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
@@ -88,14 +88,14 @@ impl Web {
 
     async fn answer(&self, request: &Request<Incoming>) -> Page {
         if !matches!(*request.method(), Method::GET | Method::HEAD) {
-            return page(StatusCode::METHOD_NOT_ALLOWED, "only GET is answered\n");
+            return page(StatusCode::METHOD_NOT_ALLOWED, "only GET is supported\n");
         }
         match request.uri().path() {
             "/" => self.status(),
             "/metrics" => self.metrics(request),
             "/healthz" => self.health().await,
             "/readyz" => self.readiness(),
-            _ => page(StatusCode::NOT_FOUND, "there are /, /metrics, /healthz and /readyz\n"),
+            _ => page(StatusCode::NOT_FOUND, "not found; use /, /metrics, /healthz or /readyz\n"),
         }
     }
 
@@ -124,7 +124,7 @@ impl Web {
     async fn health(&self) -> Page {
         match tokio::time::timeout(LOOP_PATIENCE, self.events.is_loop_alive()).await {
             Ok(true) => page(StatusCode::OK, "well\n"),
-            _ => page(StatusCode::SERVICE_UNAVAILABLE, "the daemon's loop does not answer\n"),
+            _ => page(StatusCode::SERVICE_UNAVAILABLE, "the activator's main loop is not responding\n"),
         }
     }
 

@@ -101,7 +101,7 @@ impl Book {
             Err(error) if !std::mem::replace(&mut self.is_failing, true) => {
                 let path = self.path.display();
                 tracing::warn!(
-                    target: "activator", "the history of runs cannot be written to {path}: {error}"
+                    target: "activator", "cannot write the run history to {path}: {error}"
                 );
             }
             Err(_) => {}

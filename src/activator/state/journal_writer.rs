@@ -41,7 +41,7 @@ impl JournalWriter {
     pub(crate) fn note(&self, entry: &Entry) {
         if let Err(error) = self.append(entry) {
             tracing::error!(
-                target: "activator", "{}; the next start finds out by itself", errors::chain(&error)
+                target: "activator", "{}; the next start recovers the state", errors::chain(&error)
             );
         }
     }
@@ -63,8 +63,8 @@ async fn give_when_safe(journal: Shared, mut due: mpsc::UnboundedReceiver<Receip
                 let reason = errors::chain(&error);
                 tracing::error!(
                     target: "activator",
-                    "what was decided is not safe on disk ({reason}); notifications come again from their \
-                     queue"
+                    "cannot save the activator's state to disk ({reason}); notifications will be received again \
+                     from their queue"
                 );
             }
         }

@@ -23,7 +23,7 @@ impl Pauses {
         let apps = match fs::read(&path) {
             Ok(text) => serde_json::from_slice(&text).unwrap_or_else(|error| {
                 let path = path.display();
-                tracing::error!(target: "activator", "{path} cannot be read, so nothing is paused: {error}");
+                tracing::error!(target: "activator", "cannot read {path}, so no application is paused: {error}");
                 BTreeSet::new()
             }),
             Err(_) => BTreeSet::new(),

@@ -54,8 +54,8 @@ impl RunTable {
             let (app, launch) = (&run.app, tracing::field::display(run.launch_id));
             tracing::warn!(
                 target: "activator", app, launch,
-                "a run is not in the table ssbroker.runs, since {CAPACITY} others wait to be written; the \
-                 history has it"
+                "a run was not written to ssbroker.runs because {CAPACITY} others are waiting; it is in the \
+                 history file"
             );
         }
     }
@@ -66,7 +66,7 @@ impl RunTable {
         let all = async { while self.writer.join_next().await.is_some() {} };
         if tokio::time::timeout(PATIENCE, all).await.is_err() {
             tracing::warn!(
-                target: "activator", "the last runs are not in the table ssbroker.runs; the history has them"
+                target: "activator", "the last runs were not written to ssbroker.runs; they are in the history file"
             );
         }
     }
@@ -87,7 +87,7 @@ async fn write(service: String, links: Links, mut runs: mpsc::Receiver<HandlerRu
                 let reason = errors::chain(&error);
                 tracing::warn!(
                     target: "activator", service,
-                    "runs cannot be written to the table ssbroker.runs: {reason}; trying again until it works"
+                    "cannot write runs to the table ssbroker.runs: {reason}; retrying"
                 );
             }
             // A new connection string ends the pause.

@@ -101,7 +101,7 @@ fn a_run_that_takes_too_long_is_ended_killed_after_its_grace_and_counts_as_a_fai
     let actions = bench.tick_when_due();
     assert_eq!(bench.now - begin, 5 * SECOND);
     assert!(actions.contains(&Action::Terminate { launch, pid: 100 }));
-    assert!(records(&actions)[0].contains("has run for 5s"));
+    assert!(records(&actions)[0].contains("has reached its time limit of 5s"));
     assert!(
         bench.notify("q0").iter().any(|action| matches!(action, Action::Remember { .. })),
         "it has its slot still"
@@ -215,7 +215,7 @@ fn a_resident_process_is_started_again_within_its_rate() {
     let mut bench = Bench::new(&["kind = \"resident\"\nmin = 3\nmax = 3\nrate = \"1/s\""]);
     let first = bench.handle(Event::Started);
     assert_eq!(orders(&first).len(), 1);
-    assert!(records(&first)[0].contains("is to run 3 times: starting 1"), "{:?}", records(&first));
+    assert!(records(&first)[0].contains("needs 3 handlers: starting 1"), "{:?}", records(&first));
     for _ in 1..3 {
         assert_eq!(orders(&bench.tick_when_due()).len(), 1);
     }
@@ -228,7 +228,7 @@ fn a_queue_that_is_helped_without_a_notification_is_helped_within_its_rate() {
     let target = Target::from(&notice("S", "q0"));
     let helped = bench.handle(Event::Reconcile { listener: 0, target });
     assert_eq!(orders(&helped).len(), 1);
-    assert!(remembers(&helped), "the rest follows");
+    assert!(remembers(&helped), "the next launch is in");
     assert_eq!(orders(&bench.tick_when_due()).len(), 1);
 }
 

@@ -56,7 +56,7 @@ impl Record {
                 )
             }
             Self::AtMax { app, max } => {
-                write!(f, "{app} runs {max} of {max}; the notification is acted on when one of them ends")
+                write!(f, "{app} runs {max} of {max}; the notification waits until a handler exits")
             }
             Self::Disabled { app, target } => {
                 write!(f, "notification for {target} consumed: {app} is not enabled")
@@ -69,29 +69,32 @@ impl Record {
                 }
             }
             Self::OtherServer { app, configured, target } => {
-                write!(f, "notification for {target} left alone: {app} is for server {configured} only")
+                write!(f, "notification for {target} ignored: {app} is for server {configured} only")
             }
             Self::ServerMismatch { app, configured, received } => {
                 write!(
                     f,
-                    "{app} names server {configured}, but the server calls itself {received}; launching all \
-                     the same"
+                    "{app} is configured for server {configured}, but the server's name is {received}; launching \
+                     anyway"
                 )
             }
             Self::QueueDisabled { target } => {
-                write!(f, "queue {target} was switched off by the server after five roll backs in a row")
+                write!(f, "queue {target} was disabled by the server after five rollbacks in a row")
             }
-            Self::OtherEvent { event, target } => write!(f, "event {event} for {target} is of no use here"),
+            Self::OtherEvent { event, target } => write!(f, "event {event} for {target} is ignored"),
             Self::Unreadable { service, reason } => {
-                write!(f, "message to {service} consumed, but it is no event notification: {reason}")
+                write!(f, "message to {service} consumed, but it is not an event notification: {reason}")
             }
             Self::Reconciled { app, target } => {
-                write!(f, "messages wait in {target} and nobody reads: starting {app} without a notification")
+                write!(
+                    f,
+                    "messages are waiting in {target} without a reader: starting {app} without a notification"
+                )
             }
             Self::Reconfigured { change } => write!(f, "configuration: {change}"),
-            Self::ReloadRefused { fault } => write!(f, "the changed configuration is not used: {fault}"),
+            Self::ReloadRefused { fault } => write!(f, "the changed configuration was rejected: {fault}"),
             Self::Postponed { app, target } => {
-                write!(f, "notification for {target} is kept: nothing of {app} is launched now")
+                write!(f, "notification for {target} is kept: {app} cannot be launched now")
             }
             other => other.write_process(f),
         }
@@ -109,7 +112,7 @@ impl Record {
                 write!(f, "cannot launch {app} ({launch}): {reason}; ")?;
                 match retry_in {
                     Some(delay) => write!(f, "next try in {delay:?}"),
-                    None => f.write_str("there is no further try before the activator's restart"),
+                    None => f.write_str("there is no further attempt until the activator restarts"),
                 }
             }
             Self::Exited { launch, app, pid, outcome, lasted, running, asked: _ } => {
@@ -120,19 +123,22 @@ impl Record {
                 write!(f, ", {running} still running")
             }
             Self::Process(record) => write!(f, "{record}"),
-            Self::Adopted { launch, app, pid } => write!(f, "{app} still runs as process {pid} ({launch})"),
+            Self::Adopted { launch, app, pid } => {
+                write!(f, "{app} is still running as process {pid} ({launch})")
+            }
             Self::NoSuchApplication { launch, app, pid } => {
-                write!(f, "process {pid} ({launch}) is to end: application {app} is not configured any more")
+                write!(f, "stopping process {pid} ({launch}): application {app} is no longer configured")
             }
             Self::NoticeDropped { app, target } => {
                 write!(
                     f,
-                    "kept notification for {target} dropped: application {app} is not for that queue any more"
+                    "kept notification for {target} dropped: application {app} is no longer configured for that \
+                     queue"
                 )
             }
             Self::Operator(record) => write!(f, "{record}"),
             Self::StrayReport { launch, what } => {
-                write!(f, "launch {launch} was reported {what} out of turn")
+                write!(f, "launch {launch} was reported {what} out of order")
             }
             other => other.write_stop(f),
         }
@@ -146,7 +152,7 @@ impl Record {
             }
             Self::Killing { launch, app, pid } => write!(f, "killing {app} process {pid} ({launch})"),
             Self::LeftBehind { launch, app, pid } => {
-                write!(f, "{app}{} ({launch}) does not end and is left behind", OfPid(*pid))
+                write!(f, "{app}{} ({launch}) did not stop and is left running", OfPid(*pid))
             }
             Self::Stopped => f.write_str("stopped"),
             // Told by the other two. Listed, so that a new one cannot be forgotten.

@@ -62,7 +62,10 @@ impl fmt::Display for OperatorRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Kicked { app, target, starting: 0 } => {
-                write!(f, "{app} was kicked for {target}; nothing can be started now, so it is remembered")
+                write!(
+                    f,
+                    "{app} was kicked for {target}; no handler can start now, so the request is recorded"
+                )
             }
             Self::Kicked { app, target, starting } => {
                 write!(f, "{app} was kicked for {target}: starting {starting}")

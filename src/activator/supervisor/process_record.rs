@@ -136,33 +136,36 @@ impl fmt::Display for ProcessRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::TimedOut { launch, app, pid, limit } => {
-                write!(f, "{app} process {pid} ({launch}) has run for {limit:?}, which is all it may")
+                write!(f, "{app} process {pid} ({launch}) has reached its time limit of {limit:?}")
             }
             Self::Unfit { launch, app, pid, reason } => {
-                write!(f, "{app} process {pid} ({launch}) is to end: {reason}")
+                write!(f, "stopping {app} process {pid} ({launch}): {reason}")
             }
             Self::NotAdopted { launch, app, pid } => {
-                write!(f, "{app} process {pid} ({launch}) was fed by an earlier activator and is to end")
+                write!(
+                    f,
+                    "stopping {app} process {pid} ({launch}), a feed-mode handler of an earlier activator"
+                )
             }
             Self::Pausing { app, failures, delay } => {
-                write!(f, "{app} failed {failures} times in a row; nothing of it is launched for {delay:?}")
+                write!(f, "{app} failed {failures} times in a row; no handler is launched for {delay:?}")
             }
             Self::GaveUp { app, failures } => write!(
                 f,
-                "ALERT: {app} failed {failures} times in a row and is given up; `activator kick`, a changed \
-                 configuration or a restart tries again"
+                "ALERT: {app} failed {failures} times in a row and is no longer restarted; `activator kick`, a \
+                 changed configuration or a restart tries again"
             ),
             Self::InPause { app, left } => {
                 write!(f, "{app} failed; the notification is acted on in {left:?}")
             }
             Self::AtRate { app, left } => {
-                write!(f, "{app} is launched as often as its rate allows; the rest follows in {left:?}")
+                write!(f, "{app} has reached its launch rate; the next launch is in {left:?}")
             }
             Self::IsGivenUp { app } => {
-                write!(f, "{app} is given up; the notification is kept until somebody says to try again")
+                write!(f, "{app} is no longer restarted; the notification is kept until `activator kick`")
             }
             Self::KeepingAlive { app, starting, wanted } => {
-                write!(f, "{app} is to run {wanted} times: starting {starting}")
+                write!(f, "{app} needs {wanted} handlers: starting {starting}")
             }
         }
     }

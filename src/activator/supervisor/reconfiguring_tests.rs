@@ -139,7 +139,7 @@ fn a_new_application_is_launched_and_a_changed_one_counts_from_its_next_launch()
     bench.run("q0");
     let actions = bench.reconfigure(&["max = 2\nargs = [\"new\"]", ""]);
     assert!(told(&actions).contains("application app1 is new"));
-    assert!(told(&actions).contains("application app0 is different from its next launch on: args"));
+    assert!(told(&actions).contains("application app0 has changed, starting with its next launch: args"));
     assert!(terminated(&actions).is_empty(), "what runs goes on as it is");
     assert_eq!(bench.run("q1").len(), 1);
     let next = orders(&bench.handle(Event::Notified { listener: 0, notice: notice("S", "q0") }));

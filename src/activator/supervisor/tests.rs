@@ -184,7 +184,8 @@ fn an_unmatched_notification_names_the_nearest_queue() {
 fn another_server_name_is_warned_of_once_and_launches() {
     let on = "on = { server = \"db1\", database = \"Db\", schema = \"dbo\", queue = \"q\" }\nmax = 9";
     let mut bench = Bench::new(&[on]);
-    let warned = |actions: &[Action]| records(actions).iter().any(|text| text.contains("calls itself"));
+    let warned =
+        |actions: &[Action]| records(actions).iter().any(|text| text.contains("the server's name is"));
     let mut from = |server: &str| {
         let actions = bench.handle(Event::Notified { listener: 0, notice: notice(server, "q") });
         (orders(&actions).len(), warned(&actions))
@@ -208,7 +209,7 @@ fn with_strict_server_the_name_decides_between_entries() {
     assert_eq!(orders(&from_b)[0].app.name, "app1");
     let from_c = bench.handle(Event::Notified { listener: 0, notice: notice("c", "q") });
     assert!(orders(&from_c).is_empty());
-    assert!(records(&from_c)[0].contains("left alone: app0 is for server a only"));
+    assert!(records(&from_c)[0].contains("ignored: app0 is for server a only"));
 }
 
 #[test]
@@ -233,7 +234,7 @@ fn what_is_no_activation_launches_nothing_and_is_logged() {
     let actions = bench.handle(Event::Unreadable { listener: 0, reason: "the body is empty".to_owned() });
     assert_eq!(
         records(&actions),
-        ["message to //n consumed, but it is no event notification: the body is empty"]
+        ["message to //n consumed, but it is not an event notification: the body is empty"]
     );
 }
 
@@ -267,7 +268,7 @@ fn adopted_processes_are_counted_and_kept_notifications_acted_on() {
     assert_eq!(orders(&actions).len(), 1);
     let gone = Event::Remembered { app: "gone".to_owned(), listener: 0, target };
     let actions = bench.handle(gone);
-    assert!(records(&actions)[0].contains("gone is not for that queue any more"));
+    assert!(records(&actions)[0].contains("gone is no longer configured for that queue"));
     assert!(actions.contains(&Action::Forget { app: "gone".to_owned() }), "nor is it asked about again");
 }
 
@@ -276,7 +277,7 @@ fn a_process_of_an_application_that_is_gone_is_watched_and_ended() {
     let mut bench = Bench::new(&["max = 1"]);
     let gone = Event::Adopted { launch: id(901), app: "gone".to_owned(), pid: 45 };
     let actions = bench.handle(gone);
-    assert!(records(&actions)[0].contains("is to end: application gone is not configured any more"));
+    assert!(records(&actions)[0].contains("): application gone is no longer configured"));
     assert!(actions.contains(&Action::Terminate { launch: id(901), pid: 45 }));
     assert!(bench.tick_when_due().contains(&Action::Kill { launch: id(901), pid: 45 }));
     let ended = bench.handle(Event::Exited { launch: id(901), outcome: Outcome::Unknown });
@@ -326,7 +327,7 @@ fn reconcile_helps_a_queue_without_a_process_only() {
     let look = || Event::Reconcile { listener: 0, target: Target::from(&notice("S", "q0")) };
     let actions = bench.handle(look());
     assert_eq!(orders(&actions).len(), 1);
-    assert!(records(&actions)[0].contains("nobody reads"));
+    assert!(records(&actions)[0].contains("without a reader"));
     assert!(bench.handle(look()).is_empty());
 }
 
@@ -403,7 +404,7 @@ fn a_process_that_survives_its_kill_does_not_hold_up_the_stop() {
     bench.handle(Event::ShutdownRequested);
     assert!(bench.tick_when_due().contains(&Action::Kill { launch: id(1), pid: 100 }));
     let last = bench.tick_when_due();
-    assert!(records(&last)[0].contains("left behind"));
+    assert!(records(&last)[0].contains("left running"));
     assert_eq!(last.last(), Some(&Action::Stop));
 }
 

@@ -8,7 +8,7 @@ pub(crate) fn chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut next = error.source();
     while let Some(cause) = next {
-        write!(text, ": {cause}").expect("writing to a string does not fail");
+        write!(text, ": {cause:#}").expect("writing to a string does not fail");
         next = cause.source();
     }
     text

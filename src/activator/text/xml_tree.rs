@@ -16,8 +16,8 @@ use quick_xml::reader::NsReader;
 /// Deeper documents are refused: no document that is read here has more than five levels.
 const MAX_DEPTH: usize = 64;
 
-const MARKUP_IN_SECRET: &str = "a connection string holds invalid markup, or its end tag is wrong; in a password \
-                                an ampersand is written &amp; and < is written &lt;";
+const MARKUP_IN_SECRET: &str = "a connection string contains invalid markup, or its end tag is wrong; in a \
+     password, write an ampersand as &amp; and < as &lt;";
 
 /// An element, its attributes and what is in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -249,7 +249,7 @@ impl<'t> Builder<'t> {
         match resolve_xml_entity(&name) {
             Some(value) => self.text(value),
             // The name is not repeated: an unescaped ampersand in a password looks like an entity.
-            None => Err(self.fault("an entity that is not defined; an ampersand is written &amp;")),
+            None => Err(self.fault("undefined entity; write an ampersand as &amp;")),
         }
     }
 
@@ -336,10 +336,7 @@ mod tests {
         assert_eq!(fault("<a>\n<b>"), (2, "element <b> is not closed".to_owned()));
         assert_eq!(fault("<a/>\n<b/>").0, 2);
         assert_eq!(fault("<a/>\n\n x"), (3, "text outside the root element".to_owned()));
-        assert_eq!(
-            fault("<a>\n&nope;</a>"),
-            (2, "an entity that is not defined; an ampersand is written &amp;".to_owned())
-        );
+        assert_eq!(fault("<a>\n&nope;</a>"), (2, "undefined entity; write an ampersand as &amp;".to_owned()));
         assert_eq!(fault("<a>\u{1}</a>"), (1, "character U+0001 is not allowed in XML".to_owned()));
         assert_eq!(fault("<!DOCTYPE a><a/>").0, 1);
         assert_eq!(fault("<a\n b='1'\n b='2'/>").0, 1);

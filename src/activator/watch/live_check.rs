@@ -157,7 +157,7 @@ impl Check<'_> {
                 Found {
                     id: "contract-hidden",
                     text: format!(
-                        "login {} does not see whether {} has the contract of event notifications",
+                        "login {} cannot see whether {} has the event notification contract",
                         here.login, service.name
                     ),
                     cure: format!("GRANT VIEW DEFINITION TO {login};"),
@@ -267,7 +267,7 @@ impl Check<'_> {
     ) -> client::Result<()> {
         let tables = broker.verify_tables(&[wanted]).await?;
         for found in tables.missing() {
-            let text = format!("{found} in database {database}, or login {login} does not see it{lost}");
+            let text = format!("{found} in database {database}, or login {login} cannot see it{lost}");
             self.add(severity, subject, Found { id, text, cure: found.statement.clone() });
         }
         for found in tables.different() {
@@ -284,16 +284,18 @@ impl Check<'_> {
             return;
         }
         let (severity, means) = match app.strict_server {
-            true => (Severity::Fault, "with strict_server nothing is launched for it"),
-            false => (Severity::Warning, "it is launched all the same"),
+            true => (Severity::Fault, "with strict_server no handler is launched for it"),
+            false => (Severity::Warning, "its handlers are launched anyway"),
         };
         self.add(
             severity,
             &app.name,
             Found {
                 id: "server-name",
-                text: format!("it names server {wanted}, but the server calls itself {actual}; {means}"),
-                cure: format!("set the server to {actual}, or leave it out"),
+                text: format!(
+                    "it is configured for server {wanted}, but the server's name is {actual}; {means}"
+                ),
+                cure: format!("set the server to {actual}, or omit it"),
             },
         );
     }
@@ -309,10 +311,7 @@ impl Check<'_> {
                     severity: Severity::Fault,
                     subject: app.name.clone(),
                     id: "database-missing",
-                    text: format!(
-                        "none of the servers has a database {} that the login sees",
-                        app.on.database
-                    ),
+                    text: format!("no server has a database {} that the login can see", app.on.database),
                     cure: "correct `on.database`, or add the notification service of its server".to_owned(),
                 });
             }
@@ -326,8 +325,8 @@ impl Check<'_> {
             _ => Severity::Fault,
         };
         let cure = match error.server() {
-            Some(_) => "see the server's own words",
-            None => "mend that, or correct the connection string of the notification service",
+            Some(_) => "see the server's error message",
+            None => "fix that, or correct the connection string of the notification service",
         };
         let cure = cure.to_owned();
         self.add(severity, service, Found { id: "server", text: errors::chain(error), cure });
@@ -365,7 +364,7 @@ fn missing_service(service: &str, here: &DatabaseState) -> Found {
     Found {
         id: "service-missing",
         text: format!(
-            "there is no service {service} in database {}, or login {} does not see it",
+            "there is no service {service} in database {}, or login {} cannot see it",
             here.database, here.login
         ),
         cure: format!(

@@ -14,14 +14,14 @@ use std::path::PathBuf;
 pub(in crate::cli) struct Arguments {
     /// EAService.config or activator.toml
     file: PathBuf,
-    /// Warn of what the format does not know and pass over it, instead of refusing it
+    /// Warn about unknown settings and ignore them, instead of rejecting the file
     #[arg(long)]
     lenient: bool,
-    /// Connect to every notification service too, and name each missing permission, object and mismatch with
-    /// its cure
+    /// Also connect to every notification service, and report each missing permission, missing object and
+    /// mismatch with its fix
     #[arg(long)]
     live: bool,
-    /// What is found on the servers as one JSON list
+    /// Print the findings of --live as one JSON list
     #[arg(long, requires = "live")]
     json: bool,
 }
@@ -53,7 +53,7 @@ fn live(config: &Config, json: bool) -> Result<ExitStatus, CliError> {
     } else {
         findings.iter().for_each(terminal::say);
         if findings.is_empty() {
-            terminal::say("the servers are as they should be");
+            terminal::say("no problems were found on the servers");
         }
     }
     Ok(match findings.iter().map(|finding| finding.severity).max() {

@@ -8,12 +8,12 @@ use std::path::PathBuf;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
-    /// EAService.config, activator.toml, or a file of the sample program of 2005
+    /// EAService.config, activator.toml, or a configuration of Microsoft's 2005 sample activator
     file: PathBuf,
-    /// The format to write; without it the other one
+    /// Format to write [default: the other format]
     #[arg(long, value_enum)]
     to: Option<Format>,
-    /// Warn of what the format does not know and pass over it, instead of refusing it
+    /// Warn about unknown settings and ignore them, instead of rejecting the file
     #[arg(long)]
     lenient: bool,
     #[command(flatten)]

@@ -14,10 +14,10 @@ use std::path::PathBuf;
 #[derive(Debug, clap::Args)]
 #[group(multiple = false)]
 struct Daemon {
-    /// State folder of the daemon
+    /// State folder of the running activator
     #[arg(long, value_name = "DIR", default_value = STATE_FOLDER)]
     state: PathBuf,
-    /// The daemon's configuration, which names its state folder
+    /// Configuration of the running activator, to find its state folder
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
 }
@@ -26,13 +26,13 @@ struct Daemon {
 pub(in crate::cli) struct StatusArguments {
     #[command(flatten)]
     daemon: Daemon,
-    /// One JSON object
+    /// Print one JSON object
     #[arg(long)]
     json: bool,
-    /// The last runs of one application instead
+    /// Show the latest runs of this application instead
     #[arg(long, value_name = "APP")]
     history: Option<String>,
-    /// How many runs
+    /// Number of runs to show
     #[arg(long, value_name = "N", default_value_t = 20, requires = "history")]
     count: u32,
 }
@@ -49,7 +49,7 @@ pub(in crate::cli) struct AppArguments {
 pub(in crate::cli) struct OptionalAppArguments {
     #[command(flatten)]
     daemon: Daemon,
-    /// Name of the application; every application without one
+    /// Name of the application [default: all applications]
     app: Option<String>,
 }
 
@@ -88,7 +88,7 @@ pub(super) fn reload(arguments: &ReloadArguments) -> Result<ExitStatus, CliError
 /// Asks and prints. A refusal is printed as an error: the thing asked for is not done.
 fn answer(daemon: &Daemon, request: Request, json: bool) -> Result<ExitStatus, CliError> {
     let Some(state) = state_dir(daemon)? else { return Ok(ExitStatus::NotWell) };
-    let unasked = |error| CliError::unreachable("the activator cannot be asked").because(error).or_refused();
+    let unasked = |error| CliError::unreachable("cannot reach the activator").because(error).or_refused();
     // One run more was asked for than is shown.
     let shown_runs = match &request {
         Request::History { count, .. } => u32::try_from(count.saturating_sub(1)).unwrap_or(u32::MAX),

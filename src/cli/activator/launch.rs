@@ -12,7 +12,7 @@ pub(in crate::cli) struct Arguments {
     /// File for standard error
     #[arg(long)]
     standard_error: PathBuf,
-    /// Folder to work in
+    /// Working directory
     #[arg(long)]
     work_dir: Option<PathBuf>,
     /// User to run as
@@ -27,13 +27,13 @@ pub(in crate::cli) struct Arguments {
     /// File mode creation mask, as a decimal number
     #[arg(long)]
     umask: Option<u32>,
-    /// Most bytes of memory
+    /// Memory limit in bytes
     #[arg(long)]
     memory: Option<u64>,
-    /// Most seconds of processor time
+    /// CPU time limit in seconds
     #[arg(long)]
     cpu: Option<u64>,
-    /// Most open files
+    /// Limit on open files
     #[arg(long)]
     files: Option<u64>,
     /// The handler and its arguments

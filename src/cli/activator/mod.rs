@@ -19,25 +19,35 @@ pub(super) use launch::{
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {
-    /// Run the activator until SIGTERM or SIGINT; a second signal kills what still runs
+    /// Run the activator until SIGTERM or SIGINT; a second signal kills the running handlers
+    #[command(after_help = "Example:\n  ssbroker activator run --config activator.toml")]
     Run(run::Arguments),
-    /// Check a configuration, and with --live its servers: 0 well, 1 faults, 2 unreadable, 3 unreachable, 4
-    /// refused
+    /// Check a configuration, and with --live its servers; exit with 0 if healthy, 1 on errors, 2 if the file
+    /// is unreadable, 3 if a server is unreachable, 4 if access is denied
+    #[command(after_help = "Example:\n  ssbroker activator check activator.toml")]
     Check(check::Arguments),
-    /// Show what a running activator knows: queues, processes, listeners, warnings with their cures
+    /// Show the queues, processes, listeners and warnings of a running activator
+    #[command(after_help = "Examples:\n  \
+        ssbroker activator status --config activator.toml\n  \
+        ssbroker activator status --config activator.toml --history orders")]
     Status(daemon::StatusArguments),
     /// Start a handler now, as a notification would
+    #[command(after_help = "Example:\n  ssbroker activator kick orders --config activator.toml")]
     Kick(daemon::AppArguments),
     /// Stop launching handlers for one application or all; a feed stops after its message in flight, other
     /// running handlers continue
+    #[command(after_help = "Example:\n  ssbroker activator pause orders --config activator.toml")]
     Pause(daemon::OptionalAppArguments),
     /// Launch handlers and start feeds again, beginning with the messages that have waited
+    #[command(after_help = "Example:\n  ssbroker activator resume orders --config activator.toml")]
     Resume(daemon::OptionalAppArguments),
-    /// Read the configuration again
+    /// Reload the configuration
+    #[command(after_help = "Example:\n  ssbroker activator reload --config activator.toml")]
     Reload(daemon::ReloadArguments),
-    /// Write a configuration in the other format: EAService.config as activator.toml, or the reverse
+    /// Convert EAService.config to activator.toml, or the reverse
+    #[command(after_help = "Example:\n  ssbroker activator convert activator.toml > EAService.config")]
     Convert(convert::Arguments),
-    /// Have the activator start with the system: as a service of Windows, or by launchd of macOS
+    /// Manage the activator as a Windows service or a macOS launchd job
     #[command(subcommand)]
     Service(service::Command),
 }

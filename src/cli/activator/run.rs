@@ -15,7 +15,7 @@ pub(in crate::cli) struct Arguments {
     /// EAService.config or activator.toml
     #[arg(long, value_name = "FILE")]
     pub(super) config: PathBuf,
-    /// Warn of what the format does not know and pass over it, instead of refusing it
+    /// Warn about unknown settings and ignore them, instead of rejecting the file
     #[arg(long)]
     pub(super) lenient: bool,
     /// A service has no standard error: without a log file in the configuration it has one in its state folder.
@@ -60,7 +60,7 @@ fn log_settings(config: &Config, is_service: bool) -> Result<LogSettings, CliErr
         let folder = &config.state.dir;
         // Before the log makes it, with the rights of any folder.
         platform::make_passable_folder(folder).map_err(|error| {
-            CliError::usage(format!("cannot make the state folder {}", folder.display()))
+            CliError::usage(format!("cannot create the state folder {}", folder.display()))
                 .because(error)
                 .or_refused()
         })?;
@@ -79,7 +79,7 @@ fn reload_on_hangup(reload: ReloadHandle) -> Result<(), CliError> {
             let outcome = reload.reload().await;
             service_manager::reloaded();
             if outcome == Reloaded::Unchanged {
-                tracing::info!(target: "activator", "the configuration was read again and is the same");
+                tracing::info!(target: "activator", "the configuration was reloaded and is unchanged");
             }
         }
     });

@@ -16,15 +16,20 @@ const PASSWORD: &str = "SSBROKER_SERVICE_PASSWORD";
 
 #[derive(Debug, clap::Subcommand)]
 pub(in crate::cli) enum Command {
-    /// Register the activator, so that it starts with the system and again after a failure
+    /// Install the service, which starts with the system and restarts after a failure
+    #[command(after_help = "Example:\n  ssbroker activator service install --config activator.toml")]
     Install(InstallArguments),
-    /// Start it now, and wait until it works
+    /// Start the service and wait until it is running
+    #[command(after_help = "Example:\n  ssbroker activator service start")]
     Start(Named),
-    /// Stop it as Ctrl-C does, and wait for its end
+    /// Stop the service gracefully and wait until it has exited
+    #[command(after_help = "Example:\n  ssbroker activator service stop")]
     Stop(Named),
-    /// Say whether it runs: 0 if so, 1 if not
+    /// Show whether the service is running; exit with 0 if it is, 1 if not
+    #[command(after_help = "Example:\n  ssbroker activator service status")]
     Status(Named),
-    /// Stop it if it runs, and remove it; configuration and state stay
+    /// Stop and uninstall the service; the configuration and state are kept
+    #[command(after_help = "Example:\n  ssbroker activator service remove")]
     Remove(Named),
     /// What the service manager starts
     #[command(hide = true)]
@@ -50,8 +55,8 @@ pub(in crate::cli) struct RunArguments {
 pub(in crate::cli) struct InstallArguments {
     #[command(flatten)]
     begin: RunArguments,
-    /// Account to run as. A Windows account with a password of its own takes that from SSBROKER_SERVICE_PASSWORD, or
-    /// it is asked for. Without an account: NT SERVICE\NAME on Windows, root on macOS
+    /// Account to run as. The password of a Windows account is read from SSBROKER_SERVICE_PASSWORD or prompted
+    /// for [default: NT SERVICE\NAME on Windows, root on macOS]
     #[arg(long)]
     account: Option<String>,
 }
@@ -151,7 +156,7 @@ fn serve(arguments: RunArguments, environment: Environment) -> Result<ExitStatus
 fn name(text: &str) -> Result<String, String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     if text.is_empty() || text.len() > 80 || !text.chars().all(is_plain) {
-        return Err("it has 1 to 80 letters, digits, '-', '_' and '.'".to_owned());
+        return Err("use 1 to 80 letters, digits, '-', '_' and '.'".to_owned());
     }
     Ok(text.to_owned())
 }

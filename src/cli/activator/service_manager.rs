@@ -29,6 +29,6 @@ fn state(milestone: Milestone) -> ServiceState {
 
 fn tell(state: ServiceState) {
     if let Err(error) = platform::tell(state) {
-        tracing::warn!(target: "activator", "the service manager cannot be told: {error}");
+        tracing::warn!(target: "activator", "cannot notify the service manager: {error}");
     }
 }

@@ -41,7 +41,7 @@ pub(super) fn status(status: &Status) -> String {
 /// The runs, newest first.
 pub(super) fn history(runs: &[Run]) -> String {
     if runs.is_empty() {
-        return "no run is known".to_owned();
+        return "no runs are recorded".to_owned();
     }
     let mut rows =
         vec![["ended", "process", "took", "outcome", "last line on standard error"].map(str::to_owned)];
@@ -61,9 +61,9 @@ fn role(pair: &PairStatus) -> String {
     let PairStatus { role, since, active_on, error, .. } = pair;
     let error = error.as_ref().map(|error| format!(": {error}")).unwrap_or_default();
     match role {
-        PairRole::Active => format!("active one of the pair since {since}{error}\n"),
-        _ if active_on.is_empty() => format!("stands by since {since}{error}\n"),
-        _ => format!("stands by since {since}; the active one is on {active_on}{error}\n"),
+        PairRole::Active => format!("active since {since}{error}\n"),
+        _ if active_on.is_empty() => format!("standby since {since}{error}\n"),
+        _ => format!("standby since {since}; the active one is on {active_on}{error}\n"),
     }
 }
 

@@ -1,4 +1,4 @@
-//! What is pushed, and how: nine settings, those of the data push that Microsoft's Service Broker team published.
+//! Workload, and how: nine settings, those of the data push that Microsoft's Service Broker team published.
 
 use std::time::Duration;
 
@@ -9,31 +9,31 @@ use crate::activator::config::parse_duration;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, clap::Args)]
 #[command(next_help_heading = "What is pushed")]
 pub(super) struct Knobs {
-    /// Messages
+    /// Number of messages
     #[arg(long, value_name = "NUMBER", default_value_t = Self::default().messages, value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
     pub(super) messages: u64,
-    /// Bytes in each
+    /// Size of each message in bytes
     #[arg(long, value_name = "BYTES", default_value_t = Self::default().size, value_parser = clap::value_parser!(u32).range(8..=100_000_000))]
     pub(super) size: u32,
-    /// How long the target works on each
+    /// Time that the target spends on each message
     #[arg(long, value_name = "TIME", default_value = "0s", value_parser = parse_duration)]
     pub(super) work: Duration,
-    /// Send in so many goes, each of one transaction for each dialog
+    /// Send in this many rounds, each with one transaction per dialog
     #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) transactions: u64,
-    /// Pause between two goes
+    /// Pause between two rounds
     #[arg(long, value_name = "TIME", default_value = "0s", value_parser = parse_duration)]
     pub(super) pause: Duration,
-    /// Dialogs that the messages are spread over
+    /// Number of dialogs to spread the messages over
     #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) dialogs: u64,
-    /// Replace a dialog after so many messages; without it none is replaced
+    /// Replace a dialog after this many messages [default: never]
     #[arg(long, value_name = "MESSAGES", value_parser = clap::value_parser!(u64).range(1..))]
     pub(super) recycle: Option<u64>,
-    /// Readers on the target's queue
+    /// Number of readers on the target's queue
     #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..=1_000))]
     pub(super) readers: u32,
-    /// Most messages in one receive
+    /// Maximum number of messages per RECEIVE
     #[arg(long, value_name = "MESSAGES", default_value_t = Self::default().receive, value_parser = clap::value_parser!(u32).range(1..=100_000))]
     pub(super) receive: u32,
 }

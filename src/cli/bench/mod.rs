@@ -28,18 +28,18 @@ const PUSH_EXAMPLES: &str = "Examples:
   ssbroker bench push --messages 2000 --save one.json
   ssbroker bench push --messages 2000 --dialogs 2000 --against one.json
 
-Without a server it starts an embedded broker beside itself. On a server it makes its own objects in the database, named
-ssbroker_bench, and removes them.";
+Without a server it starts the emulator. On a server it creates objects named ssbroker_bench in the
+database, and removes them afterwards.";
 
 const PLOT_EXAMPLE: &str = "Example:
   ssbroker bench plot throughput.svg --messages 500 --dialogs 1,4 --receive 10,100";
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {
-    /// Push messages from one service to another and measure it
+    /// Send messages from one service to another and measure throughput and latency
     #[command(after_help = PUSH_EXAMPLES)]
     Push(PushArguments),
-    /// Draw throughput by the number of dialogs and of messages in a receive, as SVG
+    /// Plot throughput by number of dialogs and RECEIVE batch size, as SVG
     #[command(after_help = PLOT_EXAMPLE)]
     Plot(plot::PlotArguments),
 }
@@ -48,18 +48,18 @@ pub(super) enum Command {
 pub(super) struct PushArguments {
     #[command(flatten)]
     knobs: Knobs,
-    /// Do it so many times, and tell the median
+    /// Repeat this many times and report the median
     #[arg(long, value_name = "NUMBER", default_value_t = 1, value_parser = clap::value_parser!(u32).range(1..))]
     runs: u32,
-    /// Write the numbers to this file
+    /// Save the results to this file
     #[arg(long, value_name = "FILE")]
     save: Option<PathBuf>,
-    /// Compare with the numbers of this file
+    /// Compare with the results in this file
     #[arg(long, value_name = "FILE")]
     against: Option<PathBuf>,
     #[command(flatten)]
     input: InputArguments,
-    /// One JSON object
+    /// Print one JSON object
     #[arg(long)]
     json: bool,
     #[command(flatten)]

@@ -25,16 +25,16 @@ const MOST_READERS: u32 = 50;
 pub(in crate::cli) struct PlotArguments {
     /// SVG file to write
     file: PathBuf,
-    /// Numbers of dialogs; each has a reader of its own
+    /// Numbers of dialogs to measure; each dialog has its own reader
     #[arg(long = "dialogs", value_name = "NUMBERS", value_delimiter = ',', default_value = "1,2,5,10,20")]
     dialogs: Vec<u64>,
-    /// Numbers of messages in a receive
+    /// RECEIVE batch sizes to measure
     #[arg(long = "receive", value_name = "NUMBERS", value_delimiter = ',', default_value = "1,10,100,1000")]
     receive: Vec<u32>,
-    /// Messages of each run
+    /// Number of messages in each run
     #[arg(long, value_name = "NUMBER", default_value_t = 10_000, value_parser = clap::value_parser!(u64).range(1..))]
     messages: u64,
-    /// Bytes in each
+    /// Size of each message in bytes
     #[arg(long, value_name = "BYTES", default_value_t = 1_000, value_parser = clap::value_parser!(u32).range(8..))]
     size: u32,
     #[command(flatten)]

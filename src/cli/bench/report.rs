@@ -130,7 +130,7 @@ pub(super) fn write(report: &Report, file: &Path) -> Result<(), CliError> {
 
 pub(super) fn read(file: &Path, input: &InputArguments) -> Result<Report, CliError> {
     serde_json::from_str(&input.read(file, TEXT_LIMIT)?).map_err(|error| {
-        CliError::usage(format!("{} is not what --save writes", file.display())).because(error)
+        CliError::usage(format!("{} was not written by --save", file.display())).because(error)
     })
 }
 

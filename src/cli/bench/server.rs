@@ -58,7 +58,7 @@ impl Stage {
 }
 
 fn start_embedded() -> Result<(BrokerOptions, Embedded), CliError> {
-    let failed = || CliError::usage("cannot start an embedded broker beside this program");
+    let failed = || CliError::usage("cannot start the emulator process");
     let password = format!("Aa1-{}", Uuid::new_v4());
     let mut command = Command::new(own_program().map_err(|error| failed().because(error))?);
     command.args(["emulator", "--listen", "127.0.0.1:0", "--database", "bench"]);

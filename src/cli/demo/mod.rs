@@ -32,13 +32,13 @@ const LONGEST_WORK: Duration = Duration::from_secs(24 * 60 * 60);
 
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
-    /// Send the files below this folder (without `target` and `.git`; of a large one not all)
+    /// Send the files in this folder, except `target` and `.git`; a large folder is sent only in part
     #[arg(default_value = ".", conflicts_with = "messages")]
     path: PathBuf,
-    /// Send so many synthetic messages instead of files
+    /// Send this many synthetic messages instead of files
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u64).range(..=MOST_MESSAGES))]
     messages: Option<u64>,
-    /// Bytes of each synthetic message
+    /// Size of each synthetic message in bytes
     #[arg(long, value_name = "BYTES", default_value_t = 1024, requires = "messages",
         value_parser = clap::value_parser!(u64).range(..=LARGEST_MESSAGE))]
     size: u64,
@@ -48,13 +48,13 @@ pub(super) struct Arguments {
     /// Handlers started by the first notification
     #[arg(long, default_value_t = 1)]
     min: u32,
-    /// Most handlers alive at once
+    /// Maximum number of concurrent handlers
     #[arg(long, default_value_t = 4)]
     max: u32,
     /// Print one JSON object as the last line
     #[arg(long)]
     json: bool,
-    /// Leave the broker running afterwards and say how to connect
+    /// Keep the emulator running afterwards and print how to connect
     #[arg(long)]
     keep: bool,
 }
@@ -105,7 +105,7 @@ async fn source(arguments: &Arguments) -> Result<Source, CliError> {
     }
     let path = arguments.path.clone();
     let search = tokio::task::spawn_blocking(move || Source::files(&path));
-    search.await.map_err(|panic| CliError::not_well("looking for files died").because(panic))?
+    search.await.map_err(|panic| CliError::not_well("the search for files failed").because(panic))?
 }
 
 /// Sends everything and tells what came of it.

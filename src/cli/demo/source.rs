@@ -69,7 +69,7 @@ impl Item {
 fn read_file(path: &Path, most: u64) -> io::Result<Vec<u8>> {
     let file = platform::open_without_waiting(path)?;
     if !file.metadata()?.is_file() {
-        return Err(io::Error::other("it is no file any more"));
+        return Err(io::Error::other("it is no longer a file"));
     }
     let mut bytes = Vec::new();
     file.take(most + 1).read_to_end(&mut bytes)?;
@@ -138,7 +138,7 @@ impl Search {
         let mut ahead = vec![root.to_owned()];
         while let Some(path) = ahead.pop() {
             if self.entries >= self.limits.entries {
-                terminal::remark(format_args!("looked at {} entries; the rest is left out", self.entries));
+                terminal::remark(format_args!("scanned {} entries; the rest is left out", self.entries));
                 return;
             }
             self.entries += 1;
@@ -194,7 +194,7 @@ impl Search {
     fn tell(&mut self) {
         if self.told.elapsed() >= PACE {
             self.told = Instant::now();
-            terminal::remark(format_args!("looking for files: {} so far", self.source.items.len()));
+            terminal::remark(format_args!("scanning for files: {} so far", self.source.items.len()));
         }
     }
 
@@ -282,7 +282,7 @@ mod tests {
         let root = tempfile::tempdir().unwrap();
         let path = root.path().join("file");
         if make_pipe(&path) {
-            assert!(read_file(&path, 3).unwrap_err().to_string().contains("no file any more"));
+            assert!(read_file(&path, 3).unwrap_err().to_string().contains("no longer a file"));
             fs::remove_file(&path).unwrap();
         }
         fs::write(&path, b"123").unwrap();

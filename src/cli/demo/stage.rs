@@ -45,7 +45,7 @@ impl Stage {
     pub(super) async fn set(arguments: &Arguments) -> Result<Self, CliError> {
         let emulator = Emulator::start()
             .await
-            .map_err(|error| CliError::usage("cannot start the embedded broker").because(error))?;
+            .map_err(|error| CliError::usage("cannot start the emulator").because(error))?;
         let broker = create_database(&emulator).await?;
         let folder = StateFolder::create()?;
         let watched = Arc::new(Watched::default());
@@ -130,12 +130,12 @@ fn start_activator(
     watched: Arc<Watched>,
 ) -> Result<RunningActivator, CliError> {
     let program = std::env::current_exe()
-        .map_err(|error| CliError::usage("cannot find this program's own file").because(error))?;
+        .map_err(|error| CliError::usage("cannot find the path of this program").because(error))?;
     let text = configuration(arguments, emulator, folder, &program);
     let name = Path::new("demo.toml");
     let resolver: &dyn Resolver = &Environment::default();
     let loaded = config::parse(name, folder, text.as_bytes(), resolver)
-        .map_err(|error| CliError::usage("the demo's own configuration is refused").because(error))?;
+        .map_err(|error| CliError::usage("the demo's configuration is invalid").because(error))?;
     let (stop, stops) = mpsc::channel(1);
     let activator = Activator::new(loaded.config).observe(move |record| watched.see(record));
     Ok(RunningActivator { stop, task: tokio::spawn(activator.run(stops)) })

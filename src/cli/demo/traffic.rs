@@ -214,7 +214,7 @@ async fn wait_for_replies(shared: &Shared) {
     while shared.ledger().open() > 0 {
         if tokio::time::timeout(PATIENCE, progress.changed()).await.is_err() {
             terminal::remark(format_args!(
-                "no reply for {PATIENCE:?}; giving up on {}",
+                "no reply for {PATIENCE:?}; stopped waiting for {}",
                 shared.ledger().open()
             ));
             return;
@@ -278,7 +278,9 @@ fn check_reply(shared: &Shared, message: &Message) {
             shared.ledger().reply(&reply);
             shared.bar.inc(1);
         }
-        Ok(_) => shared.ledger().strange(format!("a message of type {} is no reply", message.message_type)),
+        Ok(_) => {
+            shared.ledger().strange(format!("a message of type {} is not a reply", message.message_type))
+        }
         Err(error) => shared.ledger().strange(format!("a reply is not readable: {error}")),
     }
 }

@@ -25,14 +25,13 @@ pub(super) struct Arguments {
     /// Write the server's certificate (PEM) to this file, for clients that check it
     #[arg(long, value_name = "FILE")]
     certificate: Option<PathBuf>,
-    /// Check the Kerberos tickets of Windows logins with this keytab; without it with that of KRB5_KTNAME
+    /// Keytab for checking the Kerberos tickets of Windows logins [default: KRB5_KTNAME]
     #[arg(long, value_name = "FILE")]
     keytab: Option<PathBuf>,
     /// Create this database
     #[arg(long, value_name = "NAME")]
     database: Option<String>,
-    /// Run this T-SQL script at the start, in that database (without one in master); more of them run in
-    /// their order
+    /// Run this T-SQL script at start-up, in --database or else in master; can be repeated
     #[arg(long, value_name = "FILE")]
     script: Vec<PathBuf>,
     /// Reject a request, or a value that T-SQL computes, that is larger than this; at most 2GiB

@@ -20,16 +20,16 @@ pub(in crate::cli) enum Command {
     /// List dead letters, the oldest first
     #[command(after_help = "Example:\n  ssbroker dlq list --queue dbo.OrderQueue --cause attempts")]
     List(ListArguments),
-    /// Show one with its body
+    /// Show a dead letter with its body
     #[command(after_help = "Examples:\n  ssbroker dlq show 1\n  ssbroker dlq show 1 --raw > body.txt")]
     Show(ShowArguments),
-    /// Give one another body
+    /// Replace the body of a dead letter
     #[command(after_help = "Example:\n  ssbroker dlq edit 1 '{\"id\": 8}' --encoding utf-8")]
     Edit(EditArguments),
     /// Deliver dead letters again to the consumers of their queue, or send them again with --from
     #[command(after_help = REQUEUE_EXAMPLES)]
     Requeue(RequeueArguments),
-    /// Remove those that are older than some time
+    /// Delete dead letters that are older than a given age
     #[command(after_help = "Example:\n  ssbroker dlq purge --older-than 30d --yes")]
     Purge(PurgeArguments),
 }
@@ -38,9 +38,10 @@ const REQUEUE_EXAMPLES: &str = "Examples:
   ssbroker dlq requeue 1
   ssbroker dlq requeue --all --queue dbo.OrderQueue --yes
 
-A requeued message is delivered again on its old conversation, with its attempts reset, to any worker, long worker,
-feed-mode handler or `ssbroker receive` on its queue. This needs only the dead-letter table. Without ssbroker.retries the
-message stays in `dlq list`, with the cause `requeued`, until a consumer takes it.
+A requeued message is delivered again on its old conversation, with its attempts reset, to any
+worker, long worker, feed-mode handler or `ssbroker receive` on its queue. This needs only the
+dead-letter table. Without ssbroker.retries the message stays in `dlq list`, with the cause
+`requeued`, until a consumer takes it.
 
 With --from it is sent again on a new dialog of that service.";
 
@@ -48,7 +49,7 @@ With --from it is sent again on a new dialog of that service.";
 pub(in crate::cli) struct ListArguments {
     #[command(flatten)]
     page: Page,
-    /// Only those with this cause, as `refused`
+    /// List only dead letters with this cause, such as `refused`
     #[arg(long, value_parser = cause)]
     cause: Option<DeadLetterCause>,
     #[command(flatten)]
@@ -57,9 +58,9 @@ pub(in crate::cli) struct ListArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ShowArguments {
-    /// Its number
+    /// Id of the dead letter
     id: i64,
-    /// Only the body, byte for byte; on a terminal its control characters are escaped
+    /// Print only the body, byte for byte; on a terminal, control characters are escaped
     #[arg(long, conflicts_with = "encoding")]
     raw: bool,
     #[command(flatten)]
@@ -70,7 +71,7 @@ pub(in crate::cli) struct ShowArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct EditArguments {
-    /// Its number
+    /// Id of the dead letter
     id: i64,
     /// The new body; `-` reads it from standard input
     #[arg(required_unless_present = "file")]
@@ -83,22 +84,22 @@ pub(in crate::cli) struct EditArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct RequeueArguments {
-    /// Their numbers
+    /// Ids, as the list shows them
     #[arg(required_unless_present = "all", conflicts_with = "all")]
     ids: Vec<i64>,
-    /// All, or all that --queue and --cause leave
+    /// Requeue all dead letters, or all that match --queue and --cause
     #[arg(long)]
     all: bool,
-    /// With --all: only those of this queue
+    /// With --all, select only dead letters of this queue
     #[arg(long, value_name = "QUEUE", requires = "all")]
     queue: Option<QueueName>,
-    /// With --all: only those with this cause
+    /// With --all, select only dead letters with this cause
     #[arg(long, requires = "all", value_parser = cause)]
     cause: Option<DeadLetterCause>,
-    /// Send them again, on new dialogs of this service
+    /// Send them again, on new dialogs from this service
     #[arg(long, value_name = "SERVICE")]
     from: Option<String>,
-    /// Do it; --all without this only says what would be done
+    /// Confirm --all, which is otherwise a dry run
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -107,13 +108,13 @@ pub(in crate::cli) struct RequeueArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct PurgeArguments {
-    /// Those that were parked longer ago than this, as 30d or 12h
+    /// Delete dead letters older than this, such as 30d or 12h
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     older_than: Duration,
-    /// Only those of this queue
+    /// Select only dead letters of this queue
     #[arg(long, value_name = "QUEUE")]
     queue: Option<QueueName>,
-    /// Do it; without this it only says what would be done
+    /// Confirm; without this option the command is a dry run
     #[arg(long)]
     yes: bool,
     #[command(flatten)]
@@ -123,9 +124,7 @@ pub(in crate::cli) struct PurgeArguments {
 /// A cause by the name it has in the table.
 fn cause(name: &str) -> Result<DeadLetterCause, &'static str> {
     match DeadLetterCause::read(name) {
-        DeadLetterCause::Other => {
-            Err("known are attempts, refused, retries, timed_out, expired and interrupted")
-        }
+        DeadLetterCause::Other => Err("use attempts, refused, retries, timed_out, expired or interrupted"),
         known => Ok(known),
     }
 }
@@ -250,14 +249,14 @@ async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<
         after = last.id;
         count += page.iter().filter(is_old).count();
     }
-    terminal::remark(format_args!("would remove {count}; --yes does it"));
+    terminal::remark(format_args!("would remove {count}; add --yes to confirm"));
     Ok(ExitStatus::Done)
 }
 
 /// Says what --yes would do.
 pub(super) fn would_do(verb: &str, count: usize) -> Result<ExitStatus, CliError> {
     let more = if count < PAGE as usize { "" } else { " or more" };
-    terminal::remark(format_args!("would {verb} {count}{more}; --yes does it"));
+    terminal::remark(format_args!("would {verb} {count}{more}; add --yes to confirm"));
     Ok(ExitStatus::Done)
 }
 

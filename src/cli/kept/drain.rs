@@ -16,7 +16,7 @@ const PAUSE: Duration = Duration::from_millis(200);
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  ssbroker drain --wait 30s && echo 'nothing is on its way'")]
 pub(in crate::cli) struct DrainArguments {
-    /// Give up after this time, as 30s or 5m; without it only look once
+    /// Wait at most this long, such as 30s or 5m; 0s checks once
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "0s")]
     wait: Duration,
     #[command(flatten)]
@@ -30,11 +30,11 @@ pub(in crate::cli) async fn drain(
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
     let until = Instant::now() + arguments.wait;
-    let bar = progress::counter("looks at what waits to be sent");
+    let bar = progress::counter("checking the transmission queue");
     loop {
         let held = broker.look_at(&["held"]).await?;
         if !held.server.is_owner {
-            let why = "only members of db_owner see what waits to be sent";
+            let why = "only members of db_owner can see the transmission queue";
             return Err(crate::client::Error::new(ErrorKind::PermissionDenied, why).into());
         }
         let Some(oldest) = held.held.iter().max_by_key(|it| it.seconds) else {

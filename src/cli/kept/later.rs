@@ -20,10 +20,10 @@ pub(in crate::cli) struct RetriesArguments {
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  ssbroker requests --json")]
 pub(in crate::cli) struct RequestsArguments {
-    /// At most so many, the oldest first
+    /// Maximum number of rows, oldest first
     #[arg(long, value_name = "NUMBER", default_value_t = 100)]
     max: u32,
-    /// One JSON object a line
+    /// Print one JSON object per line
     #[arg(long)]
     json: bool,
     #[command(flatten)]

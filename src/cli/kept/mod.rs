@@ -18,16 +18,16 @@ use crate::client::QueueName;
 /// Which part of a table is listed.
 #[derive(Debug, clap::Args)]
 struct Page {
-    /// Only messages of this queue
+    /// List only messages of this queue
     #[arg(long, value_name = "QUEUE")]
     queue: Option<QueueName>,
-    /// Only those after this number
+    /// List only rows after this id
     #[arg(long, value_name = "ID", default_value_t = 0)]
     after: i64,
-    /// At most so many
+    /// Maximum number of rows
     #[arg(long, value_name = "NUMBER", default_value_t = 100)]
     max: u32,
-    /// One JSON object a line
+    /// Print one JSON object per line
     #[arg(long)]
     json: bool,
 }

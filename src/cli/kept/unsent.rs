@@ -12,23 +12,23 @@ use crate::client::{DialogPool, Error, PoolOptions};
 
 #[derive(Debug, clap::Subcommand)]
 pub(in crate::cli) enum Command {
-    /// List them, the oldest first
+    /// List unsent messages, oldest first
     #[command(after_help = "Example:\n  ssbroker unsent list --json")]
     List(ListArguments),
-    /// Send them again, in their order; those that fail again return to the list
+    /// Send unsent messages again, in order; those that fail again return to the list
     #[command(after_help = "Examples:\n  ssbroker unsent resend 1\n  ssbroker unsent resend --all --yes")]
     Resend(ResendArguments),
 }
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ListArguments {
-    /// Only those after this number
+    /// List only rows after this id
     #[arg(long, value_name = "ID", default_value_t = 0)]
     after: i64,
-    /// At most so many
+    /// Maximum number of rows
     #[arg(long, value_name = "NUMBER", default_value_t = 100)]
     max: u32,
-    /// One JSON object a line
+    /// Print one JSON object per line
     #[arg(long)]
     json: bool,
     #[command(flatten)]
@@ -37,13 +37,13 @@ pub(in crate::cli) struct ListArguments {
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct ResendArguments {
-    /// Their numbers
+    /// Ids, as the list shows them
     #[arg(required_unless_present = "all", conflicts_with = "all")]
     ids: Vec<i64>,
-    /// All of them
+    /// Send all unsent messages
     #[arg(long)]
     all: bool,
-    /// Do it; --all without this only says what would be done
+    /// Confirm --all, which is otherwise a dry run
     #[arg(long)]
     yes: bool,
     #[command(flatten)]

@@ -23,7 +23,7 @@ pub(in crate::cli) async fn run(
 /// The note for rows that do not count all conversations.
 pub(super) fn shortened(rows: &[DialogRow]) -> Option<String> {
     let is_full = rows.iter().map(|row| row.count).sum::<i64>() >= i64::from(CONVERSATIONS);
-    is_full.then(|| format!("there are more: these are the first {CONVERSATIONS} conversations"))
+    is_full.then(|| format!("only the first {CONVERSATIONS} conversations are shown"))
 }
 
 fn cells(row: &DialogRow) -> [String; 7] {

@@ -25,7 +25,7 @@ use crate::client::inspect::snapshot::Snapshot;
 pub(super) struct Arguments {
     #[command(flatten)]
     server: ServerArguments,
-    /// One JSON object a line
+    /// Print one JSON object per line
     #[arg(long)]
     json: bool,
 }
@@ -47,7 +47,9 @@ pub(super) fn show<T: Serialize, const N: usize>(
     if is_json {
         for row in rows {
             let line = serde_json::to_string(row);
-            terminal::say(line.map_err(|error| CliError::usage("this is no JSON").because(error))?);
+            terminal::say(
+                line.map_err(|error| CliError::usage("cannot write the output as JSON").because(error))?,
+            );
         }
     } else if rows.is_empty() {
         terminal::remark(nothing);
@@ -57,7 +59,7 @@ pub(super) fn show<T: Serialize, const N: usize>(
     Ok(ExitStatus::Done)
 }
 
-/// A table that fits the width of a page.
+/// A table that is shortened to fit a terminal, and is complete in a pipe or a file.
 fn in_columns<T, const N: usize>(
     rows: &[T],
     heading: [&str; N],
@@ -65,7 +67,9 @@ fn in_columns<T, const N: usize>(
 ) -> String {
     let mut all = vec![heading.map(str::to_owned)];
     all.extend(rows.iter().map(cells));
-    narrow(&mut all);
+    if console::Term::stdout().is_term() {
+        narrow(&mut all);
+    }
     table(&all)
 }
 

@@ -25,7 +25,7 @@ pub(in crate::cli) async fn run(
 /// The note for rows that do not count all messages.
 pub(super) fn shortened(rows: &[OutboxRow]) -> Option<String> {
     let is_full = rows.iter().map(|row| row.messages).sum::<i64>() >= i64::from(HELD_MESSAGES);
-    is_full.then(|| format!("more messages wait: these are the first {HELD_MESSAGES}"))
+    is_full.then(|| format!("only the first {HELD_MESSAGES} waiting messages are shown"))
 }
 
 pub(super) const HEADING: [&str; 5] = ["from", "to", "messages", "oldest", "why"];

@@ -15,7 +15,7 @@ pub(in crate::cli) async fn run(
 ) -> Result<ExitStatus, CliError> {
     let seen = arguments.look(environment, PARTS).await?;
     remark_hidden(!seen.server.sees_server_state, "readers", "VIEW SERVER STATE");
-    show(arguments.json, &queues(&seen), HEADING, cells, "no queue that this login sees")
+    show(arguments.json, &queues(&seen), HEADING, cells, "no queue is visible to this login")
 }
 
 pub(super) const HEADING: [&str; 6] = ["queue", "receive", "messages", "oldest", "readers", "started by"];

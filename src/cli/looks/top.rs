@@ -23,10 +23,10 @@ const ROWS: usize = 12;
 pub(in crate::cli) struct Arguments {
     #[command(flatten)]
     look: super::Arguments,
-    /// Time between two looks
+    /// Refresh interval
     #[arg(long, value_name = "TIME", default_value = "2s", value_parser = parse_duration)]
     every: Duration,
-    /// Stop after so many looks; without it Ctrl-C does
+    /// Exit after this many refreshes [default: run until Ctrl-C]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..))]
     rounds: Option<u32>,
 }
@@ -106,7 +106,8 @@ fn json(seen: &Snapshot) -> Result<String, CliError> {
         kept: kept(seen).into_iter().collect(),
         waits: waits::waits(seen),
     };
-    serde_json::to_string(&round).map_err(|error| CliError::usage("this is no JSON").because(error))
+    serde_json::to_string(&round)
+        .map_err(|error| CliError::usage("cannot write the output as JSON").because(error))
 }
 
 /// The page: the longest queues with what came and went, dialogs by state, the oldest messages that wait, and

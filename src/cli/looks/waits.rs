@@ -28,13 +28,13 @@ pub(in crate::cli) async fn run(
 ) -> Result<ExitStatus, CliError> {
     let seen = arguments.look(environment, PARTS).await?;
     if !seen.server.sees_server_state {
-        return Err(CliError::refused("waits show only to logins with VIEW SERVER STATE"));
+        return Err(CliError::refused("viewing waits needs VIEW SERVER STATE"));
     }
     if let Some(unread) = seen.unread.first() {
-        return Err(CliError::not_well(format!("the server does not show its waits: {}", unread.reason)));
+        return Err(CliError::not_well(format!("cannot read the server's waits: {}", unread.reason)));
     }
     let heading = ["", "wait type", "count", "average", "waits for", "healthy"];
-    show(arguments.json, &waits(&seen), heading, cells, "the server lists no waits of its broker")
+    show(arguments.json, &waits(&seen), heading, cells, "the server reports no Service Broker waits")
 }
 
 pub(super) fn waits(seen: &Snapshot) -> Vec<WaitRow> {

@@ -23,8 +23,8 @@ pub(in crate::cli) struct BodyArguments {
     /// Read the body from this file
     #[arg(long, value_name = "FILE")]
     pub(super) file: Option<PathBuf>,
-    /// What the body is given as. Without it an argument is text, and a file or standard input is sent byte for
-    /// byte unless --code-page is given
+    /// Format of the body. By default an argument is text, and a file or stdin is sent byte for byte unless
+    /// --code-page is given
     #[arg(long = "as", value_name = "FORM")]
     form: Option<Form>,
     /// Encoding in which text and JSON are sent; utf-16 is what N'..' gives in T-SQL [default: utf-16]
@@ -32,7 +32,7 @@ pub(in crate::cli) struct BodyArguments {
     pub(super) encoding: Option<BodyEncoding>,
     #[command(flatten)]
     pub(super) input: InputArguments,
-    /// Deepest nesting of a JSON or XML body
+    /// Maximum nesting depth of a JSON or XML body
     #[arg(long, value_name = "LEVELS", default_value_t = 1_000)]
     max_depth: usize,
 }
@@ -42,15 +42,15 @@ pub(in crate::cli) struct BodyArguments {
 enum Form {
     /// Any text
     Text,
-    /// Text that has to be JSON
+    /// Text that must be valid JSON
     Json,
-    /// Text that has to be an XML document; it goes in the encoding it declares
+    /// Text that must be an XML document; it is sent in the encoding that it declares
     Xml,
     /// Bytes as hexadecimal digits, with or without 0x
     Hex,
     /// Bytes in base64
     Base64,
-    /// Bytes as they are
+    /// Raw bytes
     Bytes,
 }
 
@@ -60,7 +60,7 @@ impl BodyArguments {
     pub(in crate::cli) fn read(&self, argument: Option<&str>) -> Result<Body, CliError> {
         let body = match (argument, self.file.as_deref()) {
             (Some(_), Some(_)) => {
-                return Err(CliError::usage("a body comes as an argument or by --file, not both"));
+                return Err(CliError::usage("give the body as an argument or with --file, not both"));
             }
             (Some("-"), None) => self.read_file(Path::new("-"))?,
             (Some(text), None) => {
@@ -73,7 +73,7 @@ impl BodyArguments {
         };
         if body.len() > LONGEST {
             return Err(CliError::usage(format!(
-                "the body is longer than a message can be, {LONGEST} bytes"
+                "the body is larger than the message limit of {LONGEST} bytes"
             )));
         }
         Ok(body)

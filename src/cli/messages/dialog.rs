@@ -15,13 +15,13 @@ use crate::client::{
 /// What a new dialog is begun with.
 #[derive(Debug, clap::Args)]
 pub(super) struct DialogArguments {
-    /// Contract of the dialog; without it the one named DEFAULT
+    /// Contract of the dialog [default: DEFAULT]
     #[arg(long, value_name = "NAME")]
     contract: Option<String>,
     /// End the dialog with an error if it is still open after this time, as 30s or 2h
     #[arg(long, value_name = "TIME", value_parser = parse_duration)]
     lifetime: Option<Duration>,
-    /// Encrypt the dialog, which takes a master key in the database
+    /// Encrypt the dialog; this needs a database master key
     #[arg(long)]
     encrypted: bool,
 }

@@ -23,11 +23,11 @@ const EXAMPLES: &str = "Examples:
   ssbroker end --service //shop/web --state disconnected-inbound
   ssbroker end --service //shop/web --state disconnected-inbound --yes
 
-Ending a conversation deletes its unread messages. It also deletes those in the transmission queue if the
-conversation has failed or the peer has ended it, and with --error or --cleanup. The command then shows how many
-and needs --yes.
+Ending a conversation deletes its unread messages. It also deletes those in the transmission queue
+if the conversation has failed or the peer has ended it, and with --error or --cleanup. The command
+then shows how many, and needs --yes.
 
-Conversations that carry event notifications are never among those that a filter finds.";
+A filter never selects conversations that carry event notifications.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
@@ -36,22 +36,22 @@ pub(in crate::cli) struct EndArguments {
     #[arg(value_name = "GUID", required_unless_present_any = ["service", "to", "state"],
           conflicts_with_all = ["service", "to", "state"])]
     conversation: Option<ConversationHandle>,
-    /// All conversations of this service
+    /// End all conversations of this service
     #[arg(long, value_name = "NAME")]
     service: Option<String>,
-    /// All with this service on the other side
+    /// End all conversations with this remote service
     #[arg(long, value_name = "NAME")]
     to: Option<String>,
-    /// All in this state
+    /// End all conversations in this state
     #[arg(long, value_name = "STATE")]
     state: Option<State>,
-    /// Tell the other side that it failed, with this code (above 0) and --text
+    /// End with this error code (above 0) and --text
     #[arg(long, value_name = "CODE", requires = "text", value_parser = clap::value_parser!(i32).range(1..))]
     error: Option<i32>,
     /// Text of the error
     #[arg(long, value_name = "TEXT", requires = "error")]
     text: Option<String>,
-    /// Only remove our side and its messages, when the other side is gone for good
+    /// Remove our side and its messages without notifying the peer (WITH CLEANUP)
     #[arg(long, conflicts_with = "error")]
     cleanup: bool,
     /// Confirm; needed with a filter, with --cleanup, and whenever messages would be deleted
@@ -137,7 +137,9 @@ impl EndArguments {
         }
         let losses = self.count(broker, conversation).await?;
         if self.cleanup && !self.yes {
-            terminal::remark(format_args!("would remove {conversation} and delete {losses}; --yes does it"));
+            terminal::remark(format_args!(
+                "would remove {conversation} and delete {losses}; add --yes to confirm"
+            ));
             return Ok(ExitStatus::Done);
         }
         if !self.yes && state.is_none() {
@@ -179,7 +181,7 @@ impl EndArguments {
         let listed = u64::from(PAGE).min(found);
         let more = if found > listed { format!(" and {} more", found - listed) } else { String::new() };
         let deleted = if losses.is_nothing() { String::new() } else { format!(" and delete {losses}") };
-        terminal::remark(format_args!("would end these {listed}{more}{deleted}; --yes does it"));
+        terminal::remark(format_args!("would end these {listed}{more}{deleted}; add --yes to confirm"));
         Ok(ExitStatus::Done)
     }
 

@@ -30,10 +30,10 @@ const TAIL_EXAMPLES: &str = "Example:
 pub(in crate::cli) struct PeekArguments {
     /// Queue, with its schema if that is not dbo
     queue: QueueName,
-    /// At most so many messages
+    /// Maximum number of messages
     #[arg(long, value_name = "NUMBER", default_value_t = 10)]
     max: u32,
-    /// Only messages of this conversation
+    /// Select only messages of this conversation
     #[arg(long, value_name = "GUID")]
     conversation: Option<ConversationHandle>,
     #[command(flatten)]
@@ -47,7 +47,7 @@ pub(in crate::cli) struct PeekArguments {
 pub(in crate::cli) struct TailArguments {
     /// Queue, with its schema if that is not dbo
     queue: QueueName,
-    /// Begin with the messages that are there
+    /// Also show the messages that are already in the queue
     #[arg(long)]
     all: bool,
     #[command(flatten)]

@@ -31,27 +31,27 @@ const EXAMPLES: &str = "Examples:
   ssbroker receive dbo.OrderQueue --max 1
   ssbroker receive dbo.OrderQueue --wait 1s >> orders.jsonl
 
-A message is gone from the queue once its line is written, and read if a program reads it. When that program ends
-before, or on Ctrl-C, the rest goes back to the queue. Only a command that is killed (-9) may leave messages that come
-again, with the same conversation and sequence.
+A message leaves the queue once its line is written, or, in a pipe, once it is read. If the reading
+program exits early, or on Ctrl-C, the other messages return to the queue. Only a killed command
+(-9) can cause duplicates, which have the same conversation and sequence number.
 
-A conversation that the peer has ended, or that has failed, is ended here too once none of its messages is left.
+A conversation that has failed, or that the peer has ended, is ended once it has no messages left.
 
-Exit code 0 means that no more messages came, or that --max was reached. If the server is lost and not back within
-5 seconds, the exit code is 3.";
+Exit code 0 means that no more messages arrived, or that --max was reached. If the server stays
+unreachable for 5 seconds, the exit code is 3.";
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub(in crate::cli) struct ReceiveArguments {
     /// Queue, with its schema if that is not dbo
     queue: QueueName,
-    /// At most so many messages; without it all that come
+    /// Maximum number of messages [default: no limit]
     #[arg(long, value_name = "NUMBER")]
     max: Option<u64>,
-    /// End when none has come for this time, as 5s or 2m
+    /// Exit when no message has arrived for this long, such as 5s or 2m
     #[arg(long, value_name = "TIME", value_parser = parse_duration, default_value = "1s")]
     wait: Duration,
-    /// Only messages of this conversation
+    /// Select only messages of this conversation
     #[arg(long, value_name = "GUID")]
     conversation: Option<ConversationHandle>,
     #[command(flatten)]

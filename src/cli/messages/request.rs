@@ -31,15 +31,15 @@ const ENCODING_HELP: &str = "Encoding of the request and of the reply. With utf-
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES, mut_arg("encoding", |option| option.value_parser(any_encoding()).help(ENCODING_HELP)))]
 pub(in crate::cli) struct RequestArguments {
-    /// The service that asks; the reply comes to its queue
+    /// Service that sends the request; the reply arrives in its queue
     from: String,
-    /// The service that answers
+    /// Service that handles the request
     to: String,
     /// The body; `-` reads it from standard input
     body: Option<String>,
     #[command(flatten)]
     dialog: DialogArguments,
-    /// Message type of the question
+    /// Message type of the request
     #[arg(long = "type", value_name = "NAME", default_value = "DEFAULT")]
     message_type: String,
     #[command(flatten)]
@@ -186,9 +186,9 @@ impl Asked {
         self.end().await?;
         let wait = write_duration(wait);
         Ok(CliError::not_well(if status.reason.is_empty() {
-            format!("no reply within {wait}; the question may still be handled")
+            format!("no reply within {wait}; the request may still be handled")
         } else {
-            format!("no reply within {wait}, since the question is not delivered: {}", status.reason)
+            format!("no reply within {wait}, because the request has not been delivered: {}", status.reason)
         }))
     }
 }

@@ -16,8 +16,9 @@ const EXAMPLES: &str = r#"Examples:
   echo '{"type": "//shop/new"}' | ssbroker send --conversation $CONVERSATION --lines
   ssbroker send --conversation $CONVERSATION --type //shop/new --lines --file orders.jsonl
 
-With --lines, each line is {"body": BODY} or {"type": "NAME", "body": BODY}. BODY is a string, any JSON,
-{"base64": ".."} or {"hex": ".."}. The lines that `receive`, `peek` and `dlq show` print are accepted too.
+With --lines, each line is {"body": BODY} or {"type": "NAME", "body": BODY}. BODY is a string, any
+JSON, {"base64": ".."} or {"hex": ".."}. The lines that `receive`, `peek` and `dlq show` print are
+accepted too.
 
 The dialog stays open until both sides have ended it; `ssbroker end` ends ours."#;
 
@@ -27,10 +28,10 @@ The dialog stays open until both sides have ended it; `ssbroker end` ends ours."
     override_usage = "ssbroker send [OPTIONS] FROM TO [BODY]\n       ssbroker send [OPTIONS] --conversation GUID [BODY]"
 )]
 pub(in crate::cli) struct SendArguments {
-    /// The service that sends, the one that receives, and the body; `-` reads it from standard input
+    /// The sending service, the receiving service and the body; `-` reads the body from stdin
     #[arg(value_names = ["FROM", "TO", "BODY"], num_args = 0..=3)]
     words: Vec<String>,
-    /// Go on with this conversation in place of a new dialog
+    /// Send on this conversation instead of a new dialog
     #[arg(long, value_name = "GUID", conflicts_with_all = ["contract", "lifetime", "encrypted"])]
     conversation: Option<ConversationHandle>,
     #[command(flatten)]
@@ -103,10 +104,10 @@ fn read_words(
     match (conversation, words) {
         (Some(conversation), []) => Ok((Places::On(conversation), None)),
         (Some(conversation), [body]) => Ok((Places::On(conversation), Some(body))),
-        (Some(_), _) => Err("with --conversation the services are known: give the body alone"),
+        (Some(_), _) => Err("with --conversation, give only the body and no services"),
         (None, [from, to]) => Ok((Places::Between { from, to }, None)),
         (None, [from, to, body]) => Ok((Places::Between { from, to }, Some(body))),
-        (None, _) => Err("name the service that sends and the one that receives, or a --conversation"),
+        (None, _) => Err("give the sending and the receiving service, or --conversation"),
     }
 }
 

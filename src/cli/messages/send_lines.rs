@@ -83,7 +83,8 @@ impl Source {
                 Ok(None) => return Ok(None),
                 Err(error) => return Err(self.unreadable(reader.line(), error)),
             };
-            let invalid = |reason| CliError::usage(format!("line {} is no message: {reason}", reader.line()));
+            let invalid =
+                |reason| CliError::usage(format!("line {} is not a valid message: {reason}", reader.line()));
             if let Some(message) = parsed.map_err(invalid)? {
                 return Ok(Some(message));
             }

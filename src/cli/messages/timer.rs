@@ -17,7 +17,7 @@ pub(in crate::cli) struct TimerArguments {
     /// Handle of our side of the conversation
     #[arg(value_name = "GUID")]
     conversation: ConversationHandle,
-    /// When the DialogTimer message comes to our queue, from now, as 30s or 2h; in whole seconds
+    /// Delay until the DialogTimer message arrives in our queue, in whole seconds, such as 30s or 2h
     #[arg(value_name = "TIME", value_parser = parse_duration)]
     after: Duration,
     #[command(flatten)]

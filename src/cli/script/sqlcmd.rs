@@ -187,7 +187,7 @@ impl Reader<'_> {
                 return self.command(command, place, depth);
             }
             if words.starts_with("!!") {
-                return Err("!! would run a program, which is not done here".to_owned().into());
+                return Err("!! (run a program) is not supported".to_owned().into());
             }
         }
         let mut filled = self.filled(line)?;
@@ -287,7 +287,7 @@ impl Reader<'_> {
                 Ok(())
             }
             other => Err(format!(
-                "the command :{} is not offered; there are :setvar, :r and :on error exit or ignore",
+                "the command :{} is not supported; use :setvar, :r or :on error exit or ignore",
                 excerpt(other)
             )
             .into()),
@@ -449,7 +449,7 @@ fn unquoted(text: &str) -> Result<String, String> {
     let Some(inner) = text.strip_prefix('"') else {
         return match text.contains(char::is_whitespace) {
             false => Ok(text.to_owned()),
-            true => Err(format!("a value with blanks needs quotes: \"{}\"", excerpt(text))),
+            true => Err(format!("a value with spaces needs quotes: \"{}\"", excerpt(text))),
         };
     };
     let inner = inner.strip_suffix('"').ok_or_else(|| "the value has no closing quote".to_owned())?;

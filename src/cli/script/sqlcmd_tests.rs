@@ -83,7 +83,7 @@ fn errors_stop_a_script_unless_it_says_otherwise() {
 
 #[test]
 fn what_sqlcmd_can_and_this_cannot_is_refused_by_name() {
-    assert!(fault("SELECT 1\n:connect other").starts_with("a.sql:2: the command :connect is not offered"));
+    assert!(fault("SELECT 1\n:connect other").starts_with("a.sql:2: the command :connect is not supported"));
     assert!(fault("!! dir").contains("run a program"));
     assert!(fault(":on error retry").contains(":on takes"));
     assert!(fault("GO x").contains("not 'x'"));

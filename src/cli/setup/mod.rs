@@ -15,9 +15,11 @@ use super::exit::{CliError, ExitStatus};
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum Command {
-    /// Print a script that can run twice: for sqlcmd, for SSMS in SQLCMD mode, for `setup run`
+    /// Print an idempotent setup script for sqlcmd, SSMS in SQLCMD mode or `setup run`
+    #[command(after_help = "Example:\n  ssbroker setup print tables | ssbroker setup run -")]
     Print(Box<print::Arguments>),
     /// Run a script with GO, :setvar, :r and $(variables), as sqlcmd does
+    #[command(after_help = "Example:\n  ssbroker setup run --embedded shop.sql")]
     Run(Box<run::Arguments>),
 }
 

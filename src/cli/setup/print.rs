@@ -28,13 +28,13 @@ pub(in crate::cli) struct Arguments {
     topic: Topic,
     #[command(flatten)]
     topology: TopologyArguments,
-    /// Only the part for this side's server
+    /// Print only the part for this side's server
     #[arg(long, value_enum)]
     side: Option<SideName>,
-    /// The target need not know who sends: its service takes messages from everybody
+    /// Let the target service accept messages from anonymous senders
     #[arg(long)]
     anonymous: bool,
-    /// Name of this server among those that know its certificate
+    /// Name under which other servers know this server's certificate
     #[arg(long, value_name = "NAME", default_value = "Broker")]
     instance: String,
     /// The other server, by the name of its certificate or as a Windows account (DOMAIN\host$)
@@ -43,7 +43,7 @@ pub(in crate::cli) struct Arguments {
     /// Port of the endpoint
     #[arg(long, default_value_t = PORT, value_parser = clap::value_parser!(u16).range(1..))]
     port: u16,
-    /// Last day of certificates; without it they are valid for a year
+    /// Expiry date of the certificates [default: in one year]
     #[arg(long, value_name = "YYYY-MM-DD", value_parser = date)]
     expires: Option<String>,
 }

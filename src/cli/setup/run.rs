@@ -24,13 +24,13 @@ pub(in crate::cli) struct Arguments {
     server: ServerArguments,
     /// The script; - is standard input
     file: PathBuf,
-    /// Value for $(NAME) in the script; variables of the environment are there without it. Passwords come from
-    /// the environment only
+    /// Set $(NAME) in the script. Environment variables are available too, and are the only way to pass a
+    /// password
     #[arg(short = 'v', long = "variable", value_name = "NAME=VALUE", value_parser = assignment)]
     variables: Vec<(String, String)>,
     #[command(flatten)]
     input: InputArguments,
-    /// Run it on an embedded broker, in a new database; both are gone afterwards
+    /// Run the script in a temporary database on the emulator
     #[arg(long, conflicts_with_all = ["connection", "server", "database"])]
     embedded: bool,
 }
@@ -52,7 +52,7 @@ async fn connect(
     let (options, emulator) = if arguments.embedded {
         let emulator = Emulator::start()
             .await
-            .map_err(|error| CliError::usage("cannot start the embedded broker").because(error))?;
+            .map_err(|error| CliError::usage("cannot start the emulator").because(error))?;
         let master = Broker::connect(&emulator.connection_string("master")).await?;
         master.batch(&format!("CREATE DATABASE {DATABASE};")).await?;
         (emulator.connection_string(DATABASE).parse::<BrokerOptions>()?, Some(emulator))
@@ -67,7 +67,7 @@ fn assignment(text: &str) -> Result<(String, String), String> {
     let (name, value) = text.split_once('=').ok_or("write NAME=VALUE")?;
     let lower = name.to_lowercase();
     if SECRETS.iter().any(|secret| lower.contains(secret)) {
-        return Err(format!("a secret is never an argument: put it into the environment as {name}"));
+        return Err(format!("a secret cannot be passed as an argument: set the environment variable {name}"));
     }
     Ok((name.to_owned(), value.to_owned()))
 }

@@ -5,7 +5,7 @@ use super::topology::Topology;
 /// What to set up.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Topic {
-    /// Turn the broker on
+    /// Enable Service Broker
     Enable,
     /// Message types, contract, queues and services
     Objects,
@@ -13,11 +13,11 @@ pub(super) enum Topic {
     Tables,
     /// Notifications for an external activator
     Activation,
-    /// The rights of sender, receiver and activator, and no others
+    /// The minimum permissions for sender, receiver and activator
     Grants,
     /// Keys and certificates of a secured dialog; with --side only that side's, and its certificate is printed
     DialogSecurity,
-    /// For two servers: take the other side's certificate, bind it and let it send
+    /// For two servers: import the other side's certificate, bind it and allow it to send
     DialogTrust,
     /// Endpoint of this server, with a certificate that is printed
     TransportSecurity,
@@ -25,9 +25,9 @@ pub(super) enum Topic {
     TransportTrust,
     /// Routes between servers: one address, several for load balancing, a mirror for availability
     Routes,
-    /// Pass messages of both services on, on a server between them
+    /// Message forwarding on a server between the two services
     Forwarding,
-    /// Remove all that the other scripts made, but keys and logins
+    /// Remove everything that the other scripts created, except keys and logins
     Teardown,
 }
 

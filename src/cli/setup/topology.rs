@@ -76,36 +76,44 @@ pub(super) struct Activator {
 }
 
 #[derive(Clone, Debug, clap::Args)]
-#[command(next_help_heading = "Who talks to whom")]
+#[command(next_help_heading = "Services and queues")]
 pub(super) struct TopologyArguments {
-    /// File with the same names as a table each: [from], [to], [activator]; options come first
+    /// TOML file with these settings in the tables [from], [to] and [activator]; options override it
     #[arg(long, value_name = "FILE")]
     topology: Option<PathBuf>,
     /// Service that begins conversations
     #[arg(long, value_name = "SERVICE")]
     from: Option<String>,
-    #[arg(long, value_name = "QUEUE", help = "Its queue")]
+    #[arg(long, value_name = "QUEUE", help = "Queue of that service")]
     from_queue: Option<String>,
-    #[arg(long, value_name = "NAME", help = "Its database")]
+    #[arg(long, value_name = "NAME", help = "Database of that service")]
     from_database: Option<String>,
-    #[arg(long, value_name = "USER", help = "Database user that owns it and that its program works as")]
+    #[arg(
+        long,
+        value_name = "USER",
+        help = "Database user that owns the service and that its program connects as"
+    )]
     from_user: Option<String>,
-    #[arg(long, value_name = "LOGIN", help = "Login of that user")]
+    #[arg(long, value_name = "LOGIN", help = "Login of that database user")]
     from_login: Option<String>,
-    #[arg(long, value_name = "TCP://HOST:PORT", help = "Where other servers find it")]
+    #[arg(long, value_name = "TCP://HOST:PORT", help = "Service Broker endpoint of its server")]
     from_address: Option<String>,
-    /// Service that answers
+    /// Target service
     #[arg(long, value_name = "SERVICE")]
     to: Option<String>,
-    #[arg(long, value_name = "QUEUE", help = "Its queue")]
+    #[arg(long, value_name = "QUEUE", help = "Queue of that service")]
     to_queue: Option<String>,
-    #[arg(long, value_name = "NAME", help = "Its database")]
+    #[arg(long, value_name = "NAME", help = "Database of that service")]
     to_database: Option<String>,
-    #[arg(long, value_name = "USER", help = "Database user that owns it and that its program works as")]
+    #[arg(
+        long,
+        value_name = "USER",
+        help = "Database user that owns the service and that its program connects as"
+    )]
     to_user: Option<String>,
-    #[arg(long, value_name = "LOGIN", help = "Login of that user")]
+    #[arg(long, value_name = "LOGIN", help = "Login of that database user")]
     to_login: Option<String>,
-    #[arg(long, value_name = "TCP://HOST:PORT", help = "Where other servers find it")]
+    #[arg(long, value_name = "TCP://HOST:PORT", help = "Service Broker endpoint of its server")]
     to_address: Option<String>,
     /// Contract of the conversation
     #[arg(long, value_name = "NAME")]
@@ -226,12 +234,14 @@ impl Location {
                 address.get(6..).and_then(|it| it.rsplit_once(':')).map(|(_, port)| port.parse::<u16>());
             let starts = address.get(..6).is_some_and(|start| start.eq_ignore_ascii_case("tcp://"));
             if !starts || !matches!(port, Some(Ok(1..))) || address.chars().any(char::is_control) {
-                return Err(CliError::usage(format!("'{address}' is no address: write TCP://HOST:PORT")));
+                return Err(CliError::usage(format!(
+                    "'{address}' is not a valid address: write TCP://HOST:PORT"
+                )));
             }
         }
         match &self.broker {
             Some(broker) if uuid::Uuid::parse_str(broker).is_err() => Err(CliError::usage(format!(
-                "'{broker}' is no broker: SELECT service_broker_guid FROM sys.databases tells it"
+                "'{broker}' is not a broker instance: find it with SELECT service_broker_guid FROM sys.databases"
             ))),
             None if self.mirror.is_some() => {
                 Err(CliError::usage("a mirror needs the guid of its broker".to_owned()))
@@ -244,7 +254,9 @@ impl Location {
 /// A name that an identifier of the server can be.
 pub(super) fn check_name(name: &str) -> Result<(), CliError> {
     if name.is_empty() || name.encode_utf16().count() > LONGEST_NAME || name.chars().any(char::is_control) {
-        return Err(CliError::usage(format!("{name:?} is no name: it needs 1 to {LONGEST_NAME} characters")));
+        return Err(CliError::usage(format!(
+            "{name:?} is not a valid name: it needs 1 to {LONGEST_NAME} characters"
+        )));
     }
     Ok(())
 }

@@ -120,7 +120,7 @@ impl SessionPool {
             return Error::new(ErrorKind::Timeout, format!("no connection was made within {limit:?}"));
         }
         let text =
-            format!("all {most} connections of the pool stayed in use for {limit:?}: make the pool larger");
+            format!("all {most} connections of the pool stayed in use for {limit:?}: raise 'Max Pool Size'");
         Error::new(ErrorKind::PoolExhausted, text)
     }
 }
@@ -207,7 +207,7 @@ async fn connect_patiently(manager: &SessionManager) -> Result<Session> {
         let error = match manager.open().await {
             Ok(session) => {
                 if manager.note_error(None).is_some() {
-                    tracing::info!("connections can be made again");
+                    tracing::info!("connecting works again");
                 }
                 return Ok(session);
             }
@@ -221,7 +221,7 @@ async fn connect_patiently(manager: &SessionManager) -> Result<Session> {
         }
         // One line when the server goes away, whoever notices, and one when it is back.
         if manager.note_error(Some(error.clone())).is_none() {
-            tracing::warn!(%error, "connecting failed, trying again with growing pauses");
+            tracing::warn!(%error, "connecting failed; retrying with exponential backoff");
         }
         tokio::time::sleep(pause).await;
         attempt += 1;

@@ -38,7 +38,7 @@ pub(crate) async fn begin(
         run(session, scope, &statements::begin_dialog(spec)).await.map_err(|error| beginning(spec, error))?;
     let row = results
         .first_row()
-        .ok_or_else(|| Error::new(ErrorKind::Protocol, "BEGIN DIALOG answered no handle"))?;
+        .ok_or_else(|| Error::new(ErrorKind::Protocol, "BEGIN DIALOG returned no handle"))?;
     row.get("conversation_handle")
 }
 
@@ -317,7 +317,7 @@ fn split<'m, 'a>(messages: &'m [&'a OutgoingMessage]) -> Vec<&'m [&'a OutgoingMe
 pub(crate) fn check_error(code: i32, text: &str) -> Result<()> {
     if code < 1 {
         return Err(Error::config(format!(
-            "an error code must be above 0, not {code}: lower ones are the broker's own"
+            "an error code must be above 0, not {code}: lower codes are reserved for Service Broker"
         )));
     }
     let length = text.encode_utf16().count();

@@ -89,7 +89,7 @@ pub(crate) fn decode(count: usize, response: Response) -> Result<SendAnswer> {
         None if !concluded => {
             return Err(Error::new(
                 ErrorKind::Protocol,
-                "the server's answer to a batch of sends has no end",
+                "the server's response to a batch of sends is incomplete",
             ));
         }
         None => {}

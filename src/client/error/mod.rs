@@ -230,7 +230,7 @@ impl fmt::Display for Error {
             Some(code) => {
                 let advice =
                     self.advice().map_or("check whether it took effect before repeating it", Advice::text);
-                write!(f, "server error {}: {}; {advice}", code.number, code.meaning)
+                write!(f, "{} (server error {}); {advice}", code.meaning, code.number)
             }
             None => write!(f, "server error {}", server.number),
         }
@@ -292,13 +292,13 @@ mod tests {
             Error::from_server(ServerError::new(9617, "The queue is\r\noff.")).during("receiving from [q]");
         assert_eq!(
             error.to_string(),
-            "receiving from [q]: server error 9617: the queue is disabled; find the poison message, then \
-             switch the queue on again"
+            "receiving from [q]: the queue is disabled (server error 9617); find the poison message, then enable the queue"
         );
         assert_eq!(
             error.source().unwrap().to_string(),
-            "server error 9617 (class 16, state 1): The queue is off."
+            "The queue is off. (server error 9617, class 16, state 1)"
         );
+        assert_eq!(format!("{:#}", error.source().unwrap()), "The queue is off. (class 16, state 1)");
     }
 
     #[test]

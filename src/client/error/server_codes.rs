@@ -39,16 +39,16 @@ impl Advice {
     #[must_use]
     pub fn text(self) -> &'static str {
         match self {
-            Self::Retry => "try again after a pause",
-            Self::Reconnect => "connect again, to the listener's name",
+            Self::Retry => "try again after a delay",
+            Self::Reconnect => "reconnect through the listener",
             Self::ReplaceDialog => "end this dialog and begin a new one",
-            Self::StopQueue => "find the poison message, then switch the queue on again",
-            Self::FixGrant => "have the missing permission granted",
+            Self::StopQueue => "find the poison message, then enable the queue",
+            Self::FixGrant => "ask an administrator to grant the missing permission",
             Self::FixLogin => "check the name and password of the login, and that it is enabled",
             Self::FixSetup => "correct the database objects or settings",
             Self::FixCall => "correct the call",
             Self::RollBack => "roll the transaction back",
-            Self::GiveUp => "an administrator has to look at the server",
+            Self::GiveUp => "ask an administrator to check the server",
         }
     }
 }
@@ -124,20 +124,20 @@ catalogue! {
     LABEL_TWICE = 132, Statement, FixCall, "a label is set twice";
     LABEL_UNKNOWN = 133, Statement, FixCall, "GOTO names an unknown label";
     VARIABLE_TWICE = 134, Statement, FixCall, "a variable is declared twice";
-    BREAK_OUTSIDE_LOOP = 135, Statement, FixCall, "BREAK stands outside a loop";
-    CONTINUE_OUTSIDE_LOOP = 136, Statement, FixCall, "CONTINUE stands outside a loop";
+    BREAK_OUTSIDE_LOOP = 135, Statement, FixCall, "BREAK is used outside a loop";
+    CONTINUE_OUTSIDE_LOOP = 136, Statement, FixCall, "CONTINUE is used outside a loop";
     VARIABLE_NOT_DECLARED = 137, Statement, FixCall, "a variable is not declared";
     ASSIGNMENT_WITH_RETRIEVAL = 141, Statement, FixCall, "SELECT mixes assignment with retrieval";
-    AGGREGATE_MISPLACED_IN_GROUP = 144, Statement, FixCall, "an aggregate stands in a list of groups";
+    AGGREGATE_MISPLACED_IN_GROUP = 144, Statement, FixCall, "an aggregate is used in a list of groups";
     ORDER_BY_NOT_SELECTED = 145, Statement, FixCall,
         "ORDER BY names a column that SELECT DISTINCT does not select";
-    AGGREGATE_MISPLACED = 147, Statement, FixCall, "an aggregate stands where none may";
+    AGGREGATE_MISPLACED = 147, Statement, FixCall, "an aggregate is used where none may";
     WAITFOR_TIME_INVALID = 148, Statement, FixCall, "the time of WAITFOR is malformed";
-    USE_MISPLACED = 154, Statement, FixCall, "USE stands in a procedure";
+    USE_MISPLACED = 154, Statement, FixCall, "USE is used in a procedure";
     OPTION_UNKNOWN = 155, Statement, FixCall, "an option of a function is unknown";
     SYNTAX_ERROR_NEAR_KEYWORD = 156, Statement, FixCall, "syntax error near a keyword";
     ARGUMENT_COUNT = 174, Statement, FixCall, "a function has the wrong number of arguments";
-    RETURN_VALUE_MISPLACED = 178, Statement, FixCall, "RETURN with a value stands outside a procedure";
+    RETURN_VALUE_MISPLACED = 178, Statement, FixCall, "RETURN with a value is used outside a procedure";
     ARGUMENT_COUNT_RANGE = 189, Statement, FixCall, "a function has too few or too many arguments";
     FUNCTION_UNKNOWN = 195, Statement, FixCall, "a function is unknown";
     PARAMETER_MISSING = 201, Statement, FixCall, "a procedure was called without a parameter it needs";
@@ -169,7 +169,7 @@ catalogue! {
         "a recursive query has no UNION ALL before its recursive part";
     RECURSION_TWICE = 253, Statement, FixCall, "a recursive part names its query more than once";
     IMPLICIT_CONVERSION = 257, Statement, FixCall, "an implicit conversion is not allowed";
-    METHOD_ON_NO_XML = 258, Statement, FixCall, "a method is called on what is no xml";
+    METHOD_ON_NO_XML = 258, Statement, FixCall, "a method is called on something that is not xml";
     STATEMENT_PERMISSION_DENIED = 262, PermissionDenied, FixGrant, "permission denied in the database";
     NO_SOURCE_TABLE = 263, Statement, FixCall, "a query names no table";
     COLUMN_SET_TWICE = 264, Statement, FixCall, "a column is named twice";
@@ -209,7 +209,7 @@ catalogue! {
     XML_COLUMN_USE = 493, Statement, FixCall, "the column of an xml method is used in another way";
     TABLE_PARAMETER_WIDTH = 500, Statement, FixCall, "a table does not have the columns of its type";
     ESCAPE_CHARACTER = 506, Statement, FixCall, "the escape character of LIKE is not valid";
-    SUBQUERY_ROWS = 512, Statement, FixCall, "a subquery answered more than one row";
+    SUBQUERY_ROWS = 512, Statement, FixCall, "a subquery returned more than one row";
     NULL_NOT_ALLOWED = 515, Statement, FixCall, "a column does not take NULL";
     DATE_OVERFLOW = 517, Statement, FixCall, "a date moved out of its range";
     EXPLICIT_CONVERSION = 529, Statement, FixCall, "an explicit conversion does not exist";
@@ -256,7 +256,7 @@ catalogue! {
     EVENT_UNKNOWN = 1084, Statement, FixCall, "an event notification names an unknown event";
     TABLE_VARIABLE_UNKNOWN = 1087, Statement, FixCall, "a table variable is not declared";
     OBJECT_DENIED = 1088, PermissionDenied, FixGrant,
-        "a right on the object is missing (RECEIVE on a queue), or the object is";
+        "a permission on the object is missing (RECEIVE on a queue), or the object does not exist";
     EVENT_TWICE = 1095, Statement, FixCall, "an event notification names an event twice";
     EVENT_ELSEWHERE = 1098, Statement, FixCall,
         "the event cannot happen to what the event notification is on";
@@ -264,10 +264,10 @@ catalogue! {
     LOCKS_EXHAUSTED = 1204, Transient, Retry, "the server has no lock left";
     DEADLOCK_VICTIM = 1205, Transient, Retry, "the transaction was chosen as deadlock victim and rolled back";
     LOCK_TIMEOUT = 1222, Transient, Retry, "a lock was not granted in time";
-    APPLICATION_LOCK_NOT_HELD = 1223, Statement, FixCall, "an application lock is given up that is not held";
+    APPLICATION_LOCK_NOT_HELD = 1223, Statement, FixCall, "an application lock was released that is not held";
     APPLICATION_LOCK_MODE = 1228, Statement, FixCall, "an argument of an application lock is not valid";
     DUPLICATE_WHILE_INDEXING = 1505, Statement, FixSetup,
-        "rows with the same key stand against a unique index";
+        "duplicate keys prevent a unique index";
     TRACKING_OFF_IN_DATABASE = 1718, Statement, FixSetup,
         "a table can be tracked only when its database is: ALTER DATABASE .. SET CHANGE_TRACKING = ON";
     CONSTRAINT_NOT_CREATED = 1750, Statement, FixSetup,
@@ -276,23 +276,23 @@ catalogue! {
     FOREIGN_KEY_SET_NULL = 1761, Statement, FixSetup,
         "SET NULL of a foreign key needs columns that may be NULL";
     FOREIGN_KEY_OTHER_DATABASE = 1763, Statement, FixSetup, "a foreign key refers to another database";
-    FOREIGN_KEY_NO_TABLE = 1767, Statement, FixSetup, "a foreign key refers to what is no table";
+    FOREIGN_KEY_NO_TABLE = 1767, Statement, FixSetup, "a foreign key refers to something that is not a table";
     FOREIGN_KEY_OWN_COLUMN = 1769, Statement, FixSetup,
         "a foreign key names a column that its table does not have";
     FOREIGN_KEY_OTHER_COLUMN = 1770, Statement, FixSetup,
         "a foreign key refers to a column that is not there";
     FOREIGN_KEY_NO_PRIMARY_KEY = 1773, Statement, FixSetup,
         "a foreign key refers to a table without a primary key";
-    FOREIGN_KEY_NO_KEY = 1776, Statement, FixSetup, "a foreign key refers to columns that are no key";
+    FOREIGN_KEY_NO_KEY = 1776, Statement, FixSetup, "a foreign key refers to columns that are not a key";
     FOREIGN_KEY_TYPES = 1778, Statement, FixSetup,
         "a foreign key and the key it refers to have different types";
     TABLE_HAS_PRIMARY_KEY = 1779, Statement, FixSetup, "the table has a primary key already";
     COLUMN_HAS_DEFAULT = 1781, Statement, FixSetup, "the column has a default already";
     FOREIGN_KEY_CASCADES = 1785, Statement, FixSetup, "a foreign key would reach a table in several ways";
-    OBJECT_EXISTS_DATABASE = 1801, Statement, FixSetup, "the database exists already";
+    OBJECT_EXISTS_DATABASE = 1801, Statement, FixSetup, "the database already exists";
     COLUMN_UNKNOWN_IN_KEY = 1911, Statement, FixCall, "a key names an unknown column";
-    INDEX_EXISTS = 1913, Statement, FixSetup, "an index of that name exists already";
-    INDEX_ON_NO_TABLE = 1914, Statement, FixCall, "an index is asked for on what is no table";
+    INDEX_EXISTS = 1913, Statement, FixSetup, "an index of that name already exists";
+    INDEX_ON_NO_TABLE = 1914, Statement, FixCall, "an index is asked for on something that is not a table";
     FILEGROUP_UNKNOWN = 1921, Statement, FixSetup, "the filegroup is unknown";
     SETTINGS_FOR_WATCHED = 1934, Statement, FixCall, "SET options do not fit a table that is watched";
     ALTER_OF_OTHER_KIND = 2010, Statement, FixCall, "ALTER names an object of another kind";
@@ -300,7 +300,7 @@ catalogue! {
         "an event notification ON SERVER needs a user in msdb";
     TRIGGER_IN_OTHER_SCHEMA = 2103, Statement, FixCall, "a trigger belongs to the schema of its table";
     NOTIFICATION_DENIED = 2104, PermissionDenied, FixGrant,
-        "the right to create the event notification is missing";
+        "the permission to create the event notification is missing";
     TRIGGER_OF_OTHER_TABLE = 2110, Statement, FixCall, "the trigger is that of another table";
     INSTEAD_OF_TRIGGER_EXISTS = 2111, Statement, FixSetup,
         "the table has an INSTEAD OF trigger for that action already";
@@ -308,11 +308,11 @@ catalogue! {
         "events cannot go to a database without a broker";
     XQUERY_PREFIX_UNKNOWN = 2229, Statement, FixCall, "a prefix in a path is not declared";
     XQUERY_SINGLETON_NEEDED = 2389, Statement, FixCall, "a path may find several nodes where one is needed";
-    DUPLICATE_IN_INDEX = 2601, Statement, FixCall, "a unique index has such a row already";
-    DUPLICATE_KEY = 2627, Statement, FixCall, "a key has such a row already";
+    DUPLICATE_IN_INDEX = 2601, Statement, FixCall, "duplicate key in a unique index";
+    DUPLICATE_KEY = 2627, Statement, FixCall, "duplicate key in a primary key or unique constraint";
     VALUE_TRUNCATED = 2628, Statement, FixCall, "a value is too long for its column";
     COLUMN_NAMES_UNIQUE = 2705, Statement, FixSetup, "a table would have a column name twice";
-    OBJECT_EXISTS = 2714, Statement, FixSetup, "an object of that name exists already";
+    OBJECT_EXISTS = 2714, Statement, FixSetup, "an object of that name already exists";
     TYPE_UNKNOWN = 2715, Statement, FixCall, "a data type is unknown";
     TYPE_WITHOUT_LENGTH = 2716, Statement, FixCall, "a type takes no length";
     PRINT_TYPE = 2722, Statement, FixCall, "PRINT does not take a value of that type";
@@ -371,8 +371,8 @@ catalogue! {
          login has no user in it";
     DEFAULT_DATABASE_UNAVAILABLE = 4064, LoginFailed, Retry, "the login's default database cannot be opened";
     IDENTIFIER_UNBOUND = 4104, Statement, FixCall, "a qualified name is bound to nothing";
-    WINDOW_MISPLACED = 4108, Statement, FixCall, "a window function stands outside select list and ORDER BY";
-    WINDOW_NESTED = 4109, Statement, FixCall, "a window function stands inside another one or an aggregate";
+    WINDOW_MISPLACED = 4108, Statement, FixCall, "a window function is used outside select list and ORDER BY";
+    WINDOW_NESTED = 4109, Statement, FixCall, "a window function is used inside another one or an aggregate";
     WINDOW_WITHOUT_ORDER = 4112, Statement, FixCall, "a window function needs ORDER BY in its OVER clause";
     WINDOW_NOT_TAKEN = 4113, Statement, FixCall, "the function takes no OVER clause";
     TILE_COUNT_INVALID = 4116, Statement, FixCall, "NTILE needs a positive whole number";
@@ -389,13 +389,13 @@ catalogue! {
     VIEW_COLUMN_UNNAMED = 4511, Statement, FixCall, "a column of a view has no name";
     PERMISSION_NOT_FOR_OBJECT = 4606, Statement, FixCall, "objects of this kind do not have the permission";
     TRUNCATE_TARGET_UNKNOWN = 4701, Statement, FixSetup,
-        "the table to truncate is not found, or the right to is missing";
+        "the table to truncate is not found, or the permission is missing";
     TRUNCATE_OF_NO_TABLE = 4708, Statement, FixCall, "only a table can be truncated";
     TRUNCATE_REFERENCED = 4712, Statement, FixSetup, "a table that foreign keys refer to cannot be truncated";
     COLUMN_NEEDS_DEFAULT = 4901, Statement, FixSetup, "a new column has no value for the rows there are";
     ALTER_TARGET_UNKNOWN = 4902, Statement, FixSetup,
-        "the table to alter is not found, or the right to is missing";
-    ALTER_OF_NO_TABLE = 4909, Statement, FixCall, "ALTER TABLE names what is no table";
+        "the table to alter is not found, or the permission is missing";
+    ALTER_OF_NO_TABLE = 4909, Statement, FixCall, "ALTER TABLE names something that is not a table";
     CONSTRAINT_UNKNOWN = 4917, Statement, FixSetup, "a table has no such constraint";
     TRIGGER_NOT_ON_TABLE = 4920, Statement, FixCall, "the table has no trigger of that name";
     COLUMN_NOT_DROPPED = 4922, Statement, FixSetup,
@@ -428,7 +428,7 @@ catalogue! {
     PROCESS_UNKNOWN = 6106, Statement, FixCall, "KILL names no session";
     XQUERY_CHANGE_MALFORMED = 6305, Statement, FixCall, "the change of an xml value is malformed";
     XQUERY_SYNTAX = 6306, Statement, FixCall, "the XQuery expression is malformed";
-    XQUERY_ATTRIBUTE_MISPLACED = 6307, Statement, FixCall, "an attribute stands where no element takes it";
+    XQUERY_ATTRIBUTE_MISPLACED = 6307, Statement, FixCall, "an attribute is used where no element takes it";
     XQUERY_ATTRIBUTE_TWICE = 6308, Statement, FixCall, "an element would have an attribute twice";
     COLLECTION_UNKNOWN = 6314, Statement, FixSetup, "the XML schema collection does not exist";
     XQUERY_REPLACED_NODE = 6320, Statement, FixCall, "only one text or attribute can be given a new value";
@@ -444,13 +444,13 @@ catalogue! {
     FOR_XML_COLUMN_UNNAMED = 6809, Statement, FixCall, "a column of FOR XML has no name";
     FOR_XML_ATTRIBUTE_TWICE = 6810, Statement, FixCall, "two columns of FOR XML become one attribute";
     FOR_CLAUSE_MISPLACED = 6819, Statement, FixCall,
-        "FOR XML or FOR JSON stands where rows are stored or assigned";
+        "FOR XML or FOR JSON is used where rows are stored or assigned";
     FOR_XML_BINARY = 6829, Statement, FixCall, "FOR XML needs BINARY BASE64 for a binary column";
     FOR_XML_PREFIX_UNKNOWN = 6846, Statement, FixCall, "a name of FOR XML has a prefix that is not declared";
     FOR_XML_PATH_EMPTY_STEP = 6849, Statement, FixCall, "a path of FOR XML has an empty step";
     FOR_XML_NAME_INVALID = 6850, Statement, FixCall, "a name of FOR XML is none that xml allows";
     FOR_XML_ATTRIBUTE_LATE = 6852, Statement, FixCall, "an attribute of FOR XML follows content";
-    FOR_XML_TEXT_FROM_XML = 6853, Statement, FixCall, "an xml column stands where FOR XML wants text";
+    FOR_XML_TEXT_FROM_XML = 6853, Statement, FixCall, "an xml column is used where FOR XML wants text";
     FOR_XML_INSTRUCTION_UNNAMED = 6854, Statement, FixCall,
         "a processing instruction of FOR XML has no target";
     FOR_XML_ROOT_EMPTY = 6861, Statement, FixCall, "ROOT of FOR XML has an empty name";
@@ -463,7 +463,7 @@ catalogue! {
     IDENTITY_VALUE_UNLISTED = 8101, Statement, FixCall,
         "a value for an identity column needs the list of columns";
     IDENTITY_UPDATE = 8102, Statement, FixCall, "an identity column cannot be changed";
-    IDENTITY_INSERT_NO_TABLE = 8105, Statement, FixCall, "SET IDENTITY_INSERT names what is no table";
+    IDENTITY_INSERT_NO_TABLE = 8105, Statement, FixCall, "SET IDENTITY_INSERT names something that is not a table";
     IDENTITY_INSERT_NO_IDENTITY = 8106, Statement, FixCall,
         "SET IDENTITY_INSERT names a table without an identity column";
     PRIMARY_KEY_TWICE = 8110, Statement, FixCall, "a table has two primary keys";
@@ -476,7 +476,7 @@ catalogue! {
     COLUMN_NOT_GROUPED = 8120, Statement, FixCall, "a column is neither grouped nor aggregated";
     CASE_ALL_NULL = 8133, Statement, FixCall, "all results of a CASE are NULL";
     DIVISION_BY_ZERO = 8134, Statement, FixCall, "division by zero";
-    XML_MODIFY_MISPLACED = 8137, Statement, FixCall, "modify() stands where a value is expected";
+    XML_MODIFY_MISPLACED = 8137, Statement, FixCall, "modify() is used where a value is expected";
     FOREIGN_KEY_WIDTH = 8139, Statement, FixSetup,
         "a foreign key refers to another number of columns than it has";
     ARGUMENT_TWICE = 8143, Statement, FixCall, "an argument is given twice";
@@ -496,7 +496,7 @@ catalogue! {
     UNPIVOT_TYPES = 8167, Statement, FixCall, "UNPIVOT takes columns of one type only";
     INVALID_UNIQUEIDENTIFIER = 8169, Statement, FixCall, "a string is not a uniqueidentifier";
     UNIQUEIDENTIFIER_TRUNCATED = 8170, Statement, FixCall, "a text is too short for a uniqueidentifier";
-    XML_ARGUMENT_NOT_CONSTANT = 8172, Statement, FixCall, "an argument of an xml method is no text constant";
+    XML_ARGUMENT_NOT_CONSTANT = 8172, Statement, FixCall, "an argument of an xml method is not a text constant";
     QUERY_PARAMETER_MISSING = 8178, Statement, FixCall, "a query was run without a parameter it needs";
     PREPARED_HANDLE_UNKNOWN = 8179, Statement, FixCall, "a prepared handle is unknown";
     TRIGGER_TARGET_INVALID = 8197, Statement, FixCall, "a trigger needs a table or view";
@@ -592,10 +592,10 @@ catalogue! {
     LOW_MEMORY = 8651, Transient, Retry, "not enough memory for the query";
     MERGE_CHANGES_TWICE = 8672, Statement, FixCall, "MERGE would change one row twice";
     SHIFT_DISTANCE_NEGATIVE = 8730, Statement, FixCall, "LAG and LEAD take no negative distance";
-    ORDINAL_NOT_CONSTANT = 8748, Statement, FixCall, "the third argument of STRING_SPLIT is no constant";
+    ORDINAL_NOT_CONSTANT = 8748, Statement, FixCall, "the third argument of STRING_SPLIT is not a constant";
     LOG_FULL = 9002, Transient, Retry, "the transaction log is full";
     QUERY_WATCH_TIMEOUT = 9204, Statement, FixCall, "the time-out of a query notification is out of range";
-    QUERY_WATCH_DENIED = 9205, PermissionDenied, FixGrant, "the right to subscribe to query notifications is missing";
+    QUERY_WATCH_DENIED = 9205, PermissionDenied, FixGrant, "the permission to subscribe to query notifications is missing";
     QUERY_WATCH_UNKNOWN = 9206, Statement, FixCall, "there is no such query notification subscription";
     QUERY_WATCH_QUOTE = 9227, Statement, FixCall, "a quote is open in the options of a query notification";
     QUERY_WATCH_NO_NAME = 9228, Statement, FixCall, "an option of a query notification has no name";
@@ -611,7 +611,7 @@ catalogue! {
     XQUERY_TYPE_UNKNOWN = 9344, Statement, FixCall, "XQuery has no type for the SQL value";
     XML_PARSE_ERROR = 9400, Statement, FixCall, "the text is not well-formed xml";
     XML_ENCODING_SWITCH = 9402, Statement, FixCall, "the encoding of the xml cannot be switched";
-    XML_ILLEGAL_CHARACTER = 9420, Statement, FixCall, "an illegal character stands in the xml";
+    XML_ILLEGAL_CHARACTER = 9420, Statement, FixCall, "an illegal character is used in the xml";
     XML_VALUE_TYPE = 9500, Statement, FixCall, "value() cannot answer that type";
     XQUERY_VARIABLE_UNKNOWN = 9501, Statement, FixCall,
         "an XQuery expression names a variable that is not declared";
@@ -631,7 +631,7 @@ catalogue! {
     QUEUE_DISABLED = 9617, QueueDisabled, StopQueue, "the queue is disabled";
     OWN_QUEUE_DISABLED = 9618, QueueDisabled, StopQueue,
         "cannot send while the own queue, which retains messages, is disabled";
-    BINDING_EXISTS = 9619, Statement, FixSetup, "a remote service binding for this service exists already";
+    BINDING_EXISTS = 9619, Statement, FixSetup, "a remote service binding for this service already exists";
     ACTIVATION_OBJECT_IS_FUNCTION = 9620, Statement, FixSetup, "a function cannot be activated";
     TRANSPORT_PROCESSING_FAILED = 9621, Transient, Retry, "a message could not be processed in the transport";
     READERS_MISSING = 9648, Statement, FixSetup, "activation is on but MAX_QUEUE_READERS is zero";
@@ -689,7 +689,7 @@ catalogue! {
     TIME_ZONE_UNKNOWN = 9820, Statement, FixCall, "a time zone is unknown";
     TRANSLATE_LENGTHS = 9828, Statement, FixCall, "the arguments of TRANSLATE differ in length";
     TABLE_PARAMETER_CHANGED = 10700, Statement, FixCall, "a table-valued parameter is only read";
-    THROW_OUTSIDE_CATCH = 10704, Statement, FixCall, "THROW without arguments stands outside CATCH";
+    THROW_OUTSIDE_CATCH = 10704, Statement, FixCall, "THROW without arguments is used outside CATCH";
     VALUES_WIDTH = 10709, Statement, FixCall, "rows of VALUES differ in width";
     TOP_WITH_OFFSET = 10741, Statement, FixCall, "TOP and OFFSET exclude each other";
     WINDOW_FRAME_NOT_TAKEN = 10752, Statement, FixCall, "the function takes neither ROWS nor RANGE";
@@ -707,7 +707,7 @@ catalogue! {
     SEQUENCE_TYPE = 11_702, Statement, FixSetup, "a sequence needs a type of whole numbers";
     SEQUENCE_START = 11_703, Statement, FixSetup, "the start of a sequence is outside of its limits";
     SEQUENCE_LIMITS = 11_705, Statement, FixSetup, "the minimum of a sequence is not less than its maximum";
-    NOT_A_SEQUENCE = 11_726, Statement, FixSetup, "an object is no sequence";
+    NOT_A_SEQUENCE = 11_726, Statement, FixSetup, "an object is not a sequence";
     SEQUENCE_EXHAUSTED = 11_728, Statement, FixSetup, "a sequence is at its end";
     FOR_JSON_AUTO_WITHOUT_TABLE = 13600, Statement, FixCall, "FOR JSON AUTO needs a table";
     FOR_JSON_PROPERTY_TWICE = 13601, Statement, FixCall, "two columns of FOR JSON become one property";
@@ -726,8 +726,8 @@ catalogue! {
     RENAME_TARGET_FIXED = 15001, Statement, FixCall, "the object cannot be renamed";
     RENAME_NAME_MISSING = 15004, Statement, FixCall, "the new name is missing";
     RENAME_NAME_INVALID = 15006, Statement, FixCall, "the new name is not valid";
-    PRINCIPAL_EXISTS = 15023, Statement, FixSetup, "a user or role of that name exists already";
-    LOGIN_EXISTS = 15025, Statement, FixSetup, "a login of that name exists already";
+    PRINCIPAL_EXISTS = 15023, Statement, FixSetup, "a user or role of that name already exists";
+    LOGIN_EXISTS = 15025, Statement, FixSetup, "a login of that name already exists";
     LOGIN_HAS_USER = 15063, Statement, FixSetup, "the login has a user in the database already";
     OWNER_HAS_USER = 15110, Statement, FixSetup, "the new owner has a user in the database already";
     TRIGGER_NOT_FIRED_BY = 15125, Statement, FixCall, "the trigger is not fired by that action";
@@ -738,7 +738,7 @@ catalogue! {
     PRINCIPAL_FIXED = 15150, Statement, FixSetup, "a fixed principal cannot be changed";
     OBJECT_NOT_FOUND_OR_DENIED = 15151, ObjectMissing, FixSetup,
         "the object is not found, or the permission on it is missing";
-    TRIGGER_UNKNOWN = 15165, Statement, FixSetup, "the trigger is not found, or the right to is missing";
+    TRIGGER_UNKNOWN = 15165, Statement, FixSetup, "the trigger is not found, or the permission is missing";
     PROCEDURE_ARGUMENT_MISSING = 15174, Statement, FixCall, "an argument for the login is missing";
     REVERT_ELSEWHERE = 15199, Statement, FixCall, "the security context cannot be reverted in this database";
     CERTIFICATE_FILE_UNKNOWN = 15208, Statement, FixSetup,
@@ -749,7 +749,7 @@ catalogue! {
     CERTIFICATE_EXPIRED = 15214, Statement, FixSetup, "a notice: the certificate is expired";
     CERTIFICATE_NOT_YET_VALID = 15215, Statement, FixSetup, "a notice: the certificate is not yet valid";
     RENAME_TARGET_UNKNOWN = 15225, Statement, FixSetup,
-        "there is nothing of that name to rename, or the right to is missing";
+        "there is nothing of that name to rename, or the permission is missing";
     CERTIFICATE_EXISTS = 15232, Statement, FixSetup,
         "a certificate of that name exists, or the database has the certificate already";
     BACKUP_NOT_WRITTEN = 15240, Statement, FixSetup, "the file of the backup cannot be written";
@@ -758,8 +758,8 @@ catalogue! {
     RENAME_KIND_DIFFERS = 15248, Statement, FixCall, "there is nothing of that name and kind to rename";
     RENAME_KIND_UNKNOWN = 15249, Statement, FixCall, "the kind of what is to be renamed is unknown";
     RENAME_ELSEWHERE = 15250, Statement, FixCall, "only objects of the current database can be renamed";
-    SYMMETRIC_KEY_EXISTS = 15282, Statement, FixSetup, "a symmetric key of that name exists already";
-    CERTIFICATE_DATA_INVALID = 15297, Statement, FixCall, "the bytes are no certificate or private key";
+    SYMMETRIC_KEY_EXISTS = 15282, Statement, FixSetup, "a symmetric key of that name already exists";
+    CERTIFICATE_DATA_INVALID = 15297, Statement, FixCall, "the bytes are not a certificate or private key";
     KEY_PASSWORD_WRONG = 15313, Statement, FixCall, "the password does not open the key";
     KEY_NOT_OPEN = 15315, Statement, FixCall, "the key is not open";
     BACKUP_UNKNOWN = 15317, Statement, FixSetup, "the file of the backup does not exist";
@@ -800,12 +800,12 @@ catalogue! {
     CURSOR_NOT_OPEN = 16917, Statement, FixCall, "a cursor is not open";
     CURSOR_VARIABLES = 16924, Statement, FixCall, "FETCH has the wrong number of variables";
     CURSOR_READ_ONLY = 16_929, Statement, FixCall, "a cursor is read only";
-    CURSOR_AT_NO_ROW = 16_931, Statement, FixCall, "a cursor stands at no row";
+    CURSOR_AT_NO_ROW = 16_931, Statement, FixCall, "a cursor is not positioned on a row";
     CURSOR_COLUMN_NOT_LISTED = 16_932, Statement, FixCall,
         "a column is not in the FOR UPDATE OF list of the cursor";
     CURSOR_OTHER_TABLE = 16_933, Statement, FixCall, "a cursor is not over the table that is changed";
-    CURSOR_VARIABLE_EXPECTED = 16_948, Statement, FixCall, "a variable is no cursor variable";
-    CURSOR_VARIABLE_MISPLACED = 16_949, Statement, FixCall, "a cursor variable stands where a value belongs";
+    CURSOR_VARIABLE_EXPECTED = 16_948, Statement, FixCall, "a variable is not a cursor variable";
+    CURSOR_VARIABLE_MISPLACED = 16_949, Statement, FixCall, "a cursor variable is used where a value belongs";
     CURSOR_VARIABLE_EMPTY = 16_950, Statement, FixCall, "a cursor variable has no cursor";
     SERVER_SHUTDOWN = 17142, ConnectionLost, Retry, "the server is paused or shutting down";
     SERVER_NOT_READY = 17187, LoginFailed, Retry, "the server is not ready to accept connections";
@@ -820,19 +820,19 @@ catalogue! {
     LOGIN_LOCKED = 18486, LoginFailed, FixLogin, "the login is locked out";
     LOGIN_PASSWORD_EXPIRED = 18487, LoginFailed, FixLogin, "the password has expired";
     LOGIN_PASSWORD_MUST_CHANGE = 18488, LoginFailed, FixLogin, "the password must be changed";
-    COLUMN_MASK_INVALID = 22101, Statement, FixCall, "the bytes are no list of changed columns";
+    COLUMN_MASK_INVALID = 22101, Statement, FixCall, "the bytes are not a list of changed columns";
     CHANGES_KEY_VALUES = 22103, Statement, FixCall, "CHANGETABLE has another number of values than of columns";
     CHANGES_UNNAMED = 22104, Statement, FixCall, "CHANGETABLE needs an alias";
     CHANGES_NOT_TRACKED = 22105, Statement, FixSetup,
         "CHANGETABLE names a table whose changes are not tracked";
-    CHANGES_OF_NO_TABLE = 22107, Statement, FixCall, "CHANGETABLE names what is no user table";
+    CHANGES_OF_NO_TABLE = 22107, Statement, FixCall, "CHANGETABLE names something that is not a user table";
     CHANGE_CONTEXT_INVALID = 22109, Statement, FixCall,
         "the context of a change is binary, of at most 128 bytes";
     CHANGES_KEY_INCOMPLETE = 22110, Statement, FixCall, "CHANGETABLE names not all columns of the primary key";
     CHANGES_COLUMN_NOT_IN_KEY = 22111, Statement, FixCall,
         "CHANGETABLE names a column that is not in the primary key";
     TRACKING_BESIDE_OPTIONS = 22114, Statement, FixCall,
-        "CHANGE_TRACKING stands beside other options of ALTER DATABASE";
+        "CHANGE_TRACKING is used beside other options of ALTER DATABASE";
     TABLES_STILL_TRACKED = 22115, Statement, FixSetup,
         "change tracking of the database ends after that of its tables";
     ACTION_NOT_ALLOWED_IN_STATE = 28004, DialogOver, ReplaceDialog,
@@ -874,14 +874,14 @@ catalogue! {
     PRIORITY_LEVEL_OUT_OF_RANGE = 33302, Statement, FixCall,
         "the level of a broker priority is not from 1 to 10";
     PRIORITY_EXISTS = 33303, Statement, FixSetup,
-        "a broker priority of that name, or for the same conversations, exists already";
+        "a broker priority of that name, or for the same conversations, already exists";
     THROW_NUMBER = 35100, Statement, FixCall, "the number of THROW is too low";
     SERVICE_IN_TRANSITION = 40020, Transient, Retry, "the database is moving, and its transactions are ended";
     SERVICE_ERROR_CONNECTING = 40143, Transient, Retry, "the service met an error while connecting";
     SERVICE_RECONFIGURING = 40166, Transient, Retry, "the service is being reconfigured";
     SERVICE_ERROR_PROCESSING = 40197, Transient, Retry, "the service met an error and may be failing over";
     SERVICE_BUSY = 40501, Transient, Retry, "the service is busy";
-    UNSUPPORTED = 40510, Unsupported, FixCall, "the embedded broker does not support this construct";
+    UNSUPPORTED = 40510, Unsupported, FixCall, "the emulator does not support this construct";
     SERVICE_ERROR_REQUEST = 40540, Transient, Retry, "the service met an error in processing the request";
     DATABASE_STARTING = 40613, Transient, Retry, "the database is not available at the moment";
     BINDING_UNSUPPORTED = 41906, Unsupported, FixSetup,

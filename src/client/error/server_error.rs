@@ -49,16 +49,21 @@ impl ServerError {
     }
 }
 
+/// The alternate form, `{:#}`, omits the number, for use after an [`Error`](super::Error) that has shown it.
 impl fmt::Display for ServerError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "server error {} (class {}, state {}", self.number, self.class, self.state)?;
+        write!(f, "{} (", one_line(&self.message))?;
+        if !f.alternate() {
+            write!(f, "server error {}, ", self.number)?;
+        }
+        write!(f, "class {}, state {}", self.class, self.state)?;
         if !self.procedure.is_empty() {
             write!(f, ", procedure {}", self.procedure)?;
         }
         if self.line > 0 {
             write!(f, ", line {}", self.line)?;
         }
-        write!(f, "): {}", one_line(&self.message))
+        f.write_str(")")
     }
 }
 

@@ -59,5 +59,5 @@ pub(super) fn has(row: &Row, column: &'static str) -> Result<bool> {
 }
 
 pub(super) fn no_answer() -> Error {
-    Error::new(ErrorKind::Protocol, "the server answers a question about rights with no row")
+    Error::new(ErrorKind::Protocol, "the server returned no row for a permission query")
 }

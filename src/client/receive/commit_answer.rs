@@ -34,10 +34,10 @@ pub(super) fn committed(results: &Results) -> Result<()> {
     })?;
     match row.get::<i32>("open_transactions")? {
         0 => Ok(()),
-        -1 => Err(Error::new(ErrorKind::TransactionDoomed, "the transaction cannot be committed any more")),
+        -1 => Err(Error::new(ErrorKind::TransactionDoomed, "the transaction can no longer be committed")),
         open => Err(Error::new(
             ErrorKind::TransactionDoomed,
-            format!("a handler left {open} transactions open; what it did is rolled back"),
+            format!("a handler left {open} transactions open; its work is rolled back"),
         )),
     }
 }

@@ -159,8 +159,8 @@ fn may_come_back(error: &Error) -> bool {
 
 fn changed(before: &BrokerInstance, after: &BrokerInstance) -> Error {
     let text = format!(
-        "another broker answers: {} in database {} instead of {} in {}; conversations of the old one are not \
-         known to it",
+        "the server has a different broker instance: {} in database {} instead of {} in {}; it does not know the \
+         earlier conversations",
         after.id, after.database, before.id, before.database
     );
     Error::new(ErrorKind::BrokerChanged, text)

@@ -300,7 +300,7 @@ impl ReceiverTask {
             Err(error) => {
                 tracing::debug!(
                     queue = self.connection.queue(), %error,
-                    "the next messages could not be taken yet"
+                    "the next messages could not be received yet"
                 );
                 self.leave(&error).await;
                 Received::default()
@@ -322,7 +322,7 @@ impl ReceiverTask {
     async fn not_committed<T>(&mut self, error: Error) -> Result<T> {
         telemetry::batch_decided(self.connection.queue(), BatchOutcome::Failed);
         self.leave(&error).await;
-        Err(error.during(format_args!("committing what {} gave", self.connection.queue())))
+        Err(error.during(format_args!("committing a batch from {}", self.connection.queue())))
     }
 
     async fn give_back(&mut self) {
@@ -343,7 +343,7 @@ impl ReceiverTask {
         } else if error.server_number() != Some(server_codes::NO_TRANSACTION_TO_ROLL_BACK) {
             // Otherwise the server has rolled back already, as for a queue that is switched off.
             let queue = self.connection.queue();
-            tracing::warn!(queue, %error, "messages cannot be given back in order; rolling back");
+            tracing::warn!(queue, %error, "cannot return the messages to the queue through a savepoint; rolling back");
             self.roll_back().await;
         }
         BatchOutcome::RolledBack
@@ -360,8 +360,8 @@ impl ReceiverTask {
 fn warn_of_long_batch(queue: &str) {
     tracing::warn!(
         queue,
-        "a batch has been out for {LONG_OUT:?}: its transaction is open and its conversation group locked; \
-         handlers that need longer belong in a long worker"
+        "a batch has been in flight for {LONG_OUT:?}: its transaction is open and its conversation group is \
+         locked; use a long worker for slow handlers"
     );
 }
 

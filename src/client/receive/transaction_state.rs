@@ -35,7 +35,7 @@ impl TransactionState {
         work: impl for<'s> FnOnce(&'s mut Session) -> Work<'s, Result<T>>,
     ) -> Result<T> {
         if self.is_over() && session.is_clean() {
-            let text = "the server has ended the transaction of this batch after an error; give it back";
+            let text = "the server has ended the transaction of this batch after an error; call `give_back`";
             return Err(Error::new(ErrorKind::TransactionDoomed, text));
         }
         session.take_refused();

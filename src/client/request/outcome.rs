@@ -45,7 +45,7 @@ pub(super) fn is_reply(until: &Until, message_type: &str, body: &Body) -> bool {
     catch_unwind(AssertUnwindSafe(|| until(message_type, body))).unwrap_or_else(|_panic| {
         tracing::error!(
             message_type,
-            "the predicate of a request panicked; its message is taken for the reply"
+            "the predicate of a request panicked; its message is treated as the reply"
         );
         true
     })

@@ -165,7 +165,7 @@ impl PendingReply {
         }
         Err(Error::new(
             ErrorKind::NoReply,
-            "the conversation is over or not visible to this login: nobody can wait for its reply any more",
+            "the conversation has ended or is not visible to this login, so its reply can no longer be awaited",
         ))
     }
 

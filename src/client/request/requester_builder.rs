@@ -160,7 +160,7 @@ impl<H> fmt::Debug for RequesterBuilder<H> {
 fn needed_tables(poison: PoisonPolicy) -> Result<&'static [&'static str]> {
     if poison.has_ledger() || poison.retries().is_some() {
         return Err(Error::config(
-            "the poison policy of a requester has neither a ledger nor later attempts",
+            "the poison policy of a requester cannot use `with_ledger` or `with_retries`",
         ));
     }
     Ok(match poison.action() {

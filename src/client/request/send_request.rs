@@ -235,9 +235,9 @@ async fn transmit(
     let results = answer.map_err(|error| {
         error.into_commit_outcome().during(format_args!("sending a request to {}", spec.to))
     })?;
-    let row = results
-        .first_row()
-        .ok_or_else(|| Error::new(ErrorKind::Protocol, "the server answered a request with no handle"))?;
+    let row = results.first_row().ok_or_else(|| {
+        Error::new(ErrorKind::Protocol, "the server returned no conversation handle for a request")
+    })?;
     row.get("conversation_handle")
 }
 

@@ -320,7 +320,7 @@ impl State {
         if self.kept.len() == MOST_KEPT
             && let Some((lost, _)) = self.kept.pop_front()
         {
-            tracing::error!(conversation = %lost, "a reply that nobody took is dropped to make room");
+            tracing::error!(conversation = %lost, "an uncollected reply was dropped because too many are waiting");
         }
         self.kept.push_back((conversation, outcome));
     }

@@ -104,7 +104,7 @@ impl DialogPool {
         }
         Err(Error::new(
             ErrorKind::Transient,
-            "the dialogs for delayed messages are over as soon as they are begun",
+            "the dialogs for delayed messages fail as soon as they are begun",
         ))
     }
 
@@ -189,7 +189,7 @@ impl DialogPool {
                 if session.is_clean() {
                     session.rollback_if_open().await?;
                 }
-                return Err(error.during("keeping a message in ssbroker.delayed_messages"));
+                return Err(error.during("storing a message in ssbroker.delayed_messages"));
             }
         }
         session.commit().await
@@ -287,7 +287,7 @@ async fn note_unsent(session: &mut Session, spec: &DialogSpec, kept: &Kept, erro
     let reason = error.to_string();
     let note = statements::note_unsent(spec, None, &kept.message, code, &reason);
     let noted = session.execute(&note).await;
-    noted.map(drop).map_err(|error| error.during("noting a refused message in ssbroker.unsent"))
+    noted.map(drop).map_err(|error| error.during("storing a rejected message in ssbroker.unsent"))
 }
 
 async fn delete(session: &mut Session, done: &[Kept]) -> Result<()> {

@@ -88,8 +88,7 @@ pub(crate) async fn count_pending(session: &mut Session, dialogs: &[Conversation
         pending += known.ok_or_else(|| {
             Error::new(
                 ErrorKind::PendingUnknown,
-                "only members of db_owner, or whoever may run ssbroker.count_pending of sql/07-sending.sql, \
-                 see what is pending",
+                "seeing pending messages needs db_owner, or EXECUTE on ssbroker.count_pending (sql/07-sending.sql)",
             )
         })?;
     }

@@ -147,7 +147,7 @@ impl DialogPool {
         }
         Err(Error::new(
             ErrorKind::Transient,
-            "the dialogs for an unsent message are over as soon as they are begun",
+            "the dialogs for an unsent message fail as soon as they are begun",
         ))
     }
 }

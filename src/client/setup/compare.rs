@@ -252,8 +252,8 @@ fn usage_problems(declared: &BTreeMap<&str, SentBy>, found: &BTreeMap<&str, Sent
 fn queue_problems(settings: &QueueSettings, found: &QueueFound) -> Vec<&'static str> {
     let mut problems = Vec::new();
     match (settings.status, found.is_receive_enabled) {
-        (QueueStatus::On, false) => problems.push("it is switched off"),
-        (QueueStatus::Off, true) => problems.push("it is switched on"),
+        (QueueStatus::On, false) => problems.push("it is disabled"),
+        (QueueStatus::Off, true) => problems.push("it is enabled"),
         _ => {}
     }
     match (settings.retention, found.is_retention_enabled) {

@@ -110,10 +110,10 @@ async fn begin_locked(session: &mut Session) -> Result<()> {
         Ok(results) => match results.first_row().map(|row| row.get::<i32>("outcome")).transpose()? {
             Some(0 | 1) => Ok(()),
             Some(-1 | -3) => {
-                Err(Error::new(ErrorKind::Transient, "another program is setting up; try again"))
+                Err(Error::new(ErrorKind::Transient, "another program is creating the objects; try again"))
             }
             other => {
-                Err(Error::new(ErrorKind::Statement, format!("the application lock was refused: {other:?}")))
+                Err(Error::new(ErrorKind::Statement, format!("the application lock was denied: {other:?}")))
             }
         },
         Err(error) => Err(error.during("taking the application lock of set-up")),

@@ -114,7 +114,7 @@ fn every_difference_is_named_with_the_statement_that_mends_it() {
             "database: its broker is not enabled: messages wait in the transmission queue",
             "message type //t/ask: its validation is NONE, not WELL_FORMED_XML",
             "contract //t/contract: //t/answer is sent by ANY, not TARGET, it also has //t/more",
-            "queue [Ask]: it is switched off",
+            "queue [Ask]: it is disabled",
             "queue [s].[Answer]: retention is off",
             "service //t/target: its queue is [dbo].[Ask], not [Ask]",
             "service //t/target: it does not accept //t/contract, it also accepts //t/other",
@@ -140,7 +140,7 @@ fn case_c003_a_name_that_differs_only_in_case_is_missing_and_the_other_one_is_na
     assert_eq!(verification.missing()[0].problem, "it does not exist; //T/Target does, but differs in case");
     let error = verification.into_result().unwrap_err();
     assert_eq!(error.kind(), crate::client::ErrorKind::ObjectMissing);
-    assert!(error.to_string().contains("to mend it: CREATE SERVICE [//t/target]"), "{error}");
+    assert!(error.to_string().contains("to fix it: CREATE SERVICE [//t/target]"), "{error}");
 }
 
 #[test]

@@ -72,7 +72,7 @@ impl Verification {
         let kind = if self.missing.is_empty() { ErrorKind::ObjectDiffers } else { ErrorKind::ObjectMissing };
         let each = self.missing.iter().chain(&self.different);
         let text: Vec<String> =
-            each.map(|finding| format!("{finding}; to mend it: {}", finding.statement)).collect();
+            each.map(|finding| format!("{finding}; to fix it: {}", finding.statement)).collect();
         Err(Error::new(kind, text.join(" | ")))
     }
 }

@@ -295,7 +295,7 @@ struct Cursor<'a>(&'a [u8]);
 impl<'a> Cursor<'a> {
     fn take(&mut self, count: u64) -> Result<&'a [u8], &'static str> {
         let count = usize::try_from(count).ok().filter(|count| *count <= self.0.len());
-        let (taken, rest) = self.0.split_at(count.ok_or("it is cut off")?);
+        let (taken, rest) = self.0.split_at(count.ok_or("it is truncated")?);
         self.0 = rest;
         Ok(taken)
     }

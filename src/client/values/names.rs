@@ -222,7 +222,7 @@ fn check(what: &str, name: String, longest: usize) -> Result<String> {
         )));
     }
     if let Some(control) = name.chars().find(|character| character.is_control()) {
-        return Err(Error::config(format!("the {what} holds the control character {control:?}")));
+        return Err(Error::config(format!("the {what} contains the control character {control:?}")));
     }
     Ok(name)
 }

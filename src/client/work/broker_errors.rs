@@ -57,7 +57,7 @@ impl RepeatedErrors {
     /// Something succeeded, if only a wait that ended without messages.
     pub(super) fn are_over(&mut self) {
         if self.count > 0 {
-            tracing::info!(errors = self.count, "the worker goes on after an error");
+            tracing::info!(errors = self.count, "the worker resumes after an error");
         }
         *self = Self { count: 0, has_worked: true };
     }
@@ -82,7 +82,7 @@ impl RepeatedErrors {
             _ => return Reaction::Fail,
         };
         if self.count == 0 {
-            tracing::warn!(%error, "the worker met an error and tries again");
+            tracing::warn!(%error, "the worker is retrying after an error");
         }
         self.count += 1;
         Reaction::Pause(backoff.delay(self.count - 1, jitter))

@@ -172,7 +172,7 @@ impl Delivery {
 
     fn scope(&self) -> Result<&MessageScope> {
         if self.is_over.load(Ordering::Acquire) {
-            let text = "the handler of this message has ended, and its transaction belongs to others";
+            let text = "the handler of this message has returned, so it can no longer use the transaction";
             return Err(Error::new(ErrorKind::Closed, text));
         }
         Ok(&self.scope)

@@ -34,7 +34,7 @@ pub(super) async fn is_repeated(delivery: &mut Delivery<'_>, counters: &Counters
         count(&counters.repeated);
         telemetry::repeated(&delivery.scope.queue);
         let conversation = message.conversation;
-        tracing::info!(%conversation, %id, "a message that was handled before has come again and is skipped");
+        tracing::info!(%conversation, %id, "a message that was already handled was delivered again and is skipped");
     }
     Ok(!is_new)
 }

@@ -151,7 +151,8 @@ impl<H: Handler> Handlers<H> {
         match breaker.and_then(|breaker| breaker.wait(&message.message_type, Instant::now())) {
             None => Ok(()),
             Some(wait) => {
-                let reason = format!("messages of type {} are not handled for now", message.message_type);
+                let reason =
+                    format!("messages of type {} are deferred by the circuit breaker", message.message_type);
                 Err(FailedAttempt::new(FailureKind::BreakerOpen(wait), reason))
             }
         }

@@ -36,7 +36,7 @@ pub enum UnknownType {
 }
 
 /// Why a message about a dialog of the pool has to wait.
-const IN_HAND: &str = "a call of the pool has the dialog in hand";
+const IN_HAND: &str = "a call of the pool is using the dialog";
 /// The code of the error that a conversation with an unknown message type is ended with.
 const UNKNOWN_TYPE_CODE: i32 = 2;
 

@@ -64,14 +64,14 @@ impl Settings {
     pub(super) fn check(&self) -> Result<()> {
         if self.breaker.is_some() && self.poison.retries().is_none() {
             return Err(Error::config(
-                "a breaker puts messages off, so the poison policy needs a schedule of later attempts",
+                "a circuit breaker defers messages, so the poison policy needs a RetrySchedule",
             ));
         }
         let needed = self.shutdown_budget.saturating_add(GIVING_BACK);
         match self.stopped_within {
             Some(limit) if needed > limit => Err(Error::config(format!(
-                "a shutdown may take {needed:?} (a budget of {:?} and {GIVING_BACK:?} to give messages \
-                 back), more than the {limit:?} there are",
+                "a shutdown may take {needed:?} (a budget of {:?} and {GIVING_BACK:?} to return messages), more \
+                 than the limit of {limit:?}",
                 self.shutdown_budget
             ))),
             _ => Ok(()),
@@ -288,7 +288,7 @@ mod tests {
         };
         assert!(budget(20, 30).check().is_ok() && budget(25, 30).check().is_ok());
         let error = budget(26, 30).check().unwrap_err().to_string();
-        assert!(error.contains("31s") && error.contains("30s there are"), "{error}");
+        assert!(error.contains("31s") && error.contains("the limit of 30s"), "{error}");
     }
 
     #[test]

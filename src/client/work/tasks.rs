@@ -119,7 +119,7 @@ pub(super) async fn supervise(
     }
     tracing::warn!(
         ?budget,
-        "handlers did not finish in time and are cancelled; their messages are given back"
+        "handlers did not finish in time and are cancelled; their messages return to the queue"
     );
     control.cut.cancel();
     if let Ok(outcome) = tokio::time::timeout(GIVING_BACK, tasks.ended(control)).await {

@@ -122,7 +122,7 @@ async fn a_body_that_our_own_disk_does_not_take_is_no_fault_of_its_message() {
     fs::remove_dir(&bodies).unwrap();
     stage.send(&"x".repeat(5_000)).await;
     let reason = daemon.until(|records: &[Record]| unfit(records).pop()).await;
-    assert!(reason.contains("cannot be put into a file"), "{reason}");
+    assert!(reason.contains("cannot write a message body to a file"), "{reason}");
     fs::create_dir(&bodies).unwrap();
     assert_eq!(stage.replies(1).await[0].1, "read");
     assert!(stage.dead_letters().await.is_empty());

@@ -69,8 +69,8 @@ async fn a_handler_that_dies_with_a_message_gets_it_again_and_then_it_is_dead() 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_line_that_is_not_of_the_protocol_ends_the_handler() {
     for (what, told) in [
-        ("print('hello', flush=True)", "not of the protocol"),
-        ("say(id=i + 7, done=True)", "no message"),
+        ("print('hello', flush=True)", "not valid in the feed protocol"),
+        ("say(id=i + 7, done=True)", "is not in flight"),
         ("sys.stdout.write('half'); sys.exit(0)", "no end"),
     ] {
         let (stage, records) = feed(what, "feed = { retry = \"10ms\", attempts = 1 }").await;

@@ -117,8 +117,9 @@ fn what_the_old_format_cannot_say_is_told_at_its_line() {
                 backoff = { first = \"2s\" }\nrate = \"1/s\"\nlimits = { memory = \"1GiB\" }\nreenable = \
                 {}\n";
     let converted = converted("a.toml", &format!("{head}{}", with_app(keys))).unwrap();
-    let lost =
-        |line: u32, what: &str| format!("a.toml:{line}: {what} is left out: EAService.config cannot say it");
+    let lost = |line: u32, what: &str| {
+        format!("a.toml:{line}: {what} is left out: EAService.config has no such setting")
+    };
     let mut expected = vec![
         lost(1, "everything in [log] but the level"),
         lost(4, "[state]"),
@@ -126,7 +127,7 @@ fn what_the_old_format_cannot_say_is_told_at_its_line() {
         lost(8, "[history]"),
         lost(10, "[alerts]"),
         lost(12, "[pair]"),
-        "a.toml:20: min = 20 becomes 16, the most that EAService.config can say".to_owned(),
+        "a.toml:20: min = 20 becomes 16, the highest value that EAService.config allows".to_owned(),
     ];
     let keys = [
         "pass_connection",
@@ -160,7 +161,7 @@ fn what_cannot_be_written_at_all_is_a_fault() {
 fn several_services_are_written_with_a_request_for_a_lenient_reading() {
     let text = format!("{HEAD}{}{}", HEAD.replace("\"n\"", "\"m\""), with_app("").replace(HEAD, ""));
     let there = converted("a.toml", &text).unwrap();
-    assert!(remarks(&there)[0].contains("the old product would take one only"));
+    assert!(remarks(&there)[0].contains("External Activator accepts only one"));
     assert_eq!(meaning("a.config", &there.text).notifications.len(), 2);
 }
 

@@ -24,7 +24,7 @@ pub(super) fn write(raw: &RawConfig, report: &mut Report) -> String {
     blocks.extend(section("[pair]", lease.chain(takeover).collect()));
     let enabled = |one: &&RawNotification| one.enabled.as_ref().is_none_or(|enabled| enabled.value);
     if raw.format != Format::Toml && raw.notifications.iter().filter(enabled).count() > 1 {
-        report.warn(1, "several notification services are enabled: all of them are listened on");
+        report.warn(1, "several notification services are enabled: the activator listens on all of them");
     }
     blocks.extend(raw.notifications.iter().map(notification));
     blocks.extend(raw.applications.iter().map(application));

@@ -51,7 +51,7 @@ impl Xml<'_> {
             self.line(0, "<?ssbroker lenient?>");
             self.report.warn(
                 1,
-                "several notification services are enabled, of which the old product would take one only",
+                "several notification services are enabled, but Microsoft's External Activator accepts only one",
             );
         }
     }
@@ -96,7 +96,7 @@ impl Xml<'_> {
             let line = raw.min.as_ref().map_or(raw.line, |min| min.line);
             self.report.warn(
                 line,
-                format!("min = {min} becomes {MOST_MIN}, the most that EAService.config can say"),
+                format!("min = {min} becomes {MOST_MIN}, the highest value that EAService.config allows"),
             );
         }
         min.min(MOST_MIN)
@@ -188,7 +188,7 @@ impl Xml<'_> {
     }
 
     fn lost(&mut self, line: u32, what: &str) {
-        self.report.warn(line, format!("{what} is left out: EAService.config cannot say it"));
+        self.report.warn(line, format!("{what} is left out: EAService.config has no such setting"));
     }
 
     fn element(&mut self, depth: usize, name: &str, text: Option<&Located<String>>) {

@@ -128,21 +128,21 @@ impl fmt::Display for Change {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::ServiceStarted { service, .. } => {
-                write!(f, "notification service {service} is listened on")
+                write!(f, "notification service {service} is added")
             }
             Self::ServiceStopped { service, .. } => {
-                write!(f, "notification service {service} is not listened on any more")
+                write!(f, "notification service {service} is removed")
             }
             Self::ServiceRebound { service, .. } => {
-                write!(f, "notification service {service} has another connection")
+                write!(f, "notification service {service} has a new connection string")
             }
             Self::AppAdded { app } => write!(f, "application {app} is new"),
             Self::AppRemoved { app } => {
-                write!(f, "application {app} is removed; what runs of it is asked to end")
+                write!(f, "application {app} is removed; its handlers are asked to stop")
             }
             Self::AppEnabled { app, enabled: true } => write!(f, "application {app} is enabled"),
             Self::AppEnabled { app, enabled: false } => {
-                write!(f, "application {app} is not enabled any more; what runs of it goes on")
+                write!(f, "application {app} is disabled; its running handlers continue")
             }
             Self::AppResized { app, from, to } => write!(
                 f,
@@ -153,16 +153,16 @@ impl fmt::Display for Change {
                 write!(f, "application {app} is for {to} instead of {from}")
             }
             Self::AppChanged { app, keys } => {
-                write!(f, "application {app} is different from its next launch on: {}", keys.join(", "))
+                write!(f, "application {app} has changed, starting with its next launch: {}", keys.join(", "))
             }
             Self::AppReenabling { app } => {
-                write!(f, "application {app} has its queue switched on again by other rules (reenable)")
+                write!(f, "application {app} has new rules for re-enabling its queue (reenable)")
             }
             Self::AppHang { app } => {
-                write!(f, "application {app} has other rules for processes that hang (hang)")
+                write!(f, "application {app} has new rules for hung handlers (hang)")
             }
             Self::NeedsRestart { key } => {
-                write!(f, "{key} is different, which takes effect at the next start only")
+                write!(f, "{key} has changed, which takes effect only after a restart")
             }
         }
     }

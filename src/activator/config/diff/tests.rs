@@ -57,7 +57,7 @@ fn applications_come_go_and_change() {
     assert_eq!(
         told(&plan(&old, new).changes),
         [
-            "application a is removed; what runs of it is asked to end",
+            "application a is removed; its handlers are asked to stop",
             "application b is for d.s.R2 instead of d.s.r",
             "application c is new",
         ]
@@ -65,12 +65,12 @@ fn applications_come_go_and_change() {
     assert_eq!(app_changes("", "max = 3"), ["application a has min 1 and max 3 instead of 1 and 1"]);
     assert_eq!(
         app_changes("", "enabled = false"),
-        ["application a is not enabled any more; what runs of it goes on"]
+        ["application a is disabled; its running handlers continue"]
     );
     assert_eq!(app_changes("enabled = false", ""), ["application a is enabled"]);
     assert_eq!(
         app_changes("reenable = {}", "reenable = { at_most = 1 }"),
-        ["application a has its queue switched on again by other rules (reenable)"]
+        ["application a has new rules for re-enabling its queue (reenable)"]
     );
 }
 
@@ -92,10 +92,10 @@ fn every_key_of_an_application_is_compared_and_no_value_is_told() {
         ("pass_connection", "true"),
     ] {
         let changes = app_changes("", &format!("{key} = {value}"));
-        assert_eq!(changes, [format!("application a is different from its next launch on: {key}")]);
+        assert_eq!(changes, [format!("application a has changed, starting with its next launch: {key}")]);
     }
     let feed = app_changes("kind = \"feed\"", "kind = \"feed\"\nfeed = { batch = 1 }");
-    assert_eq!(feed, ["application a is different from its next launch on: feed"]);
+    assert_eq!(feed, ["application a has changed, starting with its next launch: feed"]);
 }
 
 #[test]

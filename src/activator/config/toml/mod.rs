@@ -51,7 +51,7 @@ fn bare_word(text: &str, offset: usize) -> Option<String> {
     // Any other line may hold a password.
     let is_shown = ["min", "max", "keep", "kind", "level", "format", "rotation"].contains(&key.trim());
     let place = if is_shown { format!("{} = {word}: ", key.trim()) } else { String::new() };
-    is_fault.then(|| format!("{place}a number is written in digits, and a text in quotes"))
+    is_fault.then(|| format!("{place}write a number in digits, and a string in quotes"))
 }
 
 fn one_line(message: &str) -> String {

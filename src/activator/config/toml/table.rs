@@ -137,7 +137,7 @@ impl<'t> Table<'t> {
                 DeValue::String(text) => strings.push(self.located(element, text.clone().into_owned())),
                 other => {
                     let line = self.lines.line(element.span().start);
-                    report.fault(line, format!("{key} must hold strings only, not {}", named_type(other)));
+                    report.fault(line, format!("{key} must contain only strings, not {}", named_type(other)));
                 }
             }
         }
@@ -193,7 +193,7 @@ impl<'t> Table<'t> {
             let line = self.lines.line(element.span().start);
             match element.get_ref() {
                 DeValue::Table(content) => tables.push(self.inner(content, format!("[[{key}]]"), line)),
-                other => report.fault(line, format!("{key} must hold tables, not {}", named_type(other))),
+                other => report.fault(line, format!("{key} must contain tables, not {}", named_type(other))),
             }
         }
         tables

@@ -107,7 +107,7 @@ fn a_pair_has_its_lease_where_a_notification_service_is_listened_on_and_a_time_t
     for (keys, fault) in [
         ("lease = \"m\"", "[pair] lease: there is no [[notification]] with the name \"m\""),
         ("lease = \"n\"\ntakeover = \"999ms\"", "[pair] takeover: it must be 1s to 10m"),
-        ("takeover = \"3s\"", "[pair] takeover says nothing without lease"),
+        ("takeover = \"3s\"", "[pair] takeover needs lease"),
     ] {
         assert!(with(keys).unwrap_err().contains(fault), "{keys}");
     }
@@ -185,23 +185,23 @@ fn a_pause_that_stands_alone_takes_the_other_along() {
 #[test]
 fn what_does_not_go_together_is_refused() {
     for (more, message) in [
-        ("feed = { batch = 1 }", "'feed' needs kind = \"feed\": other handlers receive by themselves"),
+        ("feed = { batch = 1 }", "'feed' needs kind = \"feed\": other handlers receive their own messages"),
         (
             "kind = \"resident\"\nfeed = {}",
-            "'feed' needs kind = \"feed\": other handlers receive by themselves",
+            "'feed' needs kind = \"feed\": other handlers receive their own messages",
         ),
         (
             "kind = \"resident\"\nmin = 0",
-            "min = 0 does not go with kind = \"resident\": nothing would be kept alive",
+            "min = 0 cannot be used with kind = \"resident\": no handler would be kept running",
         ),
         (
             "kind = \"resident\"\ntimeout = \"1s\"",
-            "'timeout' does not go with kind = \"resident\", which runs for ever",
+            "'timeout' cannot be used with kind = \"resident\", which runs indefinitely",
         ),
-        ("timeout = \"0s\"", "timeout = 0 would end every process at once; leave it out for no limit"),
-        ("backoff = { first = \"0s\" }", "backoff.first = 0 would launch a failing program without a pause"),
+        ("timeout = \"0s\"", "timeout = 0 would stop every process at once; omit it for no limit"),
+        ("backoff = { first = \"0s\" }", "backoff.first = 0 would restart a failing program without a delay"),
         ("backoff = { first = \"2m\", max = \"90s\" }", "backoff.first = 2m is above backoff.max = 90s"),
-        ("limits = { memory = \"4KiB\" }", "limits.memory is below 1MiB, with which no program can start"),
+        ("limits = { memory = \"4KiB\" }", "limits.memory must be at least 1MiB"),
         ("limits = { cpu = \"1500ms\" }", "limits.cpu must be in whole seconds, at least 1s"),
         ("limits = { files = 3 }", "files = 3 must be a whole number from 16 to 2147483647"),
         ("feed = { patch = 1 }\nkind = \"feed\"", "'patch' is not a key of [feed]; did you mean 'batch'?"),
@@ -229,10 +229,10 @@ fn wrong_types_and_values_are_told_with_what_is_right() {
         ("max = \"4\"", "'max' must be a whole number, not a string"),
         ("max = 65536", "max = 65536 must be a whole number from 0 to 65535"),
         ("max = -1", "max = -1 must be a whole number from 0 to 65535"),
-        ("max = 0", "max = 0 would never launch anything; to switch it off set enabled to false"),
+        ("max = 0", "max = 0 would never launch a handler; to disable the application, set enabled to false"),
         ("min = 2", "min = 2 is above max = 1, its default"),
         ("args = \"-x\"", "'args' must be an array of strings, not a string"),
-        ("args = [1]", "args must hold strings only, not a whole number"),
+        ("args = [1]", "args must contain only strings, not a whole number"),
         ("enabled = \"true\"", "'enabled' must be true or false, not a string"),
         (
             "stop_grace = \"30\"",
@@ -242,10 +242,10 @@ fn wrong_types_and_values_are_told_with_what_is_right() {
         ("strict_server = true", "strict_server = true needs a server in 'on' to compare with"),
         (
             "env = { SSBROKER_APP = \"x\" }",
-            "'SSBROKER_APP' cannot be set: names that begin with SSBROKER_ are given by the activator",
+            "'SSBROKER_APP' cannot be set: the activator sets the variables that begin with SSBROKER_",
         ),
         ("env = { \"A=B\" = \"x\" }", "'A=B' cannot be the name of an environment variable"),
-        ("args = [\"a\\u0000b\"]", "an argument cannot hold a NUL character"),
+        ("args = [\"a\\u0000b\"]", "an argument cannot contain a NUL character"),
     ] {
         assert_eq!(one_fault(more), message, "{more}");
     }
@@ -294,7 +294,7 @@ fn one_queue_may_have_two_entries_only_where_the_server_decides() {
         let text = format!("{NOTIFICATION}{}{}", app("a", left.0, left.1), app("b", right.0, right.1));
         assert_eq!(
             parsed(&text).unwrap_err().to_string(),
-            "a.toml:13: queue 'd.s.Q' is used already on line 8"
+            "a.toml:13: queue 'd.s.Q' is already used on line 8"
         );
     }
 }
@@ -310,5 +310,5 @@ fn the_same_service_name_is_allowed_on_two_servers() {
 fn bracketed_names_are_warned_of() {
     let text = format!("{NOTIFICATION}{}", APP.replace("\"q\"", "\"[q]\""));
     let warnings = parsed(&text).unwrap().warnings;
-    assert!(warnings[0].message.contains("compared with its quotes"), "{warnings:?}");
+    assert!(warnings[0].message.contains("includes quotes"), "{warnings:?}");
 }

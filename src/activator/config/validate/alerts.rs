@@ -17,7 +17,7 @@ impl Judge<'_> {
 
     fn alert_command(&mut self, written: Vec<Located<String>>) -> Option<AlertCommand> {
         let mut words = written.into_iter();
-        let program = self.filled("the program of [alerts]", words.next())?;
+        let program = self.filled("the alert command", words.next())?;
         let program = self.place(place::program(&program.value, self.folder), program.line)?;
         let arguments = words.map(|argument| argument.value).collect();
         Some(AlertCommand { program, arguments })
@@ -27,7 +27,7 @@ impl Judge<'_> {
         let judged = address(&written.value).and_then(|()| {
             let resolved = resolve(&written.value, self.folder, self.resolver)?;
             // What it says is not repeated: it may be a token.
-            let uri: Uri = resolved.expose().parse().map_err(|_| "it is no address".to_owned())?;
+            let uri: Uri = resolved.expose().parse().map_err(|_| "it is not a valid URL".to_owned())?;
             match (uri.scheme_str(), uri.host()) {
                 (Some("http" | "https"), Some(_)) => Ok(AlertUrl(resolved.expose().to_owned())),
                 _ => Err("it must begin with http:// or https:// and name a host".to_owned()),
@@ -41,7 +41,7 @@ impl Judge<'_> {
 fn address(written: &str) -> Result<(), String> {
     let is_one_reference = written.starts_with("${") && written.find('}') == Some(written.len() - 1);
     match written.contains("${") && !is_one_reference {
-        true => Err("a reference must be the whole address, as in url = \"${env:ALERT_URL}\"".to_owned()),
+        true => Err("a reference must be the whole URL, as in url = \"${env:ALERT_URL}\"".to_owned()),
         false => Ok(()),
     }
 }

@@ -64,8 +64,10 @@ impl Judge<'_> {
 
     fn concurrency(&mut self, min: Option<Located<u32>>, max: Option<Located<u32>>) -> (u32, u32) {
         if let Some(Located { value: 0, line }) = max {
-            self.report
-                .fault(line, "max = 0 would never launch anything; to switch it off set enabled to false");
+            self.report.fault(
+                line,
+                "max = 0 would never launch a handler; to disable the application, set enabled to false",
+            );
         }
         let line = min.as_ref().or(max.as_ref()).map_or(1, |limit| limit.line);
         let max_value = max.as_ref().map_or(DEFAULT_CONCURRENCY, |max| max.value);
@@ -111,8 +113,10 @@ impl Judge<'_> {
         if (value.starts_with('[') && value.ends_with(']'))
             || (value.starts_with('"') && value.ends_with('"'))
         {
-            let message =
-                format!("{what} {value} is compared with its quotes; notifications give names without");
+            let message = format!(
+                "{what} {value} includes quotes, which are part of the comparison; notifications give \
+                     names without quotes"
+            );
             self.report.warn(line, message);
         }
         Some(value)
@@ -136,7 +140,7 @@ impl Judge<'_> {
         if written.value.is_empty() {
             return None;
         }
-        self.windows_path("the working folder", written);
+        self.windows_path("the working directory", written);
         self.place(place::path(&written.value, self.folder), written.line)
     }
 
@@ -150,7 +154,7 @@ impl Judge<'_> {
 
     fn argument(&mut self, written: &Located<String>) -> Option<ArgumentTemplate> {
         if written.value.contains('\0') {
-            self.report.fault(written.line, "an argument cannot hold a NUL character");
+            self.report.fault(written.line, "an argument cannot contain a NUL character");
             return None;
         }
         let parsed = ArgumentTemplate::parse(&written.value);
@@ -162,9 +166,9 @@ impl Judge<'_> {
         let message = if name.is_empty() || name.contains(['=', '\0']) {
             format!("'{name}' cannot be the name of an environment variable")
         } else if name.starts_with("SSBROKER_") {
-            format!("'{name}' cannot be set: names that begin with SSBROKER_ are given by the activator")
+            format!("'{name}' cannot be set: the activator sets the variables that begin with SSBROKER_")
         } else if value.value.contains('\0') {
-            format!("the value of '{name}' cannot hold a NUL character")
+            format!("the value of '{name}' cannot contain a NUL character")
         } else {
             return Some((name, value.value));
         };

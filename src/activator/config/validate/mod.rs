@@ -109,7 +109,7 @@ impl Judge<'_> {
                 self.report.fault(*line, "[pair] takeover: it must be 1s to 10m");
             }
             if lease.is_none() {
-                let text = "[pair] takeover says nothing without lease, the name of a [[notification]]";
+                let text = "[pair] takeover needs lease, the name of a [[notification]]";
                 self.report.fault(*line, text);
             }
         }

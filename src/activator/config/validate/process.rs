@@ -33,7 +33,7 @@ impl Judge<'_> {
         self.not_zero(
             "timeout",
             raw.timeout.as_ref(),
-            "would end every process at once; leave it out for no limit",
+            "would stop every process at once; omit it for no limit",
         );
         ProcessSettings {
             kind: self.kind(kind, raw.feed),
@@ -55,8 +55,10 @@ impl Judge<'_> {
                 Kind::Feed(feed.map(|feed| feed_settings(feed.value)).unwrap_or_default())
             }
             (RawKind::Launch | RawKind::Resident, Some(feed)) => {
-                self.report
-                    .fault(feed.line, "'feed' needs kind = \"feed\": other handlers receive by themselves");
+                self.report.fault(
+                    feed.line,
+                    "'feed' needs kind = \"feed\": other handlers receive their own messages",
+                );
                 Kind::Launch
             }
             (RawKind::Launch, None) => Kind::Launch,
@@ -74,12 +76,16 @@ impl Judge<'_> {
             return;
         }
         if let Some(timeout) = timeout {
-            self.report
-                .fault(timeout.line, "'timeout' does not go with kind = \"resident\", which runs for ever");
+            self.report.fault(
+                timeout.line,
+                "'timeout' cannot be used with kind = \"resident\", which runs indefinitely",
+            );
         }
         if let Some(Located { value: 0, line }) = min {
-            self.report
-                .fault(*line, "min = 0 does not go with kind = \"resident\": nothing would be kept alive");
+            self.report.fault(
+                *line,
+                "min = 0 cannot be used with kind = \"resident\": no handler would be kept running",
+            );
         }
     }
 
@@ -90,14 +96,14 @@ impl Judge<'_> {
         if let Some(end) = raw.end.as_ref().filter(|end| end.value)
             && after.is_none()
         {
-            self.report.fault(end.line, "hang.end = true needs a time in hang.after, which is 0 here: never");
+            self.report.fault(end.line, "hang.end = true needs a hang.after above 0");
         }
         Hang { after, end: raw.end.as_ref().map_or(default.end, |end| end.value) }
     }
 
     fn backoff(&mut self, raw: RawBackoff) -> BackoffSettings {
         let default = BackoffSettings::default();
-        self.not_zero("backoff.first", raw.first.as_ref(), "would launch a failing program without a pause");
+        self.not_zero("backoff.first", raw.first.as_ref(), "would restart a failing program without a delay");
         let line = raw.first.as_ref().or(raw.max.as_ref()).map_or(1, |pause| pause.line);
         let first = raw.first.map(|first| first.value);
         let max = raw.max.map(|max| max.value);
@@ -121,7 +127,7 @@ impl Judge<'_> {
 
     fn limits(&mut self, raw: RawLimits) -> Limits {
         if let Some(memory) = raw.memory.as_ref().filter(|memory| memory.value < LEAST_MEMORY) {
-            self.report.fault(memory.line, "limits.memory is below 1MiB, with which no program can start");
+            self.report.fault(memory.line, "limits.memory must be at least 1MiB");
         }
         if let Some(cpu) =
             raw.cpu.as_ref().filter(|cpu| cpu.value.is_zero() || cpu.value.subsec_millis() != 0)

@@ -159,7 +159,7 @@ fn texts<const N: usize>(
         let line = child.text_line.unwrap_or(child.line);
         let text = Located { value: child.text.trim().to_owned(), line };
         if found[place].replace(text).is_some() {
-            report.fault(child.line, format!("<{}> may stand only once in <{}>", child.name, parent.name));
+            report.fault(child.line, format!("<{}> may appear only once in <{}>", child.name, parent.name));
         }
     }
     found

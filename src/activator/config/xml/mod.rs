@@ -85,12 +85,12 @@ fn wrong_root(root: &Element) -> String {
         return format!("the root element must be <Activator>, not <{}>", root.name);
     }
     if ancestor::is_root(root) {
-        return "this is a file of the sample program of 2005, the old product's ancestor; \
-                `ssbroker activator convert FILE` makes an activator.toml of it"
+        return "this file is for Microsoft's 2005 sample activator; convert it to activator.toml with `ssbroker \
+             activator convert FILE`"
             .to_owned();
     }
     match &root.namespace {
-        None => format!("<Activator> is in no namespace; write xmlns=\"{NAMESPACE}\""),
+        None => format!("<Activator> has no namespace; add xmlns=\"{NAMESPACE}\""),
         Some(other) => format!("<Activator> is in namespace '{other}'; it must be '{NAMESPACE}'"),
     }
 }

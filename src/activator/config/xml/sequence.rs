@@ -80,7 +80,8 @@ pub(super) fn sequence<'a, const N: usize>(
 pub(super) fn string(report: &mut Report, element: &Element) -> Located<String> {
     let [] = attributes(report, element, []);
     for child in &element.children {
-        report.deviation(child.line, format!("<{}> holds text only, not <{}>", element.name, child.name));
+        report
+            .deviation(child.line, format!("<{}> may contain only text, not <{}>", element.name, child.name));
     }
     Located { value: element.text.trim().to_owned(), line: element.text_line.unwrap_or(element.line) }
 }
@@ -116,7 +117,7 @@ pub(super) fn attributes<const N: usize>(
 
 fn refuse_text(report: &mut Report, parent: &Element) {
     if let Some(line) = parent.text_line {
-        report.deviation(line, format!("<{}> holds elements only, no text", parent.name));
+        report.deviation(line, format!("<{}> may contain only elements, not text", parent.name));
     }
 }
 
@@ -149,10 +150,9 @@ fn check_place(
     is_first: bool,
 ) {
     if !is_first && !slots[place].repeated {
-        report.fault(child.line, format!("<{}> may stand only once in <{}>", child.name, parent.name));
+        report.fault(child.line, format!("<{}> may appear only once in <{}>", child.name, parent.name));
     } else if place < furthest {
-        report
-            .deviation(child.line, format!("<{}> must stand before <{}>", child.name, slots[furthest].name));
+        report.deviation(child.line, format!("<{}> must come before <{}>", child.name, slots[furthest].name));
     }
 }
 

@@ -113,5 +113,5 @@ fn a_declared_encoding_that_is_not_the_real_one_is_a_fault() {
 fn comments_may_stand_anywhere_but_text_may_not() {
     assert!(parsed(&published("<!-- none -->")).is_ok());
     let message = parsed(&published("Error")).unwrap_err().to_string();
-    assert_eq!(message, "EAService.config:31: <LogFilter> holds elements only, no text");
+    assert_eq!(message, "EAService.config:31: <LogFilter> may contain only elements, not text");
 }

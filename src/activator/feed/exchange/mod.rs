@@ -170,7 +170,7 @@ impl Exchange {
             [instruction] => end_rule(instruction),
             _ => None,
         };
-        let rule = rule.ok_or_else(|| format!("there is no message {id} to be answered"))?;
+        let rule = rule.ok_or_else(|| format!("message {id} is not in flight, so it cannot be answered"))?;
         if let Some((position, conversation)) = self.batch.remove(&id) {
             self.ends.push((position, conversation, rule));
             return Ok(Step::Wait);
@@ -179,7 +179,7 @@ impl Exchange {
             Some(Some(conversation)) => Ok(Step::LateEnd(conversation, rule)),
             // It comes again under another id, and its conversation has to exist then.
             Some(None) => Ok(Step::Wait),
-            None => Err(format!("there is no message {id} whose conversation could be ended")),
+            None => Err(format!("message {id} is not known, so its conversation cannot be ended")),
         }
     }
 }

@@ -98,7 +98,9 @@ fn an_end_after_the_batch_counts_once_and_only_for_a_message_that_was_committed(
 #[test]
 fn nothing_else_can_be_said_about_a_message_that_is_not_in_flight() {
     let mut exchange = Exchange::default();
-    assert!(say(&mut exchange, r#"{"id":1,"done":true}"#).unwrap_err().contains("no message 1"));
+    assert!(
+        say(&mut exchange, r#"{"id":1,"done":true}"#).unwrap_err().contains("message 1 is not in flight")
+    );
     done(&mut exchange, 0);
     for json in [r#""done":true"#, r#""reply":{"type":"//r"}"#, r#""dead":"x""#, r#""retry":"1s""#] {
         assert!(say(&mut exchange, &format!(r#"{{"id":1,{json}}}"#)).is_err(), "{json}");

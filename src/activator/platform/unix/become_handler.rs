@@ -85,7 +85,7 @@ fn settle(surroundings: &Surroundings) -> Result<File, HandoverError> {
     switch_user(surroundings)?;
     if let Some(folder) = &surroundings.work_dir {
         let entered = std::env::set_current_dir(folder);
-        entered.map_err(failed(format!("change to the working folder {}", folder.display())))?;
+        entered.map_err(failed(format!("change to the working directory {}", folder.display())))?;
     }
     Ok(errors)
 }

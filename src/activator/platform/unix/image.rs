@@ -19,7 +19,7 @@ pub(crate) fn image_stamp(program: &Path) -> Option<ImageStamp> {
 pub(crate) fn unfit_program(path: &Path) -> Option<String> {
     let is_executable = fs::metadata(path).is_ok_and(|file| file.permissions().mode() & 0o111 != 0);
     match foreign(path) {
-        Some(reason) => Some(format!("program {} cannot be started: {reason}", path.display())),
+        Some(reason) => Some(format!("cannot start program {}: {reason}", path.display())),
         None if !is_executable => Some(format!(
             "program {} is not executable; run: chmod +x {}",
             path.display(),
@@ -42,12 +42,14 @@ pub(crate) fn foreign(program: &Path) -> Option<String> {
     let library = program.with_extension("dll");
     Some(match library.is_file() {
         true => format!(
-            "it is a program for Windows; name {} instead, which `dotnet` starts here",
+            "it is a Windows program; configure {} instead, which `dotnet` can run here",
             library.display()
         ),
-        false => "it is a program for Windows; publish the handler for this system (`dotnet publish -r \
-                  linux-x64`), or name its .dll, which `dotnet` starts here"
-            .to_owned(),
+        false => {
+            "it is a Windows program; publish the handler for this system (`dotnet publish -r linux-x64`), \
+             or configure its .dll, which `dotnet` can run here"
+                .to_owned()
+        }
     })
 }
 

@@ -18,7 +18,8 @@ pub(crate) fn install_service(service: &Service) -> io::Result<()> {
     let words: Option<Vec<&str>> = words.map(|word| word.to_str()).collect();
     let daemon = Daemon {
         label: &service.name,
-        command: &words.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "a path is no text"))?,
+        command: &words
+            .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "a path is not valid Unicode"))?,
         account: service.account.as_deref(),
         log: &format!("{LOGS}/{}.log", service.name),
     };
@@ -26,7 +27,7 @@ pub(crate) fn install_service(service: &Service) -> io::Result<()> {
     if file.exists() {
         return Err(io::Error::new(
             io::ErrorKind::AlreadyExists,
-            format!("{} is there already", file.display()),
+            format!("{} already exists", file.display()),
         ));
     }
     fs::write(file, property_list(&daemon))

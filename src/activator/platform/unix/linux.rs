@@ -114,9 +114,8 @@ impl Stat {
 /// What the system knows of the process that has this id now.
 pub(super) fn stat(pid: u32) -> io::Result<Stat> {
     let text = fs::read(format!("/proc/{pid}/stat"))?;
-    Stat::parse(&String::from_utf8_lossy(&text)).ok_or_else(|| {
-        io::Error::new(io::ErrorKind::InvalidData, "/proc/PID/stat has another form than known")
-    })
+    Stat::parse(&String::from_utf8_lossy(&text))
+        .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "/proc/PID/stat has an unexpected format"))
 }
 
 /// Read once: it is the same for as long as anything can ask.

@@ -38,7 +38,7 @@ fn use_instead<T>(verb: &str) -> io::Result<T> {
 
 fn answer(verb: &str, has_unit: bool) -> String {
     let from = if has_unit { "it is" } else { "install the package of ssbroker, which puts it at" };
-    format!("on Linux systemd does this: systemctl {verb} ssbroker-activator (the unit: {from} {UNIT})")
+    format!("on Linux, use systemd: systemctl {verb} ssbroker-activator (the unit: {from} {UNIT})")
 }
 
 #[cfg(test)]
@@ -48,7 +48,7 @@ mod tests {
     #[test]
     fn the_answer_is_a_command_and_says_where_its_unit_comes_from() {
         let unit = "/usr/lib/systemd/system/ssbroker-activator.service";
-        let command = "on Linux systemd does this: systemctl stop ssbroker-activator";
+        let command = "on Linux, use systemd: systemctl stop ssbroker-activator";
         assert_eq!(answer("stop", true), format!("{command} (the unit: it is {unit})"));
         let package = "install the package of ssbroker, which puts it at";
         assert_eq!(answer("stop", false), format!("{command} (the unit: {package} {unit})"));

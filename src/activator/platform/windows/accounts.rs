@@ -9,7 +9,7 @@ pub(crate) fn own_account() -> (u32, u32) {
 
 /// Refuses: an application that names a user or a group cannot be started.
 pub(crate) fn accounts() -> io::Result<(String, String)> {
-    let reason = "on Windows a handler runs as the account of the activator: leave 'user' and 'group' out, or \
-                  run a service of its own for it";
+    let reason = "on Windows a handler runs as the activator's account: omit 'user' and 'group', or install a \
+         separate service for that account";
     Err(io::Error::new(io::ErrorKind::Unsupported, reason))
 }

@@ -75,7 +75,7 @@ pub(crate) fn unsafe_reason(path: &Path, _file: &Metadata) -> io::Result<Option<
         if let Some(who) = system_calls::others_who_write(place)? {
             let place = system_calls::plain(place);
             return Ok(Some(format!(
-                "{what} can be written by {who}, and this process has the rights of an administrator; run: icacls \
+                "{what} can be written by {who}, and this process has administrator privileges; run: icacls \
                  \"{place}\" /inheritance:d, then: icacls \"{place}\" /remove:g *{}",
                 who.sid()
             )));

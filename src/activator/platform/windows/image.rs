@@ -22,8 +22,8 @@ pub(crate) fn unfit_program(path: &Path) -> Option<String> {
     File::open(path).and_then(|mut file| file.read_exact(&mut begin)).ok()?;
     (&begin != b"MZ" && !is_batch_file(path)).then(|| {
         format!(
-            "program {} is no program of Windows; name what runs it (such as python.exe) and give the file as the \
-             first argument",
+            "program {} is not a Windows executable; configure its interpreter (such as python.exe) and give the \
+             file as the first argument",
             path.display()
         )
     })

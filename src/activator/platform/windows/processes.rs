@@ -94,9 +94,11 @@ fn limits(surroundings: &Surroundings) -> io::Result<JobLimits> {
 fn command_line(program: &Program) -> io::Result<(PathBuf, String)> {
     let invalid = |reason: String| io::Error::new(io::ErrorKind::InvalidInput, reason);
     let words: Option<Vec<&str>> = program.arguments.iter().skip(1).map(|one| one.to_str()).collect();
-    let words = words.ok_or_else(|| invalid("an argument is no text".to_owned()))?;
-    let path =
-        program.path.to_str().ok_or_else(|| invalid("the path of the program is no text".to_owned()))?;
+    let words = words.ok_or_else(|| invalid("an argument is not valid Unicode".to_owned()))?;
+    let path = program
+        .path
+        .to_str()
+        .ok_or_else(|| invalid("the path of the program is not valid Unicode".to_owned()))?;
     if is_batch_file(&program.path) {
         let interpreter = system_calls::system_folder()?.join("cmd.exe");
         return Ok((interpreter, batch_line(path, &words).map_err(invalid)?));

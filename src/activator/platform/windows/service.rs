@@ -30,10 +30,7 @@ pub(crate) fn install_service(wanted: &Service) -> io::Result<()> {
     let manager = manager(ServiceManagerAccess::CREATE_SERVICE)?;
     if let Some(account) = wanted.account.as_deref().filter(|account| !is_of_system(account)) {
         system_calls::allow_service_logon(account).map_err(|error| {
-            io::Error::new(
-                error.kind(),
-                format!("{account} does not get the right to log on as a service: {error}"),
-            )
+            io::Error::new(error.kind(), format!("cannot allow {account} to log on as a service: {error}"))
         })?;
     }
     let info = ServiceInfo {

@@ -72,10 +72,10 @@ impl fmt::Display for StartError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::NoListener(listener) => write!(f, "there is no notification service number {listener}"),
-            Self::Account(_) => f.write_str("it cannot have the account it asks for"),
+            Self::Account(_) => f.write_str("it cannot run as its configured account"),
             Self::System { doing, .. } => write!(f, "cannot {doing}"),
             Self::Refused(reason) => f.write_str(reason),
-            Self::Died => f.write_str("the helper process ended before it started the program"),
+            Self::Died => f.write_str("the helper process exited before it started the program"),
             Self::TooLate => write!(f, "the program did not start within {PATIENCE:?}"),
         }
     }
@@ -180,7 +180,7 @@ impl Starter {
         let environment = || plan.environment(identity.as_ref());
         let (feed, input, output) = match plan.assignment(owner) {
             Some(assignment) => {
-                let (pipes, input, output) = pipes().map_err(failed("make the pipes of the handler"))?;
+                let (pipes, input, output) = pipes().map_err(failed("create the handler's pipes"))?;
                 (Some((assignment, pipes)), input, output)
             }
             None => (None, platform::no_input().map_err(failed("open /dev/null"))?, files.out.into()),
@@ -197,7 +197,8 @@ impl Starter {
             }
             // What cannot be started this way the trampoline tries too: it says why, in words.
             _ => {
-                let (ours, theirs) = platform::helper_report().map_err(failed("make the status channel"))?;
+                let (ours, theirs) =
+                    platform::helper_report().map_err(failed("create the status channel"))?;
                 streams.errors = theirs;
                 let trampoline = plan.trampoline(&self.program, &surroundings, environment());
                 let pid = self.spawn(&trampoline, launch, &surroundings, &streams);

@@ -55,7 +55,7 @@ impl Started {
             Ok(Ok(Handover::Done)) => return Ok(()),
             Ok(Ok(Handover::Failed(reason))) => StartError::Refused(reason),
             Ok(Ok(Handover::Died)) => StartError::Died,
-            Ok(Err(source)) => StartError::System { doing: "hear from the helper process", source },
+            Ok(Err(source)) => StartError::System { doing: "read from the helper process", source },
             Err(_elapsed) => StartError::TooLate,
         };
         // A program that started in the last moment is ended with its group.

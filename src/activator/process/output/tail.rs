@@ -167,7 +167,7 @@ impl Tail {
         let (app, launch, pid) = (&self.app, tracing::field::display(self.launch), self.pid);
         let (stream, path) = (self.streams[index].name, self.streams[index].path.display());
         tracing::warn!(
-            target: "activator", app, launch, pid, stream, "{path} has reached {LARGEST} bytes and begins anew"
+            target: "activator", app, launch, pid, stream, "{path} has reached {LARGEST} bytes and is truncated"
         );
     }
 
@@ -175,7 +175,7 @@ impl Tail {
     fn give_up(&mut self, index: usize, error: &io::Error) {
         let (app, launch, pid) = (&self.app, tracing::field::display(self.launch), self.pid);
         let path = self.streams[index].path.display();
-        tracing::warn!(target: "activator", app, launch, pid, "{path} cannot be followed: {error}");
+        tracing::warn!(target: "activator", app, launch, pid, "cannot follow {path}: {error}");
         self.streams[index].file = None;
     }
 }

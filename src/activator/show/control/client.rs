@@ -36,13 +36,13 @@ impl fmt::Display for ControlError {
             Self::NotReached { socket, .. } => {
                 write!(
                     f,
-                    "no activator can be asked at {}: it does not run, has another state folder, or runs as \
+                    "no activator answers at {}: it is not running, uses another state folder, or runs as \
                      another user",
                     socket.display()
                 )
             }
             Self::NoAnswer(_) => f.write_str("the activator did not answer"),
-            Self::NotUnderstood(_) => f.write_str("the activator's answer is not understood"),
+            Self::NotUnderstood(_) => f.write_str("the activator's response is not valid"),
         }
     }
 }

@@ -35,8 +35,9 @@ impl ReloadHandle {
 
     /// Asks, and waits for the outcome. Dropping the future leaves the request in force.
     pub async fn reload(&self) -> Reloaded {
-        let nobody =
-            || Reloaded::Refused(vec!["the activator does not run, or has no file to read".to_owned()]);
+        let nobody = || {
+            Reloaded::Refused(vec!["the activator is not running, or has no configuration file".to_owned()])
+        };
         let (reply, outcome) = oneshot::channel();
         if self.requests.send(reply).await.is_err() {
             return nobody();

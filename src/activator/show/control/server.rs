@@ -65,7 +65,7 @@ impl ControlServer {
                 }
                 Err(error) => {
                     tracing::warn!(
-                        target: "activator", "a client of the control socket is turned away: {error}"
+                        target: "activator", "cannot accept a client on the control socket: {error}"
                     );
                     tokio::time::sleep(ACCEPT_PAUSE).await;
                 }
@@ -121,9 +121,7 @@ impl ControlServer {
     async fn kick(&self, app: String) -> Result<Answer, String> {
         self.known(&app)?;
         if let Some(PairStatus { role: PairRole::Standby, active_on, .. }) = self.board.pair_status() {
-            return Err(format!(
-                "this activator of the pair stands by; kick {app} at the active one: {active_on}"
-            ));
+            return Err(format!("this activator is the standby; kick {app} on the active one: {active_on}"));
         }
         let before = self.board.handlers(&app);
         let on = self.board.address(&app).ok_or_else(|| format!("{app} is not enabled"))?;
@@ -132,7 +130,7 @@ impl ControlServer {
         let after = self.board.handlers(&app);
         let started = after.launches.saturating_sub(before.launches);
         Ok(Answer::Done(match (started, after.pending) {
-            (0, true) => format!("{app}: remembered, to be started as soon as it may"),
+            (0, true) => format!("{app}: recorded; it starts as soon as it is allowed to"),
             (0, false) => format!("{app}: nothing started"),
             (started, _) => format!("{app}: started {started}, {} running", after.running),
         }))
@@ -156,7 +154,7 @@ impl ControlServer {
 
     async fn reload(&self) -> Result<Answer, String> {
         match self.reload.reload().await {
-            Reloaded::Unchanged => Ok(Answer::Done("the configuration means the same as before".to_owned())),
+            Reloaded::Unchanged => Ok(Answer::Done("the configuration is unchanged".to_owned())),
             Reloaded::Applied => Ok(Answer::Done("the changed configuration is in effect".to_owned())),
             Reloaded::Refused(faults) => Err(faults.join("; ")),
         }
@@ -174,7 +172,7 @@ impl ControlServer {
             return Ok(());
         }
         let near = nearest(app, names.iter().map(String::as_str));
-        let near = near.map(|name| format!("; the nearest is {name}")).unwrap_or_default();
+        let near = near.map(|name| format!("; did you mean {name}?")).unwrap_or_default();
         Err(format!("there is no application {app}{near}"))
     }
 }

@@ -206,7 +206,7 @@ impl Listener {
         tracing::error!(
             target: "activator", service = self.service, %conversation,
             "the conversation of an event notification has ended ({why}); the server has dropped the event \
-             notification with it, so that queue launches nothing until it is created again"
+             notification with it, so that queue sends no notifications until it is created again"
         );
     }
 
@@ -238,7 +238,7 @@ impl Listener {
         if self.health.fails(error) {
             tracing::error!(
                 target: "activator",
-                "not listening on {} at {}: {reason}; trying again until it works",
+                "not listening on {} at {}: {reason}; retrying",
                 self.service, self.link.address()
             );
         }
@@ -276,7 +276,7 @@ fn is_away(error: &Error) -> bool {
 }
 
 fn not_handled(cause: impl std::error::Error + Send + Sync + 'static) -> Error {
-    Error::new(ErrorKind::Handler, "a notification goes back to its queue").with_cause(cause)
+    Error::new(ErrorKind::Handler, "a notification is returned to its queue").with_cause(cause)
 }
 
 /// A random number from 0 to 1, so that many activators do not come back at the same moment.

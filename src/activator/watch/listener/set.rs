@@ -114,7 +114,7 @@ impl Listeners {
         self.stop_all();
         let all = async { while self.tasks.join_next().await.is_some() {} };
         if tokio::time::timeout(PATIENCE, all).await.is_err() {
-            tracing::warn!(target: "activator", "a listener does not stop and is dropped");
+            tracing::warn!(target: "activator", "a listener did not stop and is abandoned");
         }
     }
 }
@@ -132,8 +132,8 @@ async fn listen(
     let begin =
         || Listener::new(index, &service, link.clone(), board.clone(), events.clone(), stop.clone()).run();
     let tell = |fault: &JoinError| {
-        let reason = format!("a fault of the activator: {fault}");
-        tracing::error!(target: "activator", service, "listening failed by {reason}; it begins anew");
+        let reason = format!("an internal error: {fault}");
+        tracing::error!(target: "activator", service, "listening failed with {reason}; restarting it");
         board.listener(index, ListenerState::Failing, Some(reason));
     };
     guarded::run_again(stop.clone(), begin, tell).await;

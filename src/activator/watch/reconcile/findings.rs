@@ -28,7 +28,7 @@ const EXPLAIN_SILENCE: [&str; 8] = [
 
 /// A queue that cannot be found is told of only where its database is.
 pub(crate) fn missing_queue(on: &QueueAddress, nearest: Option<&str>) -> Found {
-    let nearest = nearest.map(|name| format!("; the nearest is {name}")).unwrap_or_default();
+    let nearest = nearest.map(|name| format!("; did you mean {name}?")).unwrap_or_default();
     Found {
         id: "queue-missing",
         text: format!("there is no queue {}.{} in database {}{nearest}", on.schema, on.queue, on.database),
@@ -40,7 +40,7 @@ pub(crate) fn missing_queue(on: &QueueAddress, nearest: Option<&str>) -> Found {
 pub(crate) fn unseen(on: &QueueAddress, reason: &str) -> Found {
     Found {
         id: "queue-unseen",
-        text: format!("queue {on} cannot be looked at: {reason}"),
+        text: format!("cannot poll queue {on}: {reason}"),
         cure: "Fix the cause of the error. Notifications still launch handlers, and the other queues are still polled.".to_owned(),
     }
 }
@@ -103,20 +103,23 @@ pub(super) fn of_handlers(on: &QueueAddress, judge: &MissingHandler, sees_monito
         found.push(Found {
             id: "exits-without-receive",
             text: format!(
-                "the handler ended {} times in a row without executing RECEIVE on {queue}; messages wait, \
-                 and the server notifies no more",
+                "the handler exited {} times in a row without executing RECEIVE on {queue}; messages are \
+                 waiting, and the server sends no further notification",
                 judge.futile()
             ),
-            cure: "see why it ends (`activator status --history`); it is started again after growing \
-                   pauses"
-                .to_owned(),
+            cure:
+                "find out why it exits with `activator status --history`; it is restarted with exponential \
+                 backoff"
+                    .to_owned(),
         });
     } else if judge.futile() > 2 {
         found.push(Found {
             id: "messages-left",
-            text: format!("the handler ended {} times in a row and left messages in {queue}", judge.futile()),
-            cure: "see whether it receives until the queue is empty (`activator status --history`)"
-                .to_owned(),
+            text: format!(
+                "the handler exited {} times in a row and left messages in {queue}",
+                judge.futile()
+            ),
+            cure: "check that it receives until the queue is empty (`activator status --history`)".to_owned(),
         });
     }
     found

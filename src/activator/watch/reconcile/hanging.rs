@@ -103,10 +103,11 @@ pub(super) fn found(on: &QueueAddress, settings: Hang, hanging: &[(Silence, Dura
     };
     let after = settings.after.map(write_duration).unwrap_or_default();
     let cure = match settings.end {
-        true => "it is ended now, and another one is started after a pause; see what it waits for".to_owned(),
+        true => "it is being stopped, and a new one starts after a delay; find out what it was waiting for"
+            .to_owned(),
         false => format!(
-            "see what it waits for, then end it (`kill {first}`), so that another one is started; `hang = {{ \
-             end = true }}` does so by itself"
+            "find out what it is waiting for, then stop it (`kill {first}`) so that a new one starts; `hang = {{ \
+             end = true }}` does this automatically"
         ),
     };
     Some(Found {

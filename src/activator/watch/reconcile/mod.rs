@@ -86,7 +86,7 @@ pub(crate) async fn run(parts: Parts, requests: mpsc::Receiver<LookRequest>) {
     let tell = |fault: &JoinError| {
         tracing::error!(
             target: "activator", service = parts.service,
-            "looking at the queues failed by a fault of the activator and begins anew: {fault}"
+            "queue polling failed with an internal error; restarting it: {fault}"
         );
     };
     guarded::run_again(parts.stop.clone(), begin, tell).await;
@@ -163,7 +163,7 @@ impl Reconciler {
             Ok(next) => {
                 if self.health.works() {
                     tracing::debug!(
-                        target: "activator", service = self.parts.service, "looking at the queues works"
+                        target: "activator", service = self.parts.service, "polling the queues works again"
                     );
                 }
                 next
@@ -314,13 +314,12 @@ impl Reconciler {
         if self.health.fails(error) {
             tracing::warn!(
                 target: "activator", service = self.parts.service,
-                "the queues cannot be looked at, so only notifications start handlers: {reason}; trying \
-                 again until it works"
+                "cannot poll the queues, so only notifications start handlers: {reason}; retrying"
             );
         }
         self.parts.board.lose_sight(self.parts.index);
-        let cure = "see the error; launches by notification go on".to_owned();
-        let text = format!("the queues cannot be looked at: {reason}");
+        let cure = "see the error; notifications still launch handlers".to_owned();
+        let text = format!("cannot poll the queues: {reason}");
         self.parts.board.look_at_service(
             self.parts.index,
             None,

@@ -24,23 +24,23 @@ fn one(on: &QueueAddress, database: &DatabaseState, right: Right) -> Found {
     let (id, lost, cure) = match right {
         Right::Connect => (
             "right-connect",
-            "nothing of its queue can be seen, so a lost notification is never made good",
+            "its queue cannot be polled, so a lost notification is never detected",
             format!("{in_database} CREATE USER {login} FOR LOGIN {login};"),
         ),
         Right::Select => (
             "right-select",
-            "it cannot be seen whether messages wait; only the queue monitor, if it may be seen, tells of a \
-             lost notification",
+            "waiting messages cannot be counted; only the queue monitor, if it is visible, shows a lost \
+             notification",
             format!("{in_database} GRANT SELECT ON {queue} TO {login};"),
         ),
         Right::ViewDefinition => (
             "right-view-definition",
-            "a disabled queue and a missing event notification are not noticed",
+            "a disabled queue and a missing event notification are not detected",
             format!("{in_database} GRANT VIEW DEFINITION TO {login};"),
         ),
         Right::ViewDatabaseDefinition => (
             "right-event-notifications",
-            "whether its event notifications are there cannot be told",
+            "its event notifications cannot be checked",
             format!("{in_database} GRANT VIEW DEFINITION TO {login};"),
         ),
         Right::ViewDatabaseState => (
@@ -50,8 +50,8 @@ fn one(on: &QueueAddress, database: &DatabaseState, right: Right) -> Found {
         ),
         _ => (
             "right-server-state",
-            "the queue monitor cannot be seen: whether a handler received, or a notification got lost, is \
-             guessed",
+            "the queue monitor is not visible, so the activator has to guess whether a handler received or a \
+             notification was lost",
             format!(
                 "USE master; GRANT VIEW SERVER STATE TO {login}; -- or, from SQL Server 2022, VIEW SERVER \
                  PERFORMANCE STATE"
@@ -68,7 +68,7 @@ pub(crate) fn no_alter(on: &QueueAddress, state: &QueueState) -> Found {
     let (database, bracketed_login) = (bracketed(&on.database), bracketed(login));
     Found {
         id: "right-alter",
-        text: format!("login {login} lacks ALTER for {}: it is not switched on again", quoted(on)),
+        text: format!("login {login} lacks ALTER for {}: it cannot be re-enabled", quoted(on)),
         cure: format!("USE {database}; GRANT ALTER ON {} TO {bracketed_login};", in_schema(on)),
     }
 }
@@ -80,7 +80,7 @@ pub(crate) fn no_receive(on: &QueueAddress, state: &QueueState) -> Found {
     Found {
         id: "right-receive",
         text: format!(
-            "login {login} lacks RECEIVE on {}: nothing can be received for the handler",
+            "login {login} lacks RECEIVE on {}: no messages can be received for the handler",
             quoted(on)
         ),
         cure: format!("USE {database}; GRANT RECEIVE ON {} TO {bracketed_login};", in_schema(on)),

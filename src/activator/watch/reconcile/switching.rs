@@ -105,8 +105,8 @@ impl Watched {
         let app = &self.app.name;
         tracing::warn!(
             target: "activator", app,
-            "switching queue {target} on again, which the server had switched off after five roll backs: \
-             {count} of at most {} times within an hour",
+            "re-enabling queue {target}, which the server disabled after five rollbacks: {count} of at most {} \
+             times within an hour",
             settings.at_most
         );
         match broker.enable_queue(&self.location).await {
@@ -132,8 +132,8 @@ fn recently(parts: &Parts, target: &Target, settings: Reenable) -> Option<Found>
     Some(Found {
         id: "queue-reenabled",
         text: format!(
-            "queue {target} was switched on again {} of at most {} times within an hour, last at {}: a \
-             message in it is rolled back again and again",
+            "queue {target} was re-enabled {} of at most {} times within an hour, last at {}: one of its \
+             messages is rolled back repeatedly",
             times.len(),
             settings.at_most,
             rfc3339(last)
@@ -148,7 +148,7 @@ fn gave_up(target: &Target, settings: Reenable) -> Found {
     Found {
         id: "reenable-given-up",
         text: format!(
-            "queue {target} was switched on again {} times within an hour and is off once more: it stays off",
+            "queue {target} was re-enabled {} times within an hour and is disabled again: it stays disabled",
             settings.at_most
         ),
         cure:
@@ -162,10 +162,10 @@ fn untold(target: &Target) -> Found {
     Found {
         id: "reenable-untold",
         text: format!(
-            "queue {target} is off and no event BROKER_QUEUE_DISABLED came for it, so a person may have \
-             switched it off: it is not switched on again"
+            "queue {target} is disabled and no BROKER_QUEUE_DISABLED event came for it, so an administrator may \
+             have disabled it: it is not re-enabled"
         ),
-        cure: "switch it on yourself, or see whether its event notification for BROKER_QUEUE_DISABLED works"
+        cure: "enable it yourself, or check that its event notification for BROKER_QUEUE_DISABLED works"
             .to_owned(),
     }
 }
@@ -173,9 +173,9 @@ fn untold(target: &Target) -> Found {
 fn failed(target: &Target, error: &Error) -> Found {
     Found {
         id: "reenable-failed",
-        text: format!("queue {target} cannot be switched on again: {}", errors::chain(error)),
+        text: format!("cannot re-enable queue {target}: {}", errors::chain(error)),
         cure: format!(
-            "it is tried again within a minute; or: USE {}; ALTER QUEUE {}.{} WITH STATUS = ON;",
+            "the activator retries within a minute; or: USE {}; ALTER QUEUE {}.{} WITH STATUS = ON;",
             bracketed(&target.database),
             bracketed(&target.schema),
             bracketed(&target.queue)

@@ -54,7 +54,7 @@ impl Reenabling {
                 let path = path.display();
                 tracing::error!(
                     target: "activator",
-                    "{path} cannot be read, so it is not known which queues were switched on again: {error}"
+                    "cannot read {path}, so earlier re-enabling of queues is not counted: {error}"
                 );
                 BTreeMap::new()
             }),
@@ -133,8 +133,7 @@ impl State {
             let path = self.path.display();
             tracing::error!(
                 target: "activator",
-                "{path} cannot be written, so the next start will not know which queues were switched on \
-                 again: {error}"
+                "cannot write {path}, so a restart will not know which queues were re-enabled: {error}"
             );
         }
     }

@@ -65,7 +65,7 @@ pub(super) fn split_with(text: &str, quoting: Quoting) -> Result<Vec<Pair>> {
             Error::config(match problem {
                 BadQuotes::Unclosed => format!("connection string: the closing quote of {name} is missing"),
                 BadQuotes::TextAfter => {
-                    format!("connection string: the value of {name} goes on after its closing quote")
+                    format!("connection string: the value of {name} continues after its closing quote")
                 }
             })
         })?;
@@ -143,7 +143,7 @@ fn no_equals(text: &str, before: Option<&Pair>) -> Error {
 }
 
 /// The advice for a value that may have been cut at a semicolon.
-pub(super) const QUOTE_IT: &str = "a value that holds ';' must be quoted: in braces for ODBC and JDBC";
+pub(super) const QUOTE_IT: &str = "a value that contains ';' must be quoted: in braces for ODBC and JDBC";
 /// The form of a connection string.
 pub(super) const EXAMPLE: &str = "Server=HOST,PORT;Database=NAME;User ID=LOGIN;Password=...";
 
@@ -228,7 +228,7 @@ mod tests {
         for (text, reason) in [
             ("server", "'=' is missing after 'server'"),
             ("password='abc", "the closing quote of 'password' is missing"),
-            ("password='abc'def", "the value of 'password' goes on"),
+            ("password='abc'def", "the value of 'password' continues"),
             ("server=x;password=ab;abc123", "'=' is missing in what follows the value of 'password'"),
         ] {
             let error = split(text).unwrap_err().to_string();

@@ -66,13 +66,12 @@ const ONE_REQUEST: Keyword =
     flag(false, "a connection carries one request at a time, and the pool makes as many as are needed");
 const NO_DISTRIBUTED: &str = "connections take part in no distributed transaction";
 const LANGUAGE: Keyword = wish("the default language of the login is used");
-const ONE_SERVER: Keyword =
-    wish("only the server named is connected to; name the listener of an availability group");
+const ONE_SERVER: Keyword = wish("only the named server is used; give the listener of an availability group");
 const NOTHING_LOGGED: Keyword = wish("the driver writes no log of its own");
 const NO_ENCLAVE: Keyword = wish("no column is decrypted, so no key is asked for");
 const NO_FILE: Keyword = Keyword::Refused("a database file cannot be attached: name the database");
 const NO_SOURCE: Keyword =
-    Keyword::Refused("a data source is not looked up: write what it holds, 'Server' and the rest");
+    Keyword::Refused("data source names are not resolved: write 'Server' and the other keywords");
 const NO_CERTIFICATE: Keyword = Keyword::Refused("a login by a client certificate is not supported");
 const TRUST_STORE: Keyword = wish(
     "the certificate is checked against this machine's authorities, and the PEM file in 'ServerCertificate'",
@@ -172,8 +171,8 @@ const KEYWORDS: &[(&str, Keyword)] = &[
     ("replication", flag(false, "an ordinary connection is made")),
     ("ansinpw", flag(true, "ANSI_NULLS, ANSI_PADDING and ANSI_WARNINGS are on")),
     ("quotedid", flag(true, "QUOTED_IDENTIFIER is on")),
-    ("keepaliveinterval", wish("a silent server is asked again every second")),
-    ("retryexec", wish("what failed is repeated by the program that asked for it")),
+    ("keepaliveinterval", wish("keep-alive probes are repeated every second")),
+    ("retryexec", wish("the calling program retries failed operations")),
     ("querylogon", NOTHING_LOGGED),
     ("querylogfile", NOTHING_LOGGED),
     ("querylogtime", NOTHING_LOGGED),

@@ -249,7 +249,7 @@ fn packet_size(keyword: &str, value: &str) -> Result<u32> {
 /// `dbmssocn` is the old name of TCP.
 fn other_network(keyword: &str, value: &str) -> Option<String> {
     let is_tcp = ["dbmssocn", "tcp"].iter().any(|tcp| value.eq_ignore_ascii_case(tcp));
-    (!is_tcp).then(|| remark(keyword, "the connection is made by tcp"))
+    (!is_tcp).then(|| remark(keyword, "the connection uses tcp"))
 }
 
 /// What is said about a wish that is not followed, unless it asks for what holds anyway.
@@ -260,7 +260,7 @@ fn passed_over(keyword: &str, value: &str, wish: PassedOver) -> Option<String> {
 }
 
 fn remark(keyword: &str, instead: &str) -> String {
-    format!("connection string: '{keyword}' is passed over: {instead}")
+    format!("connection string: '{keyword}' is ignored: {instead}")
 }
 
 fn require_disabled(keyword: &str, value: &str) -> Result<()> {
@@ -280,7 +280,7 @@ fn authentication(keyword: &str, value: &str) -> Result<Authentication> {
 }
 
 fn refusal(keyword: &str, reason: &str) -> Error {
-    Error::config(format!("connection string: '{keyword}' cannot be honoured: {reason}"))
+    Error::config(format!("connection string: '{keyword}' is not supported: {reason}"))
 }
 
 /// The value that asks for nothing is accepted.

@@ -81,7 +81,7 @@ fn host_name(host: &str) -> Result<String> {
         "." | "(local)" => Ok("localhost".to_owned()),
         "(localdb)" => Err(invalid("names LocalDB, which has no tcp port and is not supported")),
         _ if is_ipv6 || is_name(bare) => Ok(bare.to_owned()),
-        _ => Err(invalid("has a character that no host name has")),
+        _ => Err(invalid("contains a character that is not valid in a host name")),
     }
 }
 

@@ -89,7 +89,7 @@ impl TokenSource {
                 .token()
                 .await
                 .map(Secret::new)
-                .map_err(|error| error.during("asking for an access token")),
+                .map_err(|error| error.during("requesting an access token")),
             Self::Fixed(token) => Ok(token.clone()),
             Self::File(path) => read_token(path).await,
             // Less than the whole attempt may take, so that the error has the cause and the login has time.

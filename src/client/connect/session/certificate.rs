@@ -45,7 +45,7 @@ const COMPLAINTS: [(&str, &str, &str); 7] = [
 pub(super) fn explain_complaint(complaint: &str) -> String {
     let known = COMPLAINTS.iter().find(|(word, ..)| complaint.contains(word));
     let Some((word, meaning, cure)) = known else {
-        return format!("the server's certificate is refused ({complaint}): have it replaced, {TRUST}");
+        return format!("the server's certificate was rejected ({complaint}): have it replaced, {TRUST}");
     };
     // Names and dates say more than the meaning alone; a bare word of the library does not.
     let details = if *word == complaint { String::new() } else { format!(" ({complaint})") };

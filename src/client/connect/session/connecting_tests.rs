@@ -62,7 +62,7 @@ async fn a_token_that_is_not_given_ends_the_attempt_with_its_reason() {
     let server = ScriptedServer::start().await;
     let error = connect(&server.options().with_token_provider(Refusing)).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::LoginFailed);
-    assert!(error.to_string().contains("asking for an access token: the tenant is unknown"), "{error}");
+    assert!(error.to_string().contains("requesting an access token: the tenant is unknown"), "{error}");
     assert_eq!(server.logins(), 0);
 }
 

@@ -19,9 +19,9 @@ pub(super) fn translate(error: DriverError) -> Error {
         }),
         DriverError::Io { kind, ref message } => lost(io::Error::new(kind, message.clone())),
         DriverError::Encoding(_) | DriverError::Conversion(_) | DriverError::BulkInput(_) => {
-            Error::new(ErrorKind::Value, "a value cannot be encoded for the server").with_cause(error)
+            Error::new(ErrorKind::Value, "cannot encode a value for the server").with_cause(error)
         }
-        other => Error::new(ErrorKind::Protocol, "the server's answer is not understood").with_cause(other),
+        other => Error::new(ErrorKind::Protocol, "the server's response is not valid").with_cause(other),
     }
 }
 
@@ -29,8 +29,7 @@ pub(super) fn translate(error: DriverError) -> Error {
 pub(super) fn translate_connect(error: DriverError) -> Error {
     match error {
         DriverError::Io { kind, ref message } => {
-            Error::new(ErrorKind::Connect, "the connection cannot be made")
-                .with_cause(io::Error::new(kind, message.clone()))
+            Error::new(ErrorKind::Connect, "cannot connect").with_cause(io::Error::new(kind, message.clone()))
         }
         DriverError::Protocol(_) => {
             Error::new(ErrorKind::Connect, "the peer does not answer like SQL Server").with_cause(error)

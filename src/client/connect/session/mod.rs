@@ -392,7 +392,7 @@ impl Session {
         if !self.is_clean() {
             return Err(Error::new(
                 ErrorKind::ConnectionLost,
-                "the connection was given up because an earlier request on it was not read to its end",
+                "the connection was closed because an earlier request on it was not read to its end",
             ));
         }
         self.state = State::Busy;
@@ -435,7 +435,7 @@ async fn within(
         Ok(outcome) => outcome,
         Err(_elapsed) => Err(Error::new(
             ErrorKind::Timeout,
-            format!("the server did not answer within {limit:?}; the connection was given up"),
+            format!("the server did not answer within {limit:?}; the connection was closed"),
         )),
     }
 }

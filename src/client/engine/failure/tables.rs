@@ -91,7 +91,8 @@ impl Batch {
 
 /// Reads the result of `note_handled`.
 pub(crate) fn read_noted(results: Result<Results>) -> Result<bool> {
-    let results = results.map_err(|error| error.during("noting a message in ssbroker.handled_messages"))?;
+    let results =
+        results.map_err(|error| error.during("recording a message in ssbroker.handled_messages"))?;
     let row = results.first_row().ok_or_else(|| {
         Error::new(ErrorKind::Protocol, "the server did not say whether a message was handled before")
     })?;

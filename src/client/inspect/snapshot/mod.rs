@@ -131,14 +131,16 @@ impl Snapshot {
     /// # Errors
     /// [`ErrorKind::Config`] for other text, and for the form of a later version.
     pub fn from_json(text: &str) -> Result<Self> {
-        let read: Self =
-            serde_json::from_str(text).map_err(|error| unreadable("this is no snapshot", &error))?;
+        let read: Self = serde_json::from_str(text)
+            .map_err(|error| unreadable("this is not a doctor snapshot", &error))?;
         match read.ssbroker_snapshot {
-            0 => Err(Error::new(ErrorKind::Config, "this is JSON, but no snapshot of a broker")),
+            0 => Err(Error::new(ErrorKind::Config, "this is JSON, but not a doctor snapshot")),
             FORM => Ok(read),
             later => Err(Error::new(
                 ErrorKind::Config,
-                format!("the snapshot has form {later}, this version reads {FORM}: use the newer ssbroker"),
+                format!(
+                    "the snapshot has format {later}, and this version reads {FORM}: use a newer ssbroker"
+                ),
             )),
         }
     }

@@ -49,7 +49,7 @@ impl BorrowedPlace {
     /// The dialog to send on.
     pub(crate) fn dialog(&self) -> Result<ConversationHandle> {
         let dialog = self.leased.dialog().map(|(dialog, ..)| dialog);
-        dialog.ok_or_else(|| Error::new(ErrorKind::DialogOver, "the place has no dialog any more"))
+        dialog.ok_or_else(|| Error::new(ErrorKind::DialogOver, "the pool slot no longer has a dialog"))
     }
 
     /// Whether nothing has been tried on the dialog since it was borrowed.

@@ -218,7 +218,7 @@ async fn close_failed(session: &mut Session) {
         && session.is_clean()
         && let Err(error) = session.rollback_if_open().await
     {
-        tracing::debug!(%error, "the connection of a failed repair is given up");
+        tracing::debug!(%error, "the connection of a failed repair is closed");
     }
 }
 

@@ -179,7 +179,7 @@ impl PlaceInUse<'_> {
                 let error = closing.error().map(ToString::to_string).unwrap_or_default();
                 tracing::warn!(
                     conversation = %dialog, error,
-                    "the end-of-stream message was refused, the dialog stays in use"
+                    "the end-of-stream message was rejected, so the dialog stays in use"
                 );
             }
             _ => {}

@@ -45,15 +45,19 @@ impl Body {
     pub fn to_json<T: DeserializeOwned>(&self) -> Result<T> {
         let content = self.content()?;
         if content.is_empty() {
-            return Err(Error::unreadable(format!("the body is empty, not a {} in json", kind::<T>())));
+            return Err(Error::unreadable(format!(
+                "the body is empty, not JSON for the type {}",
+                kind::<T>()
+            )));
         }
         let read = detect::read_document(content).ok_or_else(|| {
             Error::unreadable(
                 "the body is not json in utf-8, utf-16 or windows-1252; send it as nvarchar or as utf-8",
             )
         })?;
-        serde_json::from_str(&read.text)
-            .map_err(|error| Error::unreadable(format!("the body is not a {} in json: {error}", kind::<T>())))
+        serde_json::from_str(&read.text).map_err(|error| {
+            Error::unreadable(format!("the body is not valid JSON for the type {}: {error}", kind::<T>()))
+        })
     }
 }
 
@@ -123,7 +127,10 @@ mod tests {
     #[test]
     fn an_error_names_the_type_the_fault_and_its_place() {
         let error = |text: &str| Body::utf8(text).to_json::<Order>().unwrap_err().to_string();
-        assert!(error("{\"id\": 7}").contains("not a Order in json: missing field `item` at line 1"));
+        assert!(
+            error("{\"id\": 7}")
+                .contains("not valid JSON for the type Order: missing field `item` at line 1")
+        );
         assert!(error("{\n \"id\": \"x\"").contains("line 2"));
         assert!(error("").contains("the body is empty"));
         let refused = Body::json(&HashMap::from([((1, 2), 3)])).unwrap_err();

@@ -128,8 +128,7 @@ impl Body {
         let bytes = self.0.strip_prefix(UTF8_MARK).unwrap_or(&self.0);
         str::from_utf8(bytes).map_err(|error| {
             let at = error.valid_up_to();
-            Error::unreadable(format!("the body is not utf-8: byte {at} cannot stand there"))
-                .with_cause(error)
+            Error::unreadable(format!("the body is not utf-8: byte {at} is invalid")).with_cause(error)
         })
     }
 }
@@ -141,7 +140,7 @@ pub(super) fn decode_utf16(bytes: &[u8], unit: fn([u8; 2]) -> u16) -> Result<Str
     }
     let units: Vec<u16> = bytes.chunks_exact(2).map(|pair| unit([pair[0], pair[1]])).collect();
     String::from_utf16(&units).map_err(|error| {
-        Error::unreadable("the body is not utf-16: a surrogate stands without its partner").with_cause(error)
+        Error::unreadable("the body is not utf-16: it has an unpaired surrogate").with_cause(error)
     })
 }
 

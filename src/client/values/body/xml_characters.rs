@@ -59,7 +59,7 @@ fn is_allowed(code: u32) -> bool {
 
 impl fmt::Display for Forbidden {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let how = if self.is_reference { "a reference to it stands" } else { "it stands" };
+        let how = if self.is_reference { "a reference to it appears" } else { "it appears" };
         write!(f, "it cannot hold the character U+{:04X}, but {how} at {}", self.code, self.at)
     }
 }

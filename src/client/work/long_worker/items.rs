@@ -130,7 +130,7 @@ impl<H: LongHandler> ItemWorker<H> {
 
 fn lease_lost(engine: &Engine, item: i64) {
     telemetry::lease_lost(&engine.queue);
-    tracing::warn!(item, "the lease on an item was lost; its work is dropped here");
+    tracing::warn!(item, "the lease on a work item was lost; this worker abandons the item");
 }
 
 impl<H: LongHandler> Consumer for Completion<'_, H> {

@@ -191,7 +191,8 @@ impl<H: LongHandler> LongWorker<H> {
     /// Dropping the future drops the work in hand; its items are free when their leases have run out.
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
         if self.settings.poison.action() != PoisonAction::Park {
-            return Err(missing_table("dead_letters").during("a long worker parks what fails"));
+            return Err(missing_table("dead_letters")
+                .during("a long worker needs PoisonAction::Park, which dead-letters failed messages"));
         }
         self.settings.check()?;
         let mut tables = vec!["work_items", "dead_letters"];

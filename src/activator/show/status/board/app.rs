@@ -265,25 +265,25 @@ impl AppBoard {
 
     fn cannot_launch(&self, reason: &str) -> Found {
         let name = &self.app.name;
-        let next = self.next_launch.map(|next| format!("; it is tried again at {}", rfc3339(next)));
+        let next = self.next_launch.map(|next| format!("; next attempt at {}", rfc3339(next)));
         Found {
             id: "cannot-launch",
-            text: format!("{name} cannot be launched: {reason}{}", next.unwrap_or_default()),
-            cure: format!("mend it; it is tried again by itself, or at once with `activator kick {name}`"),
+            text: format!("cannot launch {name}: {reason}{}", next.unwrap_or_default()),
+            cure: format!("fix the cause; the activator retries, or retry now with `activator kick {name}`"),
         }
     }
 
     fn crash_loop(&self) -> Found {
         let (name, failures) = (&self.app.name, self.failures);
         let then = match self.next_launch {
-            Some(next) => format!("it is launched again at {}", rfc3339(next)),
+            Some(next) => format!("next launch at {}", rfc3339(next)),
             None => "it has been launched again since".to_owned(),
         };
         Found {
             id: "crash-loop",
             text: format!("{name} failed {failures} times in a row; {then}"),
             cure: format!(
-                "see why (`activator status --history {name}`); `activator kick {name}` launches it at once"
+                "find the cause with `activator status --history {name}`; `activator kick {name}` launches it now"
             ),
         }
     }
@@ -292,8 +292,10 @@ impl AppBoard {
         let name = &self.app.name;
         Found {
             id: "given-up",
-            text: format!("{name} failed so often in a row that nothing of it is launched any more"),
-            cure: format!("see why (`activator status --history {name}`), then `activator kick {name}`"),
+            text: format!("{name} failed too often in a row and is no longer launched"),
+            cure: format!(
+                "find the cause with `activator status --history {name}`, then run `activator kick {name}`"
+            ),
         }
     }
 

@@ -275,7 +275,7 @@ impl Board {
     /// The other daemon of the pair listens, on every notification service that is enabled.
     pub(crate) fn stand_by(&self, config: &Config) {
         for (index, service) in config.notifications.iter().enumerate().filter(|(_, one)| one.enabled) {
-            tracing::debug!(target: "activator", service = service.name, "left to the other one of the pair");
+            tracing::debug!(target: "activator", service = service.name, "handled by the active activator");
             self.listener(index, ListenerState::Standby, None);
         }
     }
@@ -363,19 +363,19 @@ impl Board {
 
 fn log_app_warnings(app: &str, changes: Changes) {
     for view::Warning { id, text, cure, .. } in changes.came {
-        tracing::warn!(target: "activator", app, warning = id, "{text}; to cure it: {cure}");
+        tracing::warn!(target: "activator", app, warning = id, "{text}; to fix it: {cure}");
     }
     for view::Warning { id, text, .. } in changes.went {
-        tracing::info!(target: "activator", app, warning = id, "no longer true: {text}");
+        tracing::info!(target: "activator", app, warning = id, "resolved: {text}");
     }
 }
 
 fn log_service_warnings(service: &str, changes: Changes) {
     for view::Warning { id, text, cure, .. } in changes.came {
-        tracing::warn!(target: "activator", service, warning = id, "{text}; to cure it: {cure}");
+        tracing::warn!(target: "activator", service, warning = id, "{text}; to fix it: {cure}");
     }
     for view::Warning { id, text, .. } in changes.went {
-        tracing::info!(target: "activator", service, warning = id, "no longer true: {text}");
+        tracing::info!(target: "activator", service, warning = id, "resolved: {text}");
     }
 }
 

@@ -139,13 +139,12 @@ async fn greet(target: &Target<'_>, socket: TcpStream, prelogin: Vec<u8>) -> Res
 fn is_encrypted(asked: OnTheWire, answered: OnTheWire) -> Result<bool> {
     match (asked, answered) {
         (OnTheWire::NotSupported, OnTheWire::On | OnTheWire::Required) => {
-            Err(Error::new(ErrorKind::Tls, "the server insists on encryption: write 'Encrypt=true'"))
+            Err(Error::new(ErrorKind::Tls, "the server requires encryption: write 'Encrypt=true'"))
         }
         (OnTheWire::NotSupported, _) | (OnTheWire::Off, OnTheWire::NotSupported) => Ok(false),
-        (OnTheWire::On, OnTheWire::Off | OnTheWire::NotSupported) => Err(Error::new(
-            ErrorKind::Tls,
-            "the server offers no encryption, and 'Encrypt=true' insists on it",
-        )),
+        (OnTheWire::On, OnTheWire::Off | OnTheWire::NotSupported) => {
+            Err(Error::new(ErrorKind::Tls, "the server offers no encryption, and 'Encrypt=true' requires it"))
+        }
         _ => Ok(true),
     }
 }

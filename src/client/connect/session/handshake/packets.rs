@@ -46,7 +46,7 @@ pub(in super::super) async fn read_message(
         let length = usize::from(u16::from_be_bytes([header[2], header[3]]));
         let end = message.len() + length.saturating_sub(HEADER);
         if length < HEADER || end > LONGEST_MESSAGE {
-            return Err(io::Error::new(io::ErrorKind::InvalidData, "a packet of an impossible length"));
+            return Err(io::Error::new(io::ErrorKind::InvalidData, "a packet has an invalid length"));
         }
         let start = message.len();
         message.resize(end, 0);

@@ -76,11 +76,11 @@ fn failed_handshake(error: io::Error) -> Error {
         }
         Some(TlsError::General(reason)) => reason.clone(),
         Some(alert @ TlsError::AlertReceived(_)) => {
-            format!("the server refuses the TLS handshake ({alert}): {NO_CIPHER}")
+            format!("the server rejected the TLS handshake ({alert}): {NO_CIPHER}")
         }
         Some(reason) => format!("the TLS handshake failed: {reason}"),
         None => {
-            let text = format!("the server broke off the TLS handshake; perhaps {NO_CIPHER}");
+            let text = format!("the server aborted the TLS handshake; perhaps {NO_CIPHER}");
             return Error::new(ErrorKind::Connect, text).with_cause(error);
         }
     };

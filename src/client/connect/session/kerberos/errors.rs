@@ -15,7 +15,7 @@ pub(super) fn no_ticket_for_the_server(failure: Failure) -> Error {
                 .to_owned()
         }
         Cause::LibraryMissing => {
-            "Kerberos' library libgssapi_krb5.so.2 is not there: install the package libgssapi-krb5-2 \
+            "the Kerberos library libgssapi_krb5.so.2 is not installed: install the package libgssapi-krb5-2 \
              (Debian, Ubuntu) or krb5-libs (Red Hat, Fedora, Alpine)"
                 .to_owned()
         }
@@ -33,10 +33,11 @@ pub(super) fn no_ticket_for_the_server(failure: Failure) -> Error {
             "the domain does not know the account: compare 'klist -k' with its name there".to_owned()
         }
         Cause::ClientRefused => {
-            "the domain refuses the account: it is locked or disabled, or its password has expired".to_owned()
+            "the domain rejected the account: it is locked or disabled, or its password has expired"
+                .to_owned()
         }
         Cause::WrongKey => {
-            "the keytab does not fit the account, whose password was changed: make it again".to_owned()
+            "the keytab does not match the account, whose password was changed: create it again".to_owned()
         }
         Cause::UnknownService => format!(
             "the domain knows no SPN {service}: a domain administrator runs 'setspn -S {service} \
@@ -54,9 +55,10 @@ pub(super) fn no_ticket_for_the_server(failure: Failure) -> Error {
             "the clocks differ by more than five minutes: set this machine's by NTP".to_owned()
         }
         Cause::NoCommonEncryption => {
-            "the domain does not take the encryption of the account's key: make an AES one".to_owned()
+            "the domain does not accept the encryption type of the account's key: create an AES key"
+                .to_owned()
         }
-        _ => format!("Kerberos refuses: {}", failure.words()),
+        _ => format!("Kerberos reports: {}", failure.words()),
     };
     Error::new(kind(failure.cause()), format!("Windows login: {text}")).with_cause(failure)
 }
