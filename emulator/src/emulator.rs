@@ -30,7 +30,7 @@ const MEMORY_PIPE: usize = 64 << 10;
 /// Characters of a password that nobody has chosen.
 const PASSWORD_LENGTH: usize = 24;
 
-/// A running embedded broker: a TDS 7.4 server with Service Broker.
+/// A running emulator (embedded broker): a TDS 7.4 server with Service Broker.
 ///
 /// It listens on a port and takes connections in memory alike. Everything it keeps is in memory and goes with
 /// it. Dropping it closes the listener and all connections; [`shutdown`](Emulator::shutdown) also waits for
@@ -180,7 +180,7 @@ impl EmulatorBuilder {
         self
     }
 
-    /// Password of the login `sa`; random if not set.
+    /// Password of the login `sa` (default: random).
     pub fn password(mut self, password: impl Into<String>) -> Self {
         self.password = Some(password.into());
         self
@@ -192,13 +192,13 @@ impl EmulatorBuilder {
         self
     }
 
-    /// Where conversation handles and other identifiers come from; random if not set.
+    /// Where conversation handles and other identifiers come from (default: random).
     pub fn ids(mut self, ids: impl IdSource + Send + 'static) -> Self {
         self.ids = Box::new(ids);
         self
     }
 
-    /// The server's own name, as in `@@SERVERNAME` and in event notifications; `SSBROKER` if not set.
+    /// The server's own name, as in `@@SERVERNAME` and in event notifications (default: `SSBROKER`).
     pub fn server_name(mut self, name: impl Into<String>) -> Self {
         self.core.server_name = name.into();
         self

@@ -1,4 +1,5 @@
-//! An embedded broker: a TDS 7.4 server with SQL Server Service Broker semantics and the T-SQL around them.
+//! The emulator (embedded broker): a TDS 7.4 server with SQL Server Service Broker semantics and the T-SQL
+//! around them.
 //!
 //! It runs where no SQL Server can: in tests, demonstrations and CI. Any SQL Server client connects to it,
 //! over a port or in memory, with the machine's clock or one that the test moves.
@@ -25,8 +26,7 @@
 //!    monitors judged.
 //! 6. Results leave as [`output`] events, which `tds` encodes as tokens.
 //!
-//! What is not supported answers error 40510 and names the construct, before anything of its batch runs;
-//! nothing succeeds in silence.
+//! An unsupported construct returns error 40510, which names it, before any statement of its batch runs.
 
 pub mod clock;
 pub mod engine;

@@ -45,7 +45,7 @@ impl EventSender {
     /// the notification is kept.
     ///
     /// # Errors
-    /// [`NotHandled`]. Dropping the future leaves it open whether the notification is acted on.
+    /// [`NotHandled`]. Dropping the future leaves it unknown whether the notification is acted on.
     pub async fn notified(&self, listener: usize, notice: Notice) -> Result<(), NotHandled> {
         self.send(Event::Notified { listener, notice }, Until::Done).await?.await
     }

@@ -9,7 +9,7 @@ use std::fmt;
 use std::str::FromStr;
 use uuid::Uuid;
 
-/// Names one launch for ever; never used twice, unlike a process id.
+/// Identifies one launch. Unlike a process id, it is never reused.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct LaunchId(Uuid);
@@ -84,7 +84,7 @@ impl From<LaunchId> for String {
 pub struct ImageStamp {
     /// Number of the file on its device.
     pub inode: u64,
-    /// Seconds and nanoseconds of its last change, contents or rights.
+    /// Seconds and nanoseconds of its last change, contents or permissions.
     pub changed: (i64, i64),
 }
 
@@ -129,7 +129,8 @@ pub enum Outcome {
     Code(i32),
     /// This signal ended it.
     Signal(i32),
-    /// It is gone, and the system does not tell how: true of a process that an earlier daemon had started.
+    /// The process is gone and its exit status is unknown, as for a process that an earlier activator
+    /// started.
     Unknown,
 }
 

@@ -3,9 +3,9 @@
 //!
 //! # Theory of operation
 //!
-//! SQL Server posts one QUEUE_ACTIVATION notification when messages wait in a queue and nobody reads, and no
-//! more until somebody has executed RECEIVE there. So a notification must not be lost, and acting on one
-//! twice does little harm: a handler too many finds an empty queue and ends.
+//! SQL Server posts one QUEUE_ACTIVATION notification when messages wait in a queue without a reader, and no
+//! further one until a RECEIVE has run there. So a notification must not be lost. Acting on one twice does
+//! little harm: an extra handler finds an empty queue and exits.
 //!
 //! 1. A listener for each notification service (`watch`) receives the message and reads it
 //!    ([`notification`]).
@@ -16,8 +16,8 @@
 //! 4. Once that is on disk the listener commits. Whenever the daemon dies, the notification is either on its
 //!    queue or in the journal, and every process is in the journal or bears its launch id: the next start
 //!    finds out.
-//! 5. Notifications are not relied on alone: beside each listener somebody looks for messages that wait
-//!    without a reader, and says what is wrong with queues and event notifications.
+//! 5. The activator does not rely on notifications alone. Beside each listener, a task polls for messages
+//!    that wait without a reader, and reports problems with queues and event notifications.
 //! 6. A task for each process reports its exit, which frees a slot and may start what waited for it.
 //!
 //! # Rooms
@@ -43,8 +43,8 @@
 //! | `watch` | what the servers say: notifications, and what looks at them find |
 //! | `daemon` | puts the rest together: the loop, the start, a changed configuration, the stop |
 //!
-//! Handlers survive the daemon and are taken up again. The daemon reaches servers only through
-//! [`client`](crate::client), and knows neither the command line nor the embedded broker.
+//! Handlers survive the daemon and are adopted after a restart. The daemon reaches servers only through
+//! [`client`](crate::client), and knows neither the command line nor the emulator.
 
 mod alerts;
 pub mod config;

@@ -12,7 +12,7 @@ use crate::activator::text::xml_tree;
 use std::error::Error;
 use std::fmt;
 
-/// What the server tells about a queue.
+/// An event that the server reports about a queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Notice {
     /// What happened.
@@ -33,21 +33,21 @@ pub struct Notice {
 /// What happened to a queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum QueueEvent {
-    /// `QUEUE_ACTIVATION`: messages wait and nobody reads.
+    /// `QUEUE_ACTIVATION`: messages are waiting without a reader.
     QueueActivation,
-    /// `BROKER_QUEUE_DISABLED`: five roll backs in a row have switched the queue off.
+    /// `BROKER_QUEUE_DISABLED`: five rollbacks in a row have disabled the queue.
     QueueDisabled,
     /// Any other event, by the server's name for it.
     Other(String),
 }
 
-/// Why a body is no notice. None of these is a reason to leave the message on the queue.
+/// Why a body is not a valid notification. None of these is a reason to leave the message on the queue.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum NoticeError {
     /// The body is NULL or has no bytes.
     Empty,
-    /// The body is no text.
+    /// The body is not text.
     NotText(NotText),
     /// The body is text, but no XML; the reason.
     NotXml(String),
@@ -81,7 +81,7 @@ impl Error for NoticeError {
 impl Notice {
     /// Reads a message body: UTF-16 with or without a byte-order mark, or UTF-8. `None` is a NULL body.
     ///
-    /// Elements may come in any order, and unknown ones are passed over; of a repeated one the first counts.
+    /// Elements may come in any order. Unknown ones are ignored, and the first of a repeated one is used.
     ///
     /// # Errors
     /// [`NoticeError`] says what is wrong with the body.

@@ -12,11 +12,12 @@ use super::{engine, receive, request, statements, work};
 
 /// What bounds a [`Broker`](crate::Broker) and everything made from it. Nothing in the library grows without one of these.
 ///
-/// Its tables are another matter. Workers remove old rows of the attempts and of the messages handled by
-/// themselves, a bounded number at a time. What somebody may still want stays until it is removed by a call,
-/// in bounded batches too: dead letters ([`DeadLetters::purge`](super::DeadLetters::purge)), unsent messages
+/// The library's tables need cleaning up.Workers remove old rows of the attempts and of the messages handled
+/// by themselves, a bounded number at a time. Other rows stay until the program removes them, in bounded
+/// batches too: dead letters ([`DeadLetters::purge`](super::DeadLetters::purge)), unsent messages
 /// ([`UnsentMessages::purge`](super::UnsentMessages::purge)), identifiers of messages sent
-/// ([`Broker::forget_sent`](crate::Broker::forget_sent)) and remembered requests ([`Broker::forget_requests`](crate::Broker::forget_requests)).
+/// ([`Broker::forget_sent`](crate::Broker::forget_sent)) and remembered requests
+/// ([`Broker::forget_requests`](crate::Broker::forget_requests)).
 ///
 /// Those of the connection come from its [`BrokerOptions`]; the others are defaults that the builders named
 /// change, or fixed.
@@ -29,9 +30,9 @@ pub struct Limits {
     /// One attempt to connect, [`BrokerOptions::with_connect_timeout`].
     pub connect_timeout: Duration,
     /// Waiting for a connection, attempts to reconnect included, [`BrokerOptions::with_acquire_timeout`].
-    /// Also bounds how many callers wait: each gives up after it.
+    /// Also bounds how many callers wait: each fails after it.
     pub acquire_timeout: Duration,
-    /// One request, [`BrokerOptions::with_command_timeout`]; `None` if switched off.
+    /// One request, [`BrokerOptions::with_command_timeout`]; `None` if there is no limit.
     pub command_timeout: Option<Duration>,
     /// Retries of one connection for the pool, [`BrokerOptions::with_connect_retries`]; `None`: as the
     /// acquire timeout lets.
@@ -55,7 +56,7 @@ pub struct Limits {
     pub batches_per_receiver: usize,
     /// One wait at the server, [`Receive::wait`](super::Receive::wait).
     pub receive_wait: Duration,
-    /// How long messages nobody takes are kept, [`Receive::hold`](super::Receive::hold).
+    /// How long messages are kept for the next caller, [`Receive::hold`](super::Receive::hold).
     pub receive_hold: Duration,
     /// Readers of a worker, [`Worker::readers`](super::Worker::readers).
     pub readers: usize,
@@ -64,7 +65,7 @@ pub struct Limits {
     pub shutdown_budget: Duration,
     /// Attempts of a message, [`PoisonPolicy`].
     pub attempts: u32,
-    /// How long a call waits for its place in a dialog pool,
+    /// How long a call waits for its slot in a dialog pool,
     /// [`PoolOptions::place_timeout`](super::PoolOptions::place_timeout).
     pub place_timeout: Duration,
     /// How long closing a sender or dialog pool waits for pending messages,
@@ -72,7 +73,7 @@ pub struct Limits {
     pub close_timeout: Duration,
     /// Retired dialogs of a pool whose end is waited for; beyond that the oldest counts as leaked.
     pub retiring_dialogs: usize,
-    /// Replies of a requester that does not remember, kept for whoever takes their requests up again.
+    /// Replies of a requester that does not remember its requests, kept until a caller attaches to them.
     pub kept_replies: usize,
     /// Messages of a requester whose recovery handler failed and whose attempts are counted.
     pub counted_messages: usize,

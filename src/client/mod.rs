@@ -55,7 +55,7 @@ pub(crate) use values::{Text, detect};
 #[cfg(feature = "activator")]
 pub(crate) use work::as_in_catalog;
 
-/// How to reach a server, who logs in, which broker answers, and what is bounded.
+/// Connecting: server addresses, logins, the broker instance, and limits.
 pub mod connection {
     pub use super::connect::{BrokerInstance, DEFAULT_PORT, Encryption, TokenProvider};
     pub use super::error::ServerError;
@@ -87,7 +87,7 @@ pub mod workers {
     };
 }
 
-/// How often a message is tried, what happens then, and the messages that failed for good.
+/// Failure handling: attempts, retries and dead letters.
 pub mod dead_letters {
     pub use super::engine::{DeadLetterCause, PoisonAction, PoisonPolicy, RetrySchedule};
     pub use super::work::{DeadLetter, DeadLetters};
@@ -107,7 +107,7 @@ pub mod leases {
     pub use super::values::{Lease, NewHolder};
 }
 
-/// Values of statements, and what they answer.
+/// The parameters and results of statements.
 pub mod sql {
     pub use super::values::{ColumnIndex, FromSqlValue, ResultSet, Results, Row, SqlDateTime, SqlValue};
 }

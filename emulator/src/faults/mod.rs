@@ -44,8 +44,8 @@ impl Faults {
         Faults { instance, gate }
     }
 
-    /// Plans a fault. Of several planned for one occasion the one planned first strikes; all of them count
-    /// it.
+    /// Plans a fault. If several faults match one event, the first one planned is injected, and all of them
+    /// count the event.
     pub fn plan(&self, trigger: Trigger, fault: Fault) -> PlannedFault {
         self.instance.faults().add(trigger, fault)
     }
@@ -62,17 +62,17 @@ impl Faults {
         });
     }
 
-    /// Every answer leaves so much later, until the plan's [`end`](PlannedFault::end).
+    /// Delays every response by this time, until [`end`](PlannedFault::end) is called.
     pub fn slow_down(&self, by: Duration) -> PlannedFault {
         self.plan(Trigger::request().always(), Fault::DelayAnswer(by))
     }
 
-    /// New connections are closed as soon as they are made, for so long. Open ones stay.
+    /// Closes new connections immediately for this long. Open connections are not affected.
     pub fn refuse_connections(&self, during: Duration) {
         self.gate.refuse_until(self.instance.clock().now().plus(during));
     }
 
-    /// How many connections were refused so far.
+    /// How many connections were rejected so far.
     pub fn connections_refused(&self) -> u64 {
         self.gate.refused()
     }
@@ -109,7 +109,7 @@ impl Faults {
         self.instance.faults().replicas().send_logins_to_secondary(on);
     }
 
-    /// Switches a queue off (`STATUS = OFF`), whoever uses it.
+    /// Disables a queue (`STATUS = OFF`), even while it is in use.
     ///
     /// # Errors
     /// 911 and 15151 when there is no such database or queue.

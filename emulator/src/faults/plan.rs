@@ -16,13 +16,13 @@ use crate::error::SqlError;
 pub enum Fault {
     /// The connection is cut instead of it; what is open is rolled back.
     CutBefore,
-    /// It is done, then the connection is cut without an answer.
+    /// The operation runs, then the connection is cut without a response.
     CutAfter,
-    /// It is done, and its answer never comes; the connection stays open.
+    /// The operation runs and its response is never sent; the connection stays open.
     LoseAnswer,
     /// It is done so much later.
     Delay(Duration),
-    /// It is done at once, and what follows (its answer) comes so much later.
+    /// The operation runs immediately, and its response is delayed by this time.
     DelayAnswer(Duration),
     /// The session is chosen as a deadlock victim: its transaction is rolled back, error 1205.
     Deadlock,
@@ -70,7 +70,7 @@ pub(crate) struct Occasion<'o> {
     pub(crate) application: &'o str,
 }
 
-/// Which occasions a fault strikes at: by default the next one, whoever's it is.
+/// Selects the events at which a fault is injected. By default that is the next event of any session.
 #[derive(Debug, Clone)]
 #[must_use = "a trigger does nothing before it is planned"]
 pub struct Trigger {
@@ -129,7 +129,7 @@ impl Trigger {
         self
     }
 
-    /// So many in a row.
+    /// Injects the fault this many times in a row.
     pub fn times(mut self, times: u64) -> Trigger {
         self.times = times;
         self
@@ -156,7 +156,7 @@ impl Trigger {
     }
 }
 
-/// A fault that is planned: whether it has struck, and its end.
+/// A planned fault. Use it to see whether the fault was injected, and to end it.
 #[derive(Debug, Clone)]
 pub struct PlannedFault {
     struck: Arc<watch::Sender<u64>>,

@@ -5,7 +5,7 @@
 use crate::activator::launch::Target;
 use std::fmt;
 
-/// The four names a handler can be told, as the notification gave them.
+/// The four names that a handler can get as arguments, as the notification gave them.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct MacroValues<'a> {
     /// `%sqlserver%`
@@ -74,7 +74,7 @@ impl ArgumentTemplate {
     /// Reads macros, without regard to case; `%%` is a percent sign, and so is a `%` that begins no `%name%`.
     ///
     /// # Errors
-    /// A `%name%` that is none of the four is refused, since it is most likely a misspelt one.
+    /// A `%name%` that is none of the four is rejected, since it is most likely a misspelt one.
     pub fn parse(text: &str) -> Result<Self, UnknownMacro> {
         let mut parts = Vec::new();
         let mut plain = String::new();

@@ -32,7 +32,7 @@ impl fmt::Display for Fault {
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum LoadError {
-    /// The file could not be read at all; the command line answers with exit code 2.
+    /// The file could not be read at all; the command line exits with code 2.
     Unreadable {
         /// The file as the caller named it.
         file: PathBuf,
@@ -43,15 +43,15 @@ pub enum LoadError {
     NotText {
         /// The file as the caller named it.
         file: PathBuf,
-        /// Which byte is no text.
+        /// The first byte that is not valid text.
         source: NotText,
     },
-    /// The file is text with faults in it; exit code 1. Never empty, ordered by line.
+    /// The file has errors; the command line exits with code 1. Never empty, ordered by line.
     Invalid(Vec<Fault>),
 }
 
 impl LoadError {
-    /// The located faults; empty when the file could not be read.
+    /// The errors with their locations; empty when the file could not be read.
     #[must_use]
     pub fn faults(&self) -> &[Fault] {
         match self {

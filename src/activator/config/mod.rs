@@ -1,10 +1,9 @@
 //! The activator's configuration: two file formats, one validated meaning.
 //!
-//! A file is read into a raw shape in which every value has its line ([`xml`] for `EAService.config`,
-//! [`toml`] for `activator.toml`), and the raw shape is judged once ([`validate`]) into a [`Config`]. Only
-//! that type travels on. All faults are reported together, each with file and line. Nothing here reads the
-//! environment: what a file refers to is asked of the [`Resolver`] that the caller passes in. It must not
-//! know listeners, processes or the driver.
+//! A file is first parsed into a raw form in which every value has its line number ([`xml`] for
+//! `EAService.config`, [`toml`] for `activator.toml`). [`validate`] turns that into a [`Config`], and reports
+//! all errors together, each with its file and line. This module does not read the environment: it resolves
+//! references through the caller's [`Resolver`].
 
 mod argument;
 mod convert;
@@ -68,11 +67,11 @@ pub struct Loaded {
 ///
 /// A name ending in `.toml` is read as `activator.toml`, one ending in `.config` or `.xml` as
 /// `EAService.config`; with any other name the first character decides. Where this process is root, a file
-/// that somebody else can write, or whose folder somebody else can write, is refused.
+/// that another user can write, or whose folder another user can write, is rejected.
 ///
 /// # Errors
-/// [`LoadError`] tells a file that cannot be read from one that is wrong, and lists everything that is wrong
-/// in it.
+/// [`LoadError`] distinguishes an unreadable file from an invalid one, and lists all errors of an invalid
+/// one.
 pub fn load(path: &Path, resolver: &dyn Resolver) -> Result<Loaded, LoadError> {
     load_with(path, Reading::default(), resolver)
 }
@@ -117,7 +116,7 @@ pub(crate) fn state_dir(path: &Path) -> Result<PathBuf, LoadError> {
     }
 }
 
-/// As [`load`], from bytes that are already at hand: `path` names them in faults and is not opened, and
+/// As [`load`], from bytes that are already at hand: `path` names them in errors and is not opened, and
 /// relative paths in the configuration are taken from `folder`.
 ///
 /// # Errors

@@ -2,7 +2,7 @@
 //!
 //! Plain values; knows no file format.
 
-/// How strictly a file is read. The default is strict: what the format does not know is a fault.
+/// How strictly a file is read. The default is strict: an unknown setting is an error.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Reading {
     lenient: bool,
@@ -10,8 +10,8 @@ pub struct Reading {
 }
 
 impl Reading {
-    /// Whether deviations from the format are warned of and passed over: elements, attributes and keys it
-    /// does not know, elements out of order, several enabled notification services in `EAService.config`, and
+    /// Whether deviations from the format are ignored with a warning: elements, attributes and keys it does
+    /// not know, elements out of order, several enabled notification services in `EAService.config`, and
     /// elements left out there that may be empty. A file can ask for the same by itself: `lenient = true` in
     /// `activator.toml`, `<?ssbroker lenient?>` in `EAService.config`.
     #[must_use]

@@ -24,8 +24,8 @@ pub trait Resolver {
         None
     }
 
-    /// Judges a connection string once its references are resolved; answers a warning if it is right, but
-    /// asks for something that is not built in.
+    /// Validates a connection string once its references are resolved. Returns a warning if it is valid but
+    /// asks for a feature that is not built in.
     ///
     /// # Errors
     /// The reason, as a text that holds no secret. The default accepts everything.

@@ -25,7 +25,7 @@ pub(super) fn read(path: &Path) -> io::Result<(Vec<u8>, Option<String>)> {
 /// Reads a secret file for a [`Resolver`](super::Resolver): a regular file in UTF-8 or UTF-16.
 ///
 /// # Errors
-/// The system's reason; also when this process is root and somebody else can write the file or its folder,
+/// The system's reason; also when this process is root and another user can write the file or its folder,
 /// with the mode in the text.
 pub fn read_secret(path: &Path) -> io::Result<String> {
     let (file, metadata) = open(path)?;

@@ -9,7 +9,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 
-/// Why the activator does not start. Once it runs it goes on whatever happens, and says so in the log.
+/// Why the activator cannot start. Once it is running, it logs errors and keeps running.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum ActivatorError {

@@ -11,9 +11,9 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Milestone {
-    /// What an earlier daemon left is taken up, and the listeners are started.
+    /// The handlers of an earlier activator are adopted, and the listeners are started.
     Ready,
-    /// The loop turns: told again and again, at the pace that was asked for.
+    /// The main loop is running. Reported repeatedly, at the requested interval.
     Alive,
     /// The stop has begun.
     Stopping,

@@ -104,7 +104,7 @@ impl Activator {
     }
 
     /// The program that offers the subcommand of [`trampoline`](crate::activator::platform::trampoline), and
-    /// that of [`guard`](crate::activator::guard) where the configuration has a `[pair]`; this one if not set.
+    /// that of [`guard`](crate::activator::guard) where the configuration has a `[pair]` (default: this one).
     ///
     /// If it is set, handlers on Linux write through pipes, so their output files never exceed the size limit.
     /// The program's subcommand `keep-output`, which `ssbroker` has, drains the pipes after this process exits.
@@ -116,7 +116,7 @@ impl Activator {
 
     /// Reaps orphans of handlers where they become children of this process: as process 1 of a container, or
     /// as a subreaper. For a program that is nothing but the activator, since it takes the exit status of
-    /// every child that the activator has not started; not done if not set.
+    /// every child that the activator has not started (default: not done).
     #[must_use]
     pub fn reap_orphans(mut self) -> Self {
         self.reaps_orphans = true;
@@ -131,8 +131,9 @@ impl Activator {
         self
     }
 
-    /// Tells `tell` how far the daemon is, for a service manager, and with a `pace` again and again that its
-    /// loop turns. It is called on tasks of the daemon and must be quick.
+    /// Reports the activator's progress to `tell`, for a service manager. With a `pace`, it also reports at
+    /// that interval that the main loop is running. The callback runs on the activator's tasks and must be
+    /// quick.
     #[must_use]
     pub fn milestones(
         mut self,
@@ -172,8 +173,8 @@ impl Activator {
     ///
     /// The first message asks every handler to end (SIGTERM to its process group), and after the
     /// application's grace kills what still runs; a second message kills at once. So a stop takes no longer
-    /// than the longest grace and a few seconds (pain 16). A closed channel is no request. A server that
-    /// cannot be reached ends nothing: it is tried for ever.
+    /// than the longest grace and a few seconds. Closing the channel does not stop the activator. Nor does an
+    /// unreachable server: the activator keeps reconnecting.
     ///
     /// # Errors
     /// [`ActivatorError`], before anything is launched.

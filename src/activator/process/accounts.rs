@@ -27,7 +27,7 @@ pub enum AccountError {
     NoUser(Account),
     /// There is no group of this name.
     NoGroup(String),
-    /// Only root may run handlers as somebody else.
+    /// Only root may run handlers as another user.
     NotRoot {
         /// The user the daemon runs as.
         own: u32,

@@ -31,8 +31,8 @@ const KEEP_ALIVE: Duration = Duration::from_secs(30);
 
 /// Answers KEDA over `listener` until dropped, with one session at the server of `options`.
 ///
-/// `service` is a Service Broker service of its own for event notifications QUEUE_ACTIVATION; without one a
-/// queue is looked at twice a second. A server that is away is tried for ever.
+/// `service` is a dedicated Service Broker service for QUEUE_ACTIVATION notifications. Without one, each
+/// queue is polled twice a second. The scaler keeps reconnecting to an unreachable server.
 pub async fn serve(listener: TcpListener, options: BrokerOptions, service: Option<ServiceName>) {
     serve_with(listener, move || Ok(options.clone()), service).await;
 }

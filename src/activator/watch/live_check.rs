@@ -25,11 +25,11 @@ use std::fmt;
 pub enum Severity {
     /// The activator works without it; what is lost is said.
     Warning,
-    /// Something does not work until it is cured.
+    /// Something does not work until it is fixed.
     Fault,
-    /// A statement was refused for want of a permission, so that more cannot be said.
+    /// A permission was denied, so the remaining checks could not run.
     Refused,
-    /// The server cannot be reached, or refuses the login.
+    /// The server cannot be reached, or rejects the login.
     Unreachable,
 }
 
@@ -61,7 +61,8 @@ impl fmt::Display for LiveFinding {
     }
 }
 
-/// Looks at everything a configuration names on its servers. An empty answer: all is well.
+/// Checks everything that a configuration names on its servers. An empty result means that no problem was
+/// found.
 ///
 /// Dropping the future closes the connections.
 pub async fn check_live(config: &Config) -> Vec<LiveFinding> {

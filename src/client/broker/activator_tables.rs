@@ -30,17 +30,16 @@ impl Broker {
         })
     }
 
-    /// Takes a lease whose [`beat`](Lease::beat) is still this one; answers whether it is taken.
+    /// Takes a lease whose [`beat`](Lease::beat) is still this one; returns whether it is taken.
     ///
     /// # Errors
-    /// As [`see_lease`](Self::see_lease); `CommitUnknown` if it may be taken or not, which the next look
-    /// tells.
+    /// As [`see_lease`](Self::see_lease); `CommitUnknown` if the outcome is unknown; the next query shows it.
     pub async fn take_lease(&self, name: &str, seen_beat: i64, new: &NewHolder) -> Result<bool> {
         let mut session = self.session().await?;
         changed(session.execute(&statements::take_lease(name, seen_beat, new)).await)
     }
 
-    /// Renews a lease; answers whether it is still held.
+    /// Renews a lease; returns whether it is still held.
     ///
     /// # Errors
     /// As [`take_lease`](Self::take_lease).
@@ -49,7 +48,7 @@ impl Broker {
         changed(session.execute(&statements::renew_lease(name, holder)).await)
     }
 
-    /// Gives a lease back, so that another may take it at once; answers whether it was still held.
+    /// Releases a lease, so that another holder may take it immediately. Returns whether it was still held.
     ///
     /// # Errors
     /// As [`take_lease`](Self::take_lease).
@@ -63,14 +62,14 @@ impl Broker {
     ///
     /// # Errors
     /// `ObjectMissing` without the table of `sql/13-runs.sql`; the server's otherwise. Dropping the future
-    /// leaves it open whether the run is kept.
+    /// leaves it unknown whether the run is kept.
     pub async fn keep_run(&self, run: &HandlerRun) -> Result<()> {
         let mut session = self.session().await?;
         session.execute(&statements::keep_run(run)).await.map(drop).map_err(Error::into_commit_outcome)
     }
 
-    /// Forgets runs that ended longer ago than this, at most so many; returns how many. Call it again until
-    /// it returns less.
+    /// Deletes a limited number of runs that ended longer ago than this, and returns how many. Call it again
+    /// until it returns fewer than the limit.
     ///
     /// # Errors
     /// As [`keep_run`](Self::keep_run).

@@ -18,20 +18,20 @@ use crate::client::statements;
 use crate::client::values::{ConversationHandle, Message, QueueLocation, QueueName, ServiceName};
 
 impl Broker {
-    /// Looks at a database by name, or at that of the connection; `None` if the server has no such database
-    /// or hides it.
+    /// Inspects a database by name, or that of the connection; `None` if the server has no such database or
+    /// hides it.
     ///
     /// # Errors
-    /// The server's, or those of connecting. Cancelling is safe.
+    /// Server and connection errors. Cancelling is safe.
     pub async fn inspect_database(&self, database: Option<&str>) -> Result<Option<DatabaseState>> {
         database::inspect_database(self.sessions(), database).await
     }
 
-    /// Looks at a service. `None`: it does not exist, or is hidden for want of VIEW DEFINITION; the server
-    /// does not tell the two apart.
+    /// Inspects a service. Returns `None` if it does not exist or the login lacks VIEW DEFINITION; the server
+    /// does not distinguish the two.
     ///
     /// # Errors
-    /// A faulty name; the server's, or those of connecting. Cancelling is safe.
+    /// An invalid name; server and connection errors. Cancelling is safe.
     pub async fn inspect_service<S>(&self, service: S) -> Result<Option<ServiceState>>
     where
         S: TryInto<ServiceName>,
@@ -40,17 +40,17 @@ impl Broker {
         service::inspect_service(self.sessions(), service).await
     }
 
-    /// Looks at a queue as far as the login's rights go: five or six short requests, none of which reads a
-    /// whole queue. `None`: the server has no such database, or hides it.
+    /// Inspects a queue as far as the login's permissions allow, in five or six short requests that never
+    /// scan the queue. Returns `None` if the server has no such database, or hides it.
     ///
     /// # Errors
-    /// The server's, or those of connecting; never for a missing right, which the answer names.
-    /// Cancelling is safe.
+    /// Server and connection errors. A missing permission is not an error; the result names it. Cancelling is
+    /// safe.
     pub async fn inspect_queue(&self, location: impl Into<QueueLocation>) -> Result<Option<QueueState>> {
         queue::inspect_queue(self.sessions(), location).await
     }
 
-    /// Whether a message can be received from a queue that nobody has locked.
+    /// Whether a queue has a message that is ready and not locked.
     ///
     /// # Errors
     /// [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) without SELECT on the queue, and the server's others. Cancelling is
@@ -59,7 +59,7 @@ impl Broker {
         queue::has_ready_messages(self.sessions(), location).await
     }
 
-    /// Asks the same of many queues in one request: the answer has one entry for each, in order.
+    /// Asks the same of many queues in one request: the result has one entry for each, in order.
     ///
     /// # Errors
     /// As [`has_ready_messages`](Self::has_ready_messages), if it is so for a single one of them. Cancelling
@@ -81,19 +81,20 @@ impl Broker {
     /// meant.
     ///
     /// # Errors
-    /// The server's. Cancelling is safe.
+    /// Server errors. Cancelling is safe.
     pub async fn queues(&self, database: Option<&str>) -> Result<Vec<QueueName>> {
         queue::queues(self.sessions(), database).await
     }
 
-    /// The next messages of a queue that are ready and that nobody has locked, at most `count`: those of the
-    /// highest priority first, then the oldest. `conversation` narrows it to one.
+    /// The next messages of a queue that are ready and not locked, at most `count`: those of the highest
+    /// priority first, then the oldest. `conversation` narrows it to one.
     ///
-    /// They stay where they are, and may be received by somebody at any time. It takes SELECT on the queue.
+    /// The messages stay in the queue, and another reader may receive them at any time. This needs SELECT on
+    /// the queue.
     ///
     /// # Errors
-    /// [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) without that right, and the server's
-    /// others. Cancelling is safe.
+    /// [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) without that permission, and other
+    /// server errors. Cancelling is safe.
     pub async fn peek(
         &self,
         queue: impl Into<QueueLocation>,
@@ -124,7 +125,7 @@ impl Broker {
     /// their handles from the one behind `after`. One request; nothing is locked.
     ///
     /// # Errors
-    /// The server's, or those of connecting. Cancelling is safe.
+    /// Server and connection errors. Cancelling is safe.
     pub async fn conversations(
         &self,
         filter: &ConversationFilter,
@@ -169,20 +170,20 @@ impl Broker {
     ///
     /// # Errors
     /// [`ErrorKind::PermissionDenied`](crate::client::ErrorKind::PermissionDenied) or
-    /// [`ErrorKind::ObjectMissing`](crate::client::ErrorKind::ObjectMissing) without that right or queue,
-    /// which the server does not tell apart, and the server's others. Cancelling leaves it open whether the
-    /// queue is on.
+    /// [`ErrorKind::ObjectMissing`](crate::client::ErrorKind::ObjectMissing) without that permission or
+    /// queue, which the server does not distinguish, and other server errors. After cancelling, the queue may
+    /// or may not be enabled.
     pub async fn enable_queue(&self, location: impl Into<QueueLocation>) -> Result<()> {
         let mut session = self.session().await?;
         session.batch(&statements::enable_queue(&location.into())).await.map(drop)
     }
 
-    /// Looks at the broker of this database, as far as the login's rights go, and at one conversation if one
-    /// is named. Nothing is changed, no transaction is waited for, and the cost does not grow with the
+    /// Inspects the broker of this database, as far as the login's permissions allow, and one conversation if
+    /// one is named. Nothing is changed, no transaction is waited for, and the cost does not grow with the
     /// messages that wait.
     ///
     /// # Errors
-    /// The server's, or those of connecting; never for a missing right. Cancelling is safe.
+    /// Server and connection errors. A missing permission is not an error. Cancelling is safe.
     #[cfg(feature = "json")]
     pub async fn snapshot(&self, conversation: Option<ConversationHandle>) -> Result<Snapshot> {
         read::snapshot(self.sessions(), conversation).await

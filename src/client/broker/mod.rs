@@ -30,7 +30,7 @@ use super::values::{QueueName, Results, ServiceName, SqlValue};
 /// A connection to the Service Broker of one database.
 ///
 /// Clones share one pool of connections, which are made when needed, checked after idle time, discarded when
-/// a request on them was not read to its end, and replaced with growing pauses after a network failure.
+/// a request on them was not read to its end, and replaced with exponential backoff after a network failure.
 ///
 /// ```no_run
 /// # use ssbroker::client::{Broker, Body};
@@ -52,8 +52,9 @@ impl Broker {
     /// keywords.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`](crate::ErrorKind::Config) for a faulty string; `Connect`, `Tls` or `LoginFailed` when the first connection
-    /// cannot be made. That one attempt is not repeated, so that wrong settings show at once.
+    /// [`ErrorKind::Config`](crate::ErrorKind::Config) for an invalid string; `Connect`, `Tls` or
+    /// `LoginFailed` when the first connection cannot be made. That one attempt is not repeated, so that
+    /// wrong settings show at once.
     ///
     /// Dropping the future closes the half-made connection.
     ///
@@ -90,10 +91,10 @@ impl Broker {
     /// cursors. A procedure of yours that takes a lock for its session must release it.
     ///
     /// # Errors
-    /// The server's; [`ErrorKind::CommitUnknown`](crate::ErrorKind::CommitUnknown) when the answer was lost, since the statement may have
-    /// committed.
+    /// Server errors; [`ErrorKind::CommitUnknown`](crate::ErrorKind::CommitUnknown) when the response was
+    /// lost, since the statement may have committed.
     ///
-    /// Dropping the future leaves it open whether the statement was run; its connection is closed.
+    /// Dropping the future leaves it unknown whether the statement was run; its connection is closed.
     ///
     /// # Examples
     /// ```no_run
@@ -149,11 +150,11 @@ impl Broker {
         answer.map_err(Error::into_commit_outcome)
     }
 
-    /// Asks which broker answers. Compare the identifier with an earlier one to tell a failover to another
-    /// broker from a lost connection.
+    /// Returns the broker instance of the connection. Compare its identifier with an earlier one to
+    /// distinguish a failover to another broker from a lost connection.
     ///
     /// # Errors
-    /// The server's, or those of connecting. Cancelling is safe.
+    /// Server and connection errors. Cancelling is safe.
     pub async fn instance(&self) -> Result<BrokerInstance> {
         instance_of(&mut *self.session().await?).await
     }
@@ -161,8 +162,9 @@ impl Broker {
     /// The queue of a service in this database.
     ///
     /// # Errors
-    /// [`ErrorKind::ObjectMissing`](crate::ErrorKind::ObjectMissing) when there is no such service, or its definition is hidden for want of
-    /// VIEW DEFINITION: the server does not tell the two apart. Cancelling is safe.
+    /// [`ErrorKind::ObjectMissing`](crate::ErrorKind::ObjectMissing) when there is no such service, or its
+    /// definition is hidden because the login lacks VIEW DEFINITION: the server does not distinguish the two.
+    /// Cancelling is safe.
     pub async fn queue_of<S>(&self, service: S) -> Result<QueueName>
     where
         S: TryInto<ServiceName>,

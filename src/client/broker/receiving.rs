@@ -26,12 +26,12 @@ impl Broker {
         Receive::new(self.sessions().clone(), queue.try_into().map_err(Error::from))
     }
 
-    /// Takes up to `most` messages from a queue, waiting up to `wait` for the first. They are then gone from the
-    /// queue whatever happens to the caller, so each is received at most once. The wait occupies a pooled
-    /// connection.
+    /// Receives up to `most` messages from a queue, waiting up to `wait` for the first. They are then gone
+    /// from the queue whatever happens to the caller, so each is received at most once. The wait occupies a
+    /// pooled connection.
     ///
     /// # Errors
-    /// The server's. Messages whose answer was lost are lost, as they are when the future is dropped.
+    /// Server errors. If the response is lost or the future is dropped, the received messages are lost.
     pub async fn receive_at_most_once(
         &self,
         queue: QueueName,
@@ -94,8 +94,8 @@ impl Broker {
     /// message whose batch was rolled back as a whole.
     ///
     /// # Errors
-    /// As [`Batch::attempts_on`](crate::Batch::attempts_on). Dropping the future leaves it open whether the
-    /// attempt was counted.
+    /// As [`Batch::attempts_on`](crate::Batch::attempts_on). Dropping the future leaves it unknown whether
+    /// the attempt was counted.
     pub async fn count_attempt(&self, message: &Message, reason: &str) -> Result<()> {
         self.sessions().get().await?.execute(&statements::count_attempt(message, reason)).await.map(drop)
     }
@@ -106,7 +106,7 @@ impl Broker {
     ///
     /// # Errors
     /// `ObjectMissing` without the table of `sql/12-handled-messages.sql`; the server's otherwise. Dropping
-    /// the future leaves it open whether they were forgotten.
+    /// the future leaves it unknown whether they were forgotten.
     pub async fn forget_handled(&self, queue: &QueueName, older_than: Duration, most: u32) -> Result<u64> {
         work::forget_handled(self.sessions(), queue, older_than, most).await
     }

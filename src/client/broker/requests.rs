@@ -17,7 +17,7 @@ impl Broker {
     /// comes too late is moved to the dead letters, or logged if that table does not exist. To handle late
     /// replies, or to resume requests after a restart, use a [`requester`](Self::requester).
     ///
-    /// Names may be texts or checked names; an invalid one is reported when the request is sent.
+    /// Names may be strings or checked names; an invalid one is reported when the request is sent.
     ///
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> Result<(), ssbroker::Error> {
@@ -43,7 +43,7 @@ impl Broker {
     }
 
     /// A requester whose requests go out from this service of ours, with a recovery handler for the replies
-    /// that nobody waits for.
+    /// that no caller waits for.
     ///
     /// The handler gets late replies, the replies to requesters that are no longer running, and replies on other
     /// single dialogs that the service began. It never gets messages of conversations that the service did not
@@ -78,7 +78,7 @@ impl Broker {
     ///
     /// # Errors
     /// `ObjectMissing` without the tables of `sql/09-waiters.sql`; the server's otherwise. Dropping the
-    /// future leaves it open whether they were forgotten.
+    /// future leaves it unknown whether they were forgotten.
     pub async fn forget_requests(&self, older_than: Duration, most: u32) -> Result<u64> {
         request::forget_old_requests(self.sessions(), older_than, most).await
     }

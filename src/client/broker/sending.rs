@@ -18,7 +18,7 @@ impl Broker {
     /// default ones make a pool with [`dialog_pool`](Self::dialog_pool) and ask that for its
     /// [`sender`](DialogPool::sender).
     ///
-    /// Names may be texts or checked names; a faulty one is reported when something is sent.
+    /// Names may be strings or checked names; an invalid one is reported when something is sent.
     ///
     /// # Examples
     /// ```no_run
@@ -39,7 +39,7 @@ impl Broker {
 
     /// Starts describing a new dialog from one of our services to another service.
     ///
-    /// Names may be texts or checked names; a faulty one is reported when the dialog is begun.
+    /// Names may be strings or checked names; an invalid one is reported when the dialog is begun.
     ///
     /// # Examples
     /// ```no_run
@@ -62,8 +62,7 @@ impl Broker {
         )
     }
 
-    /// Takes up a conversation that exists already, for example one whose handle was stored or came with a
-    /// message.
+    /// Attaches to an existing conversation, for example one whose handle was stored or came with a message.
     ///
     /// Nothing is asked of the server: whether the conversation exists shows at the first use.
     #[must_use]
@@ -75,11 +74,11 @@ impl Broker {
     /// body is stored once.
     ///
     /// # Errors
-    /// The server's, for the first conversation that cannot be sent on; [`CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the
-    /// answer was lost; `Config` for more than 2,000 conversations. No conversations at all is no error and
-    /// sends nothing.
+    /// Server errors, for the first conversation that cannot be sent on;
+    /// [`CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the response was lost; `Config` for
+    /// more than 2,000 conversations. No conversations at all is no error and sends nothing.
     ///
-    /// Dropping the future leaves it open whether the message was sent.
+    /// Dropping the future leaves it unknown whether the message was sent.
     pub async fn send_on<M>(
         &self,
         conversations: &[ConversationHandle],
@@ -137,12 +136,13 @@ impl Broker {
         UnsentMessages::new(self.sessions().clone())
     }
 
-    /// Forgets identifiers of messages sent longer ago than this, at most so many; returns how many. Call it
-    /// again until it returns less. A message whose identifier is forgotten can be sent again.
+    /// Deletes a limited number of identifiers of messages sent longer ago than this, and returns how many.
+    /// Call it again until it returns fewer than the limit. A message whose identifier is deleted can be sent
+    /// again.
     ///
     /// # Errors
     /// `ObjectMissing` without the table of `sql/07-sending.sql`; the server's otherwise. Dropping the future
-    /// leaves it open whether they were forgotten.
+    /// leaves it unknown whether they were forgotten.
     pub async fn forget_sent(&self, older_than: Duration, most: u32) -> Result<u64> {
         let seconds = i32::try_from(older_than.as_secs()).unwrap_or(i32::MAX);
         let most = i32::try_from(most).unwrap_or(i32::MAX);

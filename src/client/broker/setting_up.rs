@@ -8,8 +8,8 @@ impl Broker {
     /// Compares the database with a declaration. Reads only.
     ///
     /// # Errors
-    /// [`Config`](crate::client::ErrorKind::Config) for a faulty declaration; the server's. What the login may not see (VIEW
-    /// DEFINITION) counts as missing. Cancelling is safe.
+    /// [`Config`](crate::client::ErrorKind::Config) for an invalid declaration; server errors. What the login
+    /// may not see (VIEW DEFINITION) counts as missing. Cancelling is safe.
     pub async fn verify_objects(&self, topology: &Topology) -> Result<Verification> {
         topology.check()?;
         create::verify_objects(&mut *self.session().await?, topology).await
@@ -22,12 +22,14 @@ impl Broker {
     /// result with the statement that fixes them, and left alone; so is a disabled broker.
     ///
     /// # Errors
-    /// [`Config`](crate::client::ErrorKind::Config) for a faulty declaration; [`Transient`](crate::client::ErrorKind::Transient) when another program held the
-    /// lock too long; [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) and whatever else the server answers, and then nothing
-    /// was created; [`CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the answer was lost.
+    /// [`Config`](crate::client::ErrorKind::Config) for an invalid declaration;
+    /// [`Transient`](crate::client::ErrorKind::Transient) when another program held the lock too long;
+    /// [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) and other server errors, and then
+    /// nothing was created; [`CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the response was
+    /// lost.
     ///
     /// # Cancellation
-    /// Dropping the future gives up the connection, and the server rolls back, unless the commit was on its
+    /// Dropping the future closes the connection, and the server rolls back, unless the commit was on its
     /// way.
     ///
     /// # Examples
@@ -49,7 +51,7 @@ impl Broker {
     /// Compares the library's own tables with what this version needs. Reads only.
     ///
     /// # Errors
-    /// The server's. Cancelling is safe.
+    /// Server errors. Cancelling is safe.
     pub async fn verify_tables(&self, tables: &[Table]) -> Result<Verification> {
         create::verify_tables(&mut *self.session().await?, tables).await
     }

@@ -6,7 +6,7 @@ use super::session::Session;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements;
 
-/// Which broker answers on a connection.
+/// The broker instance behind a connection.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct BrokerInstance {

@@ -102,7 +102,7 @@ impl Delivery<'_> {
     /// then kept in `ssbroker.unsent` if that table exists, and is logged and counted in any case.
     ///
     /// # Errors
-    /// The server's. Cancelling is safe.
+    /// Server errors. Cancelling is safe.
     pub async fn reply(&mut self, message_type: &MessageTypeName, body: impl Into<Body>) -> Result<()> {
         self.send(self.message.conversation, message_type, body).await
     }
@@ -110,7 +110,7 @@ impl Delivery<'_> {
     /// Sends on any conversation of ours. On the message's own conversation this is [`reply`](Self::reply).
     ///
     /// # Errors
-    /// The server's. Cancelling is safe.
+    /// Server errors. Cancelling is safe.
     pub async fn send(
         &mut self,
         conversation: ConversationHandle,
@@ -123,7 +123,7 @@ impl Delivery<'_> {
     /// Runs a statement; the values are `@P1`, `@P2`, and so on.
     ///
     /// # Errors
-    /// The server's. Cancelling is safe: the statement runs to its end.
+    /// Server errors. Cancelling is safe: the statement runs to its end.
     pub async fn execute(&mut self, sql: impl Into<String>, values: &[SqlValue]) -> Result<Results> {
         self.scope.run(Statement::with_values(&sql.into(), values)).await
     }
@@ -151,6 +151,9 @@ impl Delivery<'_> {
     ///
     /// Further messages of the conversation that are waiting move to the dead letters. If there are such
     /// messages and no dead-letter table, this message returns to the queue and the worker stops with an error.
+    ///
+    /// Ending with an error deletes pending messages. So after a reply, the conversation is ended in a second
+    /// transaction, once that reply is delivered.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::ErrorKind::Config) for a code below 1 or a description of more than 3,000

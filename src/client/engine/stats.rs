@@ -11,7 +11,7 @@ use crate::client::telemetry::{self, PutAside};
 pub struct WorkerStats {
     /// Transactions committed that had messages.
     pub batches: u64,
-    /// Messages in them, those put off, parked or ended included.
+    /// Messages in those batches, including the deferred, dead-lettered and discarded ones.
     pub messages: u64,
     /// Calls of handlers, those for messages that came again included.
     pub calls: u64,
@@ -19,7 +19,7 @@ pub struct WorkerStats {
     pub busy: Duration,
     /// Failures of handlers, panics and time-outs included.
     pub failures: u64,
-    /// Messages put off for a later attempt.
+    /// Messages that were deferred for a later attempt.
     pub put_off: u64,
     /// Messages moved to the dead letters.
     pub parked: u64,
@@ -45,7 +45,7 @@ impl WorkerStats {
         self.busy.checked_div(calls)
     }
 
-    /// How many readers, over all processes, keep up with so many messages a second, by what handlers have
+    /// How many readers, over all processes, keep up with this many messages a second, by what handlers have
     /// taken so far; `None` before the first call. It counts the handlers' time only: add some for peaks and
     /// for commits.
     ///

@@ -209,7 +209,7 @@ impl Error {
         self.kind() == ErrorKind::DialogOver
     }
 
-    /// Whether the queue is switched off and must be switched on by somebody.
+    /// Whether the queue is disabled and must be enabled by an administrator.
     #[must_use]
     pub fn queue_is_disabled(&self) -> bool {
         self.kind() == ErrorKind::QueueDisabled

@@ -12,7 +12,7 @@ use super::server_codes;
 pub struct ServerError {
     /// The error number.
     pub number: u32,
-    /// The state, which tells places apart that raise the same number.
+    /// The state, which distinguishes the causes that raise the same number.
     pub state: u8,
     /// The severity. From 20 on the server closes the connection.
     pub class: u8,

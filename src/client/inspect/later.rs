@@ -27,7 +27,7 @@ pub struct ScheduledRetry {
     pub message_type: String,
     /// Our side of its conversation.
     pub conversation: ConversationHandle,
-    /// Its place in the conversation.
+    /// Its sequence number in the conversation.
     pub sequence_number: i64,
     /// The length of its body in bytes.
     pub body_length: u64,
@@ -47,7 +47,7 @@ pub struct RememberedRequest {
     pub created: SqlDateTime,
     /// Until when a reply is waited for, in UTC.
     pub deadline: SqlDateTime,
-    /// Whether a reply or an error is there that nobody has taken yet.
+    /// Whether a reply or an error has arrived and has not been collected.
     pub is_answered: bool,
 }
 

@@ -17,11 +17,11 @@ pub(super) const DROPPED_MONITOR: &str = "DROPPED";
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum MonitorState {
-    /// Nothing waits, nobody reads.
+    /// No messages are waiting and there is no reader.
     Inactive,
-    /// It has notified and is silent until somebody executes RECEIVE on the queue.
+    /// It has notified, and sends no further notification until a RECEIVE runs on the queue.
     Notified,
-    /// Somebody reads.
+    /// A reader is receiving.
     ReceivesOccurring,
     /// Any other state, by the server's word for it.
     Other(String),
@@ -87,7 +87,7 @@ pub struct QueueDetails {
     pub id: i32,
     /// Schema and name as the server writes them.
     pub name: QueueName,
-    /// Whether messages can be received. Five roll backs in a row switch it off.
+    /// Whether messages can be received. Five rollbacks in a row switch it off.
     pub is_receive_enabled: bool,
     /// Whether the server starts an activation procedure by itself.
     pub is_activation_enabled: bool,
@@ -105,7 +105,7 @@ pub struct QueueState {
     pub can_receive: bool,
     /// Whether the login has ALTER on it, which switching it on takes.
     pub can_alter: bool,
-    /// Whether a message can be received that nobody has locked.
+    /// Whether a message is ready and not locked.
     pub ready: Visible<bool>,
     /// Messages in it, retained and locked ones included, as the server counts them by itself: approximate.
     pub depth: Visible<u64>,

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-/// A right that shows something.
+/// A permission that makes something visible.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Right {
@@ -12,8 +12,8 @@ pub enum Right {
     Select,
     /// VIEW DEFINITION on the queue or its database: settings, row counts.
     ViewDefinition,
-    /// VIEW DEFINITION on the database: event notifications. Whether the right on the queue alone shows them
-    /// is not known.
+    /// VIEW DEFINITION on the database: event notifications. Whether the permission on the queue alone shows
+    /// them is not known.
     ViewDatabaseDefinition,
     /// VIEW DATABASE STATE (from SQL Server 2022 VIEW DATABASE PERFORMANCE STATE): row counts without the
     /// definition.
@@ -39,7 +39,7 @@ impl fmt::Display for Right {
 pub enum Visible<T> {
     /// It is seen.
     Known(T),
-    /// It is hidden; this right would show it.
+    /// It is hidden; this permission would make it visible.
     Hidden(Right),
 }
 
@@ -60,7 +60,7 @@ impl<T> Visible<T> {
         }
     }
 
-    /// The right that is missing, if one is.
+    /// The missing permission, if any.
     pub fn missing(&self) -> Option<Right> {
         match self {
             Self::Known(_) => None,

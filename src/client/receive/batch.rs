@@ -49,7 +49,7 @@ pub(super) enum Order {
 /// Received messages of one conversation group, and the transaction they were received in.
 ///
 /// The group stays locked until the batch is decided; a batch that is out for 30 s is warned of in the log.
-/// Dropping it undecided gives the messages back to the queue, without counting as a roll back; what was done
+/// Dropping it undecided gives the messages back to the queue, without counting as a rollback; what was done
 /// in the transaction is undone.
 #[derive(Debug)]
 pub struct Batch {
@@ -79,8 +79,7 @@ impl Batch {
 
     /// Takes the messages out, to own their bodies; the batch stays to be decided.
     ///
-    /// Whoever commits it before working on them has each message at most once: what fails afterwards is
-    /// lost.
+    /// If you commit before handling them, delivery is at most once: a message that fails afterwards is lost.
     #[must_use]
     pub fn take_messages(&mut self) -> Vec<Message> {
         std::mem::take(&mut self.messages)
@@ -95,13 +94,13 @@ impl Batch {
     /// Runs a statement in the receiving transaction; the values are `@P1`, `@P2`, and so on.
     ///
     /// # Errors
-    /// What the server answered. Most errors leave the transaction open, and the statement was undone. Some
-    /// end it, such as a deadlock or a failed conversion: everything that is asked of the batch after one of
-    /// those fails with [`ErrorKind::TransactionDoomed`](crate::client::ErrorKind::TransactionDoomed), and
-    /// nothing of it runs.
+    /// Server errors. Most errors leave the transaction open, and the statement was undone. Some end it, such
+    /// as a deadlock or a failed conversion: everything that is asked of the batch after one of those fails
+    /// with [`ErrorKind::TransactionDoomed`](crate::client::ErrorKind::TransactionDoomed), and nothing of it
+    /// runs.
     ///
     /// # Cancellation
-    /// Safe: the statement runs to its end, its results are thrown away.
+    /// Safe: the statement runs to its end, its results are discarded.
     ///
     /// # Examples
     /// ```no_run
@@ -114,11 +113,11 @@ impl Batch {
         self.run(Statement::with_values(&sql.into(), values).into_owned()).await
     }
 
-    /// Sends a message on a conversation, usually an answer on [`Message::conversation`]; it leaves at the
+    /// Sends a message on a conversation, usually a reply on [`Message::conversation`]. It is sent at the
     /// commit.
     ///
     /// # Errors
-    /// What the server answered. Cancelling is safe; the message may then leave with the commit.
+    /// Server errors. Cancelling is safe; the message may then leave with the commit.
     pub async fn send(
         &mut self,
         conversation: ConversationHandle,
@@ -136,8 +135,8 @@ impl Batch {
     /// the commit.
     ///
     /// # Errors
-    /// The first refusal; messages after it on the same conversation may have been sent. Give the batch back,
-    /// or decide what the refusal means. Cancelling is safe.
+    /// The first rejection; later messages on the same conversation may have been sent. Return the batch to
+    /// the queue, or handle the rejection. Cancelling is safe.
     pub async fn send_all(&mut self, messages: Vec<(ConversationHandle, OutgoingMessage)>) -> Result<()> {
         self.on_session(move |session| Box::pin(async move { send_runs(session, &messages).await })).await
     }
@@ -151,7 +150,7 @@ impl Batch {
     /// [`Ending::Unread`]. A [`Worker`](crate::client::Worker) does all of that by itself.
     ///
     /// # Errors
-    /// The server's. Cancelling is safe.
+    /// Server errors. Cancelling is safe.
     ///
     /// # Examples
     /// ```no_run
@@ -193,7 +192,7 @@ impl Batch {
     /// [`end_if_finished`](Self::end_if_finished) deletes nothing.
     ///
     /// # Errors
-    /// What the server answered. Cancelling is safe.
+    /// Server errors. Cancelling is safe.
     #[allow(clippy::disallowed_methods, reason = "users ask for the unguarded end here")]
     pub async fn end(&mut self, conversation: ConversationHandle) -> Result<()> {
         self.on_session(move |session| Box::pin(conversation::end(session, Scope::Joined, conversation)))
@@ -204,7 +203,7 @@ impl Batch {
     /// messages of the conversation and those in the transmission queue.
     ///
     /// # Errors
-    /// What the server answered. Cancelling is safe.
+    /// Server errors. Cancelling is safe.
     #[allow(clippy::disallowed_methods, reason = "users ask for the unguarded end here")]
     pub async fn end_with_error(
         &mut self,
@@ -260,8 +259,8 @@ impl Batch {
     /// ```
     ///
     /// # Errors
-    /// [`ErrorKind::CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the answer was lost: it may
-    /// have happened. Otherwise nothing happened and the messages are back. Cancelling does not stop the
+    /// [`ErrorKind::CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the response was lost: it
+    /// may have happened. Otherwise nothing happened and the messages are back. Cancelling does not stop the
     /// commit.
     pub async fn commit(mut self) -> Result<()> {
         let afterwards = std::mem::take(&mut self.afterwards);
@@ -282,7 +281,7 @@ impl Batch {
         self.commit_and_take(max_messages).await
     }
 
-    /// Gives the messages back to the queue, in order and without counting as a roll back of the queue.
+    /// Gives the messages back to the queue, in order and without counting as a rollback of the queue.
     ///
     /// # Errors
     /// [`ErrorKind::Closed`](crate::client::ErrorKind::Closed) when the receiver's task has gone; the server
@@ -295,12 +294,12 @@ impl Batch {
     /// leaving the transaction; the roll back does not count against the queue. What was done in the
     /// transaction is undone.
     ///
-    /// Answers the messages that were taken. They are the first `count` of the batch, unless a message that
+    /// Returns the messages that were taken. They are the first `count` of the batch, unless a message that
     /// goes before them has come in between: compare conversations and sequence numbers, and give the batch
     /// back if they differ.
     ///
     /// # Errors
-    /// What the server answered; give the batch back then. Cancelling is safe.
+    /// Server errors; give the batch back then. Cancelling is safe.
     pub async fn keep_first(&mut self, group: ConversationGroup, count: u32) -> Result<Vec<Message>> {
         let spec = ReceiveSpec::clone(&self.spec);
         self.receive_again(&spec, group, count).await
@@ -309,7 +308,7 @@ impl Batch {
     /// Undoes everything done in the transaction since the messages were received; they stay received.
     ///
     /// # Errors
-    /// What the server answered, such as that the transaction can only be rolled back. Cancelling is safe.
+    /// Server errors, such as that the transaction can only be rolled back. Cancelling is safe.
     pub async fn undo(&mut self) -> Result<()> {
         self.undo_handling().await
     }

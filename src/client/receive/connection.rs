@@ -23,8 +23,8 @@ const ALLOWANCE: Duration = Duration::from_secs(30);
 pub enum Connectivity {
     /// It has.
     Connected,
-    /// It was lost and is made anew as soon as somebody waits for messages: why it was lost, or why the last
-    /// attempt failed.
+    /// The connection was lost, and is made again when a caller next waits for messages. Holds the reason for
+    /// the loss, or for the last failed attempt.
     Reconnecting(Error),
 }
 

@@ -13,9 +13,9 @@ impl Batch {
     /// so many small groups share one commit. What was done before is beyond [`undo`](Batch::undo).
     ///
     /// # Errors
-    /// The server's; [`Config`](crate::client::ErrorKind::Config) for a receiver with
-    /// [`max_body`](crate::client::Receive::max_body). After an error, or when the future was dropped, give the
-    /// batch back: a commit would take messages that nobody has seen.
+    /// Server errors; [`Config`](crate::client::ErrorKind::Config) for a receiver with
+    /// [`max_body`](crate::client::Receive::max_body). After an error, or when the future was dropped, give
+    /// the batch back: a commit would take messages that the program has not seen.
     pub async fn receive_more(&mut self) -> Result<Vec<Message>> {
         if self.spec.bodies != Bodies::All {
             return Err(Error::config(

@@ -54,37 +54,37 @@ impl Receive {
         Self { sessions, spec: queue.map(ReceiveSpec::new), times, owned_group: None }
     }
 
-    /// At most so many messages in a batch, at least 1; 100 if not set. A batch never has more than one
+    /// The maximum number of messages in a batch, at least 1. Default: 100. A batch never has more than one
     /// conversation group.
     pub fn max_messages(self, count: u32) -> Self {
         self.set(|spec| spec.max_messages = count.max(1))
     }
 
-    /// Longest single wait at the server, 30 s if not set. A wait that ends without messages is renewed, so
+    /// Longest single wait at the server (default: 30 s). A wait that ends without messages is renewed, so
     /// this does not bound [`Receiver::next`].
     pub fn wait(mut self, wait: Duration) -> Self {
         self.times.wait = wait;
         self
     }
 
-    /// How long a batch is kept for the next caller when the one who asked has gone, 1 s if not set. Then the
-    /// messages go back to the queue, without counting as a roll back.
+    /// How long a batch is kept for the next caller after its own caller was cancelled. Default: 1 s. The
+    /// messages then return to the queue, without counting as a rollback.
     pub fn hold(mut self, hold: Duration) -> Self {
         self.times.hold = hold;
         self
     }
 
-    /// How long one statement in a batch may take; as long as a [`wait`](Receive::wait) and 30 s if not set.
-    /// One that takes longer fails with [`ErrorKind::Timeout`], which ends the connection and the batch: the
-    /// messages go back.
+    /// How long one statement in a batch may take. Default: the [`wait`](Receive::wait) plus 30 s. One that
+    /// takes longer fails with [`ErrorKind::Timeout`], which ends the connection and the batch: the messages
+    /// go back.
     pub fn statement_timeout(mut self, limit: Duration) -> Self {
         self.times.statement = Some(limit);
         self
     }
 
-    /// The longest body to take, in bytes; as long as the server stores (2 GiB) if not set. A message with a
-    /// longer one stays on its queue and its body at the server: the batch ends before it, and when it is the
-    /// first, [`Receiver::next`] fails with [`ErrorKind::BodyTooLarge`] until somebody takes it or ends its
+    /// The largest body to receive, in bytes. Default: the server's limit of 2 GiB. A message with a longer
+    /// one stays on its queue and its body at the server: the batch ends before it, and when it is the first,
+    /// [`Receiver::next`] fails with [`ErrorKind::BodyTooLarge`] until another receiver takes it or ends its
     /// conversation.
     ///
     /// With a limit the server copies each batch once.
@@ -106,7 +106,8 @@ impl Receive {
     /// is called.
     ///
     /// # Errors
-    /// A faulty name; what [`Broker::connect`](crate::Broker::connect) may answer. Cancelling closes the connection.
+    /// An invalid name; the errors of [`Broker::connect`](crate::Broker::connect). Cancelling closes the
+    /// connection.
     pub async fn open(self) -> Result<Receiver> {
         let spec = self.spec?;
         let connector =
@@ -152,19 +153,19 @@ pub struct Receiver {
 }
 
 impl Receiver {
-    /// Waits for messages, for ever if need be. A lost connection is replaced meanwhile.
+    /// Waits for messages without a time limit, and reconnects if the connection is lost.
     ///
     /// Only one batch is out at a time: while the last one is undecided this waits for its end.
     ///
     /// # Cancellation
-    /// Safe. The wait goes on in the background and its batch goes to the next call; after
+    /// Safe. The wait continues in the background and its batch goes to the next call; after
     /// [`hold`](Receive::hold) without one the messages go back to the queue.
     ///
     /// # Errors
-    /// What the server answered to RECEIVE: the queue is disabled, missing or not permitted;
-    /// [`ErrorKind::BodyTooLarge`] if a limit is set; after a lost connection a refused login,
-    /// [`ErrorKind::BrokerDisabled`], or once [`ErrorKind::BrokerChanged`] when another broker answers under
-    /// the same name. The receiver can be asked again.
+    /// Errors of RECEIVE: the queue is disabled, missing or not permitted; [`ErrorKind::BodyTooLarge`] if a
+    /// limit is set; after a lost connection a rejected login, [`ErrorKind::BrokerDisabled`], or once
+    /// [`ErrorKind::BrokerChanged`] when the server has a different broker instance. The receiver can be
+    /// asked again.
     ///
     /// # Examples
     /// ```no_run
@@ -179,9 +180,9 @@ impl Receiver {
         batch.ok_or_else(|| Error::new(ErrorKind::Protocol, "a wait for messages ended without any"))
     }
 
-    /// Like [`next`](Receiver::next), giving up after `limit`; the wait goes on as if the call had been
-    /// dropped. Messages that have begun to arrive by then are waited for: large ones may take longer than an
-    /// idle program means to stay.
+    /// Like [`next`](Receiver::next), but returns `None` after `limit`; the wait continues as if the call had
+    /// been dropped. Messages that have begun to arrive by then are waited for: large ones may take longer
+    /// than an idle program means to stay.
     ///
     /// # Errors
     /// As [`next`](Receiver::next).
@@ -207,8 +208,8 @@ impl Receiver {
         }
     }
 
-    /// Follows whether it has its connection: [`next`](Self::next) makes a lost one anew without a word. Ends
-    /// with the receiver.
+    /// Reports whether the receiver is connected; [`next`](Self::next) reconnects silently. The channel
+    /// closes with the receiver.
     #[must_use]
     pub fn connectivity(&self) -> watch::Receiver<Connectivity> {
         self.connectivity.clone()

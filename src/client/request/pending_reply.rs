@@ -17,11 +17,11 @@ use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements;
 use crate::client::values::ConversationHandle;
 
-/// A request that was sent, or taken up again, and whose reply is to be waited for.
+/// A request that was sent or resumed, and whose reply can be awaited.
 ///
-/// Dropping it gives up waiting: the reply goes to the recovery handler, or waits in the table if the request
-/// is remembered. If the reply was being received at that very moment, a requester that does not remember
-/// keeps it for [`Requester::attach`](super::Requester::attach).
+/// Dropping it stops waiting: the reply goes to the recovery handler, or waits in the table if the request is
+/// remembered. If the reply was being received at that very moment, a requester that does not remember keeps
+/// it for [`Requester::attach`](super::Requester::attach).
 #[derive(Debug)]
 #[must_use = "the reply is waited for by `reply`"]
 pub struct PendingReply {
@@ -64,10 +64,10 @@ impl PendingReply {
     /// - [`ErrorKind::ReplyTimeout`]: no reply in time, counted from the sending. The dialog stays open until
     ///   its lifetime ends, and a late reply goes to the recovery handler; a remembered request is forgotten.
     /// - [`ErrorKind::RequestFailed`]: the conversation failed, or the target ended it with an error, which
-    ///   [`Error::conversation_error`] tells.
+    ///   [`Error::conversation_error`] returns.
     /// - [`ErrorKind::NoReply`]: the target ended the conversation without a reply; or, for an attached one,
-    ///   the conversation is over or not visible: its reply was given to somebody else.
-    /// - What the server answered when the reply queue cannot be read.
+    ///   the conversation has ended or is not visible, because another caller got its reply.
+    /// - The server's error if the reply queue cannot be read.
     ///
     /// [`Error::conversation`] names the conversation in all these cases.
     ///

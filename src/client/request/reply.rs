@@ -21,9 +21,9 @@ pub struct Reply {
     pub message_type: String,
     /// Its body, empty when it has none.
     pub body: Body,
-    /// What came behind it while nobody waited, in order, for a remembered request: it is in no queue any
-    /// more, and goes with the request when that is settled. What comes behind a reply while the requester
-    /// waits goes to the recovery handler.
+    /// For a remembered request, the later messages that arrived while no caller was waiting, in order. They
+    /// have left the queue, and are deleted when the request is settled. Later messages that arrive while the
+    /// requester waits go to the recovery handler.
     pub further: Vec<FurtherMessage>,
     sessions: SessionPool,
     is_remembered: bool,
@@ -78,7 +78,7 @@ impl Reply {
     /// ```
     ///
     /// # Errors
-    /// The server's; `NoReply` when somebody else has settled it. Dropping the future leaves it open.
+    /// Server errors; `NoReply` when another caller has settled it. Dropping the future leaves it open.
     pub async fn settle(self) -> Result<()> {
         self.forget().await
     }
@@ -97,9 +97,9 @@ impl Reply {
     /// `@P1`, `@P2`, and so on.
     ///
     /// # Errors
-    /// The server's; `NoReply` when somebody else has settled the request: the statement is then undone.
-    /// [`ErrorKind::CommitUnknown`] when the answer of the commit was lost:
-    /// [`Requester::unfinished`](super::Requester::unfinished) tells.
+    /// Server errors; `NoReply` when another caller has settled the request: the statement is then undone.
+    /// [`ErrorKind::CommitUnknown`] when the response was lost:
+    /// [`Requester::unfinished`](super::Requester::unfinished) shows the outcome.
     ///
     /// # Cancellation
     /// Dropping the future rolls back what is not committed yet.

@@ -26,8 +26,8 @@ use crate::client::values::{
 /// ended with the receipt of the reply. Each requester receives by a conversation group of its own, so other
 /// requesters and workers can read the same queue.
 ///
-/// Exactly one of the waiter and the recovery handler gets a reply: the waiter, unless it has given up before
-/// the reply is received. Reading stops when the last clone and the last [`PendingReply`] are dropped.
+/// Exactly one of the waiter and the recovery handler gets a reply: the waiter, unless it has stopped waiting
+/// before the reply is received. Reading stops when the last clone and the last [`PendingReply`] are dropped.
 #[derive(Clone, Debug)]
 pub struct Requester {
     pub(super) shared: Arc<Shared>,
@@ -55,7 +55,7 @@ pub(super) type ReaderTask = Pin<Box<dyn Future<Output = ()> + Send>>;
 impl Requester {
     /// Describes a request to a service: the type of its message and its body.
     ///
-    /// Names may be texts or checked names; a faulty one is reported when the request is sent.
+    /// Names may be strings or checked names; an invalid one is reported when the request is sent.
     pub fn request<T, M>(&self, to: T, message_type: M, body: impl Into<Body>) -> Request
     where
         T: TryInto<ServiceName>,
@@ -67,15 +67,16 @@ impl Requester {
         Request::new(Arc::clone(&self.shared), to, message.map_err(Error::from))
     }
 
-    /// Takes up a request again, for example after a restart: the reply may lie in the queue, lie in the
-    /// table of remembered requests, or be still to come.
+    /// Resumes a request, for example after a restart. The reply may be in the queue or in the table of
+    /// remembered requests, or may not have arrived yet.
     ///
     /// Nothing is asked of the server before [`PendingReply::reply`], and reading begins with the first
     /// request or the first such call: a program that does not remember its requests in the table attaches to
     /// all of them first, so that none of their replies goes to the recovery handler.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) when somebody waits for this reply already.
+    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) when another caller is already waiting for
+    /// this reply.
     pub fn attach(&self, conversation: ConversationHandle, wait: Wait) -> Result<PendingReply> {
         let subscription =
             Subscription::new(Arc::clone(&self.shared), Some(conversation), Arc::clone(&wait.until))?;
@@ -86,7 +87,7 @@ impl Requester {
     /// it does not remember.
     ///
     /// # Errors
-    /// The server's. Cancelling is safe.
+    /// Server errors. Cancelling is safe.
     pub async fn unfinished(&self) -> Result<Vec<UnfinishedRequest>> {
         match &self.shared.remembered_as {
             Some(requester) => remembered::unfinished(&self.shared.sessions, requester).await,
@@ -98,7 +99,7 @@ impl Requester {
     /// False when it has one, or is not known.
     ///
     /// # Errors
-    /// The server's. Dropping the future leaves it open whether the request was forgotten.
+    /// Server errors. Dropping the future leaves it unknown whether the request was forgotten.
     pub async fn give_up(&self, conversation: ConversationHandle) -> Result<bool> {
         match self.shared.remembered_as {
             Some(_) => remembered::give_up(&self.shared.sessions, conversation, -1).await,

@@ -49,7 +49,7 @@ impl<H: Handler> RequesterBuilder<H> {
 
     /// Remembers each request in the table `ssbroker.waiters` (script `sql/09-waiters.sql`) under this name,
     /// from its sending until [`Reply::settle`](super::Reply::settle). A program that starts again under the
-    /// same name finds what is unfinished with [`Requester::unfinished`]. Replies that come while nobody
+    /// same name finds what is unfinished with [`Requester::unfinished`]. Replies that come while no caller
     /// waits for them are kept in the table. Default: requests are remembered by this process only.
     pub fn remember_as(mut self, name: impl Into<String>) -> Self {
         self.remembered_as = Some(name.into());
@@ -64,9 +64,9 @@ impl<H: Handler> RequesterBuilder<H> {
         self
     }
 
-    /// What happens to messages whose recovery handler fails; if not set their conversation is ended with an
+    /// What happens to messages whose recovery handler fails; by default their conversation is ended with an
     /// error after three attempts. Attempts are counted in this process; a policy with a ledger or with later
-    /// attempts is refused.
+    /// attempts is rejected.
     pub fn poison(mut self, policy: PoisonPolicy) -> Self {
         self.poison = policy;
         self
@@ -75,9 +75,9 @@ impl<H: Handler> RequesterBuilder<H> {
     /// Opens the connection that reads the reply queue. Reading begins with the first request.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for a faulty name, or a shared queue without
-    /// remembering; `ObjectMissing` when the service or a table does not exist; what [`Broker::connect`](crate::Broker::connect) may
-    /// answer. Cancelling closes the connection.
+    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name, or a shared queue without
+    /// remembering; `ObjectMissing` when the service or a table does not exist; the errors of
+    /// [`Broker::connect`](crate::Broker::connect). Cancelling closes the connection.
     pub async fn open(self) -> Result<Requester> {
         let service = self.service.clone()?;
         if let Some(name) = &self.remembered_as {

@@ -31,7 +31,7 @@ pub struct Wait {
 }
 
 impl Wait {
-    /// Waits at most so long for the first message.
+    /// Waits at most this long for the first message.
     #[must_use]
     pub fn at_most(timeout: Duration) -> Self {
         Self { timeout, until: Arc::new(|_, _| true) }
@@ -128,8 +128,8 @@ impl Request {
         })
     }
 
-    /// How long the dialog may live if nobody ends it. Default: a day longer than the reply is waited for, so
-    /// that even a request that is never answered leaves nothing behind.
+    /// How long the dialog may live if it is not ended. Default: a day longer than the reply is waited for,
+    /// so that even a request that is never answered leaves nothing behind.
     pub fn lifetime(self, lifetime: Duration) -> Self {
         self.set(|spec| {
             spec.lifetime_seconds = Some(lifetime_seconds(lifetime)?);
@@ -175,7 +175,7 @@ impl Request {
     /// Those of [`post`](Request::post) and of [`PendingReply::reply`].
     ///
     /// # Cancellation
-    /// Dropping the future leaves it open whether the request was sent; its reply goes to the recovery
+    /// Dropping the future leaves it unknown whether the request was sent; its reply goes to the recovery
     /// handler, or waits in the table if the request is remembered.
     pub async fn send(self) -> Result<Reply> {
         self.post().await?.reply().await
@@ -184,9 +184,10 @@ impl Request {
     /// Sends the request; the reply is waited for by what it returns.
     ///
     /// # Errors
-    /// `Config` for a faulty name or note; `ObjectMissing` when the contract does not exist; `MessageRefused`
-    /// for a wrong type or body; `CommitUnknown` when the answer was lost: then the request may have been
-    /// sent, and its reply goes to the recovery handler or the table. A missing *target* shows as a time-out.
+    /// `Config` for an invalid name or note; `ObjectMissing` when the contract does not exist;
+    /// `MessageRefused` for a wrong type or body; `CommitUnknown` when the response was lost: then the
+    /// request may have been sent, and its reply goes to the recovery handler or the table. A missing
+    /// *target* shows as a time-out.
     ///
     /// # Cancellation
     /// As [`send`](Request::send).

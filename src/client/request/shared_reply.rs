@@ -13,7 +13,7 @@ use crate::client::values::ConversationHandle;
 
 /// A reply that several tasks wait for; made by [`PendingReply::share`]. Clones wait for the same reply.
 ///
-/// Dropping the last clone gives up waiting, as dropping the [`PendingReply`] does.
+/// Dropping the last clone stops waiting, as dropping the [`PendingReply`] does.
 #[derive(Clone)]
 #[must_use = "the reply is waited for by `reply`"]
 pub struct SharedReply {

@@ -26,8 +26,8 @@ const LONGEST_SLEEP: Duration = Duration::from_secs(1);
 pub struct DueSent {
     /// Messages sent.
     pub sent: u64,
-    /// Messages the server refused, or to whose destination no dialog can be begun; they went to the table of
-    /// unsent messages.
+    /// Messages the server rejected, or to whose destination no dialog can be begun; they went to the table
+    /// of unsent messages.
     pub unsent: u64,
     /// How long until the next one is due; `None` when there is none.
     pub next: Option<Duration>,
@@ -40,7 +40,8 @@ impl DialogPool {
     /// # Errors
     /// `Config` for a delay of more than 68 years; `ObjectMissing` without the table of
     /// `sql/08-delayed-messages.sql`; `MessageRefused` for a body above the limit of the options;
-    /// `CommitUnknown` when the answer was lost. Dropping the future leaves it open whether they are kept.
+    /// `CommitUnknown` when the response was lost. Dropping the future leaves it unknown whether they are
+    /// kept.
     pub async fn send_after(
         &self,
         destination: &Destination,
@@ -57,7 +58,7 @@ impl DialogPool {
     /// [`send_after`](Self::send_after), but compared with the server's clock.
     ///
     /// # Errors
-    /// As [`send_after`](Self::send_after). Dropping the future leaves it open whether they are kept.
+    /// As [`send_after`](Self::send_after). Dropping the future leaves it unknown whether they are kept.
     pub async fn send_at(
         &self,
         destination: &Destination,
@@ -68,13 +69,13 @@ impl DialogPool {
     }
 
     /// Sends messages whose time has come: those of one destination, at most 100, in order of their times, in
-    /// one transaction. Call it until it answers 0 sent and unsent. What cannot be sent whatever comes, for
+    /// one transaction. Call it until it returns 0 sent and unsent. A message that can never be sent, for
     /// example because its contract does not exist, goes to the table of unsent messages with the reason and
     /// does not hold up the others.
     ///
     /// # Errors
-    /// As [`send`](Self::send); the messages stay kept. Dropping the future leaves it open whether they were
-    /// sent; they are not sent twice.
+    /// As [`send`](Self::send); the messages stay kept. Dropping the future leaves it unknown whether they
+    /// were sent; they are not sent twice.
     pub async fn send_due(&self) -> Result<DueSent> {
         let due = read_due(&mut *self.sessions().get().await?).await?;
         let Some(first) = due.first() else {

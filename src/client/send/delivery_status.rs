@@ -31,8 +31,8 @@ impl DeliveryStatus {
         self.state.is_some_and(ConversationState::is_finished)
     }
 
-    /// Whether everything sent so far lies at the target, as far as this login can know. A conversation that
-    /// failed or is gone did not deliver what was pending on it.
+    /// Whether everything sent so far has reached the target, as far as this login can know. A conversation
+    /// that failed or is gone did not deliver what was pending on it.
     #[must_use]
     pub fn is_delivered(&self) -> Option<bool> {
         match (self.state, self.pending) {

@@ -49,7 +49,7 @@ impl DialogBuilder {
     }
 
     /// How long the dialog may live; both sides get an Error message (-8489) when it has not ended by then.
-    /// Rounded up to whole seconds. Default: practically for ever.
+    /// Rounded up to whole seconds. Default: practically unlimited.
     pub fn lifetime(self, lifetime: Duration) -> Self {
         self.set(|spec| {
             spec.lifetime_seconds = Some(lifetime_seconds(lifetime)?);
@@ -60,9 +60,9 @@ impl DialogBuilder {
     /// Whether the dialog is encrypted. Default: no, where T-SQL's own default is yes.
     ///
     /// An encrypted dialog delivers nothing before its database has a master key, not even to a service
-    /// beside it: SEND succeeds, and the messages wait in `sys.transmission_queue` until somebody says
-    /// `CREATE MASTER KEY ENCRYPTION BY PASSWORD = '...'` (measured on SQL Server 2025). Between instances it
-    /// needs certificates, too.
+    /// beside it: SEND succeeds, and the messages wait in `sys.transmission_queue` until an administrator
+    /// runs `CREATE MASTER KEY ENCRYPTION BY PASSWORD = '...'` (measured on SQL Server 2025). Between
+    /// instances it needs certificates, too.
     pub fn encryption(self, required: bool) -> Self {
         self.set(|spec| {
             spec.encryption = required;
@@ -91,11 +91,11 @@ impl DialogBuilder {
     /// Begins the dialog. Nothing is sent to the target before the first message.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`] for a faulty name; `ObjectMissing` when our own service or the contract does not
-    /// exist (a missing *target* shows later, as an Error message or as a message that waits);
-    /// `CommitUnknown` when the answer was lost.
+    /// [`ErrorKind::Config`] for an invalid name; `ObjectMissing` when our own service or the contract does
+    /// not exist (a missing *target* shows later, as an Error message or as a message that waits);
+    /// `CommitUnknown` when the response was lost.
     ///
-    /// Dropping the future may leave a dialog behind that nobody knows; a lifetime bounds that.
+    /// Dropping the future may leave a dialog behind whose handle is unknown; a lifetime bounds that.
     pub async fn begin(self) -> Result<Dialog> {
         let spec = self.spec?;
         let mut session = self.sessions.get().await?;
@@ -108,10 +108,10 @@ impl DialogBuilder {
     /// trip.
     ///
     /// # Errors
-    /// Those of [`begin`](Self::begin); messages that are refused by themselves have an error in their
+    /// Those of [`begin`](Self::begin); messages that are rejected by themselves have an error in their
     /// outcome. When the transaction was rolled back there is no dialog: `TransactionDoomed`.
     ///
-    /// Dropping the future leaves it open whether the dialog was begun.
+    /// Dropping the future leaves it unknown whether the dialog was begun.
     pub async fn begin_with(self, messages: &[OutgoingMessage]) -> Result<(Dialog, Vec<SendOutcome>)> {
         let spec = self.spec?;
         let mut session = self.sessions.get().await?;
@@ -163,8 +163,8 @@ fn rolled_back(outcomes: Vec<SendOutcome>) -> Error {
 /// use the batch of a receiver instead.
 ///
 /// Dropping a dialog leaves the conversation open on the server; [`handle`](Self::handle) and
-/// [`Broker::attach`](crate::Broker::attach) lead back to it. A conversation that nobody ends stays for ever, unless it has a
-/// lifetime.
+/// [`Broker::attach`](crate::Broker::attach) lead back to it. A conversation that is not ended stays open
+/// indefinitely, unless it has a lifetime.
 #[derive(Debug)]
 pub struct Dialog {
     sessions: SessionPool,
@@ -186,9 +186,9 @@ impl Dialog {
     ///
     /// # Errors
     /// `DialogOver` when the conversation ended or failed, `MessageRefused` for a wrong type or body,
-    /// `CommitUnknown` when the answer was lost; then the message may have been sent.
+    /// `CommitUnknown` when the response was lost; then the message may have been sent.
     ///
-    /// Dropping the future leaves it open whether the message was sent.
+    /// Dropping the future leaves it unknown whether the message was sent.
     pub async fn send<M>(&self, message_type: M, body: impl Into<Body>) -> Result<()>
     where
         M: TryInto<MessageTypeName>,
@@ -200,14 +200,13 @@ impl Dialog {
     }
 
     /// Sends messages in order, in one transaction and, up to 100 messages, one round trip. Each gets its own
-    /// outcome: one that is refused does not keep the others from being sent.
+    /// outcome: one that is rejected does not keep the others from being sent.
     ///
     /// # Errors
     /// Those that concern the whole call: connection, login, `CommitUnknown`. After those nothing is known to
     /// be sent.
     ///
-    /// Dropping the future leaves it open whether the messages were sent; it is all that were not refused or
-    /// none.
+    /// If the future is dropped, either all accepted messages were sent or none.
     pub async fn send_many(&self, messages: &[OutgoingMessage]) -> Result<Vec<SendOutcome>> {
         if messages.is_empty() {
             return Ok(Vec::new());
@@ -224,10 +223,10 @@ impl Dialog {
     /// message is put on our own queue. The peer does not notice.
     ///
     /// # Errors
-    /// `Statement` (8410) when it lies beyond the lifetime of the dialog; `DialogOver` when the conversation
+    /// `Statement` (8410) when it is beyond the lifetime of the dialog; `DialogOver` when the conversation
     /// failed.
     ///
-    /// Dropping the future leaves it open whether the timer was started.
+    /// Dropping the future leaves it unknown whether the timer was started.
     pub async fn timer(&self, after: Duration) -> Result<()> {
         let mut session = self.sessions.get().await?;
         conversation::start_timer(&mut session, Scope::Own, self.conversation, after).await
@@ -236,8 +235,8 @@ impl Dialog {
     /// Ends our side. Unless the peer has ended already, it gets an EndDialog message after everything we
     /// sent.
     ///
-    /// Prefer that the target ends first: when the initiator ends right after sending, errors of delivery
-    /// find nobody.
+    /// Prefer that the target ends first. If the initiator ends right after sending, it does not receive
+    /// delivery errors.
     ///
     /// ```compile_fail,E0382
     /// # async fn example(dialog: ssbroker::client::Dialog) -> Result<(), ssbroker::client::Error> {
@@ -256,10 +255,11 @@ impl Dialog {
     /// ```
     ///
     /// # Errors
-    /// `DialogOver` when it had ended before; `CommitUnknown` when the answer was lost. After an error take
-    /// it up again with [`Broker::attach`](crate::Broker::attach) and its handle.
+    /// `DialogOver` when it had ended before; `CommitUnknown` when the response was lost. After an error
+    /// attach to it again with [`Broker::attach`](crate::Broker::attach) and its handle.
     ///
-    /// Dropping the future leaves it open whether our side was ended; [`Broker::delivery_status`](crate::Broker::delivery_status) tells.
+    /// Dropping the future leaves it unknown whether our side was ended;
+    /// [`Broker::delivery_status`](crate::Broker::delivery_status) shows that.
     #[allow(clippy::disallowed_methods, reason = "users ask for the unguarded end here")]
     pub async fn end(self) -> Result<()> {
         let mut session = self.sessions.get().await?;
@@ -288,7 +288,7 @@ impl Dialog {
     /// # Errors
     /// As [`end`](Self::end); [`ErrorKind::Config`] for a code or text outside those limits.
     ///
-    /// Dropping the future leaves it open whether our side was ended.
+    /// Dropping the future leaves it unknown whether our side was ended.
     #[allow(clippy::disallowed_methods, reason = "users ask for the unguarded end here")]
     pub async fn end_with_error(self, code: i32, text: &str) -> Result<()> {
         let mut session = self.sessions.get().await?;

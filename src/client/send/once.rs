@@ -30,12 +30,12 @@ impl DialogPool {
     /// before. One transaction, up to 100 messages a round trip. Identifiers are compared over all
     /// destinations of the database.
     ///
-    /// Two calls with one identifier at the same time: the second waits for the first and then answers
+    /// Two calls with one identifier at the same time: the second waits for the first and then returns
     /// `AlreadySent`.
     ///
     /// # Errors
     /// As [`send`](DialogPool::send). After [`CommitUnknown`](ErrorKind::CommitUnknown) call again: that is
-    /// what this is for. `ObjectMissing` when the table is missing. Dropping the future leaves it open
+    /// what this is for. `ObjectMissing` when the table is missing. Dropping the future leaves it unknown
     /// whether the messages were sent.
     pub async fn send_once(
         &self,

@@ -20,9 +20,9 @@ use crate::client::values::{Body, ContractName, MessageTypeName, OutgoingMessage
 /// until a [`Worker`](crate::client::Worker) or [`Receiver`](crate::client::Receiver) on that queue takes
 /// them. To wait for the reply to one message, use [`Broker::request`](crate::Broker::request).
 ///
-/// When a dialog fails, the server puts an Error message on the same queue. If nobody reads it there, the
-/// sender finds it at the next send on that dialog or at [`close`](Self::close). It logs the code and text as
-/// a warning, or as an error if messages were not delivered, and counts it in
+/// When a dialog fails, the server puts an Error message on the same queue. If no consumer reads it there,
+/// the sender finds it at the next send on that dialog or at [`close`](Self::close). It logs the code and
+/// text as a warning, or as an error if messages were not delivered, and counts it in
 /// [`PoolStats::failed`](crate::client::PoolStats::failed).
 #[derive(Clone, Debug)]
 pub struct Sender {
@@ -83,10 +83,10 @@ impl Sender {
     /// Sends one message.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for a faulty name; why the server refused the
-    /// message; what [`DialogPool::send`] may answer.
+    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name; why the server rejected
+    /// the message; the errors of [`DialogPool::send`].
     ///
-    /// Dropping the future leaves it open whether the message was sent.
+    /// Dropping the future leaves it unknown whether the message was sent.
     ///
     /// # Examples
     /// ```no_run
@@ -107,9 +107,9 @@ impl Sender {
     /// its own outcome.
     ///
     /// # Errors
-    /// A faulty name; what concerns the whole call, as [`DialogPool::send`] says.
+    /// An invalid name; what concerns the whole call, as [`DialogPool::send`] says.
     ///
-    /// Dropping the future leaves it open whether the messages were sent.
+    /// Dropping the future leaves it unknown whether the messages were sent.
     ///
     /// # Examples
     /// ```no_run
@@ -155,7 +155,7 @@ impl Sender {
         }
     }
 
-    /// The pool, to repair dialogs or to look at its counts.
+    /// The pool, for repairing dialogs or reading its statistics.
     #[must_use]
     pub fn pool(&self) -> &DialogPool {
         &self.pool

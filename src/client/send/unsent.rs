@@ -23,7 +23,8 @@ pub struct UnsentMessages {
     sessions: SessionPool,
 }
 
-/// A message that was pending on a dialog that failed for good, or that was refused when its time had come.
+/// A message that was pending on a dialog that failed permanently, or that was rejected when its time had
+/// come.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct UnsentMessage {
@@ -33,7 +34,7 @@ pub struct UnsentMessage {
     pub noted: SqlDateTime,
     /// The conversation it was pending on, which was ended; `None` for a delayed message.
     pub conversation: Option<ConversationHandle>,
-    /// Its place in that conversation.
+    /// Its sequence number in that conversation.
     pub sequence_number: Option<i64>,
     /// The service it was sent from.
     pub from: String,
@@ -78,18 +79,18 @@ impl UnsentMessages {
         get(&mut *self.sessions.get().await?, id).await
     }
 
-    /// Removes one unsent message; answers whether there was one.
+    /// Removes one unsent message; returns whether there was one.
     ///
     /// # Errors
-    /// As [`list`](Self::list); [`ErrorKind::CommitUnknown`] when the answer was lost. Dropping the future
-    /// leaves it open whether it happened.
+    /// As [`list`](Self::list); [`ErrorKind::CommitUnknown`] when the response was lost. Dropping the future
+    /// leaves it unknown whether it happened.
     pub async fn remove(&self, id: i64) -> Result<bool> {
         let mut session = self.sessions.get().await?;
         let results = session.execute(&statements::delete_unsent(id)).await;
         Ok(results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>() > 0)
     }
 
-    /// Removes all that were noted at least so long ago, a thousand in a statement. Answers how many there
+    /// Removes all that were noted at least this long ago, a thousand in a statement. Returns how many there
     /// were.
     ///
     /// # Errors
@@ -114,9 +115,9 @@ impl DialogPool {
     /// their order.
     ///
     /// # Errors
-    /// As [`send`](DialogPool::send); `MessageRefused` and whatever else SEND refuses. The message stays
-    /// noted then. [`CommitUnknown`](ErrorKind::CommitUnknown) when the answer was lost: look whether it is
-    /// still noted. Dropping the future leaves it open whether it happened; it is not sent twice.
+    /// As [`send`](DialogPool::send); `MessageRefused` and whatever else SEND rejects. The message stays
+    /// noted then. [`CommitUnknown`](ErrorKind::CommitUnknown) when the response was lost: check whether it
+    /// is still listed. Dropping the future leaves it unknown whether it happened; it is not sent twice.
     pub async fn send_unsent(&self, id: i64) -> Result<bool> {
         let Some(unsent) = UnsentMessages::new(self.sessions().clone()).get(id).await? else {
             return Ok(false);

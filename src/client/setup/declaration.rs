@@ -16,8 +16,8 @@ const DEFAULT_NAME: &str = "DEFAULT";
 
 /// The objects a program expects in its database.
 ///
-/// Names may be texts or checked names; a faulty one is reported when the declaration is used. Declaring what
-/// exists already is harmless. What a contract or a service names has to be declared as well, except the
+/// Names may be strings or checked names; an invalid one is reported when the declaration is used. Declaring
+/// what exists already is harmless. What a contract or a service names has to be declared as well, except the
 /// server's own objects.
 ///
 /// ```
@@ -37,7 +37,7 @@ const DEFAULT_NAME: &str = "DEFAULT";
 /// ```
 ///
 /// [`Broker::ensure_objects`](super::super::Broker::ensure_objects) creates what is missing,
-/// [`Broker::verify_objects`](super::super::Broker::verify_objects) only looks.
+/// [`Broker::verify_objects`](super::super::Broker::verify_objects) only checks.
 #[derive(Clone, Debug, Default)]
 #[must_use = "a declaration does nothing by itself"]
 pub struct Topology {
@@ -127,8 +127,8 @@ impl Topology {
         })
     }
 
-    /// An event notification that tells an external activator of messages in a queue: QUEUE_ACTIVATION, sent
-    /// to a service of this database.
+    /// An event notification that notifies an external activator of messages in a queue: QUEUE_ACTIVATION,
+    /// sent to a service of this database.
     pub fn activation_event<Q, S>(self, name: &str, queue: Q, service: S) -> Self
     where
         Q: TryInto<QueueName>,

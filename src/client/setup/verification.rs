@@ -12,8 +12,8 @@ pub struct Finding {
     pub object: String,
     /// What is wrong with it: `its queue is [dbo].[a], not [dbo].[b]`.
     pub problem: String,
-    /// The T-SQL that mends it. Think before running one that replaces an object: open conversations may use
-    /// it.
+    /// The T-SQL that fixes it. Be careful with a statement that replaces an object: open conversations may
+    /// use it.
     pub statement: String,
 }
 
@@ -42,7 +42,7 @@ impl Verification {
         &self.created
     }
 
-    /// The objects that do not exist, or that the login may not see: the server does not tell the two apart.
+    /// The objects that do not exist, or that the login may not see: the server does not distinguish the two.
     #[must_use]
     pub fn missing(&self) -> &[Finding] {
         &self.missing

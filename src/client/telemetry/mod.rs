@@ -27,11 +27,12 @@ pub const MESSAGE_AGE: &str = "ssbroker_message_age_seconds";
 pub const ACTIVE_HANDLERS: &str = "ssbroker_active_handlers";
 /// Messages skipped because they were handled before; label `queue`.
 pub const REPEATED_MESSAGES: &str = "ssbroker_repeated_messages_total";
-/// Leases of long workers that were lost to somebody else or for want of a heartbeat; label `queue`.
+/// Leases of long workers that were lost to another worker or because a heartbeat failed; label `queue`.
 pub const LEASES_LOST: &str = "ssbroker_leases_lost_total";
 /// Times a breaker opened because the handler of a message type only failed; label `queue`.
 pub const BREAKERS_OPENED: &str = "ssbroker_breakers_opened_total";
-/// Messages put aside after their last attempt; labels `queue` and `action`: `parked`, `conversation_ended`.
+/// Messages removed from the queue after their last attempt; labels `queue` and `action`: `parked`,
+/// `conversation_ended`.
 pub const PARKED_MESSAGES: &str = "ssbroker_parked_messages_total";
 /// Failed attempts after which a message is tried again; label `queue`.
 pub const RETRIED_MESSAGES: &str = "ssbroker_retried_messages_total";

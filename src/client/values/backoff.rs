@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-/// Growing pauses with a cap: each doubles the one before, and a random share of its second half is taken
-/// off, so that many clients do not come back at the same moment.
+/// Exponential backoff with a cap and jitter. Each delay doubles the previous one and is shortened by up to
+/// half at random, so that many clients do not retry at the same moment.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Backoff {
     first: Duration,

@@ -51,7 +51,7 @@ pub struct Envelope {
 impl Envelope {
     /// The header of the message id.
     pub const MESSAGE_ID: &'static str = "message-id";
-    /// The header of the id of the message this one answers.
+    /// The header that holds the id of the message that this one replies to.
     pub const CORRELATION_ID: &'static str = "correlation-id";
     /// The header of the content type.
     pub const CONTENT_TYPE: &'static str = "content-type";
@@ -73,7 +73,7 @@ impl Envelope {
         Self { headers: Vec::new(), body }
     }
 
-    /// An envelope around an answer: it names the message it answers and continues its trace.
+    /// An envelope for a reply: it names the message that it replies to and continues its trace.
     #[must_use]
     pub fn answering(received: &Envelope, body: impl Into<Body>) -> Self {
         let mut answer = Self::new(body);
@@ -165,13 +165,13 @@ impl Envelope {
         message_id(&self.headers)
     }
 
-    /// The id of the message this one answers.
+    /// The id of the message that this one replies to.
     #[must_use]
     pub fn correlation_id(&self) -> Option<Uuid> {
         self.get_text(Self::CORRELATION_ID).and_then(|text| text.parse().ok())
     }
 
-    /// The trace context. A faulty one counts as none, as the recommendation asks.
+    /// The trace context. An invalid one is ignored, as the W3C recommendation asks.
     #[must_use]
     pub fn trace_context(&self) -> Option<TraceContext> {
         let state = self.get_text(Self::TRACESTATE).filter(|state| !state.is_empty());

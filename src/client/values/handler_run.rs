@@ -8,7 +8,7 @@ use super::SqlDateTime;
 /// A handler process that has ended.
 #[derive(Clone, Debug, PartialEq)]
 pub struct HandlerRun {
-    /// Names the launch for ever; a run is kept once.
+    /// Identifies the launch; each run is stored once.
     pub launch_id: Uuid,
     /// The application it was launched for.
     pub app: String,
@@ -20,7 +20,7 @@ pub struct HandlerRun {
     pub ended: SqlDateTime,
     /// How long it ran, if that is known.
     pub seconds: Option<f64>,
-    /// Its exit code; `None` if a signal ended it, or if nobody can tell.
+    /// Its exit code; `None` if a signal ended it, or if it is unknown.
     pub exit_code: Option<i32>,
     /// The signal that ended it, if one did.
     pub signal: Option<i32>,

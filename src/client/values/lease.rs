@@ -12,11 +12,11 @@ use uuid::Uuid;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Lease {
-    /// Who holds it; `None` if it was given back or never taken.
+    /// Who holds it; `None` if it was released or never taken.
     pub holder: Option<Uuid>,
     /// The machine of the last holder.
     pub host: String,
-    /// Changes whenever the lease is taken, renewed or given back.
+    /// Changes whenever the lease is taken, renewed or released.
     pub beat: i64,
     /// How long it stays the holder's without being renewed.
     pub lasts: Duration,
@@ -33,7 +33,7 @@ impl Lease {
 /// Who takes a lease.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct NewHolder {
-    /// Names this holder and no other; a program that begins anew is another one.
+    /// Identifies this holder; a restarted program has a new identifier.
     pub id: Uuid,
     /// The machine, for people.
     pub host: String,

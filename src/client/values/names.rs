@@ -137,7 +137,7 @@ impl QueueName {
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) when the text is not such a name. A queue is
-    /// always read in the database of the connection, so a third part is refused.
+    /// always read in the database of the connection, so a third part is rejected.
     pub fn new(text: impl AsRef<str>) -> Result<Self> {
         let text = text.as_ref();
         let mut parts = split_parts(text)?;

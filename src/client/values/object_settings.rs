@@ -26,7 +26,7 @@ pub enum SentBy {
     Any,
 }
 
-/// Settings of a queue. Internal activation is not declared here and not looked at.
+/// Settings of a queue. Internal activation is not declared here and not checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[must_use]
 pub struct QueueSettings {
@@ -49,19 +49,19 @@ impl Default for QueueSettings {
 }
 
 impl QueueSettings {
-    /// A queue that is created switched off; it is on if not set.
+    /// Creates the queue disabled. Default: enabled.
     pub fn off(mut self) -> Self {
         self.status = QueueStatus::Off;
         self
     }
 
-    /// Keeps messages until their conversation ends; costly, off if not set.
+    /// Keeps messages until their conversation ends, which is costly. Default: off.
     pub fn retention(mut self, on: bool) -> Self {
         self.retention = on;
         self
     }
 
-    /// Whether five roll backs in a row switch the queue off; on if not set.
+    /// Whether five rollbacks in a row disable the queue. Default: on.
     pub fn poison_message_handling(mut self, on: bool) -> Self {
         self.poison_message_handling = on;
         self

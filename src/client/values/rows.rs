@@ -7,7 +7,7 @@ use std::sync::Arc;
 use super::sql::{FromSqlValue, SqlValue};
 use crate::client::error::{Error, Result};
 
-/// Everything one request answered.
+/// All results of one request.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Results {
     sets: Vec<ResultSet>,

@@ -33,7 +33,7 @@ pub enum SqlValue {
     Decimal {
         /// All digits as one whole number.
         value: i128,
-        /// How many of them stand behind the decimal point (0 to 37).
+        /// How many of them follow the decimal point (0 to 37).
         scale: u8,
     },
     /// Character data of any type.

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::client::error::{Error, Result};
 
-/// Where a message stands in a distributed trace: the W3C trace context.
+/// The position of a message in a distributed trace: the W3C trace context.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct TraceContext {
     trace_id: u128,

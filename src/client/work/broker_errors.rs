@@ -8,8 +8,7 @@ use std::time::Duration;
 use crate::client::error::{Error, ErrorKind};
 use crate::client::values::Backoff;
 
-/// What a worker does when its queue is switched off or gone, or the broker disabled, after it had worked
-/// before.
+/// What a worker does when its queue is disabled or gone, or the broker disabled, after it had worked before.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WhenUnavailable {

@@ -23,7 +23,7 @@ impl WorkerHandle {
         Self(control)
     }
 
-    /// Takes no new messages until [`resume`](Self::resume). Batches in hand are finished.
+    /// Takes no new messages until [`resume`](Self::resume). Batches in flight are finished.
     pub fn pause(&self) {
         self.0.paused.send_replace(true);
     }

@@ -25,13 +25,13 @@ pub struct DeadLetters {
     sessions: SessionPool,
 }
 
-/// A message that was parked.
+/// A message in the dead-letter queue.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct DeadLetter {
     /// Its number, by which it is asked for.
     pub id: i64,
-    /// When it was parked, in UTC.
+    /// When it was dead-lettered, in UTC.
     pub parked: SqlDateTime,
     /// The queue it came from, quoted as in T-SQL.
     pub queue: String,
@@ -45,7 +45,7 @@ pub struct DeadLetter {
     pub conversation: ConversationHandle,
     /// The group of that conversation.
     pub group: ConversationGroup,
-    /// Its place in the conversation.
+    /// Its sequence number in the conversation.
     pub sequence_number: i64,
     /// How often it was tried.
     pub attempts: u32,
@@ -84,16 +84,16 @@ impl DeadLetters {
         get(&mut *self.sessions.get().await?, id).await
     }
 
-    /// Gives a dead letter back to the workers of its queue: it goes through the same handler once more, on
-    /// its old conversation and with its attempts forgotten. Answers whether there was such a letter.
+    /// Returns a dead letter to the workers of its queue: it goes through the same handler once more, on its
+    /// old conversation and with its attempts reset. Returns whether there was such a letter.
     ///
     /// Any worker, long worker, feed or `ssbroker receive` on that queue takes it within five seconds. Until then
     /// it waits in `ssbroker.retries` or, without that table, here with the cause
     /// [`Requeued`](DeadLetterCause::Requeued).
     ///
     /// # Errors
-    /// As [`list`](Self::list); [`ErrorKind::CommitUnknown`] when the answer was lost. Dropping the future
-    /// leaves it open whether it happened.
+    /// As [`list`](Self::list); [`ErrorKind::CommitUnknown`] when the response was lost. Dropping the future
+    /// leaves it unknown whether it happened.
     pub async fn hand_back(&self, id: i64) -> Result<bool> {
         let mut session = self.sessions.get().await?;
         let results = session.execute(&statements::hand_back_dead_letter(id)).await;
@@ -101,12 +101,12 @@ impl DeadLetters {
     }
 
     /// Sends a dead letter again, on a new dialog from one of our services to the service it was sent to, and
-    /// removes it: both or neither. Answers our side of the new dialog, which we have to end one day.
+    /// removes it: both or neither. Returns our side of the new dialog, which we have to end one day.
     ///
     /// # Errors
-    /// [`ErrorKind::ObjectMissing`] when there is no such letter, service or contract; what SEND refuses;
-    /// [`ErrorKind::CommitUnknown`] when the answer was lost. Dropping the future leaves it open whether it
-    /// happened.
+    /// [`ErrorKind::ObjectMissing`] when there is no such letter, service or contract; what SEND rejects;
+    /// [`ErrorKind::CommitUnknown`] when the response was lost. Dropping the future leaves it unknown whether
+    /// it happened.
     pub async fn resurrect<F>(&self, id: i64, from: F) -> Result<ConversationHandle>
     where
         F: TryInto<ServiceName>,
@@ -126,28 +126,28 @@ impl DeadLetters {
         }
     }
 
-    /// Gives a dead letter another body, to be tried with later; answers whether there was such a letter.
+    /// Replaces the body of a dead letter for its next attempt. Returns whether there was such a letter.
     ///
     /// # Errors
-    /// As [`hand_back`](Self::hand_back). Dropping the future leaves it open whether it was changed.
+    /// As [`hand_back`](Self::hand_back). Dropping the future leaves it unknown whether it was changed.
     pub async fn replace_body(&self, id: i64, body: &Body) -> Result<bool> {
         let mut session = self.sessions.get().await?;
         let results = session.execute(&statements::replace_dead_letter_body(id, body)).await;
         Ok(results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>() > 0)
     }
 
-    /// Removes one dead letter; answers whether there was one.
+    /// Removes one dead letter; returns whether there was one.
     ///
     /// # Errors
-    /// As [`hand_back`](Self::hand_back). Dropping the future leaves it open whether it was removed.
+    /// As [`hand_back`](Self::hand_back). Dropping the future leaves it unknown whether it was removed.
     pub async fn remove(&self, id: i64) -> Result<bool> {
         let mut session = self.sessions.get().await?;
         let results = session.execute(&statements::delete_dead_letter(id)).await;
         Ok(results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>() > 0)
     }
 
-    /// Removes all dead letters that were parked at least so long ago, of one queue or of all, a thousand in
-    /// a statement. Answers how many there were.
+    /// Removes all dead letters that were dead-lettered at least this long ago, of one queue or of all, a
+    /// thousand in a statement. Returns how many there were.
     ///
     /// # Errors
     /// As [`list`](Self::list); those removed so far stay removed. Cancelling stops between two statements.

@@ -18,7 +18,8 @@ use crate::client::values::{
     Body, ConversationHandle, Message, MessageTypeName, OutgoingMessage, Results, SqlValue,
 };
 
-/// What a handler answers, and what a [`Delivery`] answers it, so that `?` and a last expression both fit.
+/// The result of a handler and of the methods of a [`Delivery`], so that both `?` and a final expression
+/// work.
 pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 
 /// One message in the hands of a closure, with what it may do in the receiving transaction.
@@ -37,7 +38,7 @@ pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 /// ```
 ///
 /// What it does is committed together with the receipt of the message, or undone with it. When its handler
-/// has ended it does nothing any more: work that goes on in a task of its own has to use the
+/// has ended it does nothing any more: work that continues in a task of its own has to use the
 /// [`Broker`](crate::client::Broker).
 #[derive(Debug)]
 pub struct Delivery {
@@ -65,7 +66,7 @@ impl Delivery {
     /// Reads the body as JSON in any usual encoding. An [`Envelope`](crate::client::Envelope) is unpacked.
     ///
     /// # Errors
-    /// A body that is no such JSON; a worker does not try its message again.
+    /// The body is not such JSON; a worker does not try its message again.
     ///
     /// # Examples
     /// ```no_run
@@ -89,7 +90,7 @@ impl Delivery {
     /// then kept in `ssbroker.unsent` if that table exists, and is logged and counted in any case.
     ///
     /// # Errors
-    /// A faulty name; what the server answered. Cancelling is safe.
+    /// An invalid name; server errors. Cancelling is safe.
     ///
     /// # Examples
     /// ```no_run
@@ -126,7 +127,7 @@ impl Delivery {
     /// Runs a statement; the values are `@P1`, `@P2`, and so on.
     ///
     /// # Errors
-    /// What the server answered. Cancelling is safe: the statement runs to its end.
+    /// Server errors. Cancelling is safe: the statement runs to its end.
     ///
     /// # Examples
     /// ```no_run
@@ -161,6 +162,9 @@ impl Delivery {
     ///
     /// Further messages of the conversation that are waiting move to the dead letters. If there are such
     /// messages and no dead-letter table, this message returns to the queue and the worker stops with an error.
+    ///
+    /// Ending with an error deletes pending messages. So after a reply, the conversation is ended in a second
+    /// transaction, once that reply is delivered.
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for a code below 1 or a description of more than 3,000 characters. Cancelling is

@@ -11,7 +11,7 @@ use crate::client::error::Error;
 use crate::client::send::{DialogPool, Repair};
 use crate::client::values::{MessageKind, MessageTypeName, ServiceName};
 
-/// What to do with messages of a type no handler is there for; stands as a worker's main handler.
+/// What to do with messages of a type that has no handler. Use it as a worker's main handler.
 ///
 /// ```no_run
 /// # use ssbroker::client::{Broker, QueueName, UnknownType, handler_fn};

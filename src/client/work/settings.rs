@@ -110,7 +110,7 @@ impl<H: Handler> Worker<H> {
     /// with the main handler.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for a faulty name.
+    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
     ///
     /// # Examples
     /// ```no_run
@@ -133,7 +133,7 @@ impl<H: Handler> Worker<H> {
     /// with a handler of its own. It comes before the handlers of message types.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for a faulty name.
+    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
     pub fn at_service<S>(mut self, service: S, handler: impl Handler) -> Result<Self>
     where
         S: TryInto<ServiceName>,
@@ -152,8 +152,8 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// How many conversation groups are worked on at the same time, each on a connection of its own; 1 if not
-    /// set.
+    /// How many conversation groups are worked on at the same time, each on a connection of its own (default:
+    /// 1).
     ///
     /// # Examples
     /// ```no_run
@@ -166,7 +166,8 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// At most so many messages in one transaction. Default: 1,024, and never more than 200 with a ledger.
+    /// The maximum number of messages in one transaction. Default: 1,024, and never more than 200 with a
+    /// ledger.
     ///
     /// Up to this limit the worker finds the size by itself. It starts with one message, and keeps a batch
     /// below 200 ms of handler time and 16 MiB of bodies.
@@ -175,8 +176,8 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// What happens to messages whose handler fails. If not set they are tried three times and then become
-    /// dead letters.
+    /// What happens to messages whose handler fails. By default they are tried three times and then
+    /// dead-lettered.
     ///
     /// In a database without that table ([`Table::DeadLetters`](crate::client::Table::DeadLetters)), a
     /// conversation that has carried only the failed message is ended with an error. On any other conversation
@@ -196,24 +197,24 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// Stop when no reader has had a message for so long and nothing put off is left, as a program started by
-    /// an activator should; never if not set. All readers end together: while something is put off, be it for
-    /// hours, the queue is read, since nobody may start another program to take it. What another process puts
-    /// off counts too.
+    /// Stops the worker when no reader has had a message for this long and no deferred message is left, as a
+    /// program that an activator starts should. By default the worker never stops for idleness. All readers
+    /// stop together. While a message is deferred, even for hours and even by another process, the worker
+    /// keeps reading, because no other program may be started for it.
     pub fn drain_then_exit(mut self, idle: Duration) -> Self {
         self.settings.idle = Some(idle);
         self
     }
 
-    /// How long running handlers may take after a shutdown was requested, 30 s if not set. Then they are
+    /// How long running handlers may take after a shutdown was requested (default: 30 s). Then they are
     /// cancelled and their messages return to the queue. No further handler starts during a shutdown.
     pub fn shutdown_budget(mut self, budget: Duration) -> Self {
         self.settings.shutdown_budget = budget;
         self
     }
 
-    /// How long a shutdown may take before whoever stops this program kills it: the worker does not start if
-    /// its budget and five seconds for giving messages back are more than that. Not checked if not set.
+    /// How long a shutdown may take before the service manager kills it: the worker does not start if its
+    /// budget and five seconds for returning messages are more than that. By default this is not checked.
     pub fn stopped_within(mut self, limit: Duration) -> Self {
         self.settings.stopped_within = Some(limit);
         self
@@ -223,38 +224,38 @@ impl<H: Handler> Worker<H> {
     /// the message becomes a dead letter with the cause
     /// [`TimedOut`](crate::client::DeadLetterCause::TimedOut) in the end. Code that does not await anything
     /// cannot be cancelled, and a statement it has sent still runs to its end or to the
-    /// [`statement_timeout`](Self::statement_timeout). No limit if not set.
+    /// [`statement_timeout`](Self::statement_timeout). By default there is no limit.
     pub fn handler_timeout(mut self, limit: Duration) -> Self {
         self.settings.handler_timeout = Some(limit);
         self
     }
 
-    /// How long one statement of a handler may take, 60 s if not set. The server is asked no longer then: the
-    /// connection is given up, the messages go back, and it counts as a failed attempt even if the handler
-    /// says nothing of it.
+    /// How long one statement of a handler may take (default: 60 s). After that the connection is closed, the
+    /// messages return to the queue, and it counts as a failed attempt even if the handler ignores the error.
     pub fn statement_timeout(mut self, limit: Duration) -> Self {
         self.settings.statement_timeout = Some(limit);
         self
     }
 
     /// Stops calling a handler that only fails: after `failures` in a row with messages of one type, messages
-    /// of that type are put off for `pause` without an attempt; then one is tried, and its success lets the
-    /// others through. Refused messages do not count, since they say nothing about the handler. Needs a
-    /// [`RetrySchedule`](crate::client::RetrySchedule), in whose table they wait; their place in the order of
-    /// their conversation is given up. No breaker if not set.
+    /// of that type are deferred for `pause` without an attempt; then one is tried, and its success lets the
+    /// others through. Rejected messages do not count, since they say nothing about the handler. Needs a
+    /// [`RetrySchedule`](crate::client::RetrySchedule), in whose table they wait; they lose their position in
+    /// their conversation. By default there is no breaker.
     pub fn breaker(mut self, failures: u32, pause: Duration) -> Self {
         self.settings.breaker = Some(BreakerPolicy::new(failures, pause));
         self
     }
 
-    /// What to do when the queue is switched off or dropped, or the broker disabled, after the worker has
-    /// seen it at work; it waits if not set. At the start such a fault always ends the worker.
+    /// What to do when the queue is disabled or dropped, or the broker disabled, after the worker has used
+    /// it. By default the worker waits. At the start such an error always ends the worker.
     pub fn when_unavailable(mut self, reaction: WhenUnavailable) -> Self {
         self.settings.unavailable = reaction;
         self
     }
 
-    /// What to do when another broker answers after a lost connection; the worker goes on if not set.
+    /// What to do when the server has a different broker instance after a lost connection. By default the
+    /// worker continues.
     pub fn when_broker_changes(mut self, reaction: WhenBrokerChanges) -> Self {
         self.settings.broker_changes = reaction;
         self
@@ -267,7 +268,7 @@ impl<H: Handler> Worker<H> {
     ///
     /// The id is noted in the transaction that handles the message, in the table of
     /// `sql/12-handled-messages.sql`, and remembered for `remember`; take more than the longest time a sender
-    /// may be away. Costs one request more for each message. Nothing is skipped if not set.
+    /// may be disconnected. Costs one request more for each message. By default nothing is skipped.
     pub fn skip_repeated(mut self, remember: Duration) -> Self {
         self.settings.remembers_handled = Some(remember);
         self

@@ -24,7 +24,7 @@ pub enum StopReason {
     /// There was nothing to do for as long as [`Worker::drain_then_exit`](super::Worker::drain_then_exit)
     /// says.
     Idle,
-    /// Another broker answers under the same name, and the worker was to stop then; see
+    /// The server has a different broker instance, and the worker was to stop then; see
     /// [`WhenBrokerChanges`](super::WhenBrokerChanges).
     BrokerChanged,
 }

@@ -46,17 +46,17 @@ impl<H: Handler> Worker<H> {
     }
 
     /// Works until `shutdown` is ready or [`WorkerHandle::stop`] is called, the queue stays idle, or
-    /// something fails that trying again does not mend.
+    /// something fails that retrying does not fix.
     ///
     /// # Errors
     /// [`ErrorKind::Handler`](crate::ErrorKind::Handler) for a message that can be neither handled nor
-    /// dead-lettered; it stays on the queue.
-    /// [`ErrorKind::Config`](crate::ErrorKind::Config) for settings that contradict each other. Otherwise the first such failure: the
-    /// queue is disabled or missing at the start, a permission or a table is missing, the login is refused.
-    /// Messages in hand are given back.
+    /// dead-lettered; it stays on the queue. [`ErrorKind::Config`](crate::ErrorKind::Config) for settings
+    /// that contradict each other. Otherwise the first such failure: the queue is disabled or missing at the
+    /// start, a permission or a table is missing, the login is rejected. Messages in flight return to the
+    /// queue.
     ///
     /// # Cancellation
-    /// Dropping the future cancels handlers; their messages are given back. Attempts that a ledger has
+    /// Dropping the future cancels handlers; their messages return to the queue. Attempts that a ledger has
     /// counted stay counted; a shutdown takes them back.
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
         self.settings.check()?;
@@ -85,7 +85,7 @@ impl<H: Handler> Worker<H> {
         self.run(async { drop(shutdown.await) }).await
     }
 
-    /// Works until something fails that trying again does not mend, or [`WorkerHandle::stop`] is called.
+    /// Works until something fails that retrying does not fix, or [`WorkerHandle::stop`] is called.
     ///
     /// # Errors
     /// As [`run`](Worker::run).

@@ -38,7 +38,7 @@ pub struct Converted {
 }
 
 /// Converts the configuration in `bytes` to `target`, or without one to the other of the two formats. `path`
-/// names it in faults and tells its format as for [`load`](super::load).
+/// names it in errors and tells its format as for [`load`](super::load).
 ///
 /// Secrets are neither needed nor resolved. The format of the sample program of 2005 is read too.
 ///

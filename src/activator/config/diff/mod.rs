@@ -17,7 +17,7 @@ pub(crate) struct Plan {
     pub(crate) changes: Vec<Change>,
 }
 
-/// One difference between two configurations, as it is acted on and told to people.
+/// One difference between two configurations, as the activator applies and logs it.
 ///
 /// `listener` is the position of a notification service, `app` the name of an application.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -58,10 +58,10 @@ pub enum Change {
     AppEnabled {
         /// Its name.
         app: String,
-        /// Whether it is enabled now. What runs of one that is not goes on to its own end.
+        /// Whether it is enabled now. Running handlers of a disabled application continue until they exit.
         enabled: bool,
     },
-    /// An application has other limits of concurrency; what runs above a lower `max` goes on to its own end.
+    /// An application has new concurrency limits. Handlers above a lower `max` continue until they exit.
     AppResized {
         /// Its name.
         app: String,
@@ -83,10 +83,10 @@ pub enum Change {
     AppChanged {
         /// Its name.
         app: String,
-        /// The keys, as in `activator.toml`. Their values are not told, since they may be secrets.
+        /// The keys, as in `activator.toml`. Their values are not shown, since they may be secrets.
         keys: Vec<&'static str>,
     },
-    /// Whether, or how often, an application's queue is switched on again is different.
+    /// The rules for re-enabling an application's queue have changed.
     AppReenabling {
         /// Its name.
         app: String,

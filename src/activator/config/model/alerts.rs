@@ -5,7 +5,7 @@
 use std::fmt;
 use std::path::PathBuf;
 
-/// Who is told when a warning begins and when it ends; `[alerts]`.
+/// Where alerts are sent when a warning begins and when it ends; `[alerts]`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct AlertSettings {

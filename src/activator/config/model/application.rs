@@ -65,8 +65,8 @@ pub struct Application {
     pub environment: Environment,
     /// Whether the handler is given the connection string as `SSBROKER_CONNECTION`. Default false.
     pub pass_connection: bool,
-    /// Whether, and how often, its queue is switched on again after the server has switched it off; `None`
-    /// (the default) is never.
+    /// Whether, and how often, its queue is re-enabled after the server has disabled it; `None` (the default)
+    /// is never.
     pub reenable: Option<Reenable>,
 }
 

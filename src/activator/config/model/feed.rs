@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::client::Charset;
 
-/// What belongs to handlers that are fed; `feed = { ... }` in `activator.toml`.
+/// The settings of feed-mode handlers; `feed = { ... }` in `activator.toml`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FeedSettings {
@@ -22,8 +22,8 @@ pub struct FeedSettings {
     /// What becomes of a message that has failed `attempts` times or that the handler calls dead. Default
     /// [`DeadLetter::Table`].
     pub dead_letter: DeadLetter,
-    /// Whether messages of the system (end of dialog, error, timer) are fed too. Default false: the activator
-    /// ends their conversation once none of its messages is unread.
+    /// Whether the handler also gets system messages (end of dialog, error, timer). Default false: the
+    /// activator ends their conversation once none of its messages is unread.
     pub system: bool,
     /// Size in bytes above which a body is handed over as a file; 0 hands over every body so. Default 1 MiB.
     pub file_above: u64,
@@ -68,7 +68,7 @@ impl BodyEncoding {
 /// stays in the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeadLetter {
-    /// `"table"`: a row in the table of dead letters; its conversation goes on.
+    /// `"table"`: a row in the table of dead letters; its conversation continues.
     Table,
     /// `"end"`: its conversation is ended with an error that names the failure. The unread rest of the
     /// conversation moves to the dead letters.

@@ -4,9 +4,9 @@
 
 use std::time::Duration;
 
-/// `hang` in `activator.toml`. A process hangs if for so long it has written nothing and nobody has executed
-/// RECEIVE on its queue, although messages wait there; one that is fed, if for so long it has said nothing
-/// about the message in its hands.
+/// `hang` in `activator.toml`. A process counts as hung if messages are waiting and, for the configured time,
+/// it has written no output and no RECEIVE has run on its queue. A feed-mode handler counts as hung if it has
+/// not answered its message in flight for that time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Hang {

@@ -37,11 +37,11 @@ impl Default for LogSettings {
 pub enum LogLevel {
     /// Something is lost or cannot be done.
     Error,
-    /// Something needs a look.
+    /// Something needs attention.
     Warn,
     /// Launches, exits, and what else happened.
     Info,
-    /// Details for finding a fault.
+    /// Details for troubleshooting.
     Debug,
     /// Everything.
     Trace,

@@ -44,7 +44,7 @@ pub struct Config {
     pub metrics: MetricsSettings,
     /// Where runs are kept besides the state folder.
     pub history: HistorySettings,
-    /// Who is told of warnings.
+    /// Where alerts are sent.
     pub alerts: AlertSettings,
     /// Whether this daemon is one of two. `None`, the default: it is alone.
     pub pair: Option<PairSettings>,
@@ -93,7 +93,7 @@ pub struct HistorySettings {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct MetricsSettings {
-    /// Address to answer HTTP on: `/metrics` for Prometheus, `/healthz` and `/readyz` for a supervisor of
-    /// services. `None` (the default) means that nothing listens; port 0 lets the system choose one.
+    /// HTTP address to listen on: `/metrics` for Prometheus, `/healthz` and `/readyz` for health checks.
+    /// `None` (the default) means that nothing listens; port 0 lets the system choose one.
     pub listen: Option<SocketAddr>,
 }

@@ -11,8 +11,9 @@ pub struct PairSettings {
     /// Name of the notification service in whose database the table `ssbroker.leases` (`sql/14-leases.sql`)
     /// says which one is active.
     pub lease: String,
-    /// Longest time after the death of the active one until the other has taken over, 1 s to 10 min. A server
-    /// that is away for a third of it costs the active one its handlers. Default 3 s.
+    /// The longest time that the standby needs to take over after the active activator dies, from 1 s to 10
+    /// min. If the server is unreachable for a third of this time, the active activator kills its handlers.
+    /// Default 3 s.
     pub takeover: Duration,
 }
 

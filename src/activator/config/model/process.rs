@@ -31,7 +31,7 @@ impl Kind {
         }
     }
 
-    /// The settings of a handler that is fed.
+    /// The settings of a feed-mode handler.
     #[must_use]
     pub fn feed(&self) -> Option<&FeedSettings> {
         match self {
@@ -59,10 +59,10 @@ impl fmt::Display for Account {
     }
 }
 
-/// Pauses before an application is launched again after processes that failed: those that could not be
-/// started, ended with another exit code than 0, by a signal or at `timeout`, or that did not do their part
-/// as a fed handler; a resident one fails whenever it ends by itself. (One that ends well without having
-/// received anything waits for pauses of another kind, which cannot be set.)
+/// The backoff before an application is launched again after a failure. A process has failed if it could not
+/// be started, exited with a code other than 0, was killed by a signal or at `timeout`, or broke the feed
+/// protocol. A resident handler fails whenever it exits by itself. A handler that succeeds without receiving
+/// anything has a separate backoff, which cannot be configured.
 ///
 /// The first pause is `first`, and each further failure doubles it up to `max`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,12 +72,11 @@ pub struct BackoffSettings {
     pub first: Duration,
     /// Longest pause. Default 5 min.
     pub max: Duration,
-    /// A process that ran so long, or that ended well, makes the next failure the first one again. Default 10
-    /// min.
+    /// The failure count is reset when a process has run for this long, or has succeeded. Default 10 min.
     pub reset_after: Duration,
-    /// Failures in a row after which nothing is launched until somebody says so (`activator kick`, a changed
-    /// configuration, a restart), with an error in the log. `None`, written 0, is the default: it never gives
-    /// up.
+    /// After this many failures in a row, the activator logs an error and stops restarting the handler until
+    /// `activator kick`, a configuration change or a restart. `None`, written 0, is the default and means no
+    /// limit.
     pub give_up_after: Option<u32>,
 }
 
@@ -96,7 +95,7 @@ impl Default for BackoffSettings {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Rate {
-    /// Launches, at least 1. So many may come at once.
+    /// The number of launches, at least 1. They may all happen at once.
     pub launches: u32,
     /// Within this time: a second, a minute or an hour.
     pub per: Duration,

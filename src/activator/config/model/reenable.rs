@@ -4,15 +4,16 @@
 
 use std::time::Duration;
 
-/// `reenable` in `activator.toml`. It counts only for a queue of which the server itself has told (event
-/// BROKER_QUEUE_DISABLED) that it switched it off: one that a person switches off stays off.
+/// `reenable` in `activator.toml`. It applies only when the server reports, with the event
+/// BROKER_QUEUE_DISABLED, that it has disabled the queue. A queue that an administrator disables stays
+/// disabled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Reenable {
     /// How long it stays off. Default 30 s.
     pub after: Duration,
-    /// Most times within an hour, at least 1. Default 3. When it is switched off once more it stays off until
-    /// a person switches it on.
+    /// The most times within an hour, at least 1. Default 3. If the queue is disabled again, it stays
+    /// disabled until an administrator enables it.
     pub at_most: u32,
 }
 

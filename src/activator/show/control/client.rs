@@ -17,16 +17,16 @@ const PATIENCE: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum ControlError {
-    /// Nobody listens there, or it may not be used.
+    /// No activator listens there, or access is denied.
     NotReached {
         /// The socket.
         socket: PathBuf,
         /// The system's reason.
         source: io::Error,
     },
-    /// The daemon went away, or did not answer in time.
+    /// The activator closed the connection, or did not answer in time.
     NoAnswer(io::Error),
-    /// What came back is no answer: it is another version.
+    /// The response is not valid, probably because the activator has another version.
     NotUnderstood(serde_json::Error),
 }
 
@@ -56,10 +56,11 @@ impl Error for ControlError {
     }
 }
 
-/// Asks the daemon with this state folder. Its refusal is an [`Answer::Error`].
+/// Sends a request to the activator that uses this state folder. A rejected request returns an
+/// [`Answer::Error`].
 ///
 /// # Errors
-/// [`ControlError`]. Dropping the future leaves it open whether it is done.
+/// [`ControlError`]. Dropping the future leaves it unknown whether it is done.
 pub async fn ask(state_dir: &Path, request: Request) -> Result<Answer, ControlError> {
     let socket = socket_path(state_dir);
     let connected = platform::call(&socket).await;

@@ -15,13 +15,13 @@ pub(super) const VERSION: u32 = 1;
 #[serde(tag = "op", rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Request {
-    /// What the daemon knows. It looks at its queues first, but not for long.
+    /// The activator's status. It polls its queues first, with a short time limit.
     Status,
     /// The last runs of an application, newest first.
     History {
         /// Name of the application.
         app: String,
-        /// At most so many.
+        /// The maximum number.
         count: usize,
     },
     /// Start a process, as a notification would.

@@ -174,17 +174,17 @@ pub enum ListenerState {
     Connecting,
     /// It waits for notifications.
     Listening,
-    /// Its connection was lost and is made anew; `error` says why it is not there yet.
+    /// Its connection was lost and it is reconnecting; `error` holds the last failure.
     Reconnecting,
     /// It does not work, and tries again.
     Failing,
-    /// It is switched off in the configuration.
+    /// It is disabled in the configuration.
     Disabled,
     /// The other daemon of the pair listens.
     Standby,
 }
 
-/// What the last look at an application's queue showed.
+/// The result of the last poll of an application's queue.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct QueueStatus {

@@ -37,7 +37,7 @@ impl fmt::Debug for Secret {
 /// reports it; later the pool, receivers and workers try again.
 ///
 /// # Cancellation
-/// The future is dropped when the connect timeout passes or the connecting call is given up.
+/// The future is dropped when the connect timeout passes or the connecting call is cancelled.
 ///
 /// ```
 /// use ssbroker::client::{BrokerOptions, Result, TokenProvider};

@@ -65,12 +65,12 @@ pub(crate) enum AddressPreference {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Encryption {
-    /// `Encrypt=danger_plaintext`: nothing is encrypted, the password included. For an embedded broker on
-    /// this machine.
+    /// `Encrypt=danger_plaintext`: nothing is encrypted, the password included. For the emulator on this
+    /// machine.
     Never,
     /// `Encrypt=false` or `optional`: only the login is encrypted, where the server can, and the certificate
-    /// is not checked, as in ADO.NET. Who can stand between you and the server can read the password. An
-    /// access token is never sent that way: with one this is [`Required`](Self::Required).
+    /// is not checked, as in ADO.NET. An attacker between you and the server can read the password. An access
+    /// token is never sent that way: with one this is [`Required`](Self::Required).
     LoginOnly,
     /// `Encrypt=true` or `mandatory` (the default): everything is encrypted and the certificate is checked.
     Required,
@@ -94,8 +94,8 @@ pub enum Encryption {
 ///
 /// Keywords are those of ADO.NET, ODBC and OLE DB, upper and lower case alike. `ServerCertificate` is a file
 /// with the certificate, or the authority, to trust. What a string asks for and the library does otherwise
-/// (`Pooling=false`, `MultipleActiveResultSets=true`, `Current Language`, ..) is passed over;
-/// [`remarks`](Self::remarks) say so. Refused is what would lead elsewhere (a database file, a data source
+/// (`Pooling=false`, `MultipleActiveResultSets=true`, `Current Language`, ..) is ignored;
+/// [`remarks`](Self::remarks) say so. Rejected is what would lead elsewhere (a database file, a data source
 /// name), and an unknown keyword, with the nearest known one: a mistyped `Encrypt` must not connect in the
 /// clear.
 ///
@@ -338,8 +338,8 @@ impl BrokerOptions {
         self
     }
 
-    /// How long a request of the sending half may take; `None` waits for ever. Default: 30 s. Receivers have
-    /// their own limit, which follows from how long they wait for messages.
+    /// How long a request of the sending half may take; `None` waits indefinitely. Default: 30 s. Receivers
+    /// have their own limit, which follows from how long they wait for messages.
     #[must_use]
     pub fn with_command_timeout(mut self, timeout: impl Into<Option<Duration>>) -> Self {
         self.command_timeout = timeout.into();
@@ -363,7 +363,7 @@ impl BrokerOptions {
     }
 
     /// The largest body that is sent, in bytes; `None` is what the server takes, 2 GiB. A larger one is
-    /// refused with [`ErrorKind::MessageRefused`](crate::client::ErrorKind::MessageRefused) before anything
+    /// rejected with [`ErrorKind::MessageRefused`](crate::client::ErrorKind::MessageRefused) before anything
     /// of its call is sent. What is received has a limit of its own,
     /// [`Receive::max_body`](crate::client::Receive::max_body). Default: `None`.
     #[must_use]

@@ -115,7 +115,7 @@ pub enum DeadLetterCause {
 }
 
 impl DeadLetterCause {
-    /// As it stands in the table.
+    /// The text that the table stores.
     #[must_use]
     pub fn as_str(self) -> &'static str {
         match self {

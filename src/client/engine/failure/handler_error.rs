@@ -21,9 +21,9 @@ impl HandlerError {
     /// The message is to be tried again after this time.
     ///
     /// By default it waits on the queue, ahead of the later messages of its conversation group, while other
-    /// groups are handled. That needs no table and counts no attempt, so the message is never given up for it.
-    /// With a [`RetrySchedule`](crate::client::RetrySchedule) it waits in the retry table instead: later
-    /// messages overtake it, and the schedule's limits apply.
+    /// groups are handled. That needs no table and counts no attempt, so the message is never dead-lettered
+    /// for it. With a [`RetrySchedule`](crate::client::RetrySchedule) it waits in the retry table instead:
+    /// later messages overtake it, and the schedule's limits apply.
     ///
     /// # Examples
     /// ```no_run

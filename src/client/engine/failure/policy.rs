@@ -20,11 +20,11 @@ pub enum PoisonAction {
     EndConversation,
 }
 
-/// Later attempts: a message that has failed for now leaves its queue and comes back after growing pauses.
+/// Scheduled retries: a failed message leaves its queue and is tried again with exponential backoff.
 ///
 /// It waits in the table `ssbroker.retries` (script `sql/10-retries.sql`), where it is put in the transaction
-/// that takes it from the queue. Its place in the order of its conversation is given up: later messages may
-/// be handled before it, and its conversation group is not locked when it comes back.
+/// that takes it from the queue. It loses its position in its conversation: later messages may be handled
+/// before it, and its conversation group is not locked when it comes back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetrySchedule {
     pauses: Backoff,
@@ -39,9 +39,9 @@ impl RetrySchedule {
         Self { pauses, most: most.max(1), max_age: None }
     }
 
-    /// Gives a message up that would be older than this at its next attempt, counted from when it came into
-    /// the queue: it is a dead letter with the cause [`Expired`](super::DeadLetterCause::Expired). The
-    /// queue's time is the server's and compared with the clock of this machine. No limit if not set.
+    /// Dead-letters a message that would be older than this at its next attempt, counted from when it came
+    /// into the queue, with the cause [`Expired`](super::DeadLetterCause::Expired). The queue's time is the
+    /// server's and compared with the clock of this machine. By default there is no limit.
     #[must_use]
     pub fn with_max_age(mut self, age: Duration) -> Self {
         self.max_age = Some(age);
@@ -91,7 +91,7 @@ const MOST_ATTEMPTS: u32 = 3;
 
 impl PoisonPolicy {
     /// Tries a message `max_attempts` times, between 1 and 3, before `action`. Other numbers are brought into
-    /// that range: where a handler's error dooms the transaction an attempt is a roll back, and the server
+    /// that range: where a handler's error dooms the transaction an attempt is a rollback, and the server
     /// counts those.
     #[must_use]
     pub fn new(max_attempts: u32, action: PoisonAction) -> Self {
@@ -106,9 +106,9 @@ impl PoisonPolicy {
 
     /// How long a paused worker probes before it suspects the message instead of an outage. Default: 5 minutes.
     ///
-    /// When five different messages fail in a row, a worker pauses and probes without counting attempts. A long
-    /// run of poison messages in one conversation looks the same, so after each period without a success one
-    /// message that keeps failing is dead-lettered. `Duration::MAX` waits for ever.
+    /// When five different messages fail in a row, a worker pauses and probes without counting attempts. A
+    /// long run of poison messages in one conversation looks the same, so after each period without a success
+    /// one message that keeps failing is dead-lettered. `Duration::MAX` waits indefinitely.
     #[must_use]
     pub fn with_outage_patience(mut self, patience: Duration) -> Self {
         self.outage_patience = patience;

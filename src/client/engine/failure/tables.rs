@@ -14,8 +14,7 @@ impl Batch {
     /// left out.
     ///
     /// # Errors
-    /// What the server answered; [`ErrorKind::ObjectMissing`]
-    /// without the tables. Cancelling is safe.
+    /// Server errors; [`ErrorKind::ObjectMissing`] without the tables. Cancelling is safe.
     pub async fn attempts_on(&mut self, conversation: ConversationHandle) -> Result<Vec<(i64, u32)>> {
         let results = self.run(statements::attempts_on(conversation)).await?;
         let counted = |row: Row| {
@@ -81,7 +80,7 @@ impl Batch {
     /// envelope.
     ///
     /// # Errors
-    /// The server's; [`ErrorKind::ObjectMissing`] without the table of `sql/12-handled-messages.sql`.
+    /// Server errors; [`ErrorKind::ObjectMissing`] without the table of `sql/12-handled-messages.sql`.
     /// Cancelling is safe; the id may then be recorded, and that holds if the batch is committed.
     pub async fn note_handled(&mut self, id: Uuid) -> Result<bool> {
         let statement = statements::note_handled(self.queue(), id).into_owned();

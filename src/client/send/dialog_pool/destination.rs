@@ -31,7 +31,7 @@ impl Destination {
     /// From one of our services to another service, under the contract named `DEFAULT`.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for a faulty name.
+    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
     pub fn new<F, T>(from: F, to: T) -> Result<Self>
     where
         F: TryInto<ServiceName>,
@@ -46,7 +46,7 @@ impl Destination {
     /// Under this contract.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for a faulty name.
+    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
     pub fn contract<C>(mut self, contract: C) -> Result<Self>
     where
         C: TryInto<ContractName>,
@@ -157,7 +157,7 @@ impl Default for PoolOptions {
 }
 
 impl PoolOptions {
-    /// How many dialogs stand side by side for each destination without its key, at least 1. Default: 4.
+    /// The number of parallel dialogs for each destination, not counting its key; at least 1. Default: 4.
     ///
     /// One dialog carries one transaction at a time, so this is also how many calls proceed at once.
     #[must_use]
@@ -223,7 +223,7 @@ impl PoolOptions {
         self
     }
 
-    /// Further codes of Error messages after which pending messages are sent again, as they stand in the
+    /// Further codes of Error messages after which pending messages are sent again, as they appear in the
     /// message: negative for the broker's. For example -8470, a target service that was dropped and is made
     /// again. Default: none.
     #[must_use]
@@ -232,10 +232,10 @@ impl PoolOptions {
         self
     }
 
-    /// Goes on with a new dialog when the old one is over and this login may not see what is pending on it.
-    /// The old one is left open and counts as leaked, so that an administrator can still find its messages in
-    /// `sys.transmission_queue`; order between them and later ones is lost. Default: no, and sending fails
-    /// with [`ErrorKind::PendingUnknown`](crate::client::ErrorKind::PendingUnknown).
+    /// Continues with a new dialog when the old one has ended or failed and this login may not see what is
+    /// pending on it. The old one is left open and counts as leaked, so that an administrator can still find
+    /// its messages in `sys.transmission_queue`; order between them and later ones is lost. Default: no, and
+    /// sending fails with [`ErrorKind::PendingUnknown`](crate::client::ErrorKind::PendingUnknown).
     #[must_use]
     pub fn leave_unknown_pending(mut self, leave: bool) -> Self {
         self.leave_unknown_pending = leave;
@@ -260,10 +260,10 @@ impl PoolOptions {
     }
 
     /// Keeps the dialogs in the table of `sql/06-shared-pool.sql` under this name, so that several processes
-    /// share them. All must give the same width: it decides which place a key has, and sending fails with
-    /// `Config` where the table has more places. At most 64 characters.
+    /// share them. All must give the same width: it decides which slot a key has, and sending fails with
+    /// `Config` where the table has more slots. At most 64 characters.
     ///
-    /// Each call claims a place for its transaction and costs two more round trips. Claims end with their
+    /// Each call claims a slot for its transaction and costs two more round trips. Claims end with their
     /// connection, so a process that dies leaves nothing behind. Default: not shared.
     #[must_use]
     pub fn shared(mut self, name: impl Into<String>) -> Self {
@@ -271,11 +271,11 @@ impl PoolOptions {
         self
     }
 
-    /// How long a call waits while others use the places it may take; then it fails with
+    /// How long a call waits for a free slot before it fails with
     /// [`ErrorKind::PoolExhausted`](crate::client::ErrorKind::PoolExhausted). A batch that has sent through a
-    /// place, or had its dialog repaired, keeps it until it is decided: who waits for that place before
-    /// deciding the batch waits for nothing. Default: 60 seconds. In a shared pool the command timeout of the
-    /// broker's options bounds that.
+    /// slot, or had its dialog repaired, keeps the slot until it is committed or given back. So do not wait
+    /// for that slot while you hold the batch. Default: 60 seconds. In a shared pool, the broker's command
+    /// timeout also limits the wait.
     #[must_use]
     pub fn place_timeout(mut self, timeout: Duration) -> Self {
         self.place_timeout = timeout;

@@ -123,14 +123,15 @@ impl DialogPool {
     /// Sends messages in order on one dialog of the pool, in one transaction and, up to 100 messages, one
     /// round trip. Each gets its own outcome.
     ///
-    /// A dialog that turns out to be over is replaced. What was still pending on it is sent again in order on
-    /// the new one, if its Error message is one of those that say nothing about the messages: the lifetime
-    /// ran out, the peer's endpoint or its database's conversations are gone, the session key is lost.
-    /// Otherwise it goes to the table of unsent messages (`sql/07-sending.sql`). Then the messages it refused
-    /// are sent. A message may arrive twice across such a repair when the acknowledgement of the first
-    /// delivery was lost: at least once across a resend. Messages with an [envelope](crate::client::Envelope)
-    /// keep their id, by which [`Worker::skip_repeated`](crate::client::Worker::skip_repeated) handles each
-    /// once. A transaction that was rolled back as a deadlock victim is repeated.
+    /// A dialog that turns out to have ended or failed is replaced. What was still pending on it is sent
+    /// again in order on the new one, if its Error message is one of those that say nothing about the
+    /// messages: the lifetime ran out, the peer's endpoint or its database's conversations are gone, the
+    /// session key is lost. Otherwise it goes to the table of unsent messages (`sql/07-sending.sql`). Then
+    /// the messages it rejected are sent. A message may arrive twice across such a repair when the
+    /// acknowledgement of the first delivery was lost: at least once across a resend. Messages with an
+    /// [envelope](crate::client::Envelope) keep their id, by which
+    /// [`Worker::skip_repeated`](crate::client::Worker::skip_repeated) handles each once. A transaction that
+    /// was rolled back as a deadlock victim is repeated.
     ///
     /// A failed dialog with unread replies stays open until they are read, and the messages go on a new dialog.
     /// They then overtake those that are pending on the old one, unless a reader repairs it within a few short
@@ -138,13 +139,13 @@ impl DialogPool {
     ///
     /// # Errors
     /// Those that concern the whole call: no connection, no such service or contract,
-    /// [`PendingUnknown`](ErrorKind::PendingUnknown) when a dialog is over and this login may not see what is
-    /// pending on it, `PoolExhausted` when others kept the place for longer than
+    /// [`PendingUnknown`](ErrorKind::PendingUnknown) when a dialog has ended or failed and this login may not
+    /// see what is pending on it, `PoolExhausted` when others kept the place for longer than
     /// [`PoolOptions::place_timeout`], and `CommitUnknown`. The last is never repeated: the messages may have
     /// been sent. A call that a read-only replica rejects is repeated on a new connection, up to three times,
     /// and then fails with [`Failover`](ErrorKind::Failover).
     ///
-    /// Dropping the future leaves it open whether the messages were sent; a dialog whose begin was
+    /// Dropping the future leaves it unknown whether the messages were sent; a dialog whose begin was
     /// interrupted counts as leaked.
     pub async fn send(
         &self,
@@ -169,7 +170,7 @@ impl DialogPool {
         }
     }
 
-    /// Tells the pool that an EndDialog or Error message came in on a conversation. Returns whether it was
+    /// Notifies the pool that an EndDialog or Error message came in on a conversation. Returns whether it was
     /// one of the pool's; then the caller has only to end our side, as for any other conversation.
     ///
     /// Nothing is asked of the server, so what may be pending on the conversation is lost when our side ends.
@@ -186,8 +187,8 @@ impl DialogPool {
     }
 
     /// Waits until the target has ended every retired dialog, as far as
-    /// [`on_end_dialog`](Self::on_end_dialog) is told. Bound it with a timeout. Dropping the future changes
-    /// nothing.
+    /// [`on_end_dialog`](Self::on_end_dialog) has been called for them. Bound it with a timeout. Dropping the
+    /// future changes nothing.
     pub async fn drained(&self) {
         loop {
             let ended = self.shared.ended.notified();
@@ -202,8 +203,8 @@ impl DialogPool {
 
     /// Waits until nothing that was sent on the pool's dialogs waits for its delivery any more.
     ///
-    /// Delivered means that it lies in the target's queue. The server tells nobody when that happens, so it
-    /// is asked, at first every 10 ms, later every 500 ms.
+    /// A message is delivered when it is in the target's queue. The server does not report that, so the pool
+    /// polls, at first every 10 ms and later every 500 ms.
     ///
     /// # Errors
     /// [`PendingUnknown`](ErrorKind::PendingUnknown) when this login may not know; `Transient` when messages

@@ -26,11 +26,11 @@ const KEPT_FOR_READER: Duration = Duration::from_secs(3);
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Repair {
-    /// Nothing: it is no such message, or we are not the initiator of its conversation.
+    /// Nothing was done: it is not such a message, or we are not the initiator of its conversation.
     NotOurs,
-    /// Nothing yet: a call of the pool has the dialog in hand. Give the batch back and pause a little: that
-    /// call finds the dialog over and repairs it itself, or, if it cannot because of unread replies, the
-    /// place is kept for a moment for whoever receives the message again.
+    /// Nothing was done yet, because a call of the pool is using the dialog. Give the batch back and wait
+    /// briefly. That call repairs the dialog itself. If unread replies prevent that, the slot is reserved
+    /// briefly for the next receiver of the message.
     Busy,
     /// The dialog was ended in the batch's transaction; do not end it again.
     Done {
@@ -39,16 +39,16 @@ pub enum Repair {
         /// Pending messages noted in the table of unsent messages.
         unsent: u64,
     },
-    /// The dialog is over and was left open, and nothing was sent again. Either some of its messages are
-    /// still on the queue, or its pending messages could not be seen or kept. Do not end it: that would delete
-    /// them.
+    /// The dialog has ended or failed and was left open, and nothing was sent again. Either some of its
+    /// messages are still on the queue, or its pending messages could not be seen or kept. Do not end it:
+    /// that would delete them.
     LeftOpen,
 }
 
 impl DialogPool {
     /// Treats an Error or EndDialog message in the transaction it was received in: sends again what is
-    /// pending on its dialog, or notes it as unsent, and ends our side. A new dialog takes the old one's
-    /// place once the batch is committed.
+    /// pending on its dialog, or notes it as unsent, and ends our side. A new dialog replaces the old one
+    /// once the batch is committed.
     ///
     /// It takes any dialog that this database began, also one that another process or an earlier run began
     /// and left. A conversation that our side has already ended is no error.

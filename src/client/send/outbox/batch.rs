@@ -10,8 +10,8 @@ use crate::client::statements::Scope;
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
 impl Outbox {
-    /// Sends messages in the receiving transaction of a batch; they leave when it is committed. The place is
-    /// given back when the batch is decided.
+    /// Sends messages in the receiving transaction of a batch; they leave when it is committed. The slot is
+    /// released when the batch is decided.
     ///
     /// # Errors
     /// As [`send`](Outbox::send). Cancelling is safe for the batch; the messages may then leave with its

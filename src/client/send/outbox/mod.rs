@@ -48,10 +48,10 @@ pub struct Outbox {
 
 /// Messages sent in a transaction that is still open.
 ///
-/// Tell it how the transaction ends, with [`committed`](Self::committed) or
-/// [`rolled_back`](Self::rolled_back). Dropped without that, nobody knows, and the pool verifies the dialog
-/// before it uses it again. Until then the dialog's place is taken, as the server's lock on its conversation
-/// would force anyway: other calls for it wait.
+/// Report how the transaction ends, with [`committed`](Self::committed) or
+/// [`rolled_back`](Self::rolled_back). If it is dropped without that, the pool verifies the dialog before
+/// using it again. Until then the dialog's slot is in use and other calls for it wait, as the server's lock
+/// on its conversation would make them anyway.
 #[derive(Debug)]
 #[must_use = "say how the transaction ended, or the dialog has to be verified"]
 pub struct Joined {
@@ -60,14 +60,14 @@ pub struct Joined {
 }
 
 impl DialogPool {
-    /// Borrows a dialog for sending in a transaction of yours. Waits for a place like
+    /// Borrows a dialog for sending in a transaction of yours. Waits for a slot like
     /// [`send`](DialogPool::send).
     ///
     /// Borrow it after the transaction has done its other work, and do not borrow two in one transaction:
     /// others may do so in the other order and wait for each other.
     ///
     /// # Errors
-    /// `Config` for a shared pool; those of beginning a dialog. Dropping the future gives the place back.
+    /// `Config` for a shared pool; those of beginning a dialog. Dropping the future releases the slot.
     pub async fn outbox(&self, destination: &Destination) -> Result<Outbox> {
         Ok(Outbox { place: self.borrow_place(destination).await? })
     }
@@ -77,9 +77,9 @@ impl Outbox {
     /// Sends messages in order in the transaction that `client` has open; they leave when it commits. Up to
     /// 100 messages are one round trip, each with an outcome of its own in [`Joined::outcomes`].
     ///
-    /// The same request looks first whether a transaction is open and whether the dialog is still alive,
-    /// without dooming anything; a dialog that is over is replaced on a connection of the pool's own, and the
-    /// messages go to the new one.
+    /// The same request first checks whether a transaction is open and whether the dialog is still alive,
+    /// without dooming anything; a dialog that has ended or failed is replaced on a connection of the pool's
+    /// own, and the messages go to the new one.
     ///
     /// # Errors
     /// `Statement` when no transaction is open; then nothing was sent. `TransactionDoomed` when a message

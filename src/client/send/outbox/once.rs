@@ -13,14 +13,15 @@ use crate::client::values::OutgoingMessage;
 
 impl Outbox {
     /// Sends messages in the transaction that `client` has open, each unless a message with its identifier
-    /// was sent before, and notes the identifiers in that transaction. Answers what became of each.
+    /// was sent before, and notes the identifiers in that transaction. Returns what became of each.
     ///
     /// This makes a transaction repeatable whose commit may or may not have happened: do all of it again
     /// under the same identifiers. [`AlreadySent`](SendOnce::AlreadySent) says that the first one was
-    /// committed; roll this one back, then. Another transaction that has an identifier in hand is waited for.
+    /// committed; roll this one back, then. The call waits for another transaction that is using the same
+    /// identifier.
     ///
     /// # Errors
-    /// As [`send`](Outbox::send), but that a message that is refused dooms nothing, whatever `XACT_ABORT`
+    /// As [`send`](Outbox::send), but that a message that is rejected dooms nothing, whatever `XACT_ABORT`
     /// says; `ObjectMissing` when the table is missing, as the error or in each outcome.
     ///
     /// Dropping the future leaves the client in the middle of a request: close it.

@@ -22,7 +22,7 @@ impl Body {
     ///
     /// # Errors
     /// [`ErrorKind::Value`](crate::client::ErrorKind::Value) when the value cannot be written: a map whose
-    /// keys are no texts, or an implementation that refuses.
+    /// keys are not strings, or a failing `Serialize` implementation.
     pub fn json<T: Serialize + ?Sized>(value: &T) -> Result<Self> {
         json_text(value).map(Self::utf8)
     }

@@ -33,7 +33,7 @@ impl Body {
     /// A document in UTF-16 may declare anything: T-SQL makes such documents of `nvarchar` text. The
     /// declaration stays in the text.
     ///
-    /// Characters that XML 1.0 cannot hold, as they are or as references such as `&#x4;`, are refused: the
+    /// Characters that XML 1.0 cannot hold, as they are or as references such as `&#x4;`, are rejected: the
     /// server makes such documents of control characters in its data, and a parser would fail on them later.
     ///
     /// # Errors

@@ -42,8 +42,8 @@ impl ErrorBody {
     }
 
     /// What to do about an error of the broker's; `None` for a code of the peer's program and one outside the
-    /// catalogue. [`Advice::ReplaceDialog`] is all that a new dialog can mend; the others need somebody to
-    /// correct the set-up, a permission or the message, and would come again.
+    /// catalogue. [`Advice::ReplaceDialog`] marks the errors that a new dialog fixes; the others need an
+    /// administrator to correct the set-up, a permission or the message, and would come again.
     #[must_use]
     pub fn advice(&self) -> Option<Advice> {
         let number = if self.code < 0 { self.code.unsigned_abs() } else { return None };

@@ -55,7 +55,7 @@ pub enum MessageKind {
 pub struct Message {
     /// What it is.
     pub kind: MessageKind,
-    /// Our side of the conversation it came on: answers are sent on this handle.
+    /// Our side of the conversation it came on: replies are sent on this handle.
     pub conversation: ConversationHandle,
     /// The conversation group, locked by the receiving transaction.
     pub group: ConversationGroup,
@@ -129,7 +129,7 @@ impl Message {
     /// ```
     ///
     /// # Errors
-    /// What `read` answers. An error of the kind [`BodyUnreadable`](ErrorKind::BodyUnreadable) then carries
+    /// The errors of `read`. An error of the kind [`BodyUnreadable`](ErrorKind::BodyUnreadable) then carries
     /// the [conversation](crate::client::Error::conversation) and the [bytes](crate::client::Error::body). A
     /// worker does not try such a message again.
     pub fn read_body<'a, T>(&'a self, read: impl FnOnce(&'a Body) -> Result<T>) -> Result<T> {

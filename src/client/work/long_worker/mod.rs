@@ -112,35 +112,35 @@ impl<H: LongHandler> LongWorker<H> {
         Self { sessions, queue, handler, settings, lease: Duration::from_secs(60), control }
     }
 
-    /// How many items are worked on at the same time; 1 if not set.
+    /// How many items are worked on at the same time (default: 1).
     pub fn tasks(mut self, count: usize) -> Self {
         self.settings.readers = count.max(1);
         self
     }
 
-    /// How long an item stays ours without a heartbeat, 60 s if not set, at least 1 s. The heartbeat comes
-    /// three times as often. After the death of a process its items wait for so long.
+    /// How long an item stays ours without a heartbeat (default: 60 s), at least 1 s. The heartbeat comes
+    /// three times as often. After the death of a process its items wait this long.
     pub fn lease(mut self, span: Duration) -> Self {
         self.lease = span.max(Duration::from_secs(1));
         self
     }
 
-    /// What happens to messages whose work fails; three attempts, then the dead letters, if not set. Every
-    /// attempt counts, those of dead processes included. Later attempts follow the policy's schedule, without
-    /// one after growing pauses from a second; the item keeps its place in its conversation group meanwhile.
+    /// What happens to messages whose work fails. Default: three attempts, then the dead-letter queue. Every
+    /// attempt counts, those of dead processes included. Later attempts follow the policy's schedule, or else
+    /// exponential backoff from one second; the item keeps its position in its conversation group meanwhile.
     pub fn poison(mut self, policy: PoisonPolicy) -> Self {
         self.settings.poison = policy;
         self
     }
 
-    /// Stop when the queue had no message for so long and no item is left. Until then the queue is read,
+    /// Stop when the queue had no message for this long and no item is left. Until then the queue is read,
     /// however long an item waits for its next attempt.
     pub fn drain_then_exit(mut self, idle: Duration) -> Self {
         self.settings.idle = Some(idle);
         self
     }
 
-    /// How long the work in hand may take after a shutdown was asked for, 30 s if not set. Then it is
+    /// How long the work in flight may take after a shutdown was asked for (default: 30 s). Then it is
     /// cancelled and its items are free at once, without an attempt counted.
     pub fn shutdown_budget(mut self, budget: Duration) -> Self {
         self.settings.shutdown_budget = budget;
@@ -148,7 +148,7 @@ impl<H: LongHandler> LongWorker<H> {
     }
 
     /// How long the work on one item may take, apart from its completion. Then it is dropped, which counts as
-    /// a failed attempt. No limit if not set.
+    /// a failed attempt. By default there is no limit.
     pub fn work_timeout(mut self, limit: Duration) -> Self {
         self.settings.handler_timeout = Some(limit);
         self
@@ -161,7 +161,7 @@ impl<H: LongHandler> LongWorker<H> {
         self
     }
 
-    /// How long a shutdown may take before whoever stops this program kills it; see
+    /// How long a shutdown may take before the service manager kills it; see
     /// [`Worker::stopped_within`](super::Worker::stopped_within).
     pub fn stopped_within(mut self, limit: Duration) -> Self {
         self.settings.stopped_within = Some(limit);
@@ -182,13 +182,13 @@ impl<H: LongHandler> LongWorker<H> {
     }
 
     /// Works until `shutdown` is ready or [`WorkerHandle::stop`] is called, nothing is left to do, or
-    /// something fails that trying again does not mend.
+    /// something fails that retrying does not fix.
     ///
     /// # Errors
     /// As [`Worker::run`](super::Worker::run).
     ///
     /// # Cancellation
-    /// Dropping the future drops the work in hand; its items are free when their leases have run out.
+    /// Dropping the future drops the work in flight; its items are free when their leases have run out.
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
         if self.settings.poison.action() != PoisonAction::Park {
             return Err(missing_table("dead_letters")
