@@ -184,8 +184,8 @@ impl ExitPolicy {
 
     /// Doubled with each failure up to the longest, less a part that chance decides.
     fn pause(&self, chance: f64) -> Duration {
-        let doublings = self.failures.saturating_sub(1).min(31);
-        let longest = self.backoff.first.saturating_mul(1 << doublings).min(self.backoff.max);
+        let backoff = crate::client::Backoff::new(self.backoff.first, self.backoff.max);
+        let longest = backoff.longest(self.failures.saturating_sub(1));
         longest.mul_f64(1.0 - SPREAD * chance.clamp(0.0, 1.0))
     }
 }

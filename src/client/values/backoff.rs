@@ -32,8 +32,12 @@ impl Backoff {
     /// The pause after the attempt with this number, counted from 0; `jitter` is a random number from 0 to 1.
     #[must_use]
     pub fn delay(&self, attempt: u32, jitter: f64) -> Duration {
-        let grown = self.first.saturating_mul(2u32.saturating_pow(attempt.min(31)));
-        grown.min(self.cap).mul_f64(0.5 + 0.5 * jitter.clamp(0.0, 1.0))
+        self.longest(attempt).mul_f64(0.5 + 0.5 * jitter.clamp(0.0, 1.0))
+    }
+
+    /// The same without jitter.
+    pub(crate) fn longest(&self, attempt: u32) -> Duration {
+        self.first.saturating_mul(2u32.saturating_pow(attempt.min(31))).min(self.cap)
     }
 }
 

@@ -161,18 +161,13 @@ impl fmt::Display for SqlDateTime {
     }
 }
 
-/// Converts a day count into a date, by counting in eras of 400 years that begin on 1 March.
+/// Converts any count of days since 0001-01-01 into a date. The calendar repeats every 400 years.
 fn civil_from_days(days: i32) -> (i32, u32, u32) {
-    let shifted = i64::from(days) + 306;
-    let era = shifted.div_euclid(146_097);
-    let day_of_era = shifted.rem_euclid(146_097);
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = (day_of_year - (153 * month_from_march + 2) / 5 + 1) as u32;
-    let month = if month_from_march < 10 { month_from_march + 3 } else { month_from_march - 9 } as u32;
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
-    (year as i32, month, day)
+    const JULIAN_DAY_OF_YEAR_1: i32 = 1_721_426;
+    const DAYS_IN_400_YEARS: i32 = 146_097;
+    let date = time::Date::from_julian_day(JULIAN_DAY_OF_YEAR_1 + days.rem_euclid(DAYS_IN_400_YEARS));
+    let (year, month, day) = date.expect("the years 1 to 400 are in range").to_calendar_date();
+    (year + 400 * days.div_euclid(DAYS_IN_400_YEARS), u8::from(month).into(), day.into())
 }
 
 macro_rules! into_sql_value {

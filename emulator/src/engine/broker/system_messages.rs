@@ -67,8 +67,6 @@ pub(crate) struct QueueEvent<'a> {
 
 /// 100 ns units in a millisecond.
 const TICKS_PER_MILLISECOND: i64 = 10_000;
-/// Milliseconds in a day.
-const MILLISECONDS_PER_DAY: i64 = 86_400_000;
 /// Number of the background session that events name.
 const EVENT_SPID: u16 = 30;
 
@@ -217,24 +215,10 @@ fn utf16_with_mark(text: &str) -> Bytes {
 
 /// `yyyy-mm-ddThh:mm:ss.fff`
 fn post_time(at: Timestamp) -> String {
-    let total = at.0.div_euclid(TICKS_PER_MILLISECOND);
-    let millis = total.rem_euclid(MILLISECONDS_PER_DAY);
-    let (year, month, day) = civil_date(total.div_euclid(MILLISECONDS_PER_DAY));
-    let (hour, minute, second) = (millis / 3_600_000, millis / 60_000 % 60, millis / 1000 % 60);
-    format!("{year:04}-{month:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{:03}", millis % 1000)
-}
-
-/// Year, month and day of a day counted from 0001-01-01. Years are counted from March, so that leap days come
-/// last.
-fn civil_date(days: i64) -> (i64, i64, i64) {
-    let days = days + 306;
-    let (era, day_of_era) = (days.div_euclid(146_097), days.rem_euclid(146_097));
-    let year_of_era = (day_of_era - day_of_era / 1_460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let shifted_month = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * shifted_month + 2) / 5 + 1;
-    let month = if shifted_month < 10 { shifted_month + 3 } else { shifted_month - 9 };
-    (era * 400 + year_of_era + i64::from(month <= 2), month, day)
+    let year_1 = time::Date::from_ordinal_date(1, 1).expect("the year 1 is in range").midnight();
+    let at = year_1.saturating_add(time::Duration::milliseconds(at.0.div_euclid(TICKS_PER_MILLISECOND)));
+    let ((year, month, day), (hour, minute, second, milli)) = (at.to_calendar_date(), at.as_hms_milli());
+    format!("{year:04}-{:02}-{day:02}T{hour:02}:{minute:02}:{second:02}.{milli:03}", u8::from(month))
 }
 
 fn escaped(text: &str) -> String {

@@ -5,6 +5,8 @@
 /// Days from 0001-01-01 to 9999-12-31, the last day any SQL type can hold.
 pub(crate) const LAST_DAY: i32 = 3_652_058;
 
+const JULIAN_DAY_OF_YEAR_1: i32 = 1_721_426;
+
 /// A day as people write it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Civil {
@@ -19,15 +21,9 @@ pub(crate) struct Civil {
 impl Civil {
     /// The day with that number; 0 is 0001-01-01.
     pub(crate) fn from_days(days: i32) -> Civil {
-        let days = days + 306;
-        let era = days.div_euclid(146_097);
-        let of_era = days.rem_euclid(146_097);
-        let year_of_era = (of_era - of_era / 1460 + of_era / 36_524 - of_era / 146_096) / 365;
-        let day_of_year = of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-        let shifted_month = (5 * day_of_year + 2) / 153;
-        let day = day_of_year - (153 * shifted_month + 2) / 5 + 1;
-        let month = if shifted_month < 10 { shifted_month + 3 } else { shifted_month - 9 };
-        Civil { year: year_of_era + era * 400 + i32::from(month <= 2), month, day }
+        let date = time::Date::from_julian_day(days.saturating_add(JULIAN_DAY_OF_YEAR_1));
+        let (year, month, day) = date.unwrap_or(time::Date::MAX).to_calendar_date();
+        Civil { year, month: u8::from(month).into(), day: day.into() }
     }
 
     /// The number of this day, if it exists and lies between the years 1 and 9999.

@@ -129,7 +129,7 @@ impl MissingHandler {
             }
             None => LONGEST_BLIND_PAUSE,
         };
-        let pause = FIRST_PAUSE.saturating_mul(1 << self.futile.min(16)).min(longest);
+        let pause = crate::client::Backoff::new(FIRST_PAUSE, longest).longest(self.futile);
         self.futile = self.futile.saturating_add(1);
         self.not_before = Some(now + pause);
     }

@@ -254,21 +254,6 @@ pub(super) fn lookup(written: &str) -> Option<Keyword> {
 pub(super) fn nearest(written: &str) -> Option<&'static str> {
     let wanted = normalized(written);
     let near = KEYWORDS.iter().filter(|(name, _)| name.len().abs_diff(wanted.len()) <= 3);
-    let (distance, name) = near.map(|(name, _)| (edit_distance(&wanted, name), *name)).min()?;
+    let (distance, name) = near.map(|(name, _)| (strsim::levenshtein(&wanted, name), *name)).min()?;
     (distance <= (name.len() / 3).min(3)).then_some(name)
-}
-
-/// Levenshtein distance, for naming the keyword that was probably meant.
-fn edit_distance(left: &str, right: &str) -> usize {
-    let right: Vec<char> = right.chars().collect();
-    let mut row: Vec<usize> = (0..=right.len()).collect();
-    for (at, character) in left.chars().enumerate() {
-        let mut diagonal = std::mem::replace(&mut row[0], at + 1);
-        for (column, other) in right.iter().enumerate() {
-            let replaced = diagonal + usize::from(character != *other);
-            diagonal = row[column + 1];
-            row[column + 1] = replaced.min(diagonal + 1).min(row[column] + 1);
-        }
-    }
-    row[right.len()]
 }

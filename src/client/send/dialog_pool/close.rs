@@ -10,7 +10,7 @@ use super::known_dialogs::{SetAside, Standing};
 use super::place_dialog::PlaceInUse;
 use super::slot::Slot;
 use super::undelivered::Undelivered;
-use super::{FIRST_LOOK, LAST_LOOK, Shared, places};
+use super::{PENDING_CHECKS, Shared, places};
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::error::{ErrorKind, Result};
@@ -76,7 +76,7 @@ impl Shared {
             self.close_abandoned(selection.route()).await;
         }
         let (started, timeout) = (tokio::time::Instant::now(), self.options.close_timeout);
-        let (mut progress, mut pause) = (Progress::default(), FIRST_LOOK);
+        let (mut progress, mut checks) = (Progress::default(), 0);
         loop {
             let in_slots = self.close_slots(selection, &mut progress).await?;
             let mut left = self.close_aside(selection, &in_slots, &mut progress).await?;
@@ -86,8 +86,8 @@ impl Shared {
             if !(left.may_arrive() || has_successors) || time_left.is_zero() {
                 return left.into_result(timeout);
             }
-            tokio::time::sleep(pause.min(time_left)).await;
-            pause = (pause * 2).min(LAST_LOOK);
+            tokio::time::sleep(PENDING_CHECKS.longest(checks).min(time_left)).await;
+            checks += 1;
         }
     }
 

@@ -41,7 +41,9 @@ use crate::client::connect::SessionPool;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::DialogSpec;
-use crate::client::values::{ConversationHandle, MessageTypeName, OutgoingMessage, QueueName, ServiceName};
+use crate::client::values::{
+    Backoff, ConversationHandle, MessageTypeName, OutgoingMessage, QueueName, ServiceName,
+};
 
 pub(crate) use borrowed_place::BorrowedPlace;
 pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_PLACE_TIMEOUT};
@@ -58,8 +60,7 @@ use places::{Leased, Places};
 use rate_limit::TokenBucket;
 
 /// How often draining and closing check whether something is still pending: first, and at most.
-const FIRST_LOOK: Duration = Duration::from_millis(10);
-const LAST_LOOK: Duration = Duration::from_millis(500);
+const PENDING_CHECKS: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500));
 
 /// A pool of dialogs; clones share it. Made by [`Broker::dialog_pool`](crate::Broker::dialog_pool).
 ///
@@ -211,8 +212,9 @@ impl DialogPool {
     /// are still pending after `timeout`, naming how many. Dropping the future changes nothing.
     pub async fn drain(&self, timeout: Duration) -> Result<()> {
         let deadline = tokio::time::Instant::now() + timeout;
-        let mut pause = FIRST_LOOK;
+        let mut checks = 0;
         loop {
+            let pause = PENDING_CHECKS.longest(checks);
             let dialogs = self.shared.dialogs().alive();
             let pending =
                 delivery_status::count_pending(&mut *self.shared.sessions.get().await?, &dialogs).await?;
@@ -226,7 +228,7 @@ impl DialogPool {
                 ));
             }
             tokio::time::sleep(pause).await;
-            pause = (pause * 2).min(LAST_LOOK);
+            checks += 1;
         }
     }
 
