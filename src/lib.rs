@@ -174,6 +174,7 @@ pub mod diagnosis;
 pub mod activator;
 
 #[cfg(all(feature = "cli", feature = "emulator"))]
+#[doc(hidden)]
 pub mod cli;
 
 #[cfg(feature = "cli")]

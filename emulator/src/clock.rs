@@ -70,11 +70,11 @@ impl Clock {
 /// Moves a manual clock. Clones move the same clock.
 #[derive(Debug, Clone)]
 pub struct ManualClock {
-    shared: Arc<Shared>,
+    shared: Arc<ManualTime>,
 }
 
 #[derive(Debug)]
-struct Shared {
+struct ManualTime {
     state: Mutex<State>,
     sleeping: watch::Sender<usize>,
 }
@@ -90,7 +90,7 @@ struct State {
 impl ManualClock {
     fn new(now: Timestamp) -> ManualClock {
         let state = Mutex::new(State { now, next_id: 0, sleepers: BTreeMap::new() });
-        ManualClock { shared: Arc::new(Shared { state, sleeping: watch::Sender::new(0) }) }
+        ManualClock { shared: Arc::new(ManualTime { state, sleeping: watch::Sender::new(0) }) }
     }
 
     /// The time shown.

@@ -29,6 +29,7 @@
 //! An unsupported construct returns error 40510, which names it, before any statement of its batch runs.
 
 pub mod clock;
+#[doc(hidden)]
 pub mod engine;
 pub mod error;
 pub mod faults;

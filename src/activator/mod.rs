@@ -9,7 +9,7 @@
 //!
 //! 1. A listener for each notification service (`watch`) receives the message and reads it
 //!    ([`notification`]).
-//! 2. The event goes through one channel (`inbox`) to one loop (`daemon`), which asks the pure [`supervisor`]
+//! 2. The event goes through one channel (`inbox`) to one loop (`daemon`), which asks the pure `supervisor`
 //!    what is to be done.
 //! 3. For a launch the intent is written to the [`journal`], then the handler is started (`process`), and its
 //!    identity written. So is a notification that cannot be acted on now.
@@ -20,21 +20,21 @@
 //!    that wait without a reader, and reports problems with queues and event notifications.
 //! 6. A task for each process reports its exit, which frees a slot and may start what waited for it.
 //!
-//! # Rooms
+//! # Modules
 //!
 //! From the bottom up; each names only those before it, which `tests/architecture` checks.
 //!
-//! | room | what is in it |
+//! | module | contents |
 //! |---|---|
 //! | `text`, `tasks` | tools that know nothing of the activator |
 //! | [`launch`] | what names a launch, a process and its end |
 //! | `platform` | all that is asked of the operating system, the same names on each |
 //! | [`config`] | two file formats, one meaning |
 //! | [`notification`], `connections` | the words everybody uses: an event, a server |
-//! | [`supervisor`] | every decision about processes, without time and IO of its own |
+//! | `supervisor` | every decision about processes, without time and IO of its own |
 //! | `inbox` | how events reach the loop |
 //! | `state` | what outlives the daemon |
-//! | `show` | log, [`status`], [`control`] socket, monitoring |
+//! | `monitoring` | log, [`status`], [`control`] socket, monitoring |
 //! | `feed` | passing messages to handlers that do not receive by themselves |
 //! | `process` | handlers on this machine: start, output, end |
 //! | `alerts` | reports warnings to a program or a webhook |
@@ -53,14 +53,15 @@ mod daemon;
 mod feed;
 mod inbox;
 pub mod launch;
+mod monitoring;
 pub mod notification;
 mod pair;
 pub(crate) mod platform;
 mod process;
 #[cfg(feature = "scaler")]
 pub mod scaler;
-mod show;
 mod state;
+#[doc(hidden)]
 pub mod supervisor;
 mod tasks;
 pub(crate) mod text;
@@ -70,18 +71,21 @@ pub use daemon::milestone::Milestone;
 pub use daemon::{Activator, ActivatorError};
 pub(crate) use feed::{AnsweredBody, BodyFields, Content, Decoding, Header, HeaderValues, rfc3339};
 pub use inbox::{EventSender, NotHandled};
+pub use monitoring::control::{ReloadHandle, Reloaded};
+pub use monitoring::{control, status};
 pub use pair::guard;
+#[doc(hidden)]
 pub use platform::trampoline;
 pub(crate) use platform::{output_pipe, own_program, unbuffered_output};
 pub use process::accounts::AccountError;
 #[cfg(feature = "cli")]
 pub(crate) use process::output::keep_output;
 pub(crate) use process::programs;
-pub use show::control::{ReloadHandle, Reloaded};
-pub use show::{control, status};
 pub use state::history::Run;
+#[doc(hidden)]
 pub use state::journal;
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use state::state_file::replace as replace_private_file;
+#[doc(hidden)]
 pub use supervisor::{ProcessRecord, Record, slots};
 pub use watch::live_check::{LiveFinding, Severity, check_live};

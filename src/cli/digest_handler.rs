@@ -76,7 +76,7 @@ fn stop_on_signal() -> Result<CancellationToken, CliError> {
 /// Answers all messages of a batch and commits; takes the next batch with the commit, unless it is time to
 /// stop.
 async fn answer(mut batch: Batch, work: Duration, stop: &CancellationToken) -> Result<Option<Batch>, Error> {
-    let mut answers: HashMap<ConversationHandle, Answer> = HashMap::new();
+    let mut answers: HashMap<ConversationHandle, Responses> = HashMap::new();
     for message in batch.take_messages() {
         let answer = answers.entry(message.conversation).or_default();
         match &message.kind {
@@ -109,13 +109,13 @@ async fn answer(mut batch: Batch, work: Duration, stop: &CancellationToken) -> R
 
 /// The response to one conversation's messages in a batch.
 #[derive(Default)]
-struct Answer {
+struct Responses {
     replies: Vec<(ConversationHandle, OutgoingMessage)>,
     /// The batch holds the conversation's end-of-stream message.
     is_last: bool,
 }
 
-impl Answer {
+impl Responses {
     /// Sends the replies, and ends the conversation if that deletes no message.
     async fn send(self, batch: &mut Batch, conversation: ConversationHandle) -> Result<(), Error> {
         let count = self.replies.len();

@@ -13,9 +13,8 @@ mod emulator;
 mod environment;
 mod exit;
 mod input;
-mod kept;
+mod inspect;
 mod listing;
-mod looks;
 mod manual;
 mod messages;
 mod outage;
@@ -27,6 +26,7 @@ mod script;
 mod server;
 mod setup;
 mod stop;
+mod stored;
 mod table;
 mod terminal;
 
@@ -82,31 +82,31 @@ enum Command {
     Timer(messages::TimerArguments),
     /// List, edit, requeue and delete the messages in the dead-letter queue
     #[command(subcommand)]
-    Dlq(kept::DeadLetterCommand),
+    Dlq(stored::DeadLetterCommand),
     /// List and resend messages whose dialog failed before they were delivered
     #[command(subcommand)]
-    Unsent(kept::UnsentCommand),
+    Unsent(stored::UnsentCommand),
     /// List failed messages that will be tried again
-    Retries(kept::RetriesArguments),
+    Retries(stored::RetriesArguments),
     /// List stored requests whose reply has not been used yet
-    Requests(kept::RequestsArguments),
+    Requests(stored::RequestsArguments),
     /// Wait until the transmission queue is empty
-    Drain(kept::DrainArguments),
+    Drain(stored::DrainArguments),
     /// List the queues of a database with their status, depth and readers
     #[command(after_help = "Example:\n  ssbroker queues")]
-    Queues(looks::Arguments),
+    Queues(inspect::Arguments),
     /// Count conversations by service and state, to find those that are never ended
     #[command(after_help = "Example:\n  ssbroker dialogs")]
-    Dialogs(looks::Arguments),
+    Dialogs(inspect::Arguments),
     /// List the messages in the transmission queue, with the reason why each is waiting
     #[command(after_help = "Example:\n  ssbroker outbox --json")]
-    Outbox(looks::Arguments),
+    Outbox(inspect::Arguments),
     /// Show the server's Service Broker wait statistics, and whether they are healthy
     #[command(after_help = "Example:\n  ssbroker waits")]
-    Waits(looks::Arguments),
+    Waits(inspect::Arguments),
     /// Monitor queues, dialogs, the transmission queue and waits on one screen
     #[command(after_help = "Example:\n  ssbroker top --every 1s --rounds 2")]
-    Top(looks::top::Arguments),
+    Top(inspect::top::Arguments),
     /// Explain how dialogs are routed
     #[command(subcommand)]
     Routes(routes::Command),
@@ -195,18 +195,22 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
             block_on(scaler::run(arguments, environment))
         }
         Command::Doctor(arguments) => block_on_until_interrupted(doctor::run(&arguments, environment)),
-        Command::Dlq(command) => block_on_until_interrupted(kept::dead_letters(command, environment)),
-        Command::Unsent(command) => block_on_until_interrupted(kept::unsent(command, environment)),
-        Command::Retries(arguments) => block_on_until_interrupted(kept::retries(&arguments, environment)),
-        Command::Requests(arguments) => block_on_until_interrupted(kept::requests(&arguments, environment)),
-        Command::Drain(arguments) => block_on_until_interrupted(kept::drain(&arguments, environment)),
-        Command::Queues(arguments) => block_on_until_interrupted(looks::queues::run(&arguments, environment)),
-        Command::Dialogs(arguments) => {
-            block_on_until_interrupted(looks::dialogs::run(&arguments, environment))
+        Command::Dlq(command) => block_on_until_interrupted(stored::dead_letters(command, environment)),
+        Command::Unsent(command) => block_on_until_interrupted(stored::unsent(command, environment)),
+        Command::Retries(arguments) => block_on_until_interrupted(stored::retries(&arguments, environment)),
+        Command::Requests(arguments) => block_on_until_interrupted(stored::requests(&arguments, environment)),
+        Command::Drain(arguments) => block_on_until_interrupted(stored::drain(&arguments, environment)),
+        Command::Queues(arguments) => {
+            block_on_until_interrupted(inspect::queues::run(&arguments, environment))
         }
-        Command::Outbox(arguments) => block_on_until_interrupted(looks::outbox::run(&arguments, environment)),
-        Command::Waits(arguments) => block_on_until_interrupted(looks::waits::run(&arguments, environment)),
-        Command::Top(arguments) => block_on(looks::top::run(&arguments, environment)),
+        Command::Dialogs(arguments) => {
+            block_on_until_interrupted(inspect::dialogs::run(&arguments, environment))
+        }
+        Command::Outbox(arguments) => {
+            block_on_until_interrupted(inspect::outbox::run(&arguments, environment))
+        }
+        Command::Waits(arguments) => block_on_until_interrupted(inspect::waits::run(&arguments, environment)),
+        Command::Top(arguments) => block_on(inspect::top::run(&arguments, environment)),
         Command::Routes(command) => block_on_until_interrupted(routes::run(&command, environment)),
         Command::Send(arguments) => block_on(messages::send(&arguments, environment)),
         Command::Request(arguments) => block_on(messages::request(&arguments, environment)),

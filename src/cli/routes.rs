@@ -36,7 +36,7 @@ pub(super) struct Arguments {
 }
 
 #[derive(Serialize)]
-struct Answer<'a> {
+struct RouteReport<'a> {
     from: &'a str,
     to: &'a str,
     #[serde(flatten)]
@@ -58,7 +58,7 @@ pub(super) async fn run(command: &Command, environment: &Environment) -> Result<
     let way = explain_route(&seen, &arguments.to, broker.as_deref());
     let remarks = remarks(&seen, &arguments.to, &way);
     if arguments.json {
-        let answer = Answer { from: &arguments.from, to: &arguments.to, way: &way, remarks };
+        let answer = RouteReport { from: &arguments.from, to: &arguments.to, way: &way, remarks };
         let answer = serde_json::to_string(&answer);
         terminal::say(
             answer.map_err(|error| CliError::usage("cannot write the output as JSON").because(error))?,

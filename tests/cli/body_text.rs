@@ -5,8 +5,8 @@ use ssbroker::Delivery;
 use ssbroker::client::{Body, Charset, Envelope, HandlerError, PoisonAction, PoisonPolicy, TextEncoding};
 
 use super::at_server::{AtServer, Ended};
-use super::kept::start_with_tables;
 use super::messages::SHOP;
+use super::stored::start_with_tables;
 
 const TO_ORDERS: [&str; 4] = ["//shop/web", "//shop/orders", "--contract=//shop/order", "--type=//shop/new"];
 const WORDS: &str = include_str!("../../src/client/values/body/detect/tests/words.txt");

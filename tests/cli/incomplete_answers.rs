@@ -1,8 +1,8 @@
 //! Commands that cannot show everything say so: a table is missing, or a list is shortened.
 
 use super::at_server::{AtServer, Ended, without_server};
-use super::kept::start_with_tables;
 use super::messages::SHOP;
+use super::stored::start_with_tables;
 
 #[tokio::test]
 async fn a_missing_table_is_reported_with_a_command_that_creates_it() {

@@ -20,8 +20,7 @@ mod emulator;
 #[cfg(unix)]
 mod examples;
 mod incomplete_answers;
-mod kept;
-mod looks;
+mod inspect;
 mod lost_servers;
 mod manual;
 mod messages;
@@ -31,5 +30,6 @@ mod readers;
 mod scripts;
 mod send_lines;
 mod setup;
+mod stored;
 mod terminal_text;
 mod text_files;

@@ -151,7 +151,7 @@ fn full_name(written: &str, namespace: Option<&str>, local: &str) -> Name {
 }
 
 /// A place in a text: line and character from 1.
-type Place = (u32, u32);
+type TextPosition = (u32, u32);
 
 /// A fault of the wrapped body, told in the places of the whole text.
 fn fault_in_body(error: &Error, body: &str, whole: &str) -> XmlFault {
@@ -178,12 +178,12 @@ fn fault_in_body(error: &Error, body: &str, whole: &str) -> XmlFault {
 }
 
 /// The place after the last character.
-fn end_of(text: &str) -> Place {
+fn end_of(text: &str) -> TextPosition {
     let last = text.rsplit('\n').next().unwrap_or_default();
     (text.matches('\n').count() as u32 + 1, last.chars().count() as u32 + 1)
 }
 
-fn place_of(error: &Error, text: &str) -> Place {
+fn place_of(error: &Error, text: &str) -> TextPosition {
     match error {
         Error::UnexpectedEndOfStream | Error::UnclosedRootNode | Error::NoRootNode => end_of(text),
         _ => (error.pos().row, error.pos().col),
@@ -191,7 +191,7 @@ fn place_of(error: &Error, text: &str) -> Place {
 }
 
 /// The server's number and short phrase for what the parser found.
-fn fault(error: &Error, (line, character): Place) -> XmlFault {
+fn fault(error: &Error, (line, character): TextPosition) -> XmlFault {
     let (number, what) = match error {
         Error::UnexpectedEndOfStream | Error::UnclosedRootNode | Error::NoRootNode => {
             (9400, "unexpected end of input")

@@ -24,14 +24,14 @@ pub(crate) struct Edit {
 
 #[derive(Debug, Clone, PartialEq)]
 enum Change {
-    Insert { what: Expr, place: Place, target: Expr },
+    Insert { what: Expr, place: InsertPosition, target: Expr },
     Delete(Expr),
     Replace { target: Expr, with: Expr },
 }
 
 /// Where something is inserted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum InsertPosition {
     First,
     Last,
     Before,
@@ -120,13 +120,13 @@ impl Edit {
 fn insertion(parser: &mut Parser<'_>) -> Result<Change, SqlError> {
     let what = parser.single()?;
     let place = if parser.cursor.words(&["as", "first", "into"]) {
-        Place::First
+        InsertPosition::First
     } else if parser.cursor.words(&["as", "last", "into"]) || parser.cursor.word("into") {
-        Place::Last
+        InsertPosition::Last
     } else if parser.cursor.word("before") {
-        Place::Before
+        InsertPosition::Before
     } else if parser.cursor.word("after") {
-        Place::After
+        InsertPosition::After
     } else {
         return Err(parser.syntax());
     };
@@ -154,7 +154,7 @@ fn check_replacement(checker: &mut Checker<'_>, target: &Expr, with: &Expr) -> R
 fn check_insertion(
     checker: &mut Checker<'_>,
     (what, externals): (&Expr, &[Shape]),
-    place: Place,
+    place: InsertPosition,
     target: &Expr,
 ) -> Result<(), SqlError> {
     let target = checker.shape(target)?;
@@ -173,7 +173,7 @@ fn check_insertion(
         let text = format!("Only non-document nodes can be inserted. Found \"{inserted}\".");
         return Err(REPORT.error(2207, text));
     }
-    let beside = matches!(place, Place::Before | Place::After);
+    let beside = matches!(place, InsertPosition::Before | InsertPosition::After);
     if beside && inserted.item == ItemType::Attribute {
         let text =
             format!("The position may not be specified when inserting an attribute node, found '{inserted}'");
@@ -215,15 +215,21 @@ fn replace(
     }
 }
 
-fn insert(document: &mut Document, target: NodeId, place: Place, items: &[Item]) -> Result<(), SqlError> {
-    let siblings = document.parent(target).filter(|_| matches!(place, Place::Before | Place::After));
+fn insert(
+    document: &mut Document,
+    target: NodeId,
+    place: InsertPosition,
+    items: &[Item],
+) -> Result<(), SqlError> {
+    let siblings =
+        document.parent(target).filter(|_| matches!(place, InsertPosition::Before | InsertPosition::After));
     let parent = siblings.unwrap_or(target);
     let at = document.children(parent).iter().position(|child| *child == target).unwrap_or(0);
     let mut at = match place {
-        Place::First => 0,
-        Place::Last => document.children(parent).len(),
-        Place::Before => at,
-        Place::After => at + 1,
+        InsertPosition::First => 0,
+        InsertPosition::Last => document.children(parent).len(),
+        InsertPosition::Before => at,
+        InsertPosition::After => at + 1,
     };
     // New attributes take their places between the old ones, the first behind the first; declarations count
     // as old ones.

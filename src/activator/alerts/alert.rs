@@ -1,6 +1,6 @@
 //! Which warnings stand, and which of them are news. Pure.
 
-use crate::activator::show::status::{ListenerState, ListenerStatus, Status, Warning};
+use crate::activator::monitoring::status::{ListenerState, ListenerStatus, Status, Warning};
 use serde::Serialize;
 
 /// One thing that is told, as the program and the address for alerts get it. The names of the fields are
@@ -95,7 +95,7 @@ impl Told {
 #[cfg(test)]
 mod tests {
     use super::{Alert, Event, Told};
-    use crate::activator::show::status::Warning;
+    use crate::activator::monitoring::status::Warning;
 
     fn alert(subject: &str, id: &str) -> Alert {
         let warning = Warning {

@@ -94,7 +94,7 @@ impl Hook {
             Ok(started.id().unwrap_or_default())
         });
         let pid = pid.map_err(|error| format!("it cannot be started: {error}"))?;
-        let _known = Known { reaper: &self.reaper, pid };
+        let _known = RegisteredChild { reaper: &self.reaper, pid };
         match child {
             Some(child) => hand_over(child, body).await,
             None => Ok(()),
@@ -103,12 +103,12 @@ impl Hook {
 }
 
 /// A program that the reaper leaves to us, also until it is given up for taking too long.
-struct Known<'a> {
+struct RegisteredChild<'a> {
     reaper: &'a Reaper,
     pid: u32,
 }
 
-impl Drop for Known<'_> {
+impl Drop for RegisteredChild<'_> {
     fn drop(&mut self) {
         self.reaper.forget(self.pid);
     }
@@ -193,9 +193,9 @@ mod tests {
     use super::Hook;
     use crate::activator::alerts::alert::{Alert, Event};
     use crate::activator::config::{AlertSettings, Resolver, parse};
+    use crate::activator::monitoring::status::Warning;
     use crate::activator::platform::HAS_DRIVES;
     use crate::activator::process::reaper::Reaper;
-    use crate::activator::show::status::Warning;
     use std::path::Path;
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
     use tokio::net::TcpListener;

@@ -9,7 +9,7 @@ mod hook;
 
 pub(crate) use hook::Hook;
 
-use crate::activator::show::status::Board;
+use crate::activator::monitoring::status::Board;
 use alert::Told;
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;

@@ -29,7 +29,7 @@ const MOST_LINKS: u32 = 40;
 pub(crate) struct FileWatch {
     path: PathBuf,
     included: BTreeSet<PathBuf>,
-    shared: Arc<Shared>,
+    shared: Arc<WatcherState>,
     /// `None` where the system offers no watches.
     watcher: Option<RecommendedWatcher>,
     folders: BTreeSet<PathBuf>,
@@ -38,7 +38,7 @@ pub(crate) struct FileWatch {
 
 /// What the watcher's own thread sees and says.
 #[derive(Default)]
-struct Shared {
+struct WatcherState {
     changed: Notify,
     /// Every link and file whose change may change the content.
     trail: Mutex<BTreeSet<PathBuf>>,
@@ -51,7 +51,7 @@ impl FileWatch {
     /// To be called within a runtime.
     pub(crate) fn new(path: &Path) -> io::Result<(Self, Option<notify::Error>)> {
         let path = std::path::absolute(path)?;
-        let shared = Arc::new(Shared::default());
+        let shared = Arc::new(WatcherState::default());
         let observer = Arc::clone(&shared);
         let watcher = notify::recommended_watcher(move |event| observer.observe(event));
         let (watcher, mut problem) = match watcher {
@@ -132,7 +132,7 @@ impl FileWatch {
     }
 }
 
-impl Shared {
+impl WatcherState {
     fn observe(&self, event: notify::Result<notify::Event>) {
         // An error may mean lost events, so it means a look.
         if event.is_ok_and(|event| !self.is_relevant(&event)) {
@@ -205,7 +205,7 @@ fn names(path: &Path) -> Vec<OsString> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Shared, trail};
+    use super::{WatcherState, trail};
     use crate::activator::platform::testing::link;
     use notify::event::{AccessKind, AccessMode, CreateKind, DataChange, ModifyKind};
     use notify::{Event, EventKind};
@@ -231,7 +231,7 @@ mod tests {
 
     #[test]
     fn neither_other_files_nor_our_own_reading_are_a_sign() {
-        let shared = Shared::default();
+        let shared = WatcherState::default();
         shared.trail.lock().unwrap().insert(PathBuf::from("/etc/ea/a.toml"));
         let is_sign = |kind, path: &str| shared.is_relevant(&Event::new(kind).add_path(PathBuf::from(path)));
         let written = EventKind::Modify(ModifyKind::Data(DataChange::Any));

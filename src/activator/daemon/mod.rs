@@ -17,15 +17,15 @@ use crate::activator::config::{Config, ConfigFile};
 use crate::activator::connections::Link;
 use crate::activator::feed;
 use crate::activator::inbox::{EventSender, Inbox};
+use crate::activator::monitoring::control::{ReloadHandle, ReloadRequest};
+use crate::activator::monitoring::status::Board;
+use crate::activator::monitoring::web::Web;
 use crate::activator::pair::Pair;
 use crate::activator::platform;
 use crate::activator::process::children::Children;
 use crate::activator::process::launcher::Launcher;
 use crate::activator::process::output::Runs;
 use crate::activator::process::reaper::Reaper;
-use crate::activator::show::control::{ReloadHandle, ReloadRequest};
-use crate::activator::show::status::Board;
-use crate::activator::show::web::Web;
 use crate::activator::state::history::History;
 use crate::activator::state::journal::{Journal, JournalError, Replay};
 use crate::activator::state::journal_writer::JournalWriter;
@@ -245,7 +245,7 @@ impl Activator {
             false => Runs::open(dir),
         };
         let runs = Arc::new(runs.map_err(output)?);
-        let feeds = Arc::new(feed::Shared::open(dir).map_err(output)?);
+        let feeds = Arc::new(feed::FeedResources::open(dir).map_err(output)?);
         let reenabling = Reenabling::open(dir, Instant::now(), SystemTime::now());
         let (config, sender, ids) = (Arc::clone(&self.config), self.inbox.sender(), Arc::clone(&runs));
         let listeners = Listeners::new(config, sender, board.clone(), reenabling.clone());

@@ -6,8 +6,8 @@
 
 use super::event_loop::EventLoop;
 use crate::activator::launch::{LaunchId, Outcome};
+use crate::activator::monitoring::log_lines;
 use crate::activator::platform;
-use crate::activator::show::log_lines;
 use crate::activator::state::history::Run;
 use crate::activator::state::journal::{Entry, KeptNotice, Process, Replay, RunningLaunch, UnfinishedLaunch};
 use crate::activator::supervisor::Event;

@@ -1,12 +1,12 @@
 //! Finds out, before a message arrives, whether this activator could handle it.
 //!
 //! Every activator checks that the programs of its handlers exist. A standby does not listen or poll, so it also
-//! runs the checks of `activator check --live`. `show::readiness` decides what the results mean.
+//! runs the checks of `activator check --live`. `monitoring::readiness` decides what the results mean.
 
 use crate::activator::config::Config;
+use crate::activator::monitoring::readiness::Problem;
+use crate::activator::monitoring::status::{Board, PairRole};
 use crate::activator::process::programs;
-use crate::activator::show::readiness::Problem;
-use crate::activator::show::status::{Board, PairRole};
 use crate::activator::tasks::beat;
 use crate::activator::tasks::blocking::blocking;
 use crate::activator::watch::live_check::{LiveFinding, check_live};

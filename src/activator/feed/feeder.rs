@@ -4,8 +4,8 @@ use super::body::Content;
 use super::exchange::{Decided, Exchange, Step, Verdict};
 use super::handler::Handler;
 use super::handler_log::HandlerLog;
-use super::protocol::{self, Answer, Fed, Hello};
-use super::{Assignment, Halt, Shared, UNREACHABLE};
+use super::protocol::{self, Fed, HandlerLine, Hello};
+use super::{Assignment, FeedResources, Halt, UNREACHABLE};
 use crate::activator::text::errors;
 use crate::activator::text::lines::readable;
 use crate::client::engine::{
@@ -29,7 +29,7 @@ const LONGEST_REASON: usize = 1_000;
 /// One feed at work.
 pub(super) struct Feeder {
     assignment: Assignment,
-    shared: Arc<Shared>,
+    shared: Arc<FeedResources>,
     engine: Arc<Engine>,
     handler: Handler,
     exchange: Exchange,
@@ -44,7 +44,7 @@ pub(super) struct Feeder {
 impl Feeder {
     pub(super) fn new(
         assignment: Assignment,
-        shared: Arc<Shared>,
+        shared: Arc<FeedResources>,
         engine: Arc<Engine>,
         handler: Handler,
         stop: CancellationToken,
@@ -319,7 +319,7 @@ fn understand(
     assignment: &Assignment,
     engine: &Engine,
 ) -> Result<Option<Decided>, String> {
-    let step = Answer::parse(line).and_then(|answer| exchange.answer(answer));
+    let step = HandlerLine::parse(line).and_then(|answer| exchange.answer(answer));
     match step.map_err(|reason| readable(&reason.as_bytes()[..reason.len().min(LONGEST_REASON)]))? {
         Step::Decided(decided) => return Ok(Some(decided)),
         Step::LateEnd(conversation, rule) => engine.end_later(conversation, rule),

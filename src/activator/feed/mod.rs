@@ -29,7 +29,7 @@ pub(crate) use header::{Header, rfc3339};
 
 use crate::activator::config::{DeadLetter, FeedSettings};
 use crate::activator::launch::LaunchId;
-use crate::activator::show::status::FeedProgress;
+use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::text::errors;
 use crate::activator::text::lines::readable;
 use crate::client::engine::{Engine, EngineSettings, Reader, RetryDelay};
@@ -54,14 +54,14 @@ const FINISHING: Duration = Duration::from_secs(10);
 
 /// What the feeds of a daemon share.
 #[derive(Debug)]
-pub(crate) struct Shared {
+pub(crate) struct FeedResources {
     deliveries: Deliveries,
     /// The engine of each application, which outlives its handler processes.
     engines: Mutex<HashMap<String, Arc<Engine>>>,
     spool: Spool,
 }
 
-impl Shared {
+impl FeedResources {
     /// Takes up what an earlier daemon left in the state folder.
     pub(crate) fn open(state_dir: &Path) -> std::io::Result<Self> {
         let (deliveries, spool) = (Deliveries::open(state_dir)?, Spool::open(state_dir)?);
@@ -142,7 +142,7 @@ enum Halt {
 /// that is out when it is told to stop is waited for. A fault of ours ends this feed and no other.
 pub(crate) async fn feed(
     assignment: Assignment,
-    shared: Arc<Shared>,
+    shared: Arc<FeedResources>,
     pipes: (ChildStdin, ChildStdout),
     signals: Signals,
 ) -> Ending {
@@ -163,7 +163,7 @@ fn ending_of(halt: Result<Halt, JoinError>) -> Ending {
 
 async fn run(
     assignment: Assignment,
-    shared: Arc<Shared>,
+    shared: Arc<FeedResources>,
     (input, output): (ChildStdin, ChildStdout),
     Signals { stop, exited }: Signals,
 ) -> Halt {
@@ -188,7 +188,7 @@ async fn run(
 /// that waiting does not fix ends the feed.
 async fn connect(
     assignment: &Assignment,
-    shared: &Shared,
+    shared: &FeedResources,
     stop: &CancellationToken,
 ) -> Result<(Reader, bool), Halt> {
     let mut attempt = 0;
@@ -215,7 +215,7 @@ async fn connect(
     }
 }
 
-async fn open(assignment: &Assignment, shared: &Shared) -> crate::client::Result<(Reader, bool)> {
+async fn open(assignment: &Assignment, shared: &FeedResources) -> crate::client::Result<(Reader, bool)> {
     let sessions = Broker::with_options(assignment.options.clone()).await?.sessions().clone();
     let queue = QueueName::in_schema(&*assignment.schema, &*assignment.queue)?;
     let settings = engine_settings(&assignment.settings, as_in_catalog(&sessions, queue).await?);

@@ -61,7 +61,7 @@ pub(super) fn line(object: &impl Serialize) -> Vec<u8> {
 
 /// What a line of a handler means.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Answer {
+pub(super) enum HandlerLine {
     /// For the daemon's log.
     Log {
         /// Its importance.
@@ -105,7 +105,7 @@ pub(super) enum Instruction {
     Dead(String),
 }
 
-impl Answer {
+impl HandlerLine {
     /// Reads one line, without its end.
     pub(super) fn parse(line: &[u8]) -> Result<Self, String> {
         let raw: Raw = serde_json::from_slice(line).map_err(|error| {
@@ -147,17 +147,17 @@ struct RawError {
 }
 
 impl Raw {
-    fn read(self) -> Result<Answer, String> {
+    fn read(self) -> Result<HandlerLine, String> {
         match (self.id, self.log.is_some()) {
             (None, true) => self.read_log(),
             (Some(_), true) => Err("a log line cannot have a message id or an answer".to_owned()),
             (None, false) => Err("an answer needs the id of its message".to_owned()),
             (Some(_), false) if self.level.is_some() => Err("only a log line has a level".to_owned()),
-            (Some(id), false) => Ok(Answer::About { id, instructions: self.instructions()? }),
+            (Some(id), false) => Ok(HandlerLine::About { id, instructions: self.instructions()? }),
         }
     }
 
-    fn read_log(self) -> Result<Answer, String> {
+    fn read_log(self) -> Result<HandlerLine, String> {
         let level = match self.level.as_deref().unwrap_or("info") {
             "error" => LogLevel::Error,
             "warn" => LogLevel::Warn,
@@ -169,7 +169,7 @@ impl Raw {
         if self.is_about_a_message() {
             return Err("a log line cannot have a message id or an answer".to_owned());
         }
-        Ok(Answer::Log { level, text: self.log.unwrap_or_default() })
+        Ok(HandlerLine::Log { level, text: self.log.unwrap_or_default() })
     }
 
     /// Whether any field is there that only an answer to a message has, whatever it says.
@@ -237,7 +237,7 @@ fn excerpt(line: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use super::super::body::{Content, Decoding};
-    use super::{Answer, Fed, Hello, Instruction, line};
+    use super::{Fed, HandlerLine, Hello, Instruction, line};
     use crate::activator::config::LogLevel;
     use crate::activator::launch::LaunchId;
     use crate::client::{Body, ConversationGroup, ConversationHandle, Message, MessageKind, SqlDateTime};
@@ -295,8 +295,8 @@ mod tests {
 
     #[test]
     fn every_answer_of_the_format_is_understood() {
-        let about = |json: &str| match Answer::parse(json.as_bytes()).unwrap() {
-            Answer::About { id: 4, instructions } => instructions,
+        let about = |json: &str| match HandlerLine::parse(json.as_bytes()).unwrap() {
+            HandlerLine::About { id: 4, instructions } => instructions,
             other => panic!("{other:?}"),
         };
         assert_eq!(about(r#"{"id":4,"done":true}"#), [Instruction::Done]);
@@ -321,8 +321,8 @@ mod tests {
 
     #[test]
     fn log_lines_have_a_level() {
-        let parse = |json: &str| Answer::parse(json.as_bytes());
-        let log = |level| Ok(Answer::Log { level, text: "x".into() });
+        let parse = |json: &str| HandlerLine::parse(json.as_bytes());
+        let log = |level| Ok(HandlerLine::Log { level, text: "x".into() });
         assert_eq!(parse(r#"{"log":"x"}"#), log(LogLevel::Info));
         assert_eq!(parse(r#"{"log":"x","level":"warn"}"#), log(LogLevel::Warn));
     }
@@ -349,11 +349,11 @@ mod tests {
             (r#"{"id":1,"done":true,"level":"info"}"#, "only a log line"),
             (r#"{"id":-1,"done":true}"#, "not valid in the feed protocol"),
         ] {
-            let told = Answer::parse(json.as_bytes()).unwrap_err();
+            let told = HandlerLine::parse(json.as_bytes()).unwrap_err();
             assert!(told.contains(reason), "{json}: {told}");
         }
         let wordy = format!(r#"{{"id":1,"end_error":{{"code":1,"text":"{}"}}}}"#, "x".repeat(3_001));
-        assert!(Answer::parse(wordy.as_bytes()).unwrap_err().contains("longer than 3000"));
-        assert!(Answer::parse(&[b'x'; 1_000]).unwrap_err().len() < 400);
+        assert!(HandlerLine::parse(wordy.as_bytes()).unwrap_err().contains("longer than 3000"));
+        assert!(HandlerLine::parse(&[b'x'; 1_000]).unwrap_err().len() < 400);
     }
 }

@@ -12,9 +12,9 @@ mod terms;
 
 use crate::activator::config::{Config, ConnectionString, NotificationService, PairSettings};
 use crate::activator::connections::{self, Health, Link};
+use crate::activator::monitoring::status::Board;
 use crate::activator::platform;
 use crate::activator::process::reaper::Reaper;
-use crate::activator::show::status::Board;
 use crate::client::leases::NewHolder;
 use guard::Guard;
 use keeper::Keeper;

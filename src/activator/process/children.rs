@@ -6,10 +6,10 @@
 use crate::activator::feed::{self, Ending};
 use crate::activator::inbox::{EventSender, Receipt};
 use crate::activator::launch::{ImageStamp, LaunchId, Outcome, Process};
+use crate::activator::monitoring::status::Board;
 use crate::activator::platform;
 use crate::activator::process::launcher::{Feed, Started};
 use crate::activator::process::output::{Runs, Tail};
-use crate::activator::show::status::Board;
 use crate::activator::supervisor::{Event, LaunchOrder};
 use crate::activator::tasks::blocking::blocking;
 use crate::activator::tasks::guarded;
@@ -34,15 +34,15 @@ const FEED_PATIENCE: Duration = Duration::from_secs(30);
 #[derive(Debug)]
 pub(crate) struct Children {
     runs: Arc<Runs>,
-    feeds: Arc<feed::Shared>,
+    feeds: Arc<feed::FeedResources>,
     reports: EventSender,
     board: Board,
     tasks: JoinSet<()>,
-    processes: HashMap<LaunchId, Known>,
+    processes: HashMap<LaunchId, TrackedChild>,
 }
 
 #[derive(Debug)]
-struct Known {
+struct TrackedChild {
     app: String,
     process: Process,
     /// Tells the feed of the process to stop, as long as there is one.
@@ -58,7 +58,12 @@ struct FeedControl {
 }
 
 impl Children {
-    pub(crate) fn new(runs: Arc<Runs>, feeds: Arc<feed::Shared>, reports: EventSender, board: Board) -> Self {
+    pub(crate) fn new(
+        runs: Arc<Runs>,
+        feeds: Arc<feed::FeedResources>,
+        reports: EventSender,
+        board: Board,
+    ) -> Self {
         Self { runs, feeds, reports, board, tasks: JoinSet::new(), processes: HashMap::new() }
     }
 
@@ -74,7 +79,7 @@ impl Children {
         let process = started.process().clone();
         self.processes.insert(
             started.launch(),
-            Known { app: order.app.name.clone(), process: process.clone(), feed: control.clone() },
+            TrackedChild { app: order.app.name.clone(), process: process.clone(), feed: control.clone() },
         );
         let mut watcher = self.watcher(&order.app.name, started.launch(), process);
         watcher.program.clone_from(&order.app.command);
@@ -87,7 +92,8 @@ impl Children {
     /// Waits for a process that an earlier daemon started.
     pub(crate) fn adopt(&mut self, app: &str, launch: LaunchId, process: Process) {
         self.runs.adopt(launch);
-        self.processes.insert(launch, Known { app: app.to_owned(), process: process.clone(), feed: None });
+        self.processes
+            .insert(launch, TrackedChild { app: app.to_owned(), process: process.clone(), feed: None });
         let watcher = self.watcher(app, launch, process);
         self.tasks.spawn(watcher.clone().guard(watcher.adopted()));
     }
@@ -105,7 +111,7 @@ impl Children {
     /// Asks a process to end: one that is fed by the end of its input, once the message in its hands is
     /// answered; any other by a signal to its group.
     pub(crate) fn terminate(&self, launch: LaunchId) {
-        let Some(Known { app, process, feed }) = self.processes.get(&launch) else { return };
+        let Some(TrackedChild { app, process, feed }) = self.processes.get(&launch) else { return };
         if let Some(control) = feed.as_ref().filter(|control| !control.over.is_cancelled()) {
             control.signals.stop.cancel();
         } else if let Err(error) = platform::ask_to_end(process, launch) {
@@ -116,7 +122,7 @@ impl Children {
     /// Kills a process and everything it has started. Looking for that takes a while, so it is done on
     /// another thread.
     pub(crate) fn kill(&self, launch: LaunchId) {
-        let Some(Known { app, process, .. }) = self.processes.get(&launch) else { return };
+        let Some(TrackedChild { app, process, .. }) = self.processes.get(&launch) else { return };
         let (app, process) = (app.clone(), process.clone());
         tokio::task::spawn_blocking(move || {
             if let Err(error) = platform::kill_tree(&process, launch) {
@@ -166,7 +172,7 @@ fn tell_not_signalled(app: &str, launch: LaunchId, pid: u32, error: &std::io::Er
 struct Fed {
     feed: Feed,
     control: FeedControl,
-    shared: Arc<feed::Shared>,
+    shared: Arc<feed::FeedResources>,
 }
 
 /// What the task of one process knows.
@@ -366,10 +372,10 @@ mod tests {
     use crate::activator::feed;
     use crate::activator::inbox::Inbox;
     use crate::activator::launch::{LaunchId, Outcome};
+    use crate::activator::monitoring::status::Board;
     use crate::activator::platform;
     use crate::activator::platform::testing::idler;
     use crate::activator::process::output::Runs;
-    use crate::activator::show::status::Board;
     use crate::activator::supervisor::Event;
     use crate::activator::supervisor::testing::config;
     use std::sync::Arc;
@@ -381,7 +387,7 @@ mod tests {
         let (state, inbox) = (tempfile::tempdir().unwrap(), Inbox::new());
         let (runs, board) =
             (Arc::new(Runs::open(state.path()).unwrap()), Board::new(&config(&[""]), &[], SystemTime::now()));
-        let feeds = Arc::new(feed::Shared::open(state.path()).unwrap());
+        let feeds = Arc::new(feed::FeedResources::open(state.path()).unwrap());
         let children = Children::new(runs, feeds, inbox.sender(), board);
         let mut child = Command::from(idler()).kill_on_drop(true).spawn().unwrap();
         let (launch, process) = (LaunchId::from_u128(1), platform::identify(child.id().unwrap()).unwrap());

@@ -18,11 +18,11 @@ const LOOK: Duration = Duration::from_secs(5);
 
 /// Our own children.
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Reaper(Arc<Mutex<Known>>);
+pub(crate) struct Reaper(Arc<Mutex<RegisteredChildren>>);
 
 /// Only ever locked for one look or change.
 #[derive(Debug, Default)]
-struct Known {
+struct RegisteredChildren {
     pids: HashSet<u32>,
     /// How many are being started, whose process ids are not known yet.
     starting: usize,
@@ -78,7 +78,7 @@ impl Reaper {
         }
     }
 
-    fn lock(&self) -> std::sync::MutexGuard<'_, Known> {
+    fn lock(&self) -> std::sync::MutexGuard<'_, RegisteredChildren> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -15,12 +15,12 @@ use tokio::sync::mpsc;
 /// A journal that is shared with the task that syncs it, which ends with the last receipt.
 #[derive(Debug)]
 pub(crate) struct JournalWriter {
-    journal: Shared,
+    journal: SharedJournal,
     receipts: mpsc::UnboundedSender<Receipt>,
 }
 
 /// Locked for the time of a line, and for that of some disk writes when the journal is compacted.
-type Shared = Arc<Mutex<Journal>>;
+type SharedJournal = Arc<Mutex<Journal>>;
 
 impl JournalWriter {
     /// To be called within a runtime.
@@ -53,7 +53,7 @@ impl JournalWriter {
     }
 }
 
-async fn give_when_safe(journal: Shared, mut due: mpsc::UnboundedReceiver<Receipt>) {
+async fn give_when_safe(journal: SharedJournal, mut due: mpsc::UnboundedReceiver<Receipt>) {
     let mut receipts = Vec::new();
     while due.recv_many(&mut receipts, usize::MAX).await > 0 {
         match secure(&journal).await {
@@ -72,7 +72,7 @@ async fn give_when_safe(journal: Shared, mut due: mpsc::UnboundedReceiver<Receip
 }
 
 /// Forces to disk what is not there yet, on a thread for blocking work.
-async fn secure(journal: &Shared) -> Result<(), JournalError> {
+async fn secure(journal: &SharedJournal) -> Result<(), JournalError> {
     let Some(file) = lock(journal).unsecured() else { return Ok(()) };
     let journal = Arc::clone(journal);
     let sync = move || {
@@ -82,7 +82,7 @@ async fn secure(journal: &Shared) -> Result<(), JournalError> {
     blocking(sync).await
 }
 
-fn lock(journal: &Shared) -> MutexGuard<'_, Journal> {
+fn lock(journal: &SharedJournal) -> MutexGuard<'_, Journal> {
     journal.lock().unwrap_or_else(PoisonError::into_inner)
 }
 

@@ -21,7 +21,7 @@ const KEEP: Duration = Duration::from_secs(30 * 24 * 3600);
 const FORGET_EVERY: Duration = Duration::from_secs(3600);
 const AT_ONCE: u32 = 1000;
 /// Until the next look whether the service is listened on.
-const BREATH: Duration = Duration::from_millis(100);
+const LISTENER_CHECK_INTERVAL: Duration = Duration::from_millis(100);
 /// Pauses between attempts.
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
 /// Most characters of an application's name, each of which takes two of the 256 places in the table at most.
@@ -79,7 +79,7 @@ async fn write(service: String, links: Links, mut runs: mpsc::Receiver<HandlerRu
         loop {
             // Asked for anew each time: a changed configuration may have given it another connection.
             let Some(link) = links.of(&service) else {
-                tokio::time::sleep(BREATH).await;
+                tokio::time::sleep(LISTENER_CHECK_INTERVAL).await;
                 continue;
             };
             let Err(error) = keep(&link, &run, &mut forget_at).await else { break };
@@ -93,7 +93,7 @@ async fn write(service: String, links: Links, mut runs: mpsc::Receiver<HandlerRu
             // A new connection string ends the pause.
             let until = Instant::now() + PAUSES.delay(health.failures().saturating_sub(1), 0.5);
             while Instant::now() < until && links.of(&service).is_some_and(|now| now.is_same(&link)) {
-                tokio::time::sleep(BREATH).await;
+                tokio::time::sleep(LISTENER_CHECK_INTERVAL).await;
             }
         }
         if health.works() {

@@ -6,7 +6,7 @@
 
 use super::permission_check;
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
-use crate::activator::show::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::text::errors;
 use crate::activator::watch::reconcile::findings::{self, bracketed};
 use crate::activator::watch::reconcile::{concerns_only, missing_queue, rights};
@@ -81,7 +81,7 @@ const NEEDED: (Severity, &str) = (Severity::Fault, "");
 
 /// Where tables are looked for, and for whom.
 #[derive(Clone, Copy)]
-struct Place<'a> {
+struct TableScope<'a> {
     subject: &'a str,
     database: &'a str,
     login: &'a str,
@@ -106,11 +106,11 @@ impl Check<'_> {
             None => self.add(Severity::Fault, &service.name, missing_service(&service.name, &here)),
         }
         if self.config.history.table.as_ref() == Some(&service.name) {
-            let place = Place { subject: &service.name, database: &here.database, login: &here.login };
+            let place = TableScope { subject: &service.name, database: &here.database, login: &here.login };
             self.tables(&broker, Table::Runs, "history-table", place, NEEDED).await?;
         }
         if self.config.pair.as_ref().is_some_and(|pair| pair.lease == service.name) {
-            let place = Place { subject: &service.name, database: &here.database, login: &here.login };
+            let place = TableScope { subject: &service.name, database: &here.database, login: &here.login };
             self.tables(&broker, Table::Leases, "pair-table", place, NEEDED).await?;
         }
         if let Some(found) = permission_check::of_service(&broker, self.config, service).await? {
@@ -246,7 +246,8 @@ impl Check<'_> {
         let options = BrokerOptions::from_connection_string(service.connection.expose())?;
         let options = options.with_database(&app.on.database).with_max_pool_size(1);
         let broker = Broker::with_options(options).await?;
-        let place = Place { subject: &app.name, database: &app.on.database, login: &state.database.login };
+        let place =
+            TableScope { subject: &app.name, database: &app.on.database, login: &state.database.login };
         // With "end", a conversation that carries a single message needs no table.
         let severity = match settings.dead_letter {
             DeadLetter::Table => Severity::Fault,
@@ -263,7 +264,7 @@ impl Check<'_> {
         broker: &Broker,
         wanted: Table,
         id: &'static str,
-        Place { subject, database, login }: Place<'_>,
+        TableScope { subject, database, login }: TableScope<'_>,
         (severity, lost): (Severity, &str),
     ) -> client::Result<()> {
         let tables = broker.verify_tables(&[wanted]).await?;

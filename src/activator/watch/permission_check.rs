@@ -5,7 +5,7 @@
 use super::live_check::Severity;
 use super::reconcile::findings::bracketed;
 use crate::activator::config::{Application, Config, NotificationService};
-use crate::activator::show::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::Found;
 use crate::client::{self, Broker, BrokerOptions, CREATE_TABLES, Ownership, QueueName};
 
 /// An object in the schema `ssbroker`, and the permissions that its user needs.

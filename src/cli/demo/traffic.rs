@@ -50,7 +50,7 @@ pub(super) struct Outcome {
 }
 
 /// What senders and collector share.
-struct Shared {
+struct TrafficState {
     ledger: Mutex<Requests>,
     /// Counts what arrived, so that waiting for it can see progress.
     progress: watch::Sender<u64>,
@@ -60,7 +60,7 @@ struct Shared {
     bar: ProgressBar,
 }
 
-impl Shared {
+impl TrafficState {
     /// Held for one entry; what a panicking task left is whole.
     fn ledger(&self) -> std::sync::MutexGuard<'_, Requests> {
         self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
@@ -75,7 +75,7 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
         .end_of_stream(MessageTypeName::new(END_OF_STREAM)?);
     let destination =
         Destination::new(ServiceName::new(stage.client_service())?, ServiceName::new(stage.service())?)?;
-    let shared = Arc::new(Shared {
+    let shared = Arc::new(TrafficState {
         ledger: Mutex::new(Ledger::new()),
         progress: watch::channel(0).0,
         under_way: Arc::new(Semaphore::new(MOST_UNDER_WAY as usize)),
@@ -107,7 +107,7 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
 }
 
 /// Where no bar is drawn, a line from time to time says that it goes on.
-async fn tell_progress(shared: &Shared) -> Infallible {
+async fn tell_progress(shared: &TrafficState) -> Infallible {
     let mut pace = tokio::time::interval_at(Instant::now() + PACE, PACE);
     loop {
         pace.tick().await;
@@ -127,7 +127,7 @@ fn collector_error(ended: Result<Result<(), CliError>, tokio::task::JoinError>) 
 }
 
 /// Sends in parallel; answers how many items could not be read.
-async fn send_all(shared: &Arc<Shared>, source: &Source) -> Result<u64, CliError> {
+async fn send_all(shared: &Arc<TrafficState>, source: &Source) -> Result<u64, CliError> {
     let mut chunks = chunks(&source.items).into_iter();
     let mut senders = JoinSet::new();
     let mut skipped = 0;
@@ -164,7 +164,7 @@ fn chunks(items: &[Item]) -> Vec<&[Item]> {
 }
 
 /// Reads, enters and sends one request's worth of items; answers how many could not be read.
-async fn send_chunk(shared: Arc<Shared>, items: Vec<Item>) -> Result<u64, CliError> {
+async fn send_chunk(shared: Arc<TrafficState>, items: Vec<Item>) -> Result<u64, CliError> {
     let kilobytes = items.iter().map(|item| item.size).sum::<u64>() / 1024 + 1;
     let share = u32::try_from(kilobytes).unwrap_or(MOST_OF_ONE).min(MOST_OF_ONE);
     let permit = Arc::clone(&shared.under_way).acquire_many_owned(share).await;
@@ -209,7 +209,7 @@ fn read_items(items: Vec<Item>) -> Read {
 }
 
 /// Waits until nothing is open, or nothing has come for too long.
-async fn wait_for_replies(shared: &Shared) {
+async fn wait_for_replies(shared: &TrafficState) {
     let mut progress = shared.progress.subscribe();
     while shared.ledger().open() > 0 {
         if tokio::time::timeout(PATIENCE, progress.changed()).await.is_err() {
@@ -223,7 +223,7 @@ async fn wait_for_replies(shared: &Shared) {
 }
 
 /// Takes replies and the ends of dialogs from the reply queue until it is aborted.
-async fn collect(shared: Arc<Shared>, mut receiver: Receiver) -> Result<(), CliError> {
+async fn collect(shared: Arc<TrafficState>, mut receiver: Receiver) -> Result<(), CliError> {
     let mut next = None;
     let mut over = HashSet::new();
     loop {
@@ -244,7 +244,7 @@ async fn collect(shared: Arc<Shared>, mut receiver: Receiver) -> Result<(), CliE
 /// `over` holds the conversations whose EndDialog or Error was received and that are still open. An Error is
 /// received before the earlier replies, so its conversation stays there until those are read.
 async fn take_in(
-    shared: &Shared,
+    shared: &TrafficState,
     batch: &mut Batch,
     over: &mut HashSet<ConversationHandle>,
 ) -> Result<Vec<ConversationHandle>, CliError> {
@@ -271,7 +271,7 @@ async fn take_in(
     Ok(ended)
 }
 
-fn check_reply(shared: &Shared, message: &Message) {
+fn check_reply(shared: &TrafficState, message: &Message) {
     let reply = serde_json::from_slice::<Reply>(message.body.as_bytes());
     match reply {
         Ok(reply) if message.message_type == REPLY => {

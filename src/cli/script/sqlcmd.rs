@@ -29,14 +29,14 @@ pub(in crate::cli) trait Surroundings {
 
 /// A place in a script.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Place {
+pub(super) struct ScriptLocation {
     /// The file.
     pub(super) file: Rc<str>,
     /// The line, from 1.
     pub(super) line: usize,
 }
 
-impl fmt::Display for Place {
+impl fmt::Display for ScriptLocation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}:{}", self.file, self.line)
     }
@@ -56,7 +56,7 @@ pub(super) struct Batch {
 
 impl Batch {
     /// Where the line of that number stands; 0, or a line beyond the end, is the first one with text.
-    pub(super) fn place(&self, line: u32) -> Place {
+    pub(super) fn place(&self, line: u32) -> ScriptLocation {
         let named = (line as usize).checked_sub(1).filter(|index| *index < self.lines.count);
         let first = || self.text.lines().position(|line| !line.trim().is_empty()).unwrap_or_default();
         self.lines.place(named.unwrap_or_else(first))
@@ -75,13 +75,13 @@ struct Lines {
 struct Run {
     /// The index of its first line in the batch.
     start: usize,
-    place: Place,
+    place: ScriptLocation,
     is_one_line: bool,
 }
 
 impl Lines {
     /// Notes that the line at `place` has become the next `count` lines of the batch.
-    fn push(&mut self, place: &Place, count: usize) {
+    fn push(&mut self, place: &ScriptLocation, count: usize) {
         let continues = self.runs.last().is_some_and(|run| {
             !run.is_one_line
                 && Rc::ptr_eq(&run.place.file, &place.file)
@@ -94,17 +94,17 @@ impl Lines {
         self.count += count;
     }
 
-    fn place(&self, index: usize) -> Place {
+    fn place(&self, index: usize) -> ScriptLocation {
         let run = &self.runs[self.runs.partition_point(|run| run.start <= index) - 1];
         let offset = if run.is_one_line { 0 } else { index - run.start };
-        Place { file: Rc::clone(&run.place.file), line: run.place.line + offset }
+        ScriptLocation { file: Rc::clone(&run.place.file), line: run.place.line + offset }
     }
 }
 
 /// Why a script cannot be run.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ScriptError {
-    place: Place,
+    place: ScriptLocation,
     text: String,
 }
 
@@ -166,14 +166,14 @@ impl Reader<'_> {
         // DOS tools end a file with Ctrl-Z.
         let lines = text.trim_end_matches('\u{1a}').split_inclusive(line_end(text));
         for (index, line) in lines.enumerate() {
-            let place = Place { file: Rc::clone(&file), line: index + 1 };
+            let place = ScriptLocation { file: Rc::clone(&file), line: index + 1 };
             self.line(line, &place, depth).map_err(|fault| fault.at(place))?;
         }
         Ok(())
     }
 
     /// Reads a line, which includes its line end unless it is the last.
-    fn line(&mut self, mut line: &str, place: &Place, depth: usize) -> Result<(), Fault> {
+    fn line(&mut self, mut line: &str, place: &ScriptLocation, depth: usize) -> Result<(), Fault> {
         if self.inside == Inside::Nothing {
             // Files that were concatenated have byte order marks in the middle.
             line = line.trim_start_matches('\u{feff}');
@@ -200,13 +200,13 @@ impl Reader<'_> {
         Ok(())
     }
 
-    fn append(&mut self, text: &str, place: &Place) {
+    fn append(&mut self, text: &str, place: &ScriptLocation) {
         self.text.push_str(text);
         self.lines.push(place, text.matches('\n').count());
     }
 
     /// Skips the comments after a command. A block comment may continue on the next line.
-    fn trailing_comment(&mut self, comment: &str, place: &Place) -> Result<(), Fault> {
+    fn trailing_comment(&mut self, comment: &str, place: &ScriptLocation) -> Result<(), Fault> {
         let mut rest = comment;
         while let Some(next) = rest.chars().next() {
             if self.inside == Inside::Nothing {
@@ -248,7 +248,7 @@ impl Reader<'_> {
     }
 
     /// A command of sqlcmd, without its colon.
-    fn command(&mut self, command: &str, place: &Place, depth: usize) -> Result<(), Fault> {
+    fn command(&mut self, command: &str, place: &ScriptLocation, depth: usize) -> Result<(), Fault> {
         let (name, rest) = command.split_once(char::is_whitespace).unwrap_or((command, ""));
         let name = name.to_ascii_lowercase();
         let (mut arguments, mut comment) = split_comment(rest.trim());
@@ -261,7 +261,13 @@ impl Reader<'_> {
         self.trailing_comment(comment, place)
     }
 
-    fn run_command(&mut self, name: &str, rest: &str, place: &Place, depth: usize) -> Result<(), Fault> {
+    fn run_command(
+        &mut self,
+        name: &str,
+        rest: &str,
+        place: &ScriptLocation,
+        depth: usize,
+    ) -> Result<(), Fault> {
         match name {
             "setvar" => self.set_variable(rest),
             "r" => {
@@ -389,7 +395,7 @@ enum Fault {
 
 impl Fault {
     /// The error, with the place of the line that was being read.
-    fn at(self, place: Place) -> ScriptError {
+    fn at(self, place: ScriptLocation) -> ScriptError {
         match self {
             Fault::Here(text) => ScriptError { place, text },
             Fault::Placed(error) => error,

@@ -3,9 +3,9 @@
 use super::{Batch, Surroundings, read};
 
 /// Two variables and three files.
-struct Known;
+struct FixedInputs;
 
-impl Surroundings for Known {
+impl Surroundings for FixedInputs {
     fn variable(&self, name: &str) -> Option<String> {
         match name {
             "Database" => Some("Sales".to_owned()),
@@ -29,12 +29,12 @@ impl Surroundings for Known {
 }
 
 fn texts(script: &str) -> Vec<(String, u32)> {
-    let batches = read("a.sql", script, &Known).unwrap();
+    let batches = read("a.sql", script, &FixedInputs).unwrap();
     batches.into_iter().map(|batch| (batch.text.trim().to_owned(), batch.times)).collect()
 }
 
 fn fault(script: &str) -> String {
-    read("a.sql", script, &Known).unwrap_err().to_string()
+    read("a.sql", script, &FixedInputs).unwrap_err().to_string()
 }
 
 #[test]
@@ -66,7 +66,7 @@ fn variables_are_those_of_the_script_then_of_the_surroundings() {
 #[test]
 fn an_error_points_at_the_line_of_its_own_file() {
     let script = "SELECT 1;\nGO\n\n:r more.sql\nSELECT $(Lines),\n3";
-    let batches: Vec<Batch> = read("a.sql", script, &Known).unwrap();
+    let batches: Vec<Batch> = read("a.sql", script, &FixedInputs).unwrap();
     let places = |batch: usize, lines: &[u32]| -> Vec<String> {
         lines.iter().map(|line| batches[batch].place(*line).to_string()).collect()
     };
@@ -77,7 +77,7 @@ fn an_error_points_at_the_line_of_its_own_file() {
 
 #[test]
 fn errors_stop_a_script_unless_it_says_otherwise() {
-    let batches = read("a.sql", "1\nGO\n:on error ignore\n2\nGO\n:On Error exit\n3", &Known).unwrap();
+    let batches = read("a.sql", "1\nGO\n:on error ignore\n2\nGO\n:On Error exit\n3", &FixedInputs).unwrap();
     assert_eq!(batches.iter().map(|batch| batch.stops_on_error).collect::<Vec<_>>(), [true, false, true]);
 }
 

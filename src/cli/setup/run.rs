@@ -40,7 +40,8 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     let name = arguments.file.display().to_string();
     let text = arguments.input.read_verbatim(&arguments.file, TEXT_LIMIT)?;
     let (broker, _embedded) = connect(arguments, environment).await?;
-    script::run_in(&Known { arguments, environment }, &broker, &name, &text, Some(results::show)).await?;
+    script::run_in(&ScriptInputs { arguments, environment }, &broker, &name, &text, Some(results::show))
+        .await?;
     Ok(ExitStatus::Done)
 }
 
@@ -72,12 +73,12 @@ fn assignment(text: &str) -> Result<(String, String), String> {
     Ok((name.to_owned(), value.to_owned()))
 }
 
-struct Known<'a> {
+struct ScriptInputs<'a> {
     arguments: &'a Arguments,
     environment: &'a Environment,
 }
 
-impl Surroundings for Known<'_> {
+impl Surroundings for ScriptInputs<'_> {
     fn variable(&self, name: &str) -> Option<String> {
         let given = self.arguments.variables.iter().rev().find(|(known, _)| known.eq_ignore_ascii_case(name));
         given.map(|(_, value)| value.clone()).or_else(|| self.environment.get(name).map(str::to_owned))

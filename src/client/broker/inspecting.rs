@@ -3,7 +3,7 @@
 use super::Broker;
 use crate::client::error::{Error, Result};
 #[cfg(feature = "cli")]
-use crate::client::inspect::messages::Place;
+use crate::client::inspect::messages::QueuePosition;
 #[cfg(feature = "activator")]
 use crate::client::inspect::snapshot::of_queue;
 #[cfg(feature = "json")]
@@ -109,15 +109,15 @@ impl Broker {
     pub(crate) async fn arrivals(
         &self,
         queue: &QueueLocation,
-        after: Place,
+        after: QueuePosition,
         count: u32,
-    ) -> Result<Vec<(Place, Message)>> {
+    ) -> Result<Vec<(QueuePosition, Message)>> {
         messages::arrivals(self.sessions(), queue, after, count).await
     }
 
     /// The place of the last message of a queue.
     #[cfg(feature = "cli")]
-    pub(crate) async fn last_arrival(&self, queue: &QueueLocation) -> Result<Place> {
+    pub(crate) async fn last_arrival(&self, queue: &QueueLocation) -> Result<QueuePosition> {
         messages::last_arrival(self.sessions(), queue).await
     }
 

@@ -6,7 +6,7 @@ use crate::client::statements::inspect as texts;
 use crate::client::values::{ConversationHandle, Message, QueueLocation, Results};
 
 /// Where a message stands in its queue: later ones have higher places.
-pub(crate) type Place = i64;
+pub(crate) type QueuePosition = i64;
 
 /// See [`Broker::peek`](crate::Broker::peek).
 pub(crate) async fn peek(
@@ -25,23 +25,24 @@ pub(crate) async fn peek(
 pub(crate) async fn arrivals(
     sessions: &SessionPool,
     queue: &QueueLocation,
-    after: Place,
+    after: QueuePosition,
     count: u32,
-) -> Result<Vec<(Place, Message)>> {
+) -> Result<Vec<(QueuePosition, Message)>> {
     let mut session = sessions.get().await?;
     read(session.execute(&texts::arrivals(queue, after, count)).await?)
 }
 
 /// The place of the last message of a queue.
 #[cfg(feature = "cli")]
-pub(crate) async fn last_arrival(sessions: &SessionPool, queue: &QueueLocation) -> Result<Place> {
+pub(crate) async fn last_arrival(sessions: &SessionPool, queue: &QueueLocation) -> Result<QueuePosition> {
     let mut session = sessions.get().await?;
     let results = session.execute(&texts::last_arrival(queue)).await?;
-    let place = results.first_row().map(|row| row.get::<Option<Place>>("queuing_order")).transpose()?;
-    Ok(place.flatten().unwrap_or(Place::MIN))
+    let place =
+        results.first_row().map(|row| row.get::<Option<QueuePosition>>("queuing_order")).transpose()?;
+    Ok(place.flatten().unwrap_or(QueuePosition::MIN))
 }
 
-fn read(results: Results) -> Result<Vec<(Place, Message)>> {
+fn read(results: Results) -> Result<Vec<(QueuePosition, Message)>> {
     results
         .into_rows()
         .into_iter()

@@ -8,7 +8,7 @@ use tokio::time::Instant;
 use super::outcome::Outcome;
 use super::remembered;
 use super::reply::Reply;
-use super::requester::Shared;
+use super::requester::RequesterState;
 use super::send_request::Wait;
 use super::subscription::Subscription;
 use super::waiters::Notice;
@@ -184,7 +184,7 @@ impl PendingReply {
         }
     }
 
-    async fn give_up_or_take(&self, shared: &Shared) -> Result<Option<Outcome>> {
+    async fn give_up_or_take(&self, shared: &RequesterState) -> Result<Option<Outcome>> {
         let mut seen = -1;
         loop {
             if remembered::give_up(&shared.sessions, self.conversation, seen).await? {
@@ -207,7 +207,7 @@ impl PendingReply {
 
 /// A request that failed has nothing to settle. If forgetting fails the failure is reported again after a
 /// restart.
-async fn forget(shared: &Shared, conversation: ConversationHandle) {
+async fn forget(shared: &RequesterState, conversation: ConversationHandle) {
     if !shared.remembers() {
         return;
     }
@@ -218,7 +218,7 @@ async fn forget(shared: &Shared, conversation: ConversationHandle) {
 
 /// Ends our side after a reply that the table kept, unless further messages are waiting for the reader. If that
 /// fails, the caller still gets its reply, and the reader ends the conversation after its peer or its lifetime.
-async fn end(shared: &Shared, conversation: ConversationHandle) {
+async fn end(shared: &RequesterState, conversation: ConversationHandle) {
     let ended = async {
         let mut session = shared.sessions.get().await?;
         session.begin().await?;

@@ -2,7 +2,7 @@
 
 use super::outcome::Arrived;
 use super::remembered;
-use super::requester::Shared;
+use super::requester::RequesterState;
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{self, Statement};
@@ -40,7 +40,7 @@ pub struct FurtherMessage {
 }
 
 impl Reply {
-    pub(super) fn new(shared: &Shared, conversation: ConversationHandle, arrived: Arrived) -> Self {
+    pub(super) fn new(shared: &RequesterState, conversation: ConversationHandle, arrived: Arrived) -> Self {
         let Arrived { message_type, body, behind, .. } = arrived;
         let further = behind
             .into_iter()

@@ -30,11 +30,11 @@ use crate::client::values::{
 /// before the reply is received. Reading stops when the last clone and the last [`PendingReply`] are dropped.
 #[derive(Clone, Debug)]
 pub struct Requester {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<RequesterState>,
 }
 
 /// What all clones, requests and pending replies have in common.
-pub(super) struct Shared {
+pub(super) struct RequesterState {
     pub(super) sessions: SessionPool,
     pub(super) service: ServiceName,
     pub(super) queue: QueueName,
@@ -125,7 +125,7 @@ impl Requester {
     }
 }
 
-impl Shared {
+impl RequesterState {
     /// Starts the reading task the first time; needs a runtime.
     pub(super) fn start(&self) {
         let task = self.reader.lock().unwrap_or_else(PoisonError::into_inner).take();
@@ -139,7 +139,7 @@ impl Shared {
     }
 }
 
-impl fmt::Debug for Shared {
+impl fmt::Debug for RequesterState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("Shared")
             .field("service", &self.service)

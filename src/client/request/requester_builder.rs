@@ -11,7 +11,7 @@ use super::dispatch::{BatchState, Dispatcher};
 use super::late_replies::{DiscardReplies, KeepLateReplies};
 use super::remembered;
 use super::reply_reader::ReplyReader;
-use super::requester::{Requester, Shared};
+use super::requester::{Requester, RequesterState};
 use super::waiters::Waiters;
 use crate::client::connect::SessionPool;
 use crate::client::conversation;
@@ -116,7 +116,7 @@ impl<H: Handler> RequesterBuilder<H> {
             adoption,
             search_pauses: if is_plain { PLAIN_SEARCH_PAUSES } else { SEARCH_PAUSES },
         };
-        let shared = Shared {
+        let shared = RequesterState {
             sessions: self.sessions,
             group,
             service,

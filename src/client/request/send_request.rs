@@ -9,7 +9,7 @@ use super::outcome::Until;
 use super::pending_reply::PendingReply;
 use super::plain::PlainRequesters;
 use super::reply::Reply;
-use super::requester::Shared;
+use super::requester::RequesterState;
 use super::subscription::Subscription;
 use crate::client::connect::SessionPool;
 use crate::client::conversation;
@@ -63,7 +63,7 @@ impl fmt::Debug for Wait {
 #[derive(Debug)]
 enum Via {
     /// A requester that is open.
-    Requester(Arc<Shared>),
+    Requester(Arc<RequesterState>),
     /// The one that the broker opens for the service when it is first needed.
     Plain(SessionPool, PlainRequesters),
 }
@@ -99,7 +99,7 @@ impl Request {
     }
 
     pub(super) fn new(
-        shared: Arc<Shared>,
+        shared: Arc<RequesterState>,
         to: Result<ServiceName>,
         message: Result<OutgoingMessage>,
     ) -> Self {
@@ -225,7 +225,7 @@ impl Request {
 }
 
 async fn transmit(
-    shared: &Shared,
+    shared: &RequesterState,
     spec: &DialogSpec,
     message: &OutgoingMessage,
     remembered: Option<Remembered<'_>>,

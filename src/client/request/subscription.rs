@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use super::outcome::Until;
-use super::requester::Shared;
+use super::requester::RequesterState;
 use super::waiters::{Notice, Notices, WaiterId};
 use crate::client::error::Result;
 use crate::client::values::ConversationHandle;
@@ -12,7 +12,7 @@ use crate::client::values::ConversationHandle;
 /// A place among the waiters, given up when dropped.
 #[derive(Debug)]
 pub(super) struct Subscription {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: Arc<RequesterState>,
     pub(super) id: WaiterId,
     pub(super) notices: Notices,
 }
@@ -20,7 +20,7 @@ pub(super) struct Subscription {
 impl Subscription {
     /// Subscribes to an existing conversation, or without one for a request that is about to be sent.
     pub(super) fn new(
-        shared: Arc<Shared>,
+        shared: Arc<RequesterState>,
         attached: Option<ConversationHandle>,
         until: Until,
     ) -> Result<Self> {

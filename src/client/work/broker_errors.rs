@@ -50,7 +50,7 @@ pub(super) struct RepeatedErrors {
 }
 
 /// Pauses while somebody has to mend something.
-const MENDING: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(2));
+const UNAVAILABLE_BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(2));
 
 impl RepeatedErrors {
     /// Something succeeded, if only a wait that ended without messages.
@@ -76,7 +76,7 @@ impl RepeatedErrors {
             ErrorKind::QueueDisabled | ErrorKind::ObjectMissing | ErrorKind::BrokerDisabled
                 if self.has_worked && unavailable == WhenUnavailable::Wait =>
             {
-                MENDING
+                UNAVAILABLE_BACKOFF
             }
             _ => return Reaction::Fail,
         };

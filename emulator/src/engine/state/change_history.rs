@@ -57,14 +57,14 @@ pub struct NetChange {
 }
 
 /// The version of a key's last change, and its number among all changes.
-type Place = (i64, u64);
+type ChangePosition = (i64, u64);
 
 /// The changes of one table.
 #[derive(Debug)]
 pub(in crate::engine) struct ChangeHistory {
     tracks_columns: bool,
-    entries: BTreeMap<Place, Entry>,
-    places: HashMap<RowKey, Place>,
+    entries: BTreeMap<ChangePosition, Entry>,
+    places: HashMap<RowKey, ChangePosition>,
     noted: u64,
     begin: i64,
     cleaned_up: Option<i64>,

@@ -25,12 +25,12 @@ pub(crate) enum Rank {
 
 /// Where a conversation stands among those of its group, and a group among all: priority first, then age of
 /// the oldest message. U-40: equal priorities are served oldest first.
-type Place = (Reverse<u8>, i64, Uuid);
+type ReceiveRank = (Reverse<u8>, i64, Uuid);
 
 /// Before every place.
-const FIRST: Place = (Reverse(u8::MAX), i64::MIN, Uuid::nil());
+const FIRST: ReceiveRank = (Reverse(u8::MAX), i64::MIN, Uuid::nil());
 /// After every place.
-const LAST: Place = (Reverse(0), i64::MAX, Uuid::max());
+const LAST: ReceiveRank = (Reverse(0), i64::MAX, Uuid::max());
 
 #[derive(Debug, Clone, Copy)]
 struct Conversation {
@@ -49,9 +49,9 @@ pub(crate) struct ReadyIndex {
     /// Their messages, by conversation.
     messages: BTreeSet<(Uuid, Rank, i64)>,
     /// Their places, by group.
-    members: BTreeSet<(Uuid, Place)>,
+    members: BTreeSet<(Uuid, ReceiveRank)>,
     /// The groups; the place of a group is that of its first member.
-    order: BTreeSet<Place>,
+    order: BTreeSet<ReceiveRank>,
 }
 
 impl ReadyIndex {
@@ -146,7 +146,7 @@ impl ReadyIndex {
     }
 
     /// Changes the members of a group and keeps the group's own place.
-    fn change_group(&mut self, group: Uuid, change: impl FnOnce(&mut BTreeSet<(Uuid, Place)>) -> bool) {
+    fn change_group(&mut self, group: Uuid, change: impl FnOnce(&mut BTreeSet<(Uuid, ReceiveRank)>) -> bool) {
         let before = self.place_of_group(group);
         change(&mut self.members);
         let after = self.place_of_group(group);
@@ -156,7 +156,7 @@ impl ReadyIndex {
         }
     }
 
-    fn place_of_group(&self, group: Uuid) -> Option<Place> {
+    fn place_of_group(&self, group: Uuid) -> Option<ReceiveRank> {
         let first = self.members.range((group, FIRST)..=(group, LAST)).next();
         first.map(|(_, (priority, oldest, _))| (*priority, *oldest, group))
     }

@@ -61,7 +61,7 @@ const NUMBER: TypeInfo = TypeInfo {
     ..TEXT
 };
 
-const MOMENT: TypeInfo = TypeInfo { parameters: None, searchable: 3, ..TEXT };
+const DATE_OR_TIME: TypeInfo = TypeInfo { parameters: None, searchable: 3, ..TEXT };
 
 /// The types in the order the server lists them: by ODBC number.
 const TYPES: [TypeInfo; 32] = [
@@ -71,7 +71,7 @@ const TYPES: [TypeInfo; 32] = [
         precision: 34,
         parameters: Some("scale"),
         scales: Some((0, 7)),
-        ..MOMENT
+        ..DATE_OR_TIME
     },
     TypeInfo {
         name: "time",
@@ -79,7 +79,7 @@ const TYPES: [TypeInfo; 32] = [
         precision: 16,
         parameters: Some("scale"),
         scales: Some((0, 7)),
-        ..MOMENT
+        ..DATE_OR_TIME
     },
     TypeInfo {
         name: "xml",
@@ -222,14 +222,14 @@ const TYPES: [TypeInfo; 32] = [
         ..NUMBER
     },
     TypeInfo { name: "varchar", data_type: 12, user_type: 2, ..TEXT },
-    TypeInfo { name: "date", data_type: 91, precision: 10, scales: Some((0, 0)), ..MOMENT },
+    TypeInfo { name: "date", data_type: 91, precision: 10, scales: Some((0, 0)), ..DATE_OR_TIME },
     TypeInfo {
         name: "datetime2",
         data_type: 93,
         precision: 27,
         parameters: Some("scale"),
         scales: Some((0, 7)),
-        ..MOMENT
+        ..DATE_OR_TIME
     },
     TypeInfo {
         name: "datetime",
@@ -237,7 +237,7 @@ const TYPES: [TypeInfo; 32] = [
         precision: 23,
         scales: Some((3, 3)),
         user_type: 12,
-        ..MOMENT
+        ..DATE_OR_TIME
     },
     TypeInfo {
         name: "smalldatetime",
@@ -245,7 +245,7 @@ const TYPES: [TypeInfo; 32] = [
         precision: 16,
         scales: Some((0, 0)),
         user_type: 22,
-        ..MOMENT
+        ..DATE_OR_TIME
     },
     TypeInfo {
         name: "datetime",
@@ -253,7 +253,7 @@ const TYPES: [TypeInfo; 32] = [
         precision: 23,
         scales: Some((3, 3)),
         user_type: 12,
-        ..MOMENT
+        ..DATE_OR_TIME
     },
 ];
 

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use super::matching::{Found, Matching};
 use super::output::Outputs;
 use super::references::{self, Change};
-use super::shape::{Place, Shape, is_missing};
+use super::shape::{RowStore, Shape, is_missing};
 use super::triggers::Triggers;
 use super::{DmlOutcome, changing};
 use crate::engine::{Op, Permission, RowAction, RowId, Tx};
@@ -31,8 +31,8 @@ pub(crate) fn delete(statement: &Delete, env: &mut dyn Environment, tx: &mut Tx<
         let Some(id) = found.rows.id(row) else { continue };
         let gone = match &found.shape.place {
             _ if triggers.run_instead() => true,
-            Place::Table(key) => ctx.tx.delete_row(*key, RowId(id))?,
-            Place::Variable(_) => places.insert(id as usize),
+            RowStore::Table(key) => ctx.tx.delete_row(*key, RowId(id))?,
+            RowStore::Variable(_) => places.insert(id as usize),
         };
         if gone {
             deleted.push(found.rows.values(row));
@@ -41,13 +41,13 @@ pub(crate) fn delete(statement: &Delete, env: &mut dyn Environment, tx: &mut Tx<
             }
         }
     }
-    if let Place::Variable(name) = &found.shape.place
+    if let RowStore::Variable(name) = &found.shape.place
         && let Some(table) = ctx.env.table_variable_mut(name)
     {
         table.delete(&places);
     }
     let mut outcome = outputs.finish(deleted.len(), &mut ctx)?;
-    if let Place::Table(key) = &found.shape.place
+    if let RowStore::Table(key) = &found.shape.place
         && !triggers.run_instead()
         && references::concern(*key, &ctx)
     {

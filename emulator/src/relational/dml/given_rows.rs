@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use super::insert::store;
 use super::new_row::RowMaker;
-use super::shape::{Place, Shape};
+use super::shape::{RowStore, Shape};
 use crate::engine::{Op, Tx};
 use crate::relational::convert::convert;
 use crate::relational::environment::{Context, Environment};
@@ -27,7 +27,7 @@ pub(crate) fn sent_table(
 ) -> Op<TableVariable> {
     let (mut ctx, mut table) = (Context::new(env, tx), TableVariable::of_type(ty));
     let (name, columns, checks) = (ty.name.to_string(), table.columns.clone(), table.checks.clone());
-    let shape = Shape { place: Place::Variable(name.clone()), name, columns, checks };
+    let shape = Shape { place: RowStore::Variable(name.clone()), name, columns, checks };
     let maker = RowMaker::new(&shape, &mut ctx)?;
     let mut rows = Vec::with_capacity(sent.len());
     for mut row in sent.iter().cloned() {

@@ -6,7 +6,7 @@ use super::insert_columns::{Columns, target_of};
 use super::new_row::RowMaker;
 use super::output::Outputs;
 use super::references::{self, Change};
-use super::shape::{Place, Shape, is_missing};
+use super::shape::{RowStore, Shape, is_missing};
 use super::triggers::Triggers;
 use super::{DmlOutcome, changing};
 use crate::engine::{Inserted, Interrupt, Op, RowAction, RowFailure, Tx};
@@ -142,7 +142,7 @@ impl Stored {
 /// Puts complete rows where they belong, up to the first that fails.
 pub(super) fn store(shape: &Shape, rows: Vec<Vec<Value>>, ctx: &mut Context<'_, '_>) -> Op<Stored> {
     match &shape.place {
-        Place::Variable(name) => {
+        RowStore::Variable(name) => {
             let table =
                 ctx.env.table_variable_mut(name).ok_or_else(|| errors::undeclared_table_variable(name))?;
             let mut stored: Vec<Arc<[Value]>> = rows.iter().map(|row| row.clone().into()).collect();
@@ -152,7 +152,7 @@ pub(super) fn store(shape: &Shape, rows: Vec<Vec<Value>>, ctx: &mut Context<'_, 
             }
             Ok(Stored { rows: stored, failure: failure.map(|failure| failure.error) })
         }
-        Place::Table(key) => {
+        RowStore::Table(key) => {
             let mut stored = Vec::with_capacity(rows.len());
             for row in rows {
                 let kept: Arc<[Value]> = row.clone().into();
@@ -260,7 +260,7 @@ fn complete(
         }
     };
     let mut outcome = outputs.finish(stored.len(), ctx)?;
-    if let Place::Table(key) = &shape.place
+    if let RowStore::Table(key) = &shape.place
         && !triggers.run_instead()
         && references::concern(*key, ctx)
     {
@@ -315,7 +315,7 @@ pub(super) fn limit(top: Option<&Top>, total: usize, ctx: &mut Context<'_, '_>) 
 fn note_identity(shape: &Shape, written: &Value, ctx: &mut Context<'_, '_>) {
     let number = crate::relational::operators::compare::exact(written)
         .and_then(|number| i64::try_from(number.unscaled).ok());
-    if let (Place::Table(key), Some(number)) = (&shape.place, number) {
+    if let (RowStore::Table(key), Some(number)) = (&shape.place, number) {
         ctx.tx.note_identity(*key, number);
         ctx.env.identity_inserted(number);
     }

@@ -3,7 +3,7 @@
 //! This file must not know where the values come from.
 
 use super::matching::Matching;
-use super::shape::{Place, Shape, is_view};
+use super::shape::{RowStore, Shape, is_view};
 use crate::engine::{Op, Permission};
 use crate::error::SqlError;
 use crate::relational::convert::check_allowed;
@@ -77,8 +77,8 @@ impl Columns {
     /// 207, 264, 271, 273, 544.
     pub(super) fn of(shape: &Shape, names: &[Ident], ctx: &Context<'_, '_>) -> Result<Columns, SqlError> {
         let identity_allowed = match &shape.place {
-            Place::Table(key) => ctx.env.session().identity_insert == Some(*key),
-            Place::Variable(_) => false,
+            RowStore::Table(key) => ctx.env.session().identity_insert == Some(*key),
+            RowStore::Variable(_) => false,
         };
         if names.is_empty() {
             let places = (0..shape.columns.len()).filter(|index| !shape.is_generated(*index)).collect();

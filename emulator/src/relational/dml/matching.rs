@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use super::insert::limit;
-use super::shape::{Place, Shape, is_view};
+use super::shape::{RowStore, Shape, is_view};
 use crate::engine::{Interrupt, LockMode, Op, Permission, ReadHint, RowId};
 use crate::error::SqlError;
 use crate::relational::environment::Context;
@@ -131,7 +131,7 @@ impl Matching<'_> {
         let Some(DmlFilter::CurrentOf(cursor)) = self.filter else { return Ok(None) };
         let place = ctx.env.cursor_place(cursor)?;
         match &shape.place {
-            Place::Table(key) if *key == place.table => Ok(Some(place.id)),
+            RowStore::Table(key) if *key == place.table => Ok(Some(place.id)),
             _ => Err(errors::not_of_cursor()),
         }
     }

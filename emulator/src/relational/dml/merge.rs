@@ -9,7 +9,7 @@ use super::matching::{Found, Matching, lock_for_change};
 use super::merge_clauses::{BoundAction, BoundMerge, right_for};
 use super::output::Outputs;
 use super::references::{self, Change};
-use super::shape::{Place, is_missing};
+use super::shape::{RowStore, is_missing};
 use super::triggers::{TriggeredChange, Triggers};
 use super::update::{changed, store as update_rows};
 use super::{DmlOutcome, changing};
@@ -49,7 +49,7 @@ pub(crate) fn merge(statement: &Merge, env: &mut dyn Environment, tx: &mut Tx<'_
     }
     let triggered = triggered(statement, &pairs, &changes, (&bound, &found), &ctx)?;
     let referring = match &found.shape.place {
-        Place::Table(key) if references::concern(*key, &ctx) => Some(*key),
+        RowStore::Table(key) if references::concern(*key, &ctx) => Some(*key),
         _ => None,
     };
     let rows: Vec<Change> = match referring {
@@ -280,17 +280,17 @@ impl Changes {
     /// `named` are the columns that any of the clauses sets.
     fn apply(self, found: &Found, named: &[usize], ctx: &mut Context<'_, '_>) -> Op<()> {
         match &found.shape.place {
-            Place::Table(key) => {
+            RowStore::Table(key) => {
                 for id in &self.deleted {
                     ctx.tx.delete_row(*key, RowId(*id))?;
                 }
             }
             // Positions of a table variable's rows move when rows before them go: those go last.
-            Place::Variable(_) => {}
+            RowStore::Variable(_) => {}
         }
         update_rows(found, self.updated, named, ctx)??;
         insert_rows(&found.shape, self.inserted, ctx)?.all()?;
-        if let Place::Variable(name) = &found.shape.place
+        if let RowStore::Variable(name) = &found.shape.place
             && let Some(table) = ctx.env.table_variable_mut(name)
         {
             table.delete(&self.deleted.iter().map(|id| *id as usize).collect());

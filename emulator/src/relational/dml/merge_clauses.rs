@@ -6,7 +6,7 @@ use super::insert::check_assignable;
 use super::insert_columns::Columns;
 use super::matching::Found;
 use super::new_row::RowMaker;
-use super::shape::Place;
+use super::shape::RowStore;
 use super::update::{Set, bind_sets};
 use crate::engine::{Op, Permission, RowAction};
 use crate::relational::environment::Context;
@@ -70,7 +70,7 @@ impl BoundMerge {
             if clause.condition.is_some() && statement.clauses[..place].iter().any(covers) {
                 return Err(errors::merge_clause_unreachable().into());
             }
-            if let Place::Table(key) = found.shape.place {
+            if let RowStore::Table(key) = found.shape.place {
                 ctx.tx.require_on_table(right_for(&clause.action), key)?;
             }
             clauses.push(bind_clause(clause, found, ctes, ctx)?);

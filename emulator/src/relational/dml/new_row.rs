@@ -1,7 +1,7 @@
 //! Complete rows from given values: conversion to column types, defaults, identity, computed columns, NOT
 //! NULL, CHECK.
 
-use super::shape::{Place, Shape};
+use super::shape::{RowStore, Shape};
 use crate::engine::{Op, TableColumn};
 use crate::error::SqlError;
 use crate::relational::convert::{assign, convert};
@@ -158,8 +158,8 @@ impl RowMaker {
 
 fn validate_xml(shape: &Shape, row: &[Value], ctx: &Context<'_, '_>) -> Result<(), SqlError> {
     let types = match &shape.place {
-        Place::Table(key) => DatabaseTypes(ctx.tx, key.database),
-        Place::Variable(_) => DatabaseTypes::current(ctx.tx),
+        RowStore::Table(key) => DatabaseTypes(ctx.tx, key.database),
+        RowStore::Variable(_) => DatabaseTypes::current(ctx.tx),
     };
     row.iter().zip(&shape.columns).try_for_each(|(value, column)| types.validate(column.reference, value))
 }
@@ -201,8 +201,8 @@ fn bind_stored(text: Option<&str>, scope: &Scope<'_>, ctx: &mut Context<'_, '_>)
 
 fn next_identity(shape: &Shape, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let next = match &shape.place {
-        Place::Table(key) => ctx.tx.next_identity(*key),
-        Place::Variable(name) => ctx.env.table_variable_mut(name).and_then(|table| table.next_identity()),
+        RowStore::Table(key) => ctx.tx.next_identity(*key),
+        RowStore::Variable(name) => ctx.env.table_variable_mut(name).and_then(|table| table.next_identity()),
     };
     let Some(next) = next else { return Ok(Value::Null) };
     ctx.env.identity_inserted(next);

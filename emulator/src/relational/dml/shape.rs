@@ -32,7 +32,7 @@ fn refuse_trigger_table(name: &ObjectName, ctx: &Context<'_, '_>) -> Result<(), 
 #[derive(Debug, Clone)]
 pub(super) struct Shape {
     /// The table or variable.
-    pub(super) place: Place,
+    pub(super) place: RowStore,
     /// Its name in errors.
     pub(super) name: String,
     /// Its columns.
@@ -43,7 +43,7 @@ pub(super) struct Shape {
 
 /// A table or a table variable.
 #[derive(Debug, Clone)]
-pub(super) enum Place {
+pub(super) enum RowStore {
     /// A table.
     Table(TableKey),
     /// A table variable, by name.
@@ -93,7 +93,7 @@ impl Shape {
     pub(super) fn known(key: TableKey, ctx: &Context<'_, '_>) -> Shape {
         let def = ctx.tx.table_def(key).cloned().unwrap_or_default();
         let name = ctx.tx.state().object(key).map_or_else(String::new, |object| object.name.to_string());
-        Shape { place: Place::Table(key), name, columns: def.columns, checks: enabled(def.checks) }
+        Shape { place: RowStore::Table(key), name, columns: def.columns, checks: enabled(def.checks) }
     }
 
     /// A table variable by its name.
@@ -109,7 +109,7 @@ impl Shape {
             return Err(errors::table_parameter_changed(name));
         }
         Ok(Shape {
-            place: Place::Variable(name.to_owned()),
+            place: RowStore::Variable(name.to_owned()),
             name: name.to_owned(),
             columns: table.columns.clone(),
             checks: table.checks.clone(),

@@ -3,7 +3,7 @@
 //! A statement asks once for the triggers of its target; without any it keeps nothing. This file must not
 //! know how triggers run.
 
-use super::shape::{Place, Shape};
+use super::shape::{RowStore, Shape};
 use crate::engine::{FiredTriggers, ObjectKey, RowAction, TableColumn, TableKey};
 use crate::error::SqlError;
 use crate::relational::environment::Context;
@@ -65,8 +65,8 @@ impl Triggers {
     /// Those of the statement's target.
     pub(super) fn of(shape: &Shape, action: RowAction, ctx: &Context<'_, '_>) -> Triggers {
         let fired = match &shape.place {
-            Place::Table(key) => ctx.tx.fired_triggers(*key, action, ctx.env.session().running_trigger()),
-            Place::Variable(_) => FiredTriggers::default(),
+            RowStore::Table(key) => ctx.tx.fired_triggers(*key, action, ctx.env.session().running_trigger()),
+            RowStore::Variable(_) => FiredTriggers::default(),
         };
         Triggers { action, fired }
     }
@@ -112,7 +112,7 @@ pub(super) fn check_output(
     clauses: &[OutputClause],
     ctx: &Context<'_, '_>,
 ) -> Result<(), SqlError> {
-    let Place::Table(key) = &shape.place else { return Ok(()) };
+    let RowStore::Table(key) = &shape.place else { return Ok(()) };
     let returned = clauses.iter().any(|clause| clause.into.is_none());
     if returned && actions.iter().any(|action| ctx.tx.has_triggers(*key, *action)) {
         return Err(errors::output_beside_triggers(&shape.name));
@@ -127,7 +127,7 @@ pub(super) fn check_output(
 pub(super) fn check_output_target(shape: &Shape, ctx: &Context<'_, '_>) -> Result<(), SqlError> {
     let has_any = |key: TableKey| RowAction::ALL.iter().any(|action| ctx.tx.has_triggers(key, *action));
     match &shape.place {
-        Place::Table(key) if has_any(*key) => Err(errors::output_into_triggers(&shape.name)),
+        RowStore::Table(key) if has_any(*key) => Err(errors::output_into_triggers(&shape.name)),
         _ => Ok(()),
     }
 }

@@ -4,7 +4,7 @@ use super::matching::{Found, Matching};
 use super::new_row::{RowMaker, stored};
 use super::output::Outputs;
 use super::references::{self, Change};
-use super::shape::{Place, Shape, is_missing};
+use super::shape::{RowStore, Shape, is_missing};
 use super::triggers::Triggers;
 use super::{DmlOutcome, changing};
 use crate::engine::{Op, Permission, RowAction, RowFailure, RowId, Tx};
@@ -53,7 +53,7 @@ pub(crate) fn update(statement: &Update, env: &mut dyn Environment, tx: &mut Tx<
     let is_set = |place| sets.iter().any(|set| set.column == Some(place));
     let triggered = triggers.see(&found.shape, new, old, is_set);
     let referring = match &found.shape.place {
-        Place::Table(key) if !instead && references::concern(*key, &ctx) => Some(*key),
+        RowStore::Table(key) if !instead && references::concern(*key, &ctx) => Some(*key),
         _ => None,
     };
     let old = rows.iter().filter(|row| found.rows.id(row).is_some()).map(|row| found.rows.values(row));
@@ -255,11 +255,11 @@ pub(super) fn store(
     ctx: &mut Context<'_, '_>,
 ) -> Op<Result<(), RowFailure>> {
     match &found.shape.place {
-        Place::Table(key) => {
+        RowStore::Table(key) => {
             let changes = changes.into_iter().map(|(id, row)| (RowId(id), row)).collect();
             Ok(ctx.tx.try_update_rows(*key, changes, named)?.map(drop))
         }
-        Place::Variable(name) => {
+        RowStore::Variable(name) => {
             let changes = changes.into_iter().map(|(id, row)| (id as usize, row)).collect();
             let table =
                 ctx.env.table_variable_mut(name).ok_or_else(|| errors::undeclared_table_variable(name))?;

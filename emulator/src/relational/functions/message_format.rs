@@ -33,7 +33,7 @@ pub(crate) fn format_message(text: &str, arguments: &[Value]) -> Result<String, 
             rest = after;
             continue;
         }
-        let (place, length) = Place::parse(rest, &mut arguments)?;
+        let (place, length) = Placeholder::parse(rest, &mut arguments)?;
         formatted.push_str(&place.fill(&mut arguments)?);
         rest = &rest[length..];
     }
@@ -63,7 +63,7 @@ impl<'a> Arguments<'a> {
 
 /// One place of a message.
 #[derive(Debug, Default)]
-struct Place {
+struct Placeholder {
     left: bool,
     sign: Option<char>,
     zeros: bool,
@@ -73,10 +73,10 @@ struct Place {
     kind: char,
 }
 
-impl Place {
+impl Placeholder {
     /// Reads a place that stands at the beginning of `text`, behind its `%`; also its length in bytes.
-    fn parse(text: &str, arguments: &mut Arguments<'_>) -> Result<(Place, usize), SqlError> {
-        let mut place = Place::default();
+    fn parse(text: &str, arguments: &mut Arguments<'_>) -> Result<(Placeholder, usize), SqlError> {
+        let mut place = Placeholder::default();
         let mut scanner = Scanner { text, at: 0 };
         let flags = scanner.at;
         while place.flag(scanner.peek()) {

@@ -5,7 +5,7 @@
 //! behind a failed message.
 
 use super::body::{Content, Decoding};
-use super::protocol::{Answer, Instruction};
+use super::protocol::{HandlerLine, Instruction};
 use crate::activator::config::LogLevel;
 use crate::client::conversation::guard::EndRule;
 use crate::client::{Body, Charset, ConversationHandle, Message, MessageTypeName, OutgoingMessage};
@@ -94,13 +94,15 @@ impl Exchange {
     }
 
     /// Takes in a line. An error is the handler's fault, and the handler is to be ended.
-    pub(super) fn answer(&mut self, answer: Answer) -> Result<Step, String> {
+    pub(super) fn answer(&mut self, answer: HandlerLine) -> Result<Step, String> {
         match answer {
-            Answer::Log { level, text } => Ok(Step::Log { level, text }),
-            Answer::About { id, instructions } => match self.in_flight.take_if(|message| message.id == id) {
-                Some(message) => self.about_message_in_flight(message, instructions),
-                None => self.about_earlier(id, &instructions),
-            },
+            HandlerLine::Log { level, text } => Ok(Step::Log { level, text }),
+            HandlerLine::About { id, instructions } => {
+                match self.in_flight.take_if(|message| message.id == id) {
+                    Some(message) => self.about_message_in_flight(message, instructions),
+                    None => self.about_earlier(id, &instructions),
+                }
+            }
         }
     }
 

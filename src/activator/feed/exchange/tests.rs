@@ -2,7 +2,7 @@
 
 use super::{Decided, Exchange, Step, Verdict};
 use crate::activator::config::LogLevel;
-use crate::activator::feed::protocol::Answer;
+use crate::activator::feed::protocol::HandlerLine;
 use crate::activator::feed::samples::message;
 use crate::client::conversation::guard::EndRule;
 use crate::client::{Body, ConversationHandle, Message, MessageTypeName, OutgoingMessage};
@@ -14,7 +14,7 @@ fn conversation(number: u128) -> ConversationHandle {
 }
 
 fn say(exchange: &mut Exchange, json: &str) -> Result<Step, String> {
-    exchange.answer(Answer::parse(json.as_bytes()).unwrap())
+    exchange.answer(HandlerLine::parse(json.as_bytes()).unwrap())
 }
 
 fn decide(exchange: &mut Exchange, json: &str) -> Decided {

@@ -26,12 +26,15 @@ pub(crate) fn unsafe_reason(path: &Path, file: &Metadata) -> io::Result<Option<S
         let filesystem = rustix::fs::statvfs(at);
         filesystem.is_ok_and(|it| it.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY))
     };
-    let file = Place { mode: file.mode(), owner: file.uid(), group: file.gid() };
+    let file = AccessRules { mode: file.mode(), owner: file.uid(), group: file.gid() };
     if let Some(who) = file.writers().filter(|_| !is_read_only(&real)) {
         return Ok(Some(refusal("the file", &who, file.mode, &real)));
     }
-    let folder_place =
-        Place { mode: folder_metadata.mode(), owner: folder_metadata.uid(), group: folder_metadata.gid() };
+    let folder_place = AccessRules {
+        mode: folder_metadata.mode(),
+        owner: folder_metadata.uid(),
+        group: folder_metadata.gid(),
+    };
     let who = folder_place.replacers(&file).filter(|_| !is_read_only(folder));
     Ok(who.map(|who| refusal("its folder", &who, folder_place.mode, folder)))
 }
@@ -73,13 +76,13 @@ impl fmt::Display for Writer {
 
 /// Who may do what with a file or a folder.
 #[derive(Debug, Clone, Copy)]
-struct Place {
+struct AccessRules {
     mode: u32,
     owner: u32,
     group: u32,
 }
 
-impl Place {
+impl AccessRules {
     /// Who besides root may write. An owner who may not now can change that.
     fn writers(&self) -> Option<Writer> {
         self.others().or_else(|| self.owner())
@@ -87,7 +90,7 @@ impl Place {
 
     /// Who besides root may put another file in the place of `file` within this folder. In a sticky folder
     /// (such as /tmp) only the owners may, of the file and of the folder.
-    fn replacers(&self, file: &Place) -> Option<Writer> {
+    fn replacers(&self, file: &AccessRules) -> Option<Writer> {
         let is_protected = self.mode & STICKY != 0 && (file.owner == 0 || file.owner == self.owner);
         self.others().filter(|_| !is_protected).or_else(|| self.owner())
     }
@@ -115,10 +118,10 @@ pub(crate) fn doubtful_readers(path: &Path) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Place, Writer};
+    use super::{AccessRules, Writer};
 
-    fn place(mode: u32, owner: u32, group: u32) -> Place {
-        Place { mode, owner, group }
+    fn place(mode: u32, owner: u32, group: u32) -> AccessRules {
+        AccessRules { mode, owner, group }
     }
 
     #[test]

@@ -14,7 +14,7 @@ pub(crate) use set::Listeners;
 
 use crate::activator::connections::{Health, Link};
 use crate::activator::inbox::{EventSender, Until};
-use crate::activator::show::status::{Board, ListenerState};
+use crate::activator::monitoring::status::{Board, ListenerState};
 use crate::activator::text::errors;
 use crate::client::{
     self, Backoff, Batch, Connectivity, ConversationHandle, Ending, Error, ErrorKind, QueueName, Receiver,

@@ -4,7 +4,7 @@ use super::Listener;
 use crate::activator::config::Config;
 use crate::activator::connections::{Link, Links};
 use crate::activator::inbox::EventSender;
-use crate::activator::show::status::{Board, ListenerState, Looks};
+use crate::activator::monitoring::status::{Board, ListenerState, Looks};
 use crate::activator::tasks::guarded;
 use crate::activator::watch::reconcile::Reconcilers;
 use crate::activator::watch::reenabling::Reenabling;

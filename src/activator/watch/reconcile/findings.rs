@@ -6,7 +6,7 @@
 use super::missing_handler::MissingHandler;
 use super::rights;
 use crate::activator::config::QueueAddress;
-use crate::activator::show::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::Found;
 use crate::client::inspect::Snapshot;
 use crate::client::{QueueName, QueueState, ServiceState};
 use crate::diagnosis::Finding;

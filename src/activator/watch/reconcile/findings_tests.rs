@@ -3,8 +3,8 @@
 use super::super::missing_handler::{Look, MissingHandler};
 use super::{of_handlers, of_queue, of_service};
 use crate::activator::config::QueueAddress;
-use crate::activator::show::status::Handlers;
-use crate::activator::show::status::warnings::Found;
+use crate::activator::monitoring::status::Handlers;
+use crate::activator::monitoring::status::warnings::Found;
 use crate::client::inspect::Snapshot;
 use crate::client::{DatabaseState, QueueDetails, QueueName, QueueState, ServiceState, Visible};
 use crate::diagnosis::watching::Watcher;

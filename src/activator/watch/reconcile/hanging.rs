@@ -5,8 +5,8 @@
 //! long run is left alone unless it is silent and holds everything up.
 
 use crate::activator::config::{Hang, QueueAddress, write_duration};
-use crate::activator::show::status::warnings::Found;
-use crate::activator::show::status::{Silence, Work};
+use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::{Silence, Work};
 use crate::client::{MonitorState, QueueState};
 use std::time::{Duration, Instant};
 

@@ -5,8 +5,8 @@
 //! the difference between the server's own row count and the rows that a query can read.
 
 use crate::activator::config::{Application, write_duration};
-use crate::activator::show::status::Board;
-use crate::activator::show::status::warnings::Found;
+use crate::activator::monitoring::status::Board;
+use crate::activator::monitoring::status::warnings::Found;
 use crate::client::{self, Broker, QueueLocation, QueueState};
 use std::time::{Duration, Instant};
 

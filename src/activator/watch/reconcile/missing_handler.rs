@@ -7,7 +7,7 @@
 //! no process of ours, and no sign of another reader, for longer than a notification takes to arrive, start a
 //! handler; one that ends and changes nothing is started again after growing pauses.
 
-use crate::activator::show::status::Handlers;
+use crate::activator::monitoring::status::Handlers;
 use crate::client::MonitorState;
 use std::time::{Duration, Instant};
 
@@ -155,7 +155,7 @@ mod tests {
     use super::{
         FIRST_PAUSE, LONGEST_BLIND_PAUSE, LONGEST_PAUSE, Look, MissingHandler, NextStep, PATIENCE, READING,
     };
-    use crate::activator::show::status::Handlers;
+    use crate::activator::monitoring::status::Handlers;
     use crate::client::MonitorState;
     use std::time::{Duration, Instant};
 

@@ -33,8 +33,8 @@ pub(crate) use watched::missing_queue;
 use crate::activator::config::Config;
 use crate::activator::connections::{Health, Link};
 use crate::activator::inbox::{EventSender, Until};
-use crate::activator::show::status::warnings::Found;
-use crate::activator::show::status::{Board, LookRequest, QueueStatus};
+use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::monitoring::status::{Board, LookRequest, QueueStatus};
 use crate::activator::supervisor::Event;
 use crate::activator::tasks::beat;
 use crate::activator::tasks::guarded;
@@ -56,7 +56,7 @@ const SWEEP: Duration = Duration::from_secs(1);
 /// Time between two full looks.
 const FULL: Duration = Duration::from_secs(60);
 /// Shortest time between two rounds, however often processes end.
-const BREATH: Duration = Duration::from_millis(100);
+const MIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Time to the next attempt after a failure.
 const RETRY: Duration = Duration::from_secs(3);
 
@@ -143,7 +143,7 @@ impl Reconciler {
             tokio::select! {
                 () = stop.cancelled() => return,
                 () = tokio::time::sleep_until(next.into()) => {}
-                Ok(()) = changes.changed() => tokio::time::sleep(BREATH).await,
+                Ok(()) = changes.changed() => tokio::time::sleep(MIN_POLL_INTERVAL).await,
                 Ok(()) = config.changed() => self.configure(),
                 Some(request) = requests.recv() => self.look_now(request).await,
             }
@@ -198,7 +198,7 @@ impl Reconciler {
     fn look_sooner_at_those_that_run(&mut self) {
         let pauses = self.queues.iter().filter_map(Watched::longest_pause);
         if let Some(pause) = pauses.min() {
-            self.full_look_at = self.full_look_at.min(self.looked_at + pause.max(BREATH));
+            self.full_look_at = self.full_look_at.min(self.looked_at + pause.max(MIN_POLL_INTERVAL));
         }
     }
 

@@ -4,7 +4,7 @@
 
 use super::findings::{bracketed, in_schema, quoted};
 use crate::activator::config::QueueAddress;
-use crate::activator::show::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::Found;
 use crate::client::{DatabaseState, QueueState, Right};
 
 /// One warning for each right that is missing.

@@ -6,7 +6,7 @@
 use super::watched::Watched;
 use super::{Parts, SWEEP};
 use crate::activator::config::Kind;
-use crate::activator::show::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::tasks::beat;
 use crate::client::{self, Broker};
 use std::time::{Duration, Instant};

@@ -8,7 +8,7 @@
 
 use super::missing_handler::{Look, MissingHandler, NextStep};
 use crate::activator::launch::{LaunchId, Outcome, Target};
-use crate::activator::show::status::Handlers;
+use crate::activator::monitoring::status::Handlers;
 use crate::activator::supervisor::testing::{config, counting_ids, notice};
 use crate::activator::supervisor::{Action, Event, Supervisor};
 use crate::client::MonitorState;

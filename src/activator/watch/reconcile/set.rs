@@ -4,7 +4,7 @@ use super::Parts;
 use crate::activator::config::Config;
 use crate::activator::connections::Link;
 use crate::activator::inbox::EventSender;
-use crate::activator::show::status::{Board, Looks};
+use crate::activator::monitoring::status::{Board, Looks};
 use crate::activator::watch::reenabling::Reenabling;
 use std::collections::HashMap;
 use std::sync::Arc;

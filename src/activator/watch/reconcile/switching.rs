@@ -11,7 +11,7 @@ use super::rights;
 use super::watched::Watched;
 use crate::activator::config::Reenable;
 use crate::activator::launch::Target;
-use crate::activator::show::status::warnings::Found;
+use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::text::errors;
 use crate::activator::text::moments::rfc3339;
 use crate::activator::watch::reenabling::Decision;

@@ -22,7 +22,7 @@ pub(super) async fn batch(driver: &mut Driver, text: &str, arrival: &Arrival) ->
         Ok(stream) => stream,
         Err(error) => return refused(error),
     };
-    let mut answer = Answer::default();
+    let mut answer = ResponseBuilder::default();
     loop {
         match stream.try_next().await {
             Ok(Some(QueryItem::Metadata(metadata))) => {
@@ -46,7 +46,7 @@ where
         Ok(stream) => stream,
         Err(error) => return refused(error),
     };
-    let mut answer = Answer::default();
+    let mut answer = ResponseBuilder::default();
     loop {
         match stream.try_next().await {
             Ok(Some(CommandItem::Metadata(metadata))) => answer.open_set(&metadata),
@@ -62,7 +62,7 @@ where
 /// Awaits a request that answers nothing but success or an error.
 pub(super) async fn acknowledged(request: impl Future<Output = tiberius::Result<()>>) -> Result<Response> {
     match request.await {
-        Ok(()) => Ok(Answer::default().into_response(None)),
+        Ok(()) => Ok(ResponseBuilder::default().into_response(None)),
         Err(error) => refused(error),
     }
 }
@@ -83,16 +83,16 @@ fn call<'a>(statement: &'a Statement<'_>) -> Command<'a> {
 /// A request that failed before any result: the server's own refusal was read to its end, everything else was
 /// not.
 fn refused(error: tiberius::error::Error) -> Result<Response> {
-    Answer::default().end_with(error)
+    ResponseBuilder::default().end_with(error)
 }
 
 #[derive(Default)]
-struct Answer {
+struct ResponseBuilder {
     sets: Vec<ResultSet>,
     row_counts: Vec<u64>,
 }
 
-impl Answer {
+impl ResponseBuilder {
     fn open_set(&mut self, metadata: &ResultMetadata) {
         let names = metadata.columns().iter().map(|column| column.name().to_owned()).collect();
         self.sets.push(ResultSet::new(names));

@@ -30,7 +30,7 @@ pub(super) async fn connect(options: &BrokerOptions) -> Result<Connected> {
 }
 
 async fn follow_redirection(options: &BrokerOptions) -> Result<Connected> {
-    let mut place = Place::of(options);
+    let mut place = ListenAddress::of(options);
     for _ in 0..=MOST_REDIRECTS {
         match log_in(options, &place).await? {
             Outcome::Done(connected) => return Ok(*connected),
@@ -46,7 +46,7 @@ async fn follow_redirection(options: &BrokerOptions) -> Result<Connected> {
 type Connected = (Driver, Option<Direct>);
 
 /// Where a server listens.
-struct Place {
+struct ListenAddress {
     host: String,
     port: u16,
     /// Set when the port is to be asked for.
@@ -55,7 +55,7 @@ struct Place {
     name: String,
 }
 
-impl Place {
+impl ListenAddress {
     fn of(options: &BrokerOptions) -> Self {
         let host = options.host.clone();
         Self { name: host.clone(), host, port: options.port, instance: options.instance.clone() }
@@ -70,10 +70,10 @@ impl Place {
 
 enum Outcome {
     Done(Box<Connected>),
-    Redirected(Place),
+    Redirected(ListenAddress),
 }
 
-async fn log_in(options: &BrokerOptions, place: &Place) -> Result<Outcome> {
+async fn log_in(options: &BrokerOptions, place: &ListenAddress) -> Result<Outcome> {
     let method = method(options).await?;
     let (opened, port) = match &place.instance {
         None => (socket::open(options, &place.host, place.port).await?, place.port),
@@ -91,7 +91,7 @@ async fn log_in(options: &BrokerOptions, place: &Place) -> Result<Outcome> {
         Ok(connected) => Ok(Outcome::Done(Box::new(connected))),
         Err(DriverError::Routing { host, port }) => {
             tracing::debug!(host, port, "the server sent us on");
-            Ok(Outcome::Redirected(Place::redirected(host, port)))
+            Ok(Outcome::Redirected(ListenAddress::redirected(host, port)))
         }
         Err(error) if options.login.is_integrated() => {
             Err(kerberos::refused_by_server(driver_errors::translate_connect(error)))

@@ -22,9 +22,9 @@ const OVERHEARD: usize = 32;
 /// for something, and what it says until it has read them all is dropped. After that nothing stands between
 /// the two.
 #[derive(Clone)]
-pub(super) struct Stream(Arc<Mutex<Shared>>);
+pub(super) struct Stream(Arc<Mutex<StreamState>>);
 
-struct Shared {
+struct StreamState {
     carrier: Carrier,
     /// Packets that the driver has yet to read.
     answers: VecDeque<Bytes>,
@@ -58,7 +58,8 @@ impl Carrier {
 
 impl Stream {
     pub(super) fn new(carrier: Carrier) -> Self {
-        let shared = Shared { carrier, answers: VecDeque::new(), overheard: Vec::new(), allowance: None };
+        let shared =
+            StreamState { carrier, answers: VecDeque::new(), overheard: Vec::new(), allowance: None };
         Self(Arc::new(Mutex::new(shared)))
     }
 
@@ -83,7 +84,7 @@ impl Stream {
         matches!(self.shared().carrier, Carrier::Tls(_))
     }
 
-    fn shared(&self) -> MutexGuard<'_, Shared> {
+    fn shared(&self) -> MutexGuard<'_, StreamState> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

@@ -13,7 +13,7 @@ use super::{RequestCounter, Session};
 /// else with success. Commits are answered by closing when the last batch held LOSE.
 pub(super) struct ScriptedServer {
     pub(super) port: u16,
-    shared: Arc<Shared>,
+    shared: Arc<ServerState>,
 }
 
 /// What a login is answered with.
@@ -27,7 +27,7 @@ pub(super) enum LoginReply {
     Routed(u16),
 }
 
-struct Shared {
+struct ServerState {
     reply: LoginReply,
     logins: Mutex<Vec<Vec<u8>>>,
     next_answer: Mutex<Option<Vec<u8>>>,
@@ -42,7 +42,7 @@ impl ScriptedServer {
     pub(super) async fn answering(reply: LoginReply) -> Self {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
-        let shared = Arc::new(Shared {
+        let shared = Arc::new(ServerState {
             reply,
             logins: Mutex::default(),
             next_answer: Mutex::default(),
@@ -86,7 +86,7 @@ impl ScriptedServer {
     }
 }
 
-async fn serve(mut socket: TcpStream, shared: Arc<Shared>) {
+async fn serve(mut socket: TcpStream, shared: Arc<ServerState>) {
     let mut lose_commit = false;
     while let Some(request) = read_packets(&mut socket).await {
         let kind = request[0][0];

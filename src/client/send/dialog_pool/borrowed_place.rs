@@ -9,7 +9,7 @@ use std::time::Instant;
 
 use super::destination::Destination;
 use super::places::Leased;
-use super::{DialogPool, Shared};
+use super::{DialogPool, PoolState};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::DialogSpec;
 use crate::client::values::{ConversationHandle, OutgoingMessage};
@@ -17,7 +17,7 @@ use crate::client::values::{ConversationHandle, OutgoingMessage};
 /// A place on loan. Dropped before the end of that transaction is known, its dialog is verified before it is
 /// used again.
 pub(crate) struct BorrowedPlace {
-    shared: Arc<Shared>,
+    shared: Arc<PoolState>,
     leased: Leased,
     spec: DialogSpec,
     /// Messages and bytes sent in a transaction whose end is not known yet.

@@ -10,7 +10,7 @@ use super::known_dialogs::{SetAside, Standing};
 use super::place_dialog::PlaceInUse;
 use super::slot::Slot;
 use super::undelivered::Undelivered;
-use super::{PENDING_CHECKS, Shared, places};
+use super::{PENDING_CHECKS, PoolState, places};
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::error::{ErrorKind, Result};
@@ -69,7 +69,7 @@ impl Progress {
     }
 }
 
-impl Shared {
+impl PoolState {
     /// Closes the selected dialogs, and returns an error if some of their messages are not delivered.
     pub(super) async fn close(&self, selection: Selection<'_>) -> Result<()> {
         if !matches!(selection, Selection::Idle(_)) {

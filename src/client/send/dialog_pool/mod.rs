@@ -73,10 +73,10 @@ const PENDING_CHECKS: Backoff = Backoff::new(Duration::from_millis(10), Duration
 /// A pool does not read replies; see [`Sender`](crate::client::Sender#replies-and-errors).
 #[derive(Clone)]
 pub struct DialogPool {
-    shared: Arc<Shared>,
+    shared: Arc<PoolState>,
 }
 
-struct Shared {
+struct PoolState {
     sessions: SessionPool,
     options: PoolOptions,
     end_of_stream: Option<OutgoingMessage>,
@@ -105,7 +105,7 @@ impl DialogPool {
 
     fn with_checked(sessions: SessionPool, options: PoolOptions) -> Self {
         let empty = |message_type: MessageTypeName| OutgoingMessage::new(message_type, Vec::new());
-        let shared = Shared {
+        let shared = PoolState {
             sessions,
             end_of_stream: options.end_of_stream.clone().map(empty),
             ownership: Ownership::new(),
@@ -297,7 +297,7 @@ impl fmt::Debug for DialogPool {
     }
 }
 
-impl Shared {
+impl PoolState {
     /// Waits until so many messages may be sent.
     async fn keep_pace(&self, messages: usize) {
         let Some(bucket) = &self.bucket else { return };

@@ -10,7 +10,7 @@ use super::cause::Cause;
 use super::known_dialogs::Standing;
 use super::places::{Leased, PlaceOfDialog};
 use super::replace::{EndedDialog, Replaced};
-use super::{DialogPool, Shared};
+use super::{DialogPool, PoolState};
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::error::Result;
@@ -143,7 +143,7 @@ enum Repaired {
     Ended(EndedDialog, DialogSpec),
 }
 
-impl Shared {
+impl PoolState {
     /// `alone`: the dialog lies in no place of this process.
     async fn end_received(
         &self,

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use super::destination::Route;
 use super::known_dialogs::Standing;
 use super::slot::Slot;
-use super::{Shared, held};
+use super::{PoolState, held};
 use crate::client::connect::Session;
 use crate::client::error::{ErrorKind, Result};
 use crate::client::statements::{self, DialogSpec, Relation, pool_owners};
@@ -75,7 +75,7 @@ struct Abandoned {
     is_finished: bool,
 }
 
-impl Shared {
+impl PoolState {
     /// How this pool begins the dialogs of a route. The first call for a route takes over abandoned dialogs.
     ///
     /// # Errors

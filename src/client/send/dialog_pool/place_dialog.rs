@@ -5,7 +5,7 @@
 
 use std::time::Instant;
 
-use super::Shared;
+use super::PoolState;
 use super::known_dialogs::Standing;
 use super::replace::{EndedDialog, Replaced};
 use super::send::{MOST_ATTEMPTS, pause};
@@ -19,7 +19,7 @@ use crate::client::values::{ConversationHandle, ConversationState};
 
 /// A place in somebody's hands, with the connection on which its dialog is used.
 pub(super) struct PlaceInUse<'a> {
-    pub(super) shared: &'a Shared,
+    pub(super) shared: &'a PoolState,
     pub(super) session: &'a mut Session,
     /// Whether each step is a transaction of its own, or joins the one that claimed the place.
     pub(super) scope: Scope,
@@ -190,7 +190,7 @@ impl PlaceInUse<'_> {
     }
 }
 
-impl Shared {
+impl PoolState {
     /// A dialog takes a place.
     pub(super) fn seat(&self, slot: &mut Slot, dialog: ConversationHandle) {
         slot.begun(dialog, Instant::now());
@@ -223,12 +223,12 @@ impl Shared {
 
 /// Counts a begin whose outcome was never learned, also when its future is dropped.
 pub(super) struct UnknownBegin<'a> {
-    shared: &'a Shared,
+    shared: &'a PoolState,
     is_known: bool,
 }
 
 impl<'a> UnknownBegin<'a> {
-    pub(super) fn new(shared: &'a Shared) -> Self {
+    pub(super) fn new(shared: &'a PoolState) -> Self {
         Self { shared, is_known: false }
     }
 

@@ -20,10 +20,10 @@ use crate::client::values::ConversationHandle;
 #[derive(Debug)]
 pub(super) struct Leased {
     slot: OwnedMutexGuard<Slot>,
-    place: Place,
+    place: LeasedSlot,
 }
 
-pub(super) type Place = Arc<Lease<Slot>>;
+pub(super) type LeasedSlot = Arc<Lease<Slot>>;
 
 /// Where a dialog is used, as seen by one who must not wait.
 #[derive(Debug)]
@@ -41,14 +41,14 @@ pub(super) enum PlaceOfDialog {
 pub(super) struct Places {
     width: usize,
     routes: Mutex<HashMap<Route, Arc<RoutePlaces>>>,
-    by_dialog: Mutex<HashMap<ConversationHandle, (Place, DialogSpec)>>,
+    by_dialog: Mutex<HashMap<ConversationHandle, (LeasedSlot, DialogSpec)>>,
     /// Dialogs for whose places a reader stands in line, or has them kept.
     reserved: Mutex<HashMap<ConversationHandle, Option<Leased>>>,
 }
 
 #[derive(Debug)]
 struct RoutePlaces {
-    slots: Vec<Place>,
+    slots: Vec<LeasedSlot>,
     turn: AtomicUsize,
 }
 
@@ -73,7 +73,7 @@ impl Places {
     }
 
     /// The places of one route, or of all.
-    pub(super) fn all(&self, only: Option<&Route>) -> Vec<(Route, Place)> {
+    pub(super) fn all(&self, only: Option<&Route>) -> Vec<(Route, LeasedSlot)> {
         let routes = held(&self.routes);
         let wanted = routes.iter().filter(|(route, _)| only.is_none_or(|only| only == *route));
         wanted
@@ -172,12 +172,12 @@ impl DerefMut for Leased {
 }
 
 /// Waits for a place.
-pub(super) async fn lease(place: &Place) -> Leased {
+pub(super) async fn lease(place: &LeasedSlot) -> Leased {
     Leased { slot: Arc::clone(place).lock_owned().await, place: Arc::clone(place) }
 }
 
 /// Takes a place if it is free.
-pub(super) fn try_lease(place: &Place) -> Option<Leased> {
+pub(super) fn try_lease(place: &LeasedSlot) -> Option<Leased> {
     let slot = Arc::clone(place).try_lock_owned().ok()?;
     Some(Leased { slot, place: Arc::clone(place) })
 }

@@ -8,7 +8,7 @@
 
 use std::time::Instant;
 
-use super::Shared;
+use super::PoolState;
 use super::cause::{self, Cause, DialogState};
 use super::known_dialogs::Standing;
 use crate::client::connect::Session;
@@ -68,7 +68,7 @@ enum EndAttempt {
     Unkept,
 }
 
-impl Shared {
+impl PoolState {
     /// Replaces a dialog that refused a message. With [`Scope::Own`] in a transaction of its own.
     pub(super) async fn replace(
         &self,

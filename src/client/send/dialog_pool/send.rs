@@ -6,7 +6,7 @@
 
 use std::time::Instant;
 
-use super::Shared;
+use super::PoolState;
 use super::destination::Destination;
 use super::place_dialog::{PlaceInUse, UnknownBegin};
 use super::places::Leased;
@@ -29,7 +29,7 @@ pub(super) struct Sent {
     pub(super) lost: bool,
 }
 
-impl Shared {
+impl PoolState {
     /// Sends messages on a dialog of this process.
     pub(super) async fn send_in_process(
         &self,

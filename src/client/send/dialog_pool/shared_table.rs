@@ -11,7 +11,7 @@ use super::destination::{Destination, Route};
 use super::place_dialog::PlaceInUse;
 use super::send::{MOST_ATTEMPTS, Sent, pause};
 use super::slot::{Slot, place_of_key};
-use super::{Shared, held};
+use super::{PoolState, held};
 use crate::client::connect::Session;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
@@ -27,7 +27,7 @@ pub(super) struct ClaimedPlace {
 /// The place is claimed by somebody else.
 pub(super) struct HeldByAnother;
 
-impl Shared {
+impl PoolState {
     /// Sends messages on a dialog of the table.
     pub(super) async fn send_shared(
         &self,

@@ -1,7 +1,7 @@
 //! Errors for the sender of a refused message, which arrive a moment after the SEND (M048).
 //!
 //! Until then the sender's endpoint converses, and what it sends is accepted and held. The moment is over
-//! when the request that sent has ended or waits, at the latest after [`MOMENT`]. This file must not know why
+//! when the request that sent has ended or waits, at the latest after [`ERROR_DELAY`]. This file must not know why
 //! a message was refused.
 
 use std::time::Duration;
@@ -17,7 +17,7 @@ use crate::engine::state::ids::SessionId;
 use crate::value::Timestamp;
 
 /// How long an Error is on its way to a request that goes on.
-const MOMENT: Duration = Duration::from_millis(20);
+const ERROR_DELAY: Duration = Duration::from_millis(20);
 
 /// An Error on its way.
 #[derive(Debug)]
@@ -42,7 +42,7 @@ impl Tx<'_> {
         if session == SessionId::SYSTEM {
             self.fail(sender.handle, &fault);
         } else {
-            let due = self.now().plus(MOMENT);
+            let due = self.now().plus(ERROR_DELAY);
             let late = LateError { session, due, handle: sender.handle, fault };
             self.core.broker.late_errors.push(late);
         }

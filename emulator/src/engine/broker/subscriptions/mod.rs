@@ -28,7 +28,7 @@ use crate::engine::state::ids::{DatabaseId, TableKey};
 use crate::error::SqlError;
 use crate::request::NotificationRequest;
 use crate::value::{Timestamp, Value};
-use target::{Place, Target};
+use target::{ServiceLocation, Target};
 
 /// How long a query is watched when the client leaves that to the server, in seconds: SqlDependency asks for
 /// as much itself (assumed).
@@ -178,13 +178,13 @@ impl Tx<'_> {
         Err(errors::subscription_denied(user, &state.def.name))
     }
 
-    fn instance_at(&self, place: &Place) -> Result<Option<Arc<str>>, SqlError> {
+    fn instance_at(&self, place: &ServiceLocation) -> Result<Option<Arc<str>>, SqlError> {
         Ok(match place {
-            Place::Routed => None,
-            Place::Broker(text) => {
+            ServiceLocation::Routed => None,
+            ServiceLocation::Broker(text) => {
                 Some(Uuid::try_parse(text).map_or_else(|_| text.as_str().into(), instance_text))
             }
-            Place::Database(name) => {
+            ServiceLocation::Database(name) => {
                 let database = self.state().database_by_name(name);
                 let database = database.ok_or_else(|| errors::unknown_database(name))?;
                 Some(instance_text(database.def.broker_guid))

@@ -11,12 +11,12 @@ pub(super) struct Target {
     /// Its name.
     pub(super) service: String,
     /// Where it is.
-    pub(super) place: Place,
+    pub(super) place: ServiceLocation,
 }
 
 /// Where the service is.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(super) enum Place {
+pub(super) enum ServiceLocation {
     /// Wherever a route leads.
     Routed,
     /// In a database of this instance.
@@ -54,9 +54,9 @@ impl Target {
         }
         let place = match (database, broker) {
             (Some(_), Some(_)) => return Err(errors::two_places()),
-            (Some(database), None) => Place::Database(database),
-            (None, Some(broker)) => Place::Broker(broker),
-            (None, None) => Place::Routed,
+            (Some(database), None) => ServiceLocation::Database(database),
+            (None, Some(broker)) => ServiceLocation::Broker(broker),
+            (None, None) => ServiceLocation::Routed,
         };
         Ok(Target { service: service.ok_or_else(errors::service_missing)?, place })
     }
@@ -88,15 +88,15 @@ fn value(text: &str) -> Result<(String, &str), SqlError> {
 
 #[cfg(test)]
 mod tests {
-    use super::{Place, Target};
+    use super::{ServiceLocation, Target};
 
     #[test]
     fn the_forms_that_clients_write_are_read() {
         let target = Target::read("service=changes;local database=shop").unwrap();
-        assert_eq!((&*target.service, target.place), ("changes", Place::Database("shop".into())));
+        assert_eq!((&*target.service, target.place), ("changes", ServiceLocation::Database("shop".into())));
         let target = Target::read("Service = \"a;\"\"b\" ; Broker Instance=12 ;").unwrap();
-        assert_eq!((&*target.service, target.place), ("a;\"b", Place::Broker("12".into())));
-        assert_eq!(Target::read("SERVICE='x'").unwrap().place, Place::Routed);
+        assert_eq!((&*target.service, target.place), ("a;\"b", ServiceLocation::Broker("12".into())));
+        assert_eq!(Target::read("SERVICE='x'").unwrap().place, ServiceLocation::Routed);
     }
 
     #[test]

@@ -2,7 +2,7 @@
 //!
 //! This file must not know the catalog.
 
-use super::{Change, Elements, Place, Verb};
+use super::{Change, Container, Elements, Verb};
 use crate::engine::EventValue;
 use crate::interpreter::names::spelled;
 use crate::interpreter::statements::concerns_server;
@@ -15,16 +15,16 @@ use crate::tsql::ast::security::{
 use crate::tsql::ast::{self, Ident};
 
 pub(super) fn in_schema(verb: Verb, kind: &'static str, name: &ast::ObjectName) -> Change {
-    Change { verb, kind: kind.into(), name: name.clone(), place: Place::Schema, more: Vec::new() }
+    Change { verb, kind: kind.into(), name: name.clone(), place: Container::Schema, more: Vec::new() }
 }
 
-fn named(verb: Verb, kind: &'static str, name: &Ident, place: Place) -> Change {
+fn named(verb: Verb, kind: &'static str, name: &Ident, place: Container) -> Change {
     Change { verb, kind: kind.into(), name: ast::ObjectName::single(name.clone()), place, more: Vec::new() }
 }
 
 pub(super) fn broker(statement: &BrokerDdl) -> Vec<Change> {
     use Verb::{Alter, Create};
-    let plain = |verb, kind, name| vec![named(verb, kind, name, Place::Database)];
+    let plain = |verb, kind, name| vec![named(verb, kind, name, Container::Database)];
     match statement {
         BrokerDdl::CreateMessageType { name, .. } => plain(Create, "MESSAGE TYPE", name),
         BrokerDdl::AlterMessageType { name, .. } => plain(Alter, "MESSAGE TYPE", name),
@@ -40,9 +40,10 @@ pub(super) fn broker(statement: &BrokerDdl) -> Vec<Change> {
         BrokerDdl::CreateBrokerPriority { name, .. } => plain(Create, "BROKER PRIORITY", name),
         BrokerDdl::AlterBrokerPriority { name, .. } => plain(Alter, "BROKER PRIORITY", name),
         BrokerDdl::CreateEventNotification { name, .. } => plain(Create, "EVENT NOTIFICATION", name),
-        BrokerDdl::DropEventNotification { names, .. } => {
-            names.iter().map(|name| named(Verb::Drop, "EVENT NOTIFICATION", name, Place::Database)).collect()
-        }
+        BrokerDdl::DropEventNotification { names, .. } => names
+            .iter()
+            .map(|name| named(Verb::Drop, "EVENT NOTIFICATION", name, Container::Database))
+            .collect(),
         BrokerDdl::Drop { kind: BrokerObjectKind::Queue, name } => vec![in_schema(Verb::Drop, "QUEUE", name)],
         BrokerDdl::Drop { kind, name } => plain(Verb::Drop, title(*kind), name.name()),
         // Refused.
@@ -93,10 +94,12 @@ pub(super) fn ddl(statement: &DdlStatement) -> Vec<Change> {
             let name = it.name.as_ref().or(it.owner.as_ref());
             name.map(|name| schema(Verb::Create, name)).into_iter().collect()
         }
-        DdlStatement::CreateDatabase(it) => vec![named(Verb::Create, "DATABASE", &it.name, Place::Itself)],
+        DdlStatement::CreateDatabase(it) => {
+            vec![named(Verb::Create, "DATABASE", &it.name, Container::Itself)]
+        }
         DdlStatement::AlterDatabase(it) => {
             let name = it.name.as_ref();
-            name.map(|name| named(Verb::Alter, "DATABASE", name, Place::Itself)).into_iter().collect()
+            name.map(|name| named(Verb::Alter, "DATABASE", name, Container::Itself)).into_iter().collect()
         }
         DdlStatement::Drop(it) => {
             let verb = if it.if_exists { Verb::DropIfExists } else { Verb::Drop };
@@ -123,7 +126,7 @@ fn on_table(table: &ast::ObjectName) -> Elements {
 }
 
 fn schema(verb: Verb, name: &Ident) -> Change {
-    named(verb, "SCHEMA", name, Place::Database)
+    named(verb, "SCHEMA", name, Container::Database)
 }
 
 /// The index's own name, found by its table.
@@ -136,38 +139,42 @@ fn index(verb: Verb, name: &Ident, table: &ast::ObjectName) -> Change {
 
 fn dropped(verb: Verb, kind: DropKind, name: &ast::ObjectName) -> Change {
     let (kind, place) = match kind {
-        DropKind::Table => ("TABLE", Place::Schema),
-        DropKind::View => ("VIEW", Place::Schema),
-        DropKind::Procedure => ("PROCEDURE", Place::Schema),
-        DropKind::Function => ("FUNCTION", Place::Schema),
-        DropKind::Trigger => ("TRIGGER", Place::Schema),
-        DropKind::Type => ("TYPE", Place::Schema),
-        DropKind::SchemaCollection => ("XML SCHEMA COLLECTION", Place::Schema),
-        DropKind::Synonym => ("SYNONYM", Place::Schema),
-        DropKind::Sequence => ("SEQUENCE", Place::Schema),
-        DropKind::Schema => ("SCHEMA", Place::Database),
-        DropKind::User => ("SQL USER", Place::Database),
-        DropKind::Role => ("ROLE", Place::Database),
-        DropKind::Login => ("LOGIN", Place::Server),
-        DropKind::Database => ("DATABASE", Place::Itself),
+        DropKind::Table => ("TABLE", Container::Schema),
+        DropKind::View => ("VIEW", Container::Schema),
+        DropKind::Procedure => ("PROCEDURE", Container::Schema),
+        DropKind::Function => ("FUNCTION", Container::Schema),
+        DropKind::Trigger => ("TRIGGER", Container::Schema),
+        DropKind::Type => ("TYPE", Container::Schema),
+        DropKind::SchemaCollection => ("XML SCHEMA COLLECTION", Container::Schema),
+        DropKind::Synonym => ("SYNONYM", Container::Schema),
+        DropKind::Sequence => ("SEQUENCE", Container::Schema),
+        DropKind::Schema => ("SCHEMA", Container::Database),
+        DropKind::User => ("SQL USER", Container::Database),
+        DropKind::Role => ("ROLE", Container::Database),
+        DropKind::Login => ("LOGIN", Container::Server),
+        DropKind::Database => ("DATABASE", Container::Itself),
     };
     Change { place, ..in_schema(verb, kind, name) }
 }
 
 pub(super) fn security(statement: &SecurityStatement) -> Vec<Change> {
     match statement {
-        SecurityStatement::CreateLogin(it) => vec![named(Verb::Create, "LOGIN", &it.name, Place::Server)],
-        SecurityStatement::AlterLogin(it) => vec![named(Verb::Alter, "LOGIN", &it.name, Place::Server)],
-        SecurityStatement::CreateUser(it) => vec![named(Verb::Create, "SQL USER", &it.name, Place::Database)],
-        SecurityStatement::AlterUser(it) => vec![named(Verb::Alter, "SQL USER", &it.name, Place::Database)],
+        SecurityStatement::CreateLogin(it) => vec![named(Verb::Create, "LOGIN", &it.name, Container::Server)],
+        SecurityStatement::AlterLogin(it) => vec![named(Verb::Alter, "LOGIN", &it.name, Container::Server)],
+        SecurityStatement::CreateUser(it) => {
+            vec![named(Verb::Create, "SQL USER", &it.name, Container::Database)]
+        }
+        SecurityStatement::AlterUser(it) => {
+            vec![named(Verb::Alter, "SQL USER", &it.name, Container::Database)]
+        }
         SecurityStatement::CreateRole { name, .. } => {
-            vec![named(Verb::Create, "ROLE", name, Place::Database)]
+            vec![named(Verb::Create, "ROLE", name, Container::Database)]
         }
         SecurityStatement::AlterRole { name, action } => vec![altered_role(name, action)],
         SecurityStatement::AlterServerRole { name, action } => vec![altered_server_role(name, action)],
         SecurityStatement::Permission(it) => vec![permission(it)],
         SecurityStatement::AlterAuthorization { class, securable, .. } => {
-            let place = if class.is_none() { Place::Schema } else { Place::Database };
+            let place = if class.is_none() { Container::Schema } else { Container::Database };
             let kind = class.clone().unwrap_or_else(|| "OBJECT".to_owned()).into();
             let verb = Verb::Named("ALTER_AUTHORIZATION_DATABASE");
             vec![Change { verb, kind, name: securable.clone(), place, more: Vec::new() }]
@@ -178,10 +185,10 @@ pub(super) fn security(statement: &SecurityStatement) -> Vec<Change> {
             MasterKeyStatement::Regenerate { .. } | MasterKeyStatement::Protect { .. },
         ) => vec![master_key(Verb::Alter)],
         SecurityStatement::SymmetricKey(SymmetricKeyStatement::Create { name, .. }) => {
-            vec![named(Verb::Create, "SYMMETRIC KEY", name, Place::Database)]
+            vec![named(Verb::Create, "SYMMETRIC KEY", name, Container::Database)]
         }
         SecurityStatement::SymmetricKey(SymmetricKeyStatement::Drop(name)) => {
-            vec![named(Verb::Drop, "SYMMETRIC KEY", name, Place::Database)]
+            vec![named(Verb::Drop, "SYMMETRIC KEY", name, Container::Database)]
         }
         SecurityStatement::Certificate(it) => certificate(it).into_iter().collect(),
         SecurityStatement::Endpoint(it) => {
@@ -190,7 +197,7 @@ pub(super) fn security(statement: &SecurityStatement) -> Vec<Change> {
                 EndpointStatement::Alter { name, .. } => (Verb::Alter, name),
                 EndpointStatement::Drop(name) => (Verb::Drop, name),
             };
-            vec![named(verb, "ENDPOINT", name, Place::Server)]
+            vec![named(verb, "ENDPOINT", name, Container::Server)]
         }
         // About the session only, or refused.
         _ => Vec::new(),
@@ -206,39 +213,45 @@ fn certificate(statement: &CertificateStatement) -> Option<Change> {
         CertificateStatement::Drop(name) => (Verb::Drop, name),
         CertificateStatement::Backup { .. } => return None,
     };
-    Some(named(verb, "CERTIFICATE", name, Place::Database))
+    Some(named(verb, "CERTIFICATE", name, Container::Database))
 }
 
 /// The one key of a database, which has no name.
 fn master_key(verb: Verb) -> Change {
-    named(verb, "MASTER KEY", &Ident::new(""), Place::Database)
+    named(verb, "MASTER KEY", &Ident::new(""), Container::Database)
 }
 
 fn altered_role(role: &Ident, action: &RoleAction) -> Change {
     match action {
         RoleAction::AddMember(member) => {
-            member_of(role, "ADD_ROLE_MEMBER", "SQL USER", member, Place::Database)
+            member_of(role, "ADD_ROLE_MEMBER", "SQL USER", member, Container::Database)
         }
         RoleAction::DropMember(member) => {
-            member_of(role, "DROP_ROLE_MEMBER", "SQL USER", member, Place::Database)
+            member_of(role, "DROP_ROLE_MEMBER", "SQL USER", member, Container::Database)
         }
-        RoleAction::Rename(_) => named(Verb::Alter, "ROLE", role, Place::Database),
+        RoleAction::Rename(_) => named(Verb::Alter, "ROLE", role, Container::Database),
     }
 }
 
 fn altered_server_role(role: &Ident, action: &RoleAction) -> Change {
     match action {
         RoleAction::AddMember(member) => {
-            member_of(role, "ADD_SERVER_ROLE_MEMBER", "LOGIN", member, Place::Server)
+            member_of(role, "ADD_SERVER_ROLE_MEMBER", "LOGIN", member, Container::Server)
         }
         RoleAction::DropMember(member) => {
-            member_of(role, "DROP_SERVER_ROLE_MEMBER", "LOGIN", member, Place::Server)
+            member_of(role, "DROP_SERVER_ROLE_MEMBER", "LOGIN", member, Container::Server)
         }
-        RoleAction::Rename(_) => named(Verb::Alter, "SERVER ROLE", role, Place::Server),
+        RoleAction::Rename(_) => named(Verb::Alter, "SERVER ROLE", role, Container::Server),
     }
 }
 
-fn member_of(role: &Ident, event: &'static str, kind: &'static str, member: &Ident, place: Place) -> Change {
+fn member_of(
+    role: &Ident,
+    event: &'static str,
+    kind: &'static str,
+    member: &Ident,
+    place: Container,
+) -> Change {
     let more = vec![("RoleName", EventValue::Text(spelled(role)))];
     Change { more, ..named(Verb::Named(event), kind, member, place) }
 }
@@ -267,9 +280,9 @@ fn permission(statement: &PermissionStatement) -> Change {
         ("CascadeOption", flag(statement.cascade)),
     ];
     let place = match class {
-        _ if of_server => Place::Server,
-        Some("OBJECT") => Place::Schema,
-        _ => Place::Database,
+        _ if of_server => Container::Server,
+        Some("OBJECT") => Container::Schema,
+        _ => Container::Database,
     };
     let kind = class.unwrap_or(if of_server { "SERVER" } else { "DATABASE" }).to_owned();
     let securable = statement.securable.as_ref().map(|securable| securable.name.clone());

@@ -36,7 +36,7 @@ struct Change {
     /// ObjectType; `OBJECT` for whatever is there.
     kind: Cow<'static, str>,
     name: ast::ObjectName,
-    place: Place,
+    place: Container,
     /// Elements behind ObjectType.
     more: Elements,
 }
@@ -59,7 +59,7 @@ type Elements = Vec<(&'static str, EventValue)>;
 
 /// What the thing is part of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Place {
+enum Container {
     /// A schema of a database.
     Schema,
     /// A database, outside any schema.
@@ -148,7 +148,7 @@ impl Change {
         }
         let name = object_name(&self.name)?;
         let database = match (self.place, &name.database) {
-            (Place::Itself, _) | (_, None) => tx.database(),
+            (Container::Itself, _) | (_, None) => tx.database(),
             (_, Some(other)) => match tx.state().database_by_name(other) {
                 Some(other) => other.def.id,
                 None => return Ok(None),
@@ -160,7 +160,7 @@ impl Change {
             return Ok(None);
         }
         let elements = self.elements(&name, database, tx)?;
-        let with_user = matches!(self.place, Place::Schema | Place::Database);
+        let with_user = matches!(self.place, Container::Schema | Container::Database);
         Ok(Some(Event { event, subscribers, elements, with_user }))
     }
 
@@ -183,28 +183,28 @@ impl Change {
         let folded = FoldedName::new(&name.name);
         let database = tx.state().database(tx.database());
         Ok(match self.place {
-            Place::Schema if self.kind == "TYPE" => tx.find_type(tx.database(), name).is_some(),
-            Place::Schema => tx.find_object(name)?.is_some(),
-            Place::Database if self.kind == "SCHEMA" => {
+            Container::Schema if self.kind == "TYPE" => tx.find_type(tx.database(), name).is_some(),
+            Container::Schema => tx.find_object(name)?.is_some(),
+            Container::Database if self.kind == "SCHEMA" => {
                 database.is_some_and(|it| it.schemas.find(&folded).is_some())
             }
-            Place::Database => database.is_some_and(|it| it.users.find(&folded).is_some()),
-            Place::Server => tx.state().logins.find(&folded).is_some(),
-            Place::Itself => tx.state().database_by_name(&name.name).is_some(),
+            Container::Database => database.is_some_and(|it| it.users.find(&folded).is_some()),
+            Container::Server => tx.state().logins.find(&folded).is_some(),
+            Container::Itself => tx.state().database_by_name(&name.name).is_some(),
         })
     }
 
     fn elements(&self, name: &ObjectName, database: DatabaseId, tx: &Tx<'_>) -> Op<Elements> {
-        if self.place == Place::Itself {
+        if self.place == Container::Itself {
             return Ok(vec![("DatabaseName", EventValue::Text(name.name.clone()))]);
         }
         let mut elements = Vec::new();
         let home =
             tx.state().database(database).map(|database| database.def.name.to_string()).unwrap_or_default();
-        if self.place != Place::Server {
+        if self.place != Container::Server {
             elements.push(("DatabaseName", EventValue::Text(home.clone())));
         }
-        if self.place == Place::Schema {
+        if self.place == Container::Schema {
             // A schema that is missing is the statement's to complain about.
             let schema = tx.schema_name_of(name).map(|schema| schema.to_string());
             elements.push(("SchemaName", EventValue::Text(schema.unwrap_or_default())));

@@ -34,7 +34,7 @@ pub(super) const NOTHING: [u8; 13] = [DONE, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
 /// What was read of an answer.
 #[derive(Default)]
-pub(super) struct Answer {
+pub(super) struct DecodedResponse {
     /// The transaction that is open behind it.
     pub(super) transaction: Descriptor,
     sets: Vec<ResultSet>,
@@ -47,9 +47,9 @@ pub(super) struct Answer {
 }
 
 /// Reads the packets of a whole answer to a request in that transaction.
-pub(super) fn read(packets: &[u8], transaction: Descriptor, spent: Vec<Message>) -> Option<Answer> {
+pub(super) fn read(packets: &[u8], transaction: Descriptor, spent: Vec<Message>) -> Option<DecodedResponse> {
     let (payload, mut answer) =
-        (&mut Payload::new(packets), Answer { transaction, spent, ..Answer::default() });
+        (&mut Payload::new(packets), DecodedResponse { transaction, spent, ..DecodedResponse::default() });
     let mut is_concluded = false;
     while let Some(token) = payload.u8() {
         is_concluded = false;
@@ -72,7 +72,7 @@ pub(super) fn telling(transaction: Descriptor) -> Vec<u8> {
     [&[CHANGE, 11, 0, BEGUN, 8][..], &transaction, &[0], &NOTHING].concat()
 }
 
-impl Answer {
+impl DecodedResponse {
     pub(super) fn into_response(self) -> Response {
         Response { results: Results::new(self.sets, Vec::new()), messages: self.messages, error: None }
     }

@@ -111,7 +111,7 @@ pub(in super::super) fn with_token(mut login: Vec<u8>, token: &[u8]) -> Result<V
 
 /// What the server says to a login, as far as the token matters.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(in super::super) struct Answer<'a> {
+pub(in super::super) struct LoginResponse<'a> {
     /// The server's own token, by which it proves who it is.
     pub(in super::super) token: Option<&'a [u8]>,
     /// Whether the login is decided; otherwise the server waits for another token.
@@ -119,11 +119,11 @@ pub(in super::super) struct Answer<'a> {
 }
 
 /// Reads the tokens before the decision. All of them begin with their length.
-pub(in super::super) fn answer(message: &[u8]) -> Answer<'_> {
+pub(in super::super) fn answer(message: &[u8]) -> LoginResponse<'_> {
     const SERVER_TOKEN: u8 = 0xed;
     const ENVIRONMENT_CHANGE: u8 = 0xe3;
     const INFO: u8 = 0xab;
-    let mut answer = Answer::default();
+    let mut answer = LoginResponse::default();
     let mut rest = message;
     while let [kind, low, high, after @ ..] = rest {
         if !matches!(*kind, SERVER_TOKEN | ENVIRONMENT_CHANGE | INFO) {
@@ -185,10 +185,10 @@ mod tests {
         let change = [0xe3, 1, 0, 5];
         let acknowledged = [0xad, 1, 0, 5];
         let alone = answer(&token);
-        assert_eq!(alone, Answer { token: Some(&[8, 9]), is_final: false });
+        assert_eq!(alone, LoginResponse { token: Some(&[8, 9]), is_final: false });
         let message = [&change[..], &token, &acknowledged].concat();
-        assert_eq!(answer(&message), Answer { token: Some(&[8, 9]), is_final: true });
-        assert_eq!(answer(&[0xaa, 1, 0, 5]), Answer { token: None, is_final: true });
-        assert_eq!(answer(&[0xed, 200, 0, 1]), Answer { token: Some(&[1]), is_final: false });
+        assert_eq!(answer(&message), LoginResponse { token: Some(&[8, 9]), is_final: true });
+        assert_eq!(answer(&[0xaa, 1, 0, 5]), LoginResponse { token: None, is_final: true });
+        assert_eq!(answer(&[0xed, 200, 0, 1]), LoginResponse { token: Some(&[1]), is_final: false });
     }
 }

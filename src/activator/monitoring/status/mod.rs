@@ -6,14 +6,14 @@
 
 pub(crate) mod board;
 mod feed_totals;
-mod looks;
 mod progress;
+mod refresh;
 pub mod view;
 pub(crate) mod warnings;
 
 pub(crate) use board::{Board, Handlers, Silence, Work};
-pub(crate) use looks::{LookRequest, Looks};
 pub(crate) use progress::FeedProgress;
+pub(crate) use refresh::{LookRequest, Looks};
 pub use view::{
     AppStatus, ChildStatus, LastExit, ListenerState, ListenerStatus, PairRole, PairStatus, QueueStatus,
     Status, Warning,

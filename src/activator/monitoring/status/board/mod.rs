@@ -17,7 +17,7 @@ use super::view::{AppStatus, ListenerState, PairRole, PairStatus, QueueStatus, S
 use super::warnings::{Changes, Found, Warnings};
 use crate::activator::config::{Config, QueueAddress};
 use crate::activator::launch::{LaunchId, Target};
-use crate::activator::show::readiness::Problem;
+use crate::activator::monitoring::readiness::Problem;
 use crate::activator::supervisor::{Record, Supervisor};
 use crate::activator::text::moments::rfc3339;
 use app::AppBoard;
@@ -28,10 +28,10 @@ use tokio::sync::watch;
 
 /// The board.
 #[derive(Debug, Clone)]
-pub(crate) struct Board(Arc<Shared>);
+pub(crate) struct Board(Arc<BoardState>);
 
 #[derive(Debug)]
-struct Shared {
+struct BoardState {
     started: SystemTime,
     state: Mutex<State>,
     /// Counts what changed about processes and listeners, so that others wake.
@@ -68,7 +68,7 @@ impl Board {
     pub(crate) fn new(config: &Config, servers: &[String], now: SystemTime) -> Self {
         let mut state = State::default();
         state.configure(config, servers, now);
-        Self(Arc::new(Shared { started: now, state: Mutex::new(state), changes: watch::channel(0).0 }))
+        Self(Arc::new(BoardState { started: now, state: Mutex::new(state), changes: watch::channel(0).0 }))
     }
 
     /// Changes with every change about processes, and when a listener works again.
@@ -455,9 +455,9 @@ mod feed_tests;
 mod tests {
     use super::Board;
     use crate::activator::launch::Target;
+    use crate::activator::monitoring::status::warnings::Found;
+    use crate::activator::monitoring::status::{ListenerState, QueueStatus};
     use crate::activator::notification::Notice;
-    use crate::activator::show::status::warnings::Found;
-    use crate::activator::show::status::{ListenerState, QueueStatus};
     use crate::activator::supervisor::testing::{config, notice};
     use std::time::SystemTime;
 

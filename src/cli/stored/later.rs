@@ -4,8 +4,8 @@ use super::Page;
 use super::shown::{ShownRequest, ShownRetry};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
+use crate::cli::inspect;
 use crate::cli::listing::{Listing, to_fetch};
-use crate::cli::looks;
 use crate::cli::server::ServerArguments;
 
 #[derive(Debug, clap::Args)]
@@ -39,7 +39,7 @@ pub(in crate::cli) async fn retries(
     let found = Listing::new(broker.scheduled_retries(queue.as_ref(), *after, to_fetch(*max)).await?, *max);
     let rows: Vec<_> = found.items.iter().map(ShownRetry::of).collect();
     let status =
-        looks::show(*json, &rows, ShownRetry::HEADING, ShownRetry::cells, "no message will be tried again");
+        inspect::show(*json, &rows, ShownRetry::HEADING, ShownRetry::cells, "no message will be tried again");
     found.note_next_page("retries", |retry| retry.id);
     status
 }
@@ -51,8 +51,13 @@ pub(in crate::cli) async fn requests(
     let broker = arguments.server.connect(environment).await?;
     let found = Listing::new(broker.remembered_requests(to_fetch(arguments.max)).await?, arguments.max);
     let rows: Vec<_> = found.items.iter().map(ShownRequest::of).collect();
-    let status =
-        looks::show(arguments.json, &rows, ShownRequest::HEADING, ShownRequest::cells, "no request is open");
+    let status = inspect::show(
+        arguments.json,
+        &rows,
+        ShownRequest::HEADING,
+        ShownRequest::cells,
+        "no request is open",
+    );
     found.note_more("requests", "a larger --max");
     status
 }

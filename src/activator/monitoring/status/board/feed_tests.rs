@@ -2,8 +2,8 @@
 
 use super::Board;
 use crate::activator::launch::{LaunchId, Outcome};
-use crate::activator::show::metrics::{Form, exposition};
-use crate::activator::show::status::{FeedProgress, QueueStatus};
+use crate::activator::monitoring::metrics::{Form, exposition};
+use crate::activator::monitoring::status::{FeedProgress, QueueStatus};
 use crate::activator::supervisor::Record;
 use crate::activator::supervisor::testing::config;
 use std::sync::Arc;

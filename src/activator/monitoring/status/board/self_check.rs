@@ -1,8 +1,8 @@
 //! What the activator has found out about itself: its configuration, its programs and, on a standby, its servers.
 
 use super::Board;
-use crate::activator::show::readiness::{Facts, Problem};
-use crate::activator::show::status::warnings::Found;
+use crate::activator::monitoring::readiness::{Facts, Problem};
+use crate::activator::monitoring::status::warnings::Found;
 use std::time::SystemTime;
 
 impl Board {

@@ -12,7 +12,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::messages::{BodyArguments, EncodingArgument};
 use crate::cli::server::ServerArguments;
-use crate::cli::{looks, terminal};
+use crate::cli::{inspect, terminal};
 use crate::client::{Broker, DeadLetter, DeadLetterCause, DeadLetters, Error, QueueName};
 
 #[derive(Debug, clap::Subcommand)]
@@ -145,7 +145,7 @@ async fn list(arguments: &ListArguments, environment: &Environment) -> Result<Ex
     let found = filtered(&letters, queue.as_ref(), arguments.cause, *after, to_fetch(*max)).await?;
     let found = Listing::new(found, *max);
     let rows: Vec<_> = found.items.iter().map(|letter| ShownLetter::of(letter, Decoding::Detect)).collect();
-    let status = looks::show(*json, &rows, ShownLetter::HEADING, ShownLetter::cells, "no dead letter");
+    let status = inspect::show(*json, &rows, ShownLetter::HEADING, ShownLetter::cells, "no dead letter");
     found.note_next_page("dead letters", |letter| letter.id);
     status
 }

@@ -7,7 +7,7 @@ use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::server::ServerArguments;
-use crate::cli::{looks, terminal};
+use crate::cli::{inspect, terminal};
 use crate::client::{DialogPool, Error, PoolOptions};
 
 #[derive(Debug, clap::Subcommand)]
@@ -62,7 +62,7 @@ async fn list(arguments: &ListArguments, environment: &Environment) -> Result<Ex
     let found = Listing::new(unsent.list(arguments.after, to_fetch(arguments.max)).await?, arguments.max);
     let rows: Vec<_> = found.items.iter().map(ShownUnsent::of).collect();
     let status =
-        looks::show(arguments.json, &rows, ShownUnsent::HEADING, ShownUnsent::cells, "no unsent message");
+        inspect::show(arguments.json, &rows, ShownUnsent::HEADING, ShownUnsent::cells, "no unsent message");
     found.note_next_page("unsent messages", |message| message.id);
     status
 }

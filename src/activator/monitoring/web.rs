@@ -5,10 +5,10 @@
 //! reach the address may read: names of applications and queues, no data.
 
 use crate::activator::inbox::EventSender;
-use crate::activator::show::metrics::{self, Form};
-use crate::activator::show::page as status_page;
-use crate::activator::show::readiness;
-use crate::activator::show::status::Board;
+use crate::activator::monitoring::metrics::{self, Form};
+use crate::activator::monitoring::page as status_page;
+use crate::activator::monitoring::readiness;
+use crate::activator::monitoring::status::Board;
 use crate::activator::state::history::History;
 use bytes::Bytes;
 use http_body_util::Full;

@@ -3,8 +3,8 @@
 //! Pure: the board's counts and the words of `Accept` go in, text comes out. What nobody can see has no
 //! sample, so that an alert on its absence works.
 
-use crate::activator::show::status::board::AppCounts;
-use crate::activator::show::status::{ListenerState, PairRole, Status};
+use crate::activator::monitoring::status::board::AppCounts;
+use crate::activator::monitoring::status::{ListenerState, PairRole, Status};
 use prometheus_client::encoding::{EncodeMetric, MetricEncoder, prometheus_text, text};
 use prometheus_client::metrics::MetricType;
 use prometheus_client::metrics::counter::Counter;

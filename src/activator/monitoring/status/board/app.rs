@@ -36,7 +36,7 @@ pub(super) struct AppBoard {
     /// What is wrong with its processes; told by records of the supervisor already, so never logged here.
     own_warnings: Warnings,
     /// What each listener's server shows of the queue.
-    pub(super) places: HashMap<usize, Place>,
+    pub(super) places: HashMap<usize, QueueOnServer>,
     /// Standard error of processes whose end is not yet recorded.
     pub(super) tails: HashMap<LaunchId, String>,
     /// When each process wrote last; its start for one that has written nothing.
@@ -49,7 +49,7 @@ pub(super) struct AppBoard {
 
 /// What one listener's server shows of the queue.
 #[derive(Debug, Default)]
-pub(super) struct Place {
+pub(super) struct QueueOnServer {
     pub(super) target: Option<Target>,
     pub(super) queue: QueueStatus,
     pub(super) warnings: Warnings,
@@ -255,8 +255,9 @@ impl AppBoard {
             found.push(self.crash_loop());
         }
         found.extend(self.totals().warnings(&self.app.name));
-        let sees_table =
-            |place: &Place| place.dead_letters.is_some() || !place.dead_letter_warning.list().is_empty();
+        let sees_table = |place: &QueueOnServer| {
+            place.dead_letters.is_some() || !place.dead_letter_warning.list().is_empty()
+        };
         if !self.places.values().any(sees_table) {
             found.extend(self.totals().recent_dead_letters(&self.app.name, Instant::now()));
         }

@@ -3,7 +3,7 @@
 //! Plain values. A request is `{"v":1,"op":"kick","app":"orders"}`; an answer `{"v":1,"done":"..."}`,
 //! `{"v":1,"status":{..}}`, `{"v":1,"history":[..]}` or `{"v":1,"error":"..."}`.
 
-use crate::activator::show::status::Status;
+use crate::activator::monitoring::status::Status;
 use crate::activator::state::history::Run;
 use serde::{Deserialize, Serialize};
 
