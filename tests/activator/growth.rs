@@ -7,7 +7,7 @@ use crate::support::{Backend, Embedded};
 use ssbroker::activator::Record;
 use ssbroker::activator::journal::Journal;
 use ssbroker::activator::launch::Outcome;
-use ssbroker::client::QueueName;
+use ssbroker::client::{QueueName, Receiver};
 use ssbroker_emulator::{Fault, Trigger};
 use std::time::Duration;
 use tempfile::TempDir;
@@ -93,7 +93,9 @@ async fn c116_readers_that_cannot_help_are_not_started_one_after_another() {
     daemon.launched(1).await;
     // What the handlers would do: the first takes message by message, the second waits.
     let queue = || QueueName::in_schema("dbo", "Orders").unwrap();
-    let mut first = site.owner.receive(queue()).max_messages(1).open().await.unwrap();
+    // One long wait: between two, a reader would miss many of these quick seconds.
+    let reader = || site.owner.receive(queue()).max_messages(1).wait(Duration::from_secs(120)).open();
+    let mut first = reader().await.unwrap();
     let clock = site.embedded.manual_clock().unwrap();
     let mut batch = first.next().await.unwrap();
     for second in 0..6 {
@@ -101,15 +103,36 @@ async fn c116_readers_that_cannot_help_are_not_started_one_after_another() {
         batch = batch.commit_and_next().await.unwrap().unwrap_or_else(|| panic!("second {second}"));
     }
     daemon.launched(2).await;
-    // In one wait to the end: between two it would miss many of these quick seconds.
-    let mut second = site.owner.receive(queue()).wait(Duration::from_secs(120)).open().await.unwrap();
-    assert!(second.next_within(Duration::from_millis(50)).await.unwrap().is_none());
-    for second in 0..60 {
+    let mut second = reader().await.unwrap();
+    begin_waiting(&site, &mut second).await;
+    for _ in 0..60 {
         clock.advance(Duration::from_secs(1));
-        batch = batch.commit_and_next().await.unwrap().unwrap_or_else(|| panic!("second {second}"));
+        batch = match batch.commit_and_next().await.unwrap() {
+            Some(next) => next,
+            // The waiting reader got the conversation at the commit, so the two change roles.
+            None => {
+                std::mem::swap(&mut first, &mut second);
+                let next = first.next().await.unwrap();
+                begin_waiting(&site, &mut second).await;
+                next
+            }
+        };
     }
     // This one is handled after all that the server may have sent.
     daemon.notify("Orders").await.unwrap();
     assert_eq!(pids(&daemon.records()).len(), 3, "two, and the one for this test's own notification");
     drop(batch);
+}
+
+/// Returns once the reader waits on the server.
+async fn begin_waiting(site: &Site, reader: &mut Receiver) {
+    let waiting = "SELECT 1 FROM sys.dm_broker_queue_monitors WHERE queue_id = OBJECT_ID('dbo.Orders') AND \
+                   tasks_waiting > 0";
+    for _ in 0..1_000 {
+        assert!(reader.next_within(Duration::from_millis(20)).await.unwrap().is_none());
+        if site.run(waiting).await.first_row().is_some() {
+            return;
+        }
+    }
+    panic!("the reader does not wait");
 }
