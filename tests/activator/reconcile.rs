@@ -281,7 +281,7 @@ async fn c067_a_queue_that_does_not_exist_is_named_with_the_nearest_one() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
     let _daemon = site.daemon(state.path(), &reader("Order", ""));
     let told = warning(state.path(), "Order", "queue-missing").await;
-    assert!(told.text.ends_with("the nearest is dbo.Orders"), "{told:?}");
+    assert!(told.text.ends_with("did you mean dbo.Orders?"), "{told:?}");
 }
 
 /// One after the other, each right shows more, and the warning that names it goes.

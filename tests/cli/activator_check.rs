@@ -127,7 +127,7 @@ fn a_program_that_cannot_be_started_here_is_named_with_what_to_do() {
     let output = check(&written(folder.path(), CONNECTION, "command = \"./New.exe\""));
     let said = String::from_utf8_lossy(&output.stderr);
     assert!(
-        said.contains("name ") && said.contains("New.dll instead, which `dotnet` can run here"),
+        said.contains("configure ") && said.contains("New.dll instead, which `dotnet` can run here"),
         "{said}"
     );
     let output = check(&written(folder.path(), CONNECTION, "command = \"sh\""));

@@ -105,7 +105,7 @@ async fn every_fault_has_its_name_and_its_statement_and_exits_1() {
             "",
             r#"on = { database = "Sales", schema = "dbo", queue = "Order" }"#,
             "queue-missing",
-            "the nearest is dbo.Orders",
+            "did you mean dbo.Orders?",
             "",
         ),
         (

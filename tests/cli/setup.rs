@@ -282,7 +282,7 @@ async fn what_is_missing_or_wrong_is_told_before_anything_is_printed() {
             &["dialog-security", "--from", "a", "--to", "b", "--from-user", "u", "--to-user", "v"],
             "--from-database",
         ),
-        (&["enable", "--from-database", "a\nGO"], "no name"),
+        (&["enable", "--from-database", "a\nGO"], "not a valid name"),
         (&["enable", "--expires", "soon"], "YYYY-MM-DD"),
     ] {
         let refused = ended(&mut without_server(&[&["setup", "print"], arguments].concat())).await;

@@ -75,7 +75,7 @@ fn order_worker_stores_two_orders_and_parks_the_damaged_one_and_the_impossible_o
         ["placed 4 orders", "the worker stopped: Idle", "stored: order 1, teapot", "stored: order 3, cup"]
     );
     assert!(
-        said[4].starts_with("parked at attempt 1: the body is not valid JSON for the type Order"),
+        said[4].starts_with("parked at attempt 1: the body is not valid json for the type Order"),
         "{said:?}"
     );
     assert_eq!(said[5..], ["parked at attempt 3: there are no unicorns today"]);

@@ -296,7 +296,7 @@ mod tests {
     fn a_breaker_needs_somewhere_to_put_messages_off_to() {
         let breaker = Some(BreakerPolicy::new(3, Duration::from_secs(1)));
         let without = Settings { breaker, ..Settings::default() };
-        assert!(without.check().unwrap_err().to_string().contains("schedule"));
+        assert!(without.check().unwrap_err().to_string().contains("RetrySchedule"));
         let poison = PoisonPolicy::default().with_retries(RetrySchedule::default());
         assert!(Settings { poison, ..without }.check().is_ok());
     }

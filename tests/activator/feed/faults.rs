@@ -71,7 +71,7 @@ async fn a_line_that_is_not_of_the_protocol_ends_the_handler() {
     for (what, told) in [
         ("print('hello', flush=True)", "not valid in the feed protocol"),
         ("say(id=i + 7, done=True)", "is not in flight"),
-        ("sys.stdout.write('half'); sys.exit(0)", "no end"),
+        ("sys.stdout.write('half'); sys.exit(0)", "does not end with a line break"),
     ] {
         let (stage, records) = feed(what, "feed = { retry = \"10ms\", attempts = 1 }").await;
         assert!(stage.dead_letters().await[0].2.contains(told), "{:?}", stage.dead_letters().await);

@@ -78,7 +78,9 @@ pub(super) fn read_request(line: &str) -> Result<Request, String> {
     let value: serde_json::Value = serde_json::from_str(line).map_err(|error| format!("no JSON: {error}"))?;
     match value.get("v").and_then(serde_json::Value::as_u64) {
         Some(version) if version == u64::from(VERSION) => {}
-        Some(version) => return Err(format!("protocol version {version} is not supported; use {VERSION}")),
+        Some(version) => {
+            return Err(format!("version {version} of the protocol is not supported; use {VERSION}"));
+        }
         None => return Err(format!("the request has no version; use version {VERSION}")),
     }
     serde_json::from_value::<Versioned<Request>>(value)

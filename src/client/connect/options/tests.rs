@@ -115,9 +115,9 @@ fn wishes_of_other_drivers_are_passed_over_with_a_remark() {
         ("Current Language=us_english", "default language of the login"),
         ("Language=us_english", "default language of the login"),
         ("Failover_Partner=db2", "only the named server"),
-        ("Network Library=dbnmpntw", "by tcp"),
+        ("Network Library=dbnmpntw", "uses tcp"),
         ("Enlist=true", "no distributed transaction"),
-        ("QuotedId=no", "QUOTED_IDENTIFIER is on"),
+        ("QuotedId=No", "QUOTED_IDENTIFIER is on"),
         ("QueryLog_On=yes", "no log of its own"),
         ("KeyStoreSecret=hunter2", "no key is asked for"),
     ] {

@@ -83,7 +83,7 @@ mod tests {
                 "not made for servers",
                 "extended key usage",
             ),
-            ("BadSignature", "refused (BadSignature)", "replaced"),
+            ("BadSignature", "rejected (BadSignature)", "replaced"),
         ] {
             let text = explain_complaint(complaint);
             assert!(text.contains(meaning) && text.contains(cure), "{text}");

@@ -46,7 +46,7 @@ impl Body {
         let content = self.content()?;
         if content.is_empty() {
             return Err(Error::unreadable(format!(
-                "the body is empty, not JSON for the type {}",
+                "the body is empty, not json for the type {}",
                 kind::<T>()
             )));
         }
@@ -56,7 +56,7 @@ impl Body {
             )
         })?;
         serde_json::from_str(&read.text).map_err(|error| {
-            Error::unreadable(format!("the body is not valid JSON for the type {}: {error}", kind::<T>()))
+            Error::unreadable(format!("the body is not valid json for the type {}: {error}", kind::<T>()))
         })
     }
 }
@@ -129,7 +129,7 @@ mod tests {
         let error = |text: &str| Body::utf8(text).to_json::<Order>().unwrap_err().to_string();
         assert!(
             error("{\"id\": 7}")
-                .contains("not valid JSON for the type Order: missing field `item` at line 1")
+                .contains("not valid json for the type Order: missing field `item` at line 1")
         );
         assert!(error("{\n \"id\": \"x\"").contains("line 2"));
         assert!(error("").contains("the body is empty"));

@@ -190,7 +190,7 @@ mod tests {
         assert!(Body::text_in("Łódź", Charset::Windows1252).unwrap_err().to_string().contains("'Ł'"));
         let whole = Body::from(Envelope::new(Body::utf8("text")));
         let cut_off = Body::bytes(&whole.as_bytes()[..whole.len() - 1]);
-        assert!(cut_off.to_text().unwrap_err().to_string().contains("cut off"));
+        assert!(cut_off.to_text().unwrap_err().to_string().contains("truncated"));
     }
 
     #[test]
