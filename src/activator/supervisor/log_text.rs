@@ -92,7 +92,7 @@ impl Record {
                 )
             }
             Self::Reconfigured { change } => write!(f, "configuration: {change}"),
-            Self::ReloadRefused { fault } => write!(f, "the changed configuration was rejected: {fault}"),
+            Self::ReloadRefused { fault } => write!(f, "the changed configuration is not used: {fault}"),
             Self::Postponed { app, target } => {
                 write!(f, "notification for {target} is kept: {app} cannot be launched now")
             }
