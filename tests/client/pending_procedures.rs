@@ -1,4 +1,4 @@
-//! The procedures of `sql/07-sending.sql` see the transmission queue whoever owns their schema.
+//! The procedures of `sql/07-sending.sql` see the transmission queue regardless of their schema's owner.
 
 use ssbroker::client::{Broker, Table};
 use ssbroker_emulator::Emulator;

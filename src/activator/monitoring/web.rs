@@ -1,8 +1,8 @@
 //! Four pages over HTTP: the status for people, and `/metrics`, `/healthz` and `/readyz` for monitoring.
 //! Reads the board; decides nothing.
 //!
-//! Healthy is a daemon whose loop still turns; [`readiness`] decides whether it is ready. Whoever can
-//! reach the address may read: names of applications and queues, no data.
+//! The daemon is healthy while its main loop runs; [`readiness`] decides whether it is ready. Any client
+//! that reaches the address can read the names of applications and queues, but no message data.
 
 use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::metrics::{self, Form};

@@ -37,7 +37,7 @@ pub async fn serve(listener: TcpListener, options: BrokerOptions, service: Optio
     serve_with(listener, move || Ok(options.clone()), service).await;
 }
 
-/// Like [`serve`], but calls `options` each time it connects anew, for example after a failed login. A rotated
+/// Like [`serve`], but calls `options` each time it reconnects, for example after a failed login. A rotated
 /// password is therefore used within a second.
 pub async fn serve_with(
     listener: TcpListener,

@@ -130,7 +130,7 @@ enum Method<'a> {
     Inquiry(&'a TokenSource, u8),
 }
 
-/// A token is asked for anew with each connection, since an old one may have expired.
+/// Each connection requests a token, because an old one may have expired.
 async fn method(options: &BrokerOptions) -> Result<Method<'_>> {
     let method = match &options.login {
         Login::Sql { user, password } => AuthMethod::sql_server(user, password.expose()),
