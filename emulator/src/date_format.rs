@@ -1,26 +1,34 @@
-//! `SET DATEFORMAT ymd` of the running request.
+//! `SET DATEFORMAT` of the running request.
 //!
 //! Text becomes a date in expressions, assignments, arguments and inserts, through functions that know no session.
 //! So the setting belongs to the task that runs the request.
 
 use std::cell::Cell;
 
+/// The orders of month, day and year. The first is the default.
+pub(crate) const FORMATS: [&str; 6] = ["mdy", "dmy", "ymd", "ydm", "myd", "dym"];
+
 tokio::task_local! {
-    static IS_YEAR_FIRST: Cell<bool>;
+    static FORMAT: Cell<&'static str>;
+}
+
+/// The format of that name. A language stands for the default.
+pub(crate) fn by_name(name: &str) -> &'static str {
+    FORMATS.into_iter().find(|format| format.eq_ignore_ascii_case(name)).unwrap_or(FORMATS[0])
 }
 
 /// Runs a request that begins with this setting.
-pub(crate) fn scope<F: Future>(is_year_first: bool, request: F) -> impl Future<Output = F::Output> {
-    IS_YEAR_FIRST.scope(Cell::new(is_year_first), request)
+pub(crate) fn scope<F: Future>(format: &'static str, request: F) -> impl Future<Output = F::Output> {
+    FORMAT.scope(Cell::new(format), request)
 }
 
 /// Changes the setting for the rest of the request.
-pub(crate) fn set(is_year_first: bool) {
+pub(crate) fn set(format: &'static str) {
     // Outside a request no text is converted.
-    let _ = IS_YEAR_FIRST.try_with(|setting| setting.set(is_year_first));
+    let _ = FORMAT.try_with(|setting| setting.set(format));
 }
 
-/// Whether `01/02/03` is a day in 2001.
-pub(crate) fn is_year_first() -> bool {
-    IS_YEAR_FIRST.try_with(Cell::get).unwrap_or(false)
+/// One of [`FORMATS`].
+pub(crate) fn current() -> &'static str {
+    FORMAT.try_with(Cell::get).unwrap_or(FORMATS[0])
 }

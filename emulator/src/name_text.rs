@@ -1,4 +1,4 @@
-//! Names of objects inside a text, as OBJECT_ID and its relatives take them.
+//! Names inside texts: in the arguments of OBJECT_ID and its relatives, and in stored expressions and modules.
 
 /// The parts of `db.schema.[name]`, quotes undone; an omitted part is empty. `None` for text that is no such
 /// name.
@@ -16,26 +16,58 @@ pub(crate) fn split_name(text: &str) -> Option<Vec<String>> {
     (parts.len() <= 4).then_some(parts)
 }
 
-/// Whether the text of an expression refers to this column. String literals and names of functions do not count.
-pub(crate) fn names_column(expression: &str, column: &str) -> bool {
+/// A name without its quotes, or a character between names.
+#[derive(Debug, PartialEq, Eq)]
+pub(crate) enum Piece {
+    Name(String),
+    /// `'` stands for a whole string literal.
+    Sign(char),
+}
+
+/// The pieces of a T-SQL text, without blanks and comments. Keywords and numbers count as names.
+pub(crate) fn pieces(text: &str) -> Vec<Piece> {
     let is_in_word = |c: char| c.is_alphanumeric() || matches!(c, '_' | '#' | '$' | '@');
-    let (mut rest, column) = (expression, column.to_lowercase());
+    let (mut rest, mut pieces) = (text, Vec::new());
     while let Some(first) = rest.chars().next() {
-        let (name, after) = match first {
-            '[' | '"' => first_part(rest).unwrap_or_default(),
-            '\'' => (String::new(), rest[1..].split_once('\'').map_or("", |(_, after)| after)),
+        let after = |from: usize, end: &str| rest[from..].split_once(end).map_or("", |(_, after)| after);
+        let (piece, after) = match first {
+            '[' | '"' => {
+                first_part(rest).map_or((None, ""), |(name, after)| (Some(Piece::Name(name)), after))
+            }
+            'N' if rest[1..].starts_with('\'') => (None, &rest[1..]),
+            '\'' => (Some(Piece::Sign(first)), after(1, "'")),
+            '-' if rest.starts_with("--") => (None, after(2, "\n")),
+            '/' if rest.starts_with("/*") => (None, after(2, "*/")),
             _ if is_in_word(first) => {
                 let (word, after) = rest.split_at(rest.find(|c| !is_in_word(c)).unwrap_or(rest.len()));
-                (word.to_owned(), after)
+                (Some(Piece::Name(word.to_owned())), after)
             }
-            _ => (String::new(), &rest[first.len_utf8()..]),
+            _ => ((!first.is_whitespace()).then_some(Piece::Sign(first)), &rest[first.len_utf8()..]),
         };
-        if name.to_lowercase() == column && !after.starts_with('\'') && !after.trim_start().starts_with('(') {
-            return true;
-        }
+        pieces.extend(piece);
         rest = after;
     }
-    false
+    pieces
+}
+
+/// Whether a text refers to this column. Names of functions do not count.
+pub(crate) fn names_column(text: &str, column: &str) -> bool {
+    let (pieces, column) = (pieces(text), column.to_lowercase());
+    pieces.iter().enumerate().any(|(at, piece)| {
+        matches!(piece, Piece::Name(name) if name.to_lowercase() == column)
+            && pieces.get(at + 1) != Some(&Piece::Sign('('))
+    })
+}
+
+/// The names with a qualifier in a text, such as `dbo.orders`.
+pub(crate) fn qualified_names(text: &str) -> Vec<(String, String)> {
+    let pair = |three: &[Piece]| match three {
+        [Piece::Name(qualifier), Piece::Sign('.'), Piece::Name(name)] => {
+            Some((qualifier.clone(), name.clone()))
+        }
+        _ => None,
+    };
+    pieces(text).windows(3).filter_map(pair).collect()
 }
 
 fn first_part(text: &str) -> Option<(String, &str)> {

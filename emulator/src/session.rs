@@ -217,8 +217,8 @@ impl RequestHandler for Session {
 
     async fn batch(&mut self, text: String, sink: &mut dyn ResultSink, cancel: &CancellationToken) {
         let _running = self.running();
-        let is_year_first = self.state.options.is_year_first;
-        date_format::scope(is_year_first, Execution::new(&mut self.state, sink, cancel).batch(&text)).await;
+        let format = self.state.options.date_format;
+        date_format::scope(format, Execution::new(&mut self.state, sink, cancel).batch(&text)).await;
     }
 
     async fn call(&mut self, call: ProcedureCall, sink: &mut dyn ResultSink, cancel: &CancellationToken) {
@@ -233,9 +233,8 @@ impl RequestHandler for Session {
         cancel: &CancellationToken,
     ) {
         let _running = self.running();
-        let is_year_first = self.state.options.is_year_first;
-        date_format::scope(is_year_first, Execution::new(&mut self.state, sink, cancel).call(call, tables))
-            .await;
+        let format = self.state.options.date_format;
+        date_format::scope(format, Execution::new(&mut self.state, sink, cancel).call(call, tables)).await;
     }
 
     async fn transaction(

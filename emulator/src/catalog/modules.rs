@@ -16,7 +16,7 @@ const MODULES: &[ViewColumn] = &[
     optional("definition", SqlType::NVarChar(Length::Max)),
     on("uses_ansi_nulls"),
     optional("uses_quoted_identifier", SqlType::Bit),
-    off("is_schema_bound"),
+    optional("is_schema_bound", SqlType::Bit),
     on("uses_database_collation"),
     off("is_recompiled"),
     off("null_on_null_input"),
@@ -32,6 +32,7 @@ fn modules(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
             object.id.0.into(),
             text,
             bit(module.quoted_identifier),
+            bit(module.schema_bound),
             module.execute_as.map(|user| user.0).into(),
         ]
     }))

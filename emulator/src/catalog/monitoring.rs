@@ -5,7 +5,9 @@ use std::time::Duration;
 
 use super::{View, ViewColumn, always, datetime, local_datetime, name, off, on, optional, required};
 use crate::catalog::Same::{Null, Number, Text};
-use crate::engine::{DatabaseId, ObjectId, Op, Permission, Securable, Tx, WaitCount};
+use crate::engine::{
+    DatabaseId, ObjectId, Op, Permission, Securable, SessionInfo, SessionSettings, Tx, WaitCount,
+};
 use crate::request::IsolationLevel;
 use crate::value::{Length, SqlType, Value};
 
@@ -133,19 +135,19 @@ const SESSIONS: &[ViewColumn] = &[
     on("is_user_process"),
     always("text_size", SqlType::Int, Number(-1)),
     always("language", SqlType::nvarchar(128), Text("us_english")),
-    always("date_format", SqlType::nvarchar(3), Text("mdy")),
-    always("date_first", SqlType::SmallInt, Number(7)),
-    on("quoted_identifier"),
-    on("arithabort"),
-    on("ansi_null_dflt_on"),
+    required("date_format", SqlType::nvarchar(3)),
+    required("date_first", SqlType::SmallInt),
+    required("quoted_identifier", SqlType::Bit),
+    required("arithabort", SqlType::Bit),
+    required("ansi_null_dflt_on", SqlType::Bit),
     off("ansi_defaults"),
-    on("ansi_warnings"),
-    on("ansi_padding"),
+    required("ansi_warnings", SqlType::Bit),
+    required("ansi_padding", SqlType::Bit),
     on("ansi_nulls"),
     on("concat_null_yields_null"),
     required("transaction_isolation_level", SqlType::SmallInt),
     required("lock_timeout", SqlType::Int),
-    always("deadlock_priority", SqlType::Int, Number(0)),
+    required("deadlock_priority", SqlType::Int),
     always("row_count", SqlType::BigInt, Number(0)),
     always("prev_error", SqlType::Int, Number(0)),
     required("original_security_id", SqlType::VarBinary(Length::Limited(85))),
@@ -170,9 +172,7 @@ fn exec_sessions(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
             let login_name = login.map_or(Value::Null, |login| name(&login.name));
             let sid = login.map_or(Value::Null, |login| Value::Binary(login.sid.to_vec().into()));
             let request = tx.request_of(id);
-            let lock_timeout =
-                it.lock_timeout.map(|limit| i32::try_from(limit.as_millis()).unwrap_or(i32::MAX));
-            vec![
+            let mut row = vec![
                 Value::SmallInt(it.spid),
                 local_datetime(tx, it.login_time),
                 name(&it.host),
@@ -181,19 +181,30 @@ fn exec_sessions(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
                 login_name.clone(),
                 name(if request.is_some() { "running" } else { "sleeping" }),
                 local_datetime(tx, request.map_or(it.login_time, |request| request.started)),
-                Value::SmallInt(isolation_number(it.isolation)),
-                lock_timeout.unwrap_or(-1).into(),
-                sid,
-                login_name,
-                Value::SmallInt(i16::try_from(it.database.0).unwrap_or(i16::MAX)),
-                trancount.into(),
-            ]
+            ];
+            row.extend(settings(it, tx.settings_of(id)));
+            let database = Value::SmallInt(i16::try_from(it.database.0).unwrap_or(i16::MAX));
+            row.extend([sid, login_name, database, trancount.into()]);
+            row
         })
         .collect())
 }
 
+/// The columns from `date_format` to `deadlock_priority`, in the views of sessions and of requests.
+pub(super) fn settings(info: &SessionInfo, settings: SessionSettings) -> impl Iterator<Item = Value> {
+    // QUOTED_IDENTIFIER, ARITHABORT, ANSI_NULL_DFLT_ON, ANSI_WARNINGS and ANSI_PADDING in `@@OPTIONS`.
+    let switches = [256, 64, 1024, 8, 16].map(|bit| Value::Bit(settings.options & bit != 0));
+    let lock_timeout = info.lock_timeout.map(|limit| i32::try_from(limit.as_millis()).unwrap_or(i32::MAX));
+    let dates = [name(settings.date_format), Value::SmallInt(settings.date_first.into())];
+    dates.into_iter().chain(switches).chain([
+        Value::SmallInt(isolation_number(info.isolation)),
+        lock_timeout.unwrap_or(-1).into(),
+        Value::Int(settings.deadlock_priority.into()),
+    ])
+}
+
 /// How views number the isolation levels.
-pub(super) fn isolation_number(level: IsolationLevel) -> i16 {
+fn isolation_number(level: IsolationLevel) -> i16 {
     match level {
         IsolationLevel::ReadUncommitted => 1,
         IsolationLevel::ReadCommitted => 2,

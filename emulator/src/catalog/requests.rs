@@ -1,6 +1,6 @@
 //! `sys.dm_exec_requests` and `sys.dm_os_waiting_tasks`: what the sessions are doing and what they wait for.
 
-use super::monitoring::{isolation_number, require_server_state};
+use super::monitoring::{require_server_state, settings};
 use super::{View, ViewColumn, always, local_datetime, name, off, on, optional, required};
 use crate::catalog::Same::{Null, Number, Text};
 use crate::engine::{DatabaseId, Op, Permission, RequestRow, Securable, Tx};
@@ -45,19 +45,19 @@ const REQUESTS: &[ViewColumn] = &[
     always("logical_reads", SqlType::BigInt, Number(0)),
     always("text_size", SqlType::Int, Number(-1)),
     always("language", SqlType::nvarchar(128), Text("us_english")),
-    always("date_format", SqlType::nvarchar(3), Text("mdy")),
-    always("date_first", SqlType::SmallInt, Number(7)),
-    on("quoted_identifier"),
-    on("arithabort"),
-    on("ansi_null_dflt_on"),
+    required("date_format", SqlType::nvarchar(3)),
+    required("date_first", SqlType::SmallInt),
+    required("quoted_identifier", SqlType::Bit),
+    required("arithabort", SqlType::Bit),
+    required("ansi_null_dflt_on", SqlType::Bit),
     off("ansi_defaults"),
-    on("ansi_warnings"),
-    on("ansi_padding"),
+    required("ansi_warnings", SqlType::Bit),
+    required("ansi_padding", SqlType::Bit),
     on("ansi_nulls"),
     on("concat_null_yields_null"),
     required("transaction_isolation_level", SqlType::SmallInt),
     required("lock_timeout", SqlType::Int),
-    always("deadlock_priority", SqlType::Int, Number(0)),
+    required("deadlock_priority", SqlType::Int),
     always("row_count", SqlType::BigInt, Number(0)),
     always("prev_error", SqlType::Int, Number(0)),
     always("nest_level", SqlType::Int, Number(0)),
@@ -89,9 +89,8 @@ fn row(tx: &Tx<'_>, it: &RequestRow) -> Vec<Value> {
     let milliseconds = |since: crate::value::Timestamp| {
         i32::try_from(now.since(since).as_millis()).unwrap_or(i32::MAX).into()
     };
-    let lock_timeout = it.info.lock_timeout.map(|limit| i32::try_from(limit.as_millis()).unwrap_or(i32::MAX));
     let wait = it.wait.as_ref();
-    vec![
+    let mut row = vec![
         Value::SmallInt(it.info.spid),
         local_datetime(tx, it.request.started),
         name(if it.session == tx.call().session {
@@ -112,9 +111,9 @@ fn row(tx: &Tx<'_>, it: &RequestRow) -> Vec<Value> {
         it.trancount.into(),
         it.transaction.into(),
         milliseconds(it.request.started),
-        Value::SmallInt(isolation_number(it.info.isolation)),
-        lock_timeout.unwrap_or(-1).into(),
-    ]
+    ];
+    row.extend(settings(&it.info, tx.settings_of(it.session)));
+    row
 }
 
 const WAITING_TASKS: &[ViewColumn] = &[

@@ -56,6 +56,7 @@ pub use instance::core::{Core, CoreOptions, LockInfo};
 pub(crate) use instance::inspection::OpenTransaction;
 pub use instance::inspection::{RequestRow, WaitRow};
 pub use instance::locks::{LockDuration, LockMode, Resource};
+pub(crate) use instance::sessions::SessionSettings;
 pub use instance::sessions::{LoginInfo, SessionInfo};
 pub use instance::statement::{Call, Interrupt, Op, Step, Wait, WaitOn};
 pub use instance::tx::{Principal, Tx};

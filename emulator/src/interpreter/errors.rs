@@ -266,10 +266,10 @@ pub(super) fn alter_database_failed() -> SqlError {
     SqlError::new(5069, "ALTER DATABASE failed; see the error before")
 }
 
-/// 4922: what follows the error of an object that needs the column to drop.
-pub(super) fn column_not_dropped(column: &str) -> SqlError {
+/// 4922: what follows the error of an object that needs the column to drop or alter.
+pub(super) fn column_not_changed(verb: &str, column: &str) -> SqlError {
     let text =
-        format!("ALTER TABLE DROP COLUMN {column} failed because one or more objects access this column.");
+        format!("ALTER TABLE {verb} COLUMN {column} failed because one or more objects access this column.");
     SqlError::new(4922, text).state(9)
 }
 

@@ -205,6 +205,8 @@ pub(crate) struct Context<'c, 't> {
     pub(crate) drawn_by_row: VecDeque<Vec<(ObjectKey, Value)>>,
     /// How many NEXT VALUE FOR have been bound so far.
     pub(crate) sequences_bound: usize,
+    /// The tables that have been bound, if somebody has asked for them.
+    pub(crate) tables_bound: Option<Vec<TableKey>>,
     /// Whether the query of an EXISTS is being bound, whose select list is not read.
     pub(crate) in_exists: bool,
     /// The collation of the current database.
@@ -216,9 +218,9 @@ pub(crate) struct Context<'c, 't> {
 impl<'c, 't> Context<'c, 't> {
     /// For one statement.
     pub(crate) fn new(env: &'c mut dyn Environment, tx: &'c mut Tx<'t>) -> Context<'c, 't> {
-        let database = tx.state().database(tx.database()).map(|database| &database.def);
+        let database = tx.state().database(tx.database()).map(|database| &*database.def);
         let collation = database.map(|database| database.collation).unwrap_or_default();
-        let exact = database.is_some_and(|database| database.name_collation().is_case_sensitive());
+        let name_case = NameCase::of(database);
         Context {
             env,
             tx,
@@ -226,9 +228,10 @@ impl<'c, 't> Context<'c, 't> {
             sequence_values: Vec::new(),
             drawn_by_row: VecDeque::new(),
             sequences_bound: 0,
+            tables_bound: None,
             in_exists: false,
             collation,
-            name_case: if exact { NameCase::Exact } else { NameCase::Ignored },
+            name_case,
         }
     }
 

@@ -57,8 +57,8 @@ pub(crate) use functions::{ApplicationLock, cut, format_message};
 
 pub(crate) use query::view::{trigger_columns, view_columns, view_definition};
 pub(crate) use query::{
-    KnownNames, Picked, Projection, QueryOutcome, TableRowsShown, changeable_rows, check_query, query,
-    queue_columns, queue_row, watched_query,
+    JoinedTables, KnownNames, Picked, Projection, QueryOutcome, TableRowsShown, changeable_rows, check_query,
+    query, queue_columns, queue_row, watched_query,
 };
 pub(crate) use tables::alter_table::{alter_table, check_altered_table, create_index, drop_index};
 pub(crate) use tables::create_table::{check_new_table, create_table};

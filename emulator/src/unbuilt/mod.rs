@@ -4,6 +4,7 @@
 //! The names are in `names.txt`. A name may stay there after it has been built, since the list is asked last.
 
 use crate::error::SqlError;
+use crate::value::Value;
 
 /// A kind of built-in name.
 #[derive(Debug, Clone, Copy)]
@@ -20,6 +21,9 @@ pub(crate) enum BuiltIn {
     Compatibility,
     /// A table of master or msdb.
     Table,
+    /// A property that SERVERPROPERTY, OBJECTPROPERTY or one of their relatives knows. These are listed only while
+    /// the emulator lacks them.
+    Property,
 }
 
 /// Error 40510 if SQL Server has this name.
@@ -31,6 +35,7 @@ pub(crate) fn check(kind: BuiltIn, name: &str) -> Option<SqlError> {
         BuiltIn::InformationSchema => ("[information_schema]", "the view INFORMATION_SCHEMA."),
         BuiltIn::Compatibility => ("[compatibility]", "the view "),
         BuiltIn::Table => ("[tables]", "the table "),
+        BuiltIn::Property => ("[properties]", "the property "),
     };
     let words = include_str!("names.txt").split_whitespace().skip_while(|word| *word != section);
     let lower = name.to_ascii_lowercase();
@@ -39,7 +44,12 @@ pub(crate) fn check(kind: BuiltIn, name: &str) -> Option<SqlError> {
     known.then(|| SqlError::unsupported(format_args!("{title}{name}")))
 }
 
-/// The same for a name in FROM that is not one of the emulator's views.
+/// The value of a property that the emulator has no answer for: NULL, unless SQL Server has one.
+pub(crate) fn property(name: &str) -> Result<Value, SqlError> {
+    check(BuiltIn::Property, name).map_or(Ok(Value::Null), Err)
+}
+
+/// Error 40510 for a name in FROM that SQL Server has and that is not one of the emulator's views.
 pub(crate) fn view(schema: Option<&str>, name: &str) -> Option<SqlError> {
     let is = |wanted: &str| schema.is_some_and(|schema| schema.eq_ignore_ascii_case(wanted));
     if is("INFORMATION_SCHEMA") {

@@ -5,6 +5,7 @@
 //! This module must not know T-SQL, the engine or the wire; conversions between types live in
 //! `relational::convert`.
 
+mod best_fit;
 mod collation;
 mod decimal;
 mod named_collation;

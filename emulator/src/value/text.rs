@@ -5,6 +5,7 @@
 use std::cmp::Ordering;
 use std::sync::Arc;
 
+use super::best_fit::substitute;
 use super::collation::Collation;
 use super::named_collation::NamedCollation;
 
@@ -22,11 +23,12 @@ impl Text {
         Text::from_units(text.encode_utf16().collect(), true)
     }
 
-    /// Code-page text in the default collation; what code page 1252 lacks becomes `?`.
+    /// Code-page text in the default collation; what code page 1252 lacks becomes a similar character or `?`.
     pub fn code_page(text: &str) -> Text {
         let (bytes, _, lossy) = encoding_rs::WINDOWS_1252.encode(text);
         if lossy {
-            let replaced: String = text.chars().map(|c| if in_code_page(c) { c } else { '?' }).collect();
+            let replaced: String =
+                text.chars().map(|c| if in_code_page(c) { c } else { substitute(c) }).collect();
             return Text::from_units(replaced.encode_utf16().collect(), false);
         }
         Text::from_code_page_bytes(&bytes)

@@ -218,6 +218,7 @@ fn v31_activation_and_notifications_exclude_each_other() {
     let mut bench = Bench::new();
     let module = ModuleDef {
         encrypted: false,
+        schema_bound: false,
         kind: ModuleKind::Procedure,
         text: "create procedure reader as return".into(),
         parameters: 0,

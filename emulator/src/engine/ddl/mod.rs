@@ -15,6 +15,7 @@ pub(super) mod properties;
 pub(super) mod queues;
 mod renames;
 pub(super) mod routes;
+mod schema_binding;
 mod schema_collections;
 mod schemas;
 mod sequences;

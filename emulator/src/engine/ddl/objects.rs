@@ -5,6 +5,7 @@
 
 use std::sync::Arc;
 
+use super::schema_binding::Change;
 use crate::engine::errors;
 use crate::engine::instance::locks::{LockDuration, LockMode};
 use crate::engine::instance::tx::{Op, Tx};
@@ -172,6 +173,7 @@ impl Tx<'_> {
         if or_alter && self.find_object(name)?.is_some() {
             return self.alter_module(name, module);
         }
+        self.check_binding(name, &module)?;
         self.create_object(name, permission, ObjectKind::Procedure(module))
     }
 
@@ -187,6 +189,8 @@ impl Tx<'_> {
             _ => return Err(errors::other_kind(&name.name).into()),
         }
         self.require(Permission::Alter, Securable::Object(key.database, key.object))?;
+        self.check_binding(name, &module)?;
+        self.require_unbound(key, Change::DropOrAlter)?;
         self.lock_object(key, LockMode::X, LockDuration::Transaction)?;
         self.change_object(key, ObjectKind::Procedure(module));
         Ok(key)
@@ -240,7 +244,7 @@ impl Tx<'_> {
         let own = self.has_permission(Permission::Control, Securable::Object(key.database, key.object));
         let schema = Securable::Schema(key.database, object.schema);
         if name.is_temporary() || own || self.has_permission(Permission::Alter, schema) {
-            return Ok(key);
+            return self.require_unbound(key, Change::DropOrAlter).map(|()| key);
         }
         Err(refused())
     }

@@ -21,6 +21,7 @@ fn find(core: &mut Core, session: SessionId, text: &str) -> Option<ObjectKey> {
 fn module(kind: ModuleKind, text: &str) -> ModuleDef {
     ModuleDef {
         encrypted: false,
+        schema_bound: false,
         kind,
         text: text.into(),
         parameters: 0,

@@ -5,6 +5,7 @@
 use std::sync::Arc;
 
 use super::objects::ObjectName;
+use super::schema_binding::Change;
 use crate::engine::errors;
 use crate::engine::instance::locks::{LockDuration, LockMode};
 use crate::engine::instance::tx::{Op, Tx};
@@ -45,6 +46,7 @@ impl Tx<'_> {
         if self.is_taken(key, target, &object.name) {
             return Err(errors::object_exists(&object.name).into());
         }
+        self.require_unbound(key, Change::Transfer)?;
         self.lock_object(key, LockMode::X, LockDuration::Transaction)?;
         self.drop_permissions_on(securable);
         self.put_object(key, Object { schema: target, ..Object::clone(&object) });
@@ -67,6 +69,7 @@ impl Tx<'_> {
             return Err(errors::cannot_rename_shipped(&object.name).into());
         }
         self.require_rename(key)?;
+        self.require_unbound(key, Change::Rename)?;
         if self.is_taken(key, object.schema, new_name) {
             return Err(errors::new_name_taken(new_name, "object").into());
         }

@@ -8,7 +8,9 @@ use crate::engine::errors;
 use crate::engine::instance::locks::{LockDuration, LockMode};
 use crate::engine::instance::tx::{Op, Tx};
 use crate::engine::state::TableData;
-use crate::engine::state::definitions::{ObjectKind, Permission, Securable, SequenceDef, TableDef};
+use crate::engine::state::definitions::{
+    ObjectKind, Permission, Securable, SequenceDef, SequenceRange, TableDef,
+};
 use crate::engine::state::ids::ObjectKey;
 use crate::error::SqlError;
 
@@ -73,22 +75,29 @@ impl Tx<'_> {
     /// # Errors
     /// 229 without UPDATE; 11728 at the end of one that does not cycle.
     pub fn next_of_sequence(&mut self, key: ObjectKey) -> Result<i64, SqlError> {
-        self.require(Permission::Update, Securable::Object(key.database, key.object))?;
-        let object = self.state().object(key).cloned();
-        let Some(ObjectKind::Sequence(def)) = object.as_ref().map(|object| &object.kind) else {
-            return Ok(0);
-        };
-        let next = match self.last_of_sequence(key) {
-            None => Some(def.start),
-            Some(last) => last.checked_add(def.increment),
-        };
-        let next = next.filter(|next| (def.minimum..=def.maximum).contains(next));
-        let again = if def.increment > 0 { def.minimum } else { def.maximum };
-        let name = object.as_ref().map_or("", |object| &*object.name);
-        let next = next.or(def.cycles.then_some(again)).ok_or_else(|| errors::sequence_exhausted(name))?;
-        if let Some(data) = self.core.state.tables.get_mut(&key) {
-            data.set_last_identity(Some(next));
+        match self.range_of_sequence(key, 1)? {
+            Some(range) => Ok(range.first),
+            None => Err(errors::sequence_exhausted(self.state().object(key).map_or("", |it| &*it.name))),
         }
-        Ok(next)
+    }
+
+    /// Takes the next `size` values, at least one. Takes none if a sequence that does not cycle has too few.
+    ///
+    /// # Errors
+    /// 229 without UPDATE.
+    pub(crate) fn range_of_sequence(
+        &mut self,
+        key: ObjectKey,
+        size: i64,
+    ) -> Result<Option<SequenceRange>, SqlError> {
+        self.require(Permission::Update, Securable::Object(key.database, key.object))?;
+        let Some(ObjectKind::Sequence(def)) = self.state().object(key).map(|object| &object.kind) else {
+            return Ok(None);
+        };
+        let range = def.range_after(self.last_of_sequence(key), size);
+        if let Some((range, data)) = range.zip(self.core.state.tables.get_mut(&key)) {
+            data.set_last_identity(Some(range.last));
+        }
+        Ok(range)
     }
 }

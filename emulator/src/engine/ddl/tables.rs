@@ -87,6 +87,7 @@ impl Tx<'_> {
         self.require(Permission::Alter, Securable::Object(table.database, table.object))?;
         self.lock_object(table, LockMode::X, LockDuration::Transaction)?;
         def.number_columns();
+        self.require_unbound_columns(table, &def)?;
         let mut data = TableData::new(&def);
         let Some(old) = self.state().tables.get(&table) else { return Ok(()) };
         data.set_last_identity(old.last_identity());

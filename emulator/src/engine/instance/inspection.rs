@@ -73,6 +73,11 @@ impl Tx<'_> {
         self.core.require_readable(database)
     }
 
+    /// The SET options of a session.
+    pub(crate) fn settings_of(&self, session: SessionId) -> super::sessions::SessionSettings {
+        self.core.sessions.get(&session).map(|it| it.settings).unwrap_or_default()
+    }
+
     /// The explicit transactions that are open.
     pub(crate) fn open_transactions(&self) -> Vec<OpenTransaction> {
         let locks = self.core.locks.list();
@@ -123,7 +128,16 @@ impl Tx<'_> {
 
     /// Every lock held or waited for.
     pub fn locks(&self) -> Vec<LockInfo> {
-        self.core.locks()
+        // The transaction that asks is not among the open ones while it runs.
+        let session_of = |owner| match owner == self.transaction() {
+            true => Some(self.call().session),
+            false => self.core.session_of(owner),
+        };
+        let all = self.core.locks.list().into_iter();
+        all.filter_map(|(owner, resource, mode, granted)| {
+            Some(LockInfo { session: session_of(owner)?, resource, mode, granted })
+        })
+        .collect()
     }
 
     /// `@@SERVERNAME`

@@ -62,6 +62,22 @@ pub struct SessionInfo {
     pub login_time: Timestamp,
 }
 
+/// The SET options that choose a deadlock victim, or that the views of sessions and requests show.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct SessionSettings {
+    pub(crate) deadlock_priority: i8,
+    pub(crate) date_format: &'static str,
+    pub(crate) date_first: u8,
+    /// `@@OPTIONS`
+    pub(crate) options: i32,
+}
+
+impl Default for SessionSettings {
+    fn default() -> SessionSettings {
+        SessionSettings { deadlock_priority: 0, date_format: "mdy", date_first: 7, options: 5496 }
+    }
+}
+
 /// What was decided about a session while it did not run.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::engine) enum PendingAbort {
@@ -90,8 +106,8 @@ pub(in crate::engine) struct Session {
     pub(super) contexts: Vec<Principal>,
     /// What it is doing, which it notes itself.
     pub(in crate::engine) activity: Arc<Activity>,
-    /// `SET DEADLOCK_PRIORITY`
-    pub(super) deadlock_priority: i8,
+    /// Its SET options.
+    pub(super) settings: SessionSettings,
 }
 
 impl Session {
@@ -142,7 +158,7 @@ impl Core {
             open_keys: BTreeSet::new(),
             contexts,
             activity: Arc::default(),
-            deadlock_priority: 0,
+            settings: SessionSettings::default(),
         };
         self.sessions.insert(id, session);
         Ok(id)
@@ -191,7 +207,7 @@ impl Core {
         session.contexts.truncate(1);
         session.open_keys.clear();
         session.info.lock_timeout = None;
-        session.deadlock_priority = 0;
+        session.settings = SessionSettings::default();
         session.info.isolation = IsolationLevel::ReadCommitted;
         let (login, login_name) = (session.info.login, Arc::clone(&session.info.login_name));
         let principal = self
@@ -231,9 +247,9 @@ impl Core {
         self.session_mut(session).info.lock_timeout = timeout;
     }
 
-    /// `SET DEADLOCK_PRIORITY`
-    pub(crate) fn set_deadlock_priority(&mut self, session: SessionId, priority: i8) {
-        self.session_mut(session).deadlock_priority = priority;
+    /// The other SET options.
+    pub(crate) fn set_settings(&mut self, session: SessionId, settings: SessionSettings) {
+        self.session_mut(session).settings = settings;
     }
 
     /// `SET TRANSACTION ISOLATION LEVEL`

@@ -241,8 +241,11 @@ impl<'a> Tx<'a> {
             let cycle = self.core.locks.cycle_of(own);
             let cost = |id: &TxnId| {
                 let transaction = self.core.transactions.get(id).unwrap_or(&self.transaction);
-                let priority =
-                    self.core.sessions.get(&transaction.session).map_or(0, |it| it.deadlock_priority);
+                let priority = self
+                    .core
+                    .sessions
+                    .get(&transaction.session)
+                    .map_or(0, |it| it.settings.deadlock_priority);
                 (priority, transaction.log.cost(), self.core.transactions.contains_key(id))
             };
             let Some(victim) = cycle.iter().copied().min_by_key(cost) else { return Ok(()) };

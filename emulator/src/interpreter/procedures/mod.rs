@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `application_locks` | `sp_getapplock`, `sp_releaseapplock` |
 //! | `session_context` | `sp_set_session_context` |
+//! | `sequence_range` | `sp_sequence_get_range` |
 //! | `binding` | arguments matched with declared parameters |
 //! | `passing` | what the parameters of a called program begin with, tables among them |
 //! | `parameterised` | `sp_executesql`, `sp_prepare` and its kin |
@@ -28,6 +29,7 @@ mod parameterised;
 mod passing;
 mod properties;
 mod rename;
+mod sequence_range;
 mod session_context;
 mod stored;
 mod system;
@@ -141,6 +143,8 @@ pub(super) enum BuiltIn {
     ReleaseApplicationLock,
     /// `sp_set_session_context`
     SetSessionContext,
+    /// `sp_sequence_get_range`
+    GetSequenceRange,
     /// `sp_refreshview`
     RefreshView,
     /// `sp_settriggerorder`
@@ -177,6 +181,7 @@ const BUILT_IN: &[(&str, Option<u16>, BuiltIn)] = &[
     ("sp_getapplock", None, BuiltIn::GetApplicationLock),
     ("sp_releaseapplock", None, BuiltIn::ReleaseApplicationLock),
     ("sp_set_session_context", None, BuiltIn::SetSessionContext),
+    ("sp_sequence_get_range", None, BuiltIn::GetSequenceRange),
     ("sp_refreshview", None, BuiltIn::RefreshView),
     ("sp_settriggerorder", None, BuiltIn::SetTriggerOrder),
     ("sp_reset_connection", None, BuiltIn::ResetConnection),
@@ -267,6 +272,7 @@ pub(super) async fn call(
         BuiltIn::GetApplicationLock => application_locks::get(execution, &arguments).await,
         BuiltIn::ReleaseApplicationLock => application_locks::release(execution, &arguments).await,
         BuiltIn::SetSessionContext => session_context::set(execution, &arguments),
+        BuiltIn::GetSequenceRange => sequence_range::get(execution, &arguments).await,
         BuiltIn::RefreshView => {
             let name = binding::only_text(&arguments, "sp_refreshview", "@viewname")?;
             views::refresh(execution, &name).await?;

@@ -84,6 +84,7 @@ pub(in crate::interpreter) async fn define(
                 quoted_identifier,
                 columns: Vec::new(),
                 encrypted: definition.options.encryption,
+                schema_bound: false,
             };
             let or_alter = definition.action == ModuleAction::CreateOrAlter;
             match definition.action {

@@ -56,7 +56,7 @@ async fn run_steps(execution: &mut Execution<'_>, frame: &mut Frame) -> Result<(
     while let Some(step) = program.steps.get(frame.at) {
         let depth = frame.caught_before + step.catch_depth;
         execution.state.caught.truncate(depth);
-        date_format::set(execution.state.options.is_year_first);
+        date_format::set(execution.state.options.date_format);
         let outcome = match execution.take_turn().await {
             Ok(()) => match execution.run_plainly(frame, step) {
                 Some(Plain::Led(next)) => Ok(next),

@@ -1,8 +1,8 @@
 //! Cursors: a query, and once opened its rows with a place among them.
 //!
 //! A cursor over one table follows changes unless it is STATIC or FAST_FORWARD: as a dynamic cursor where an index
-//! gives its order, otherwise as a keyset cursor. Any other cursor is a copy of its rows. Pure; this file must not
-//! know how queries run.
+//! gives its order, otherwise as a keyset cursor. Any other cursor is a copy of its rows. One over a join fails
+//! when its copy is out of date. Pure; this file must not know how queries run.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use crate::engine::RowId;
 use crate::error::SqlError;
 use crate::interpreter::errors;
-use crate::relational::{CursorPlace, TableRowsShown};
+use crate::relational::{CursorPlace, JoinedTables, TableRowsShown};
 use crate::tsql::ast::name::{Ident, eq_ignore_case};
 use crate::tsql::ast::query::SelectStatement;
 use crate::value::{Column, SqlType, Value};
@@ -48,6 +48,10 @@ pub(in crate::interpreter) struct CursorRows {
     rows: Vec<Vec<Value>>,
     /// The rows of a cursor over one table.
     pub(in crate::interpreter) table: Option<TableRowsShown>,
+    /// The tables of a join whose changes SQL Server would show.
+    pub(in crate::interpreter) joined: JoinedTables,
+    /// How many of the rows already fetched are no longer in the result of that join.
+    dropped: usize,
     /// The rows of a keyset that have been deleted.
     missing: BTreeSet<RowId>,
     /// Whether the row fetched last has gone, so that the cursor stands between `at` and the row after it.
@@ -141,7 +145,16 @@ impl Cursor {
 impl CursorRows {
     /// Rows with the place before the first.
     pub(in crate::interpreter) fn new(columns: Arc<[Column]>, rows: Vec<Vec<Value>>) -> CursorRows {
-        CursorRows { columns, rows, table: None, missing: BTreeSet::new(), between: false, at: 0 }
+        CursorRows {
+            columns,
+            rows,
+            table: None,
+            joined: JoinedTables::default(),
+            dropped: 0,
+            missing: BTreeSet::new(),
+            between: false,
+            at: 0,
+        }
     }
 
     /// The same for rows through which their table may be changed.
@@ -196,6 +209,14 @@ impl CursorRows {
                 .collect();
         }
         self.table = Some(now);
+    }
+
+    /// Whether a copy still has the rows that the cursor can reach, given the query's result as it is `now`.
+    pub(in crate::interpreter) fn is_current(&mut self, now: &[Vec<Value>], scrolls: bool) -> bool {
+        let passed = if scrolls { 0 } else { self.rows.len().min(self.at as usize) };
+        let is_current = now.ends_with(&self.rows[passed..]) && now.len() + self.dropped <= self.rows.len();
+        self.dropped = self.rows.len().saturating_sub(now.len());
+        is_current
     }
 
     /// How many there are.

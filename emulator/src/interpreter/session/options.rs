@@ -6,6 +6,7 @@
 
 use std::time::Duration;
 
+use crate::date_format;
 use crate::error::SqlError;
 use crate::request::IsolationLevel;
 use crate::value::{Column, Length, SqlType, Text, Value};
@@ -31,8 +32,8 @@ pub(crate) struct Options {
     pub(crate) date_first: u8,
     /// DEADLOCK_PRIORITY.
     pub(crate) deadlock_priority: i8,
-    /// DATEFORMAT is `ymd` instead of `mdy`.
-    pub(crate) is_year_first: bool,
+    /// DATEFORMAT.
+    pub(crate) date_format: &'static str,
     /// PARSEONLY: texts are read and not run.
     pub(crate) parse_only: bool,
     /// The switches of [`STORED`] that are on.
@@ -53,7 +54,7 @@ impl Default for Options {
             text_size: 2_147_483_647,
             date_first: 7,
             deadlock_priority: 0,
-            is_year_first: false,
+            date_format: date_format::FORMATS[0],
             parse_only: false,
             stored,
         }
@@ -242,7 +243,7 @@ impl Options {
 pub(crate) fn refuses_value(name: &str, value: &str) -> bool {
     let accepted: &[&str] = match name {
         "LANGUAGE" => &["us_english", "english"],
-        "DATEFORMAT" => &["mdy", "ymd"],
+        "DATEFORMAT" => &date_format::FORMATS,
         "DEADLOCK_PRIORITY" => return deadlock_priority(value).is_none(),
         "ROWCOUNT" | "QUERY_GOVERNOR_COST_LIMIT" => &["0"],
         "LOCK_TIMEOUT" | "TEXTSIZE" | "DATEFIRST" => return false,

@@ -12,7 +12,7 @@ use crate::interpreter::run::frame::Frame;
 use crate::interpreter::run::operands::{assign, integer};
 use crate::interpreter::session::cursor::{Cursor, CursorRows, Move};
 use crate::output::Command;
-use crate::relational::{self, QueryOutcome};
+use crate::relational::{self, JoinedTables, QueryOutcome};
 use crate::tsql::ast::cursor::{
     CursorConcurrency, CursorDefinition, CursorModel, CursorName, CursorPurpose, CursorScope,
     CursorStatement, Fetch, FetchDirection,
@@ -130,7 +130,8 @@ async fn open(execution: &mut Execution<'_>, frame: &mut Frame, name: &CursorNam
     }
     let (query, variables, dynamic) =
         (Arc::clone(&cursor.query), Arc::clone(&cursor.variables), cursor.dynamic);
-    if !cursor.is_copy {
+    let is_copy = cursor.is_copy;
+    if !is_copy {
         let shown = execution
             .operate(frame, |tx, scope| {
                 relational::changeable_rows(&query, scope.with_variables(&variables), tx)
@@ -149,7 +150,13 @@ async fn open(execution: &mut Execution<'_>, frame: &mut Frame, name: &CursorNam
     if let Some(error) = failure {
         return Err(error.into());
     }
-    Ok(opened(execution, frame, (name, global), CursorRows::new(columns, rows), dynamic)?)
+    let mut rows = CursorRows::new(columns, rows);
+    if !is_copy && reads_row_by_row(&query) {
+        rows.joined = execution
+            .operate(frame, |tx, scope| JoinedTables::of(&query, scope.with_variables(&variables), tx))
+            .await?;
+    }
+    Ok(opened(execution, frame, (name, global), rows, dynamic)?)
 }
 
 fn opened(
@@ -197,7 +204,7 @@ async fn fetch(execution: &mut Execution<'_>, frame: &mut Frame, statement: &Fet
     Ok(Done { told: false, ..Done::rows(crate::output::Command::Select, count) })
 }
 
-/// Runs the query of a cursor over one table again if the table has changed. A loop that only changes the row it
+/// Runs the query of a cursor again if its tables have changed. A loop over one table that only changes the row it
 /// has fetched needs no new run.
 async fn refresh(
     execution: &mut Execution<'_>,
@@ -208,7 +215,9 @@ async fn refresh(
     let cursor = find(execution, frame, name, global)?;
     let (query, variables) = (Arc::clone(&cursor.query), Arc::clone(&cursor.variables));
     let (scrolls, may_be_dynamic) = (cursor.scrolls, cursor.dynamic || !cursor.scrolls);
-    let Some(mut rows) = cursor.rows.take_if(|rows| rows.table.is_some()) else { return Ok(()) };
+    let Some(mut rows) = cursor.rows.take_if(|rows| rows.table.is_some() || !rows.joined.is_empty()) else {
+        return Ok(());
+    };
     let own = rows.current_id().filter(|_| to == Move::Next && !scrolls);
     let refreshed = execution
         .operate(frame, |tx, scope| {
@@ -220,6 +229,14 @@ async fn refresh(
                 rows.refresh(now, dynamic, |id| {
                     data.and_then(|data| data.get(id)).is_some_and(|row| row.deleted_by.is_none())
                 });
+            }
+            if rows.joined.have_changed(tx)
+                && let QueryOutcome::Rows { rows: now, .. } =
+                    relational::query(&query, scope.with_variables(&variables), tx)?
+                && !rows.is_current(&now, scrolls)
+            {
+                let what = "a cursor over a join whose remaining rows have changed, unless it is STATIC";
+                return Err(SqlError::unsupported(what).into());
             }
             Ok(())
         })

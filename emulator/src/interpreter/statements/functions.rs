@@ -48,6 +48,7 @@ pub(in crate::interpreter) async fn define(
                 quoted_identifier,
                 columns: columns.clone(),
                 encrypted: definition.options.encryption,
+                schema_bound: definition.options.schema_binding,
             };
             match definition.action {
                 ModuleAction::Alter => tx.alter_module(&name, module).map(drop),

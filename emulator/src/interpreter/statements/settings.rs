@@ -4,7 +4,8 @@
 
 use bytes::Bytes;
 
-use crate::engine::{Core, ObjectKind, Op, SessionId, Tx};
+use crate::date_format;
+use crate::engine::{Core, ObjectKind, Op, SessionId, SessionSettings, Tx};
 use crate::error::SqlError;
 use crate::interpreter::errors;
 use crate::interpreter::names::object_name;
@@ -72,11 +73,13 @@ impl Execution<'_> {
     /// Tells the engine the options it needs.
     pub(in crate::interpreter) fn apply_options(&mut self) {
         let (session, options) = (self.state.id, &self.state.options);
-        let Options { lock_timeout, isolation, deadlock_priority, .. } = *options;
+        let Options { lock_timeout, isolation, deadlock_priority, date_format, date_first, .. } = *options;
+        let settings =
+            SessionSettings { deadlock_priority, date_format, date_first, options: options.bits() };
         self.state.instance.call(|core| {
             core.set_lock_timeout(session, lock_timeout);
             core.set_isolation(session, isolation);
-            core.set_deadlock_priority(session, deadlock_priority);
+            core.set_settings(session, settings);
         });
     }
 }
@@ -150,7 +153,7 @@ async fn set_value(
                 execution.state.options.deadlock_priority = deadlock_priority(&value).unwrap_or(0);
             } else {
                 // A language brings its own date format.
-                execution.state.options.is_year_first = value.eq_ignore_ascii_case("ymd");
+                execution.state.options.date_format = date_format::by_name(&value);
             }
             Ok(())
         }

@@ -74,11 +74,15 @@ fn second_error(first: &SqlError, altered: Option<&AlterTable>) -> Option<SqlErr
             Some(errors::constraint_not_created())
         }
         3725 | 3728 | 3735 => Some(errors::constraint_not_dropped()),
-        5074 => {
-            let AlterTableAction::Drop(drops) = &altered?.action else { return None };
-            let column = drops.iter().find(|drop| drop.column)?;
-            Some(errors::column_not_dropped(column.name.as_str()))
-        }
+        5074 => match &altered?.action {
+            AlterTableAction::Drop(drops) => {
+                Some(errors::column_not_changed("DROP", drops.iter().find(|drop| drop.column)?.name.as_str()))
+            }
+            AlterTableAction::AlterColumn(column) => {
+                Some(errors::column_not_changed("ALTER", column.name.as_str()))
+            }
+            _ => None,
+        },
         _ => None,
     }
 }

@@ -44,6 +44,7 @@ pub(in crate::interpreter) async fn define(
                 quoted_identifier,
                 columns: Vec::new(),
                 encrypted: definition.options.encryption,
+                schema_bound: false,
             };
             let def = TriggerDef {
                 module,

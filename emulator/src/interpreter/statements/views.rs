@@ -31,6 +31,7 @@ pub(in crate::interpreter) async fn define(
                 quoted_identifier,
                 columns: view_columns(definition, scope, tx)?,
                 encrypted: definition.encryption,
+                schema_bound: definition.schema_binding,
             };
             match definition.action {
                 ModuleAction::Alter => tx.alter_module(&name, module).map(drop),

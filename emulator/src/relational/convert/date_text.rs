@@ -34,13 +34,39 @@ pub(crate) fn weekday_name(days: i32) -> &'static str {
     WEEKDAYS[weekday(days).unsigned_abs() as usize]
 }
 
-/// Reads a date, a time or both; the style decides the order of day, month and year.
-pub(crate) fn parse(text: &str, style: i32) -> Option<Moment> {
+/// Why a text is no date.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum BadDate {
+    /// It has none of the notations.
+    Unreadable,
+    /// Its numbers are no day of the calendar.
+    NoSuchDay,
+}
+
+/// Reads a date, a time or both. The style, or else DATEFORMAT, decides the order of day, month and year.
+/// `is_legacy` is for `datetime` and `smalldatetime`.
+pub(crate) fn parse(text: &str, style: i32, is_legacy: bool) -> Result<Moment, BadDate> {
     let text = text.trim_matches([' ', '\t', '\r', '\n']);
     let (date, time) = split(text);
-    let days = if date.is_empty() { Moment::BASE.days } else { parse_date(date, style)?.days()? };
-    let (ticks, offset) = if time.is_empty() { (0, None) } else { parse_time(time)? };
-    Some(Moment { days, ticks, offset })
+    let (ticks, offset) =
+        if time.is_empty() { (0, None) } else { parse_time(time).ok_or(BadDate::Unreadable)? };
+    if date.is_empty() {
+        return Ok(Moment { ticks, offset, ..Moment::BASE });
+    }
+    let is_iso_8601 = text[date.len()..].starts_with(['T', 't']);
+    let notation =
+        Notation { format: format_of(style), leading_year_is_iso: !is_legacy || is_iso_8601 || style != 0 };
+    let civil = parse_date(date, notation).ok_or(BadDate::Unreadable)?;
+    Ok(Moment { days: civil.days().ok_or(BadDate::NoSuchDay)?, ticks, offset })
+}
+
+/// How three numbers are read.
+#[derive(Clone, Copy)]
+struct Notation {
+    /// The order of `d`, `m` and `y`.
+    format: &'static str,
+    /// Whether a year of four digits at the start is followed by the month, whatever the format says.
+    leading_year_is_iso: bool,
 }
 
 /// What a style shows of a moment.
@@ -91,19 +117,19 @@ fn split(text: &str) -> (&str, &str) {
     (iso.unwrap_or(date), &text[start..])
 }
 
-fn parse_date(text: &str, style: i32) -> Option<Civil> {
+fn parse_date(text: &str, notation: Notation) -> Option<Civil> {
     let parts: Vec<&str> = text.split([' ', '-', '/', '.', ',']).filter(|part| !part.is_empty()).collect();
     match parts.as_slice() {
         [digits] if digits.len() == 8 => civil(&digits[..4], &digits[4..6], &digits[6..]),
         [digits] if digits.len() == 6 => civil(&digits[..2], &digits[2..4], &digits[4..]),
         [digits] if digits.len() == 4 => civil(digits, "1", "1"),
-        [first, second, third] => three_parts(first, second, third, style),
+        [first, second, third] => three_parts(first, second, third, notation),
         [first, second] => two_parts(first, second),
         _ => None,
     }
 }
 
-fn three_parts(first: &str, second: &str, third: &str, style: i32) -> Option<Civil> {
+fn three_parts(first: &str, second: &str, third: &str, notation: Notation) -> Option<Civil> {
     if let Some(month) = month_number(first) {
         return civil(third, &month, second);
     }
@@ -111,12 +137,13 @@ fn three_parts(first: &str, second: &str, third: &str, style: i32) -> Option<Civ
         let year_first = first.len() == 4;
         return if year_first { civil(first, &month, third) } else { civil(third, &month, first) };
     }
-    match order(first, style) {
-        _ if style == 0 && third.len() < 4 && date_format::is_year_first() => civil(first, second, third),
-        Order::YearMonthDay => civil(first, second, third),
-        Order::DayMonthYear => civil(third, second, first),
-        Order::MonthDayYear => civil(third, first, second),
-    }
+    // A year of four digits may stand anywhere. The format then only orders the day and the month.
+    let mut parts = vec![first, second, third];
+    let long_year = parts.iter().position(|part| part.len() == 4);
+    let format = if long_year == Some(0) && notation.leading_year_is_iso { "ymd" } else { notation.format };
+    let year = parts.remove(long_year.or_else(|| format.find('y'))?);
+    let is_day_first = format.find('d') < format.find('m');
+    civil(year, parts[usize::from(is_day_first)], parts[usize::from(!is_day_first)])
 }
 
 fn two_parts(first: &str, second: &str) -> Option<Civil> {
@@ -128,18 +155,12 @@ fn two_parts(first: &str, second: &str) -> Option<Civil> {
     if year.len() == 4 { civil(year, &month, "1") } else { None }
 }
 
-enum Order {
-    YearMonthDay,
-    DayMonthYear,
-    MonthDayYear,
-}
-
-fn order(first: &str, style: i32) -> Order {
+fn format_of(style: i32) -> &'static str {
     match style {
-        _ if first.len() == 4 => Order::YearMonthDay,
-        2 | 11 | 102 | 111 => Order::YearMonthDay,
-        3 | 4 | 5 | 13 | 103 | 104 | 105 | 113 | 131 => Order::DayMonthYear,
-        _ => Order::MonthDayYear,
+        0 => date_format::current(),
+        2 | 11 | 102 | 111 => "ymd",
+        3 | 4 | 5 | 13 | 103 | 104 | 105 | 113 | 131 => "dmy",
+        _ => "mdy",
     }
 }
 

@@ -2,8 +2,9 @@
 //!
 //! Must not know texts; reading and writing them is `date_text`'s.
 
+use super::Target;
 use super::calendar::LAST_DAY;
-use super::{Target, date_text};
+use super::date_text::{self, BadDate};
 use crate::error::SqlError;
 use crate::relational::errors;
 use crate::relational::types::{type_name, type_of};
@@ -120,7 +121,14 @@ pub(crate) fn moment_of(value: &Value) -> Option<Moment> {
 pub(super) fn to_moment(value: &Value, target: &Target) -> Result<Value, SqlError> {
     let moment = match value {
         Value::Text(text) => {
-            date_text::parse(&text.to_string(), target.style).ok_or_else(errors::bad_date_text)?
+            let is_legacy = matches!(target.ty, SqlType::DateTime | SqlType::SmallDateTime);
+            date_text::parse(&text.to_string(), target.style, is_legacy).map_err(|fault| match fault {
+                BadDate::NoSuchDay if is_legacy => errors::date_out_of_range(
+                    if text.is_unicode() { "nvarchar" } else { "varchar" },
+                    target.name(),
+                ),
+                _ => errors::bad_date_text(),
+            })?
         }
         Value::Binary(bytes) => of_bytes(bytes, target)?,
         other => match moment_of(other) {

@@ -172,7 +172,11 @@ fn dates_are_read_in_the_usual_notations() {
     }
     assert_eq!(text_of(datetime("10:20"), 121), "1900-01-01 10:20:00.000");
     assert_eq!(text_of(datetime(""), 121), "1900-01-01 00:00:00.000");
-    for bad in ["2006-13-01", "2006-02-30", "25:00", "12:60", "hello", "1/2/3/4", "2006-12-30T"] {
+    for no_day in ["2006-13-01", "2006-02-30"] {
+        assert_eq!(error(Value::varchar(no_day), SqlType::DateTime), 242, "{no_day}");
+        assert_eq!(error(Value::varchar(no_day), SqlType::Date), 241, "{no_day}");
+    }
+    for bad in ["25:00", "12:60", "hello", "1/2/3/4", "2006-12-30T"] {
         assert_eq!(error(Value::varchar(bad), SqlType::DateTime), 241, "{bad}");
     }
 }

@@ -9,16 +9,16 @@ use super::references::{self, Change};
 use super::shape::{RowStore, Shape, is_missing};
 use super::triggers::Triggers;
 use super::{DmlOutcome, changing};
-use crate::engine::{Inserted, Interrupt, Op, RowAction, RowFailure, Tx};
+use crate::engine::{Inserted, Interrupt, Op, ReadOptions, RowAction, RowFailure, Tx};
 use crate::error::SqlError;
 use crate::relational::convert::check_allowed;
 use crate::relational::environment::{Context, Environment};
 use crate::relational::errors;
 use crate::relational::expression::scope::{Frame, Scope};
 use crate::relational::expression::{Binder, Bound, value, whole_number};
-use crate::relational::query::{CommonTables, Plan, bind_query, refuse_for};
-use crate::tsql::ast::dml::{Insert, InsertSource, ValueOrDefault};
-use crate::tsql::ast::query::{Query, Top};
+use crate::relational::query::{CommonTables, Plan, bind_query, refuse_for, table_lock};
+use crate::tsql::ast::dml::{DmlTarget, Insert, InsertSource, ValueOrDefault};
+use crate::tsql::ast::query::{Query, TableHint, Top};
 use crate::value::{SqlType, Value};
 
 /// Runs an INSERT.
@@ -29,6 +29,7 @@ use crate::value::{SqlType, Value};
 pub(crate) fn insert(statement: &Insert, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<DmlOutcome> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let (shape, columns) = target_of(statement, &mut ctx)?;
+    follow_hints(&statement.target, &shape, &mut ctx)?;
     let ctes = CommonTables::of(&statement.with).limited_by(&statement.options);
     let given = match &statement.source {
         InsertSource::DefaultValues => vec![vec![None; shape.columns.len()]],
@@ -45,6 +46,21 @@ pub(crate) fn insert(statement: &Insert, env: &mut dyn Environment, tx: &mut Tx<
         InsertSource::Execute(_) => return Err(SqlError::unsupported("INSERT .. EXEC here").into()),
     };
     complete(statement, &shape, given, &mut ctx)
+}
+
+/// Follows the hints on the target. The other hints about locks ask for no more than an INSERT takes anyway.
+fn follow_hints(target: &DmlTarget, shape: &Shape, ctx: &mut Context<'_, '_>) -> Op<()> {
+    let (DmlTarget::Table { hints, .. }, RowStore::Table(key)) = (target, &shape.place) else {
+        return Ok(());
+    };
+    if hints.contains(&TableHint::NoLock) {
+        return Err(errors::no_lock_on_target().into());
+    }
+    if hints.contains(&TableHint::NoWait) {
+        ctx.tx.refuse_to_wait();
+    }
+    let lock = table_lock(hints, ReadOptions::default(), true);
+    lock.map_or(Ok(()), |(mode, duration)| ctx.tx.lock_object(*key, mode, duration))
 }
 
 /// Binds an INSERT and does not run it.
@@ -118,6 +134,7 @@ pub(crate) fn insert_returned(
 ) -> Op<DmlOutcome> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let (shape, columns) = target_of(statement, &mut ctx)?;
+    follow_hints(&statement.target, &shape, &mut ctx)?;
     let mut given = Vec::with_capacity(rows.len());
     for row in rows {
         columns.check_width(row.len())?;

@@ -209,3 +209,8 @@ pub(crate) fn merge_action_twice(action: &str) -> SqlError {
     );
     SqlError::with_severity(10714, 15, text)
 }
+
+/// 1065: NOLOCK on the table that a statement changes.
+pub(crate) fn no_lock_on_target() -> SqlError {
+    SqlError::with_severity(1065, 15, "NOLOCK and READUNCOMMITTED are not allowed on the target of a change")
+}

@@ -7,7 +7,7 @@
 use std::cell::Cell;
 
 use super::Collating;
-use crate::engine::TableColumn;
+use crate::engine::{Database, TableColumn};
 use crate::error::SqlError;
 use crate::relational::errors;
 use crate::tsql::ast::name::{ObjectName, eq_ignore_case};
@@ -92,6 +92,12 @@ pub(crate) enum NameCase {
 }
 
 impl NameCase {
+    /// How names compare in a database.
+    pub(crate) fn of(database: Option<&Database>) -> NameCase {
+        let exact = database.is_some_and(|it| it.name_collation().is_case_sensitive());
+        if exact { NameCase::Exact } else { NameCase::Ignored }
+    }
+
     /// Whether two names are the same.
     pub(crate) fn same(self, left: &str, right: &str) -> bool {
         // `$action` is a keyword.

@@ -5,6 +5,7 @@
 use super::{Call, Function, Parameter, int, of_session};
 use crate::engine::{KeyDef, ObjectId, ObjectKey, ObjectKind, Op, same_name};
 use crate::relational::environment::Context;
+use crate::unbuilt;
 use crate::value::Value;
 
 /// The function of this file.
@@ -21,8 +22,10 @@ fn index_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let Some(ObjectKind::Table(table)) = object.map(|object| &object.kind) else { return Ok(Value::Null) };
     let wanted = call.string(1);
     let found = table.numbered_keys().find(|(_, key)| same_name(&key.name, &wanted));
-    let answer = found.and_then(|(id, key)| property(&call.string(2).to_lowercase(), id, key));
-    Ok(answer.map_or(Value::Null, Value::Int))
+    let Some((id, key)) = found else { return Ok(Value::Null) };
+    let name = call.string(2);
+    Ok(property(&name.to_lowercase(), id, key)
+        .map_or_else(|| unbuilt::property(&name), |it| Ok(it.into()))?)
 }
 
 fn property(name: &str, id: i32, key: &KeyDef) -> Option<i32> {

@@ -2,15 +2,16 @@
 
 use std::sync::Arc;
 
-use super::{Call, Function, Parameter, int, of_session, sysname, variant};
+use super::{Call, Function, Parameter, int, of_session, sysname};
 use crate::catalog;
 use crate::engine::{
-    Database, DatabaseId, FoldedName, Object, ObjectId, ObjectKey, ObjectKind, ObjectName, Op, Permission,
-    SchemaId, Securable, TableDef, UserAccess, UserType, UserTypeId, same_name,
+    DatabaseId, FoldedName, Object, ObjectId, ObjectKey, ObjectKind, ObjectName, Op, Permission, SchemaId,
+    Securable, TableDef, UserType, UserTypeId, same_name,
 };
 use crate::name_text::split_name;
 use crate::relational::environment::Context;
 use crate::relational::types::system_types::{by_name, name_of};
+use crate::unbuilt;
 use crate::value::{Length, SqlType, Value};
 
 /// Database and object functions.
@@ -60,10 +61,6 @@ pub(super) const MORE_FUNCTIONS: &[Function] = &[
         column_property,
     )
     .requiring(3),
-    of_session("DATABASEPROPERTYEX", &[Parameter::Unicode, Parameter::Unicode], variant, database_property)
-        .requiring(2),
-    of_session("DATABASEPROPERTY", &[Parameter::Unicode, Parameter::Unicode], int, old_database_property)
-        .requiring(2),
     of_session("HAS_DBACCESS", &[Parameter::Unicode], int, has_database_access).requiring(1),
     of_session(
         "HAS_PERMS_BY_NAME",
@@ -298,8 +295,11 @@ fn column_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
         | "iscolumnset"
         | "isxmlindexable"
         | "generatedalwaystype"
+        | "statisticalsemantics"
         | "ismasked" => Value::Int(0),
-        _ => Value::Null,
+        // Only computed columns have the others.
+        _ if column.computed.is_none() => Value::Null,
+        _ => unbuilt::property(&call.string(2))?,
     })
 }
 
@@ -311,62 +311,6 @@ fn characters(ty: SqlType) -> Option<i32> {
         ty if ty.is_text() || ty.is_binary() => Some(bytes),
         _ => None,
     }
-}
-
-fn database_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
-    let state = ctx.tx.state();
-    let Some(database) = state.database_by_name(&call.string(0)) else { return Ok(Value::Null) };
-    let property = call.string(1).to_lowercase();
-    Ok(match property.as_str() {
-        "status" => Value::nvarchar("ONLINE"),
-        "collation" => Value::nvarchar(database.def.collation.name()),
-        "updateability" => {
-            Value::nvarchar(if database.def.is_read_only() { "READ_ONLY" } else { "READ_WRITE" })
-        }
-        "useraccess" => Value::nvarchar(user_access(&database.def)),
-        "version" => Value::Int(904),
-        "lcid" => Value::Int(1033),
-        "recovery" => Value::nvarchar(database.def.recovery_model().1),
-        "isrecursivetriggersenabled" => {
-            Value::Int(database.def.has_option("RECURSIVE_TRIGGERS", "ON").into())
-        }
-        "ischangetrackingenabled" => Value::TinyInt(database.def.change_tracking.is_some().into()),
-        "isansinullsenabled"
-        | "isansinulldefault"
-        | "isansipaddingenabled"
-        | "isansiwarningsenabled"
-        | "isautoclose"
-        | "isautoshrink"
-        | "isfulltextenabled"
-        | "isinstandby"
-        | "isquotedidentifiersenabled"
-        | "ismergepublished"
-        | "ispublished"
-        | "issubscribed" => Value::Int(0),
-        "isautocreatestatistics" | "isautoupdatestatistics" => Value::Int(1),
-        _ => Value::Null,
-    })
-}
-
-fn user_access(database: &Database) -> &'static str {
-    match database.user_access {
-        UserAccess::Single => "SINGLE_USER",
-        UserAccess::Restricted => "RESTRICTED_USER",
-        UserAccess::Multi => "MULTI_USER",
-    }
-}
-
-/// The predecessor of DATABASEPROPERTYEX, which answers whole numbers only.
-fn old_database_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
-    let known = ctx.tx.state().database_by_name(&call.string(0)).is_some();
-    let property = call.string(1).to_lowercase();
-    Ok(match property.as_str() {
-        _ if !known => Value::Null,
-        "version" => Value::Int(904),
-        "isoffline" | "issuspect" | "isinload" | "isnotrecovered" | "isemergencymode" | "isreadonly"
-        | "isdetached" | "isinrecovery" | "isshutdown" => Value::Int(0),
-        _ => Value::Null,
-    })
 }
 
 fn has_database_access(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {

@@ -7,6 +7,7 @@
 mod application_locks;
 mod certificates;
 mod change_tracking;
+mod database_properties;
 mod date_part;
 mod dates;
 mod dates_from_parts;
@@ -142,6 +143,7 @@ pub(crate) fn find(name: &str) -> Option<&'static Function> {
         triggers::FUNCTIONS,
         variant::FUNCTIONS,
         object_properties::FUNCTIONS,
+        database_properties::FUNCTIONS,
         index_properties::FUNCTIONS,
         encodings::FUNCTIONS,
         format::FUNCTIONS,

@@ -3,11 +3,13 @@
 //! NULL for unknown ids, names and for properties that objects of the kind do not have, as documented.
 
 use super::{Call, Function, Parameter, int, of_session, variant};
+use crate::catalog;
 use crate::engine::{
-    ModuleDef, ModuleKind, Object, ObjectId, ObjectKey, ObjectKind, Op, RowAction, TableDef, TriggerDef,
-    TriggerPlace, Tx, User,
+    ModuleDef, ModuleKind, Object, ObjectId, ObjectKey, ObjectKind, Op, ReferentialAction, RowAction,
+    TableDef, TriggerDef, TriggerPlace, Tx, User,
 };
 use crate::relational::environment::Context;
+use crate::unbuilt;
 use crate::value::{SqlType, Value};
 
 /// The functions of this file.
@@ -18,7 +20,20 @@ pub(super) const FUNCTIONS: &[Function] = &[
 ];
 
 fn object_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
-    Ok(property(call, ctx).map_or(Value::Null, Value::Int))
+    let (database, id, name) = (ctx.tx.database(), call.int(0), call.string(1).to_lowercase());
+    let answer = match ctx.tx.state().object(ObjectKey::new(database, ObjectId(id))) {
+        Some(object) => {
+            of_place(&name, object, ctx.tx).or_else(|| of_object(&name, object, ctx.tx).map(i32::from))
+        }
+        None => {
+            let has_id = |table: &Object, own: &str, _: &str| catalog::constraint_id(table, own) == id;
+            let Some((table, own)) = catalog::find_constraint(ctx.tx, database, has_id) else {
+                return Ok(Value::Null);
+            };
+            of_place(&name, table, ctx.tx).or_else(|| of_constraint(&name, table, own).map(i32::from))
+        }
+    };
+    Ok(answer.map_or_else(|| unbuilt::property(&call.string(1)), |it| Ok(it.into()))?)
 }
 
 /// The same, and a few whose values are no whole numbers.
@@ -31,32 +46,57 @@ fn extended_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
             let rows = ctx.tx.state().tables.get(&key).map(|table| table.len() as i64);
             rows.map_or(Value::Null, Value::BigInt)
         }
-        _ => property(call, ctx).map_or(Value::Null, Value::Int),
+        _ => object_property(call, ctx)?,
     })
 }
 
-fn property(call: &Call<'_>, ctx: &Context<'_, '_>) -> Option<i32> {
-    let database = ctx.tx.database();
-    let object = ctx.tx.state().object(ObjectKey::new(database, ObjectId(call.int(0))))?;
-    let name = call.string(1).to_lowercase();
-    if name == "ownerid" {
-        let schema = ctx.tx.state().database(database)?.schemas.get(object.schema);
-        let owner = object.owner.or(schema.map(|schema| schema.owner)).unwrap_or(User::DBO);
-        return Some(owner.0);
+/// The owner and the schema, which a constraint shares with its table.
+fn of_place(name: &str, object: &Object, tx: &Tx<'_>) -> Option<i32> {
+    let schema = tx.state().database(tx.database())?.schemas.get(object.schema);
+    match name {
+        "ownerid" => Some(object.owner.or(schema.map(|schema| schema.owner)).unwrap_or(User::DBO).0),
+        "schemaid" => Some(object.schema.0),
+        _ => None,
     }
-    if name == "schemaid" {
-        return Some(object.schema.0);
-    }
-    let answer = of_any(&name, object).or_else(|| match &object.kind {
-        ObjectKind::Table(table) => {
-            let key = ObjectKey::new(database, object.id);
-            of_table(&name, table).or_else(|| has_trigger(&name, key, ctx.tx))
+}
+
+fn of_object(name: &str, object: &Object, tx: &Tx<'_>) -> Option<bool> {
+    let key = ObjectKey::new(tx.database(), object.id);
+    of_any(name, object).or_else(|| match &object.kind {
+        ObjectKind::Table(table) => of_table(name, table).or_else(|| has_trigger(name, key, tx)),
+        ObjectKind::Procedure(view) if view.kind == ModuleKind::View && name.starts_with("has") => {
+            has_trigger(name, key, tx)
         }
-        ObjectKind::Procedure(module) => of_module(&name, module),
-        ObjectKind::Trigger(trigger) => of_trigger(&name, trigger),
+        ObjectKind::Procedure(module) => of_module(name, module),
+        ObjectKind::Trigger(trigger) => of_trigger(name, trigger),
         ObjectKind::Queue(_) | ObjectKind::Sequence(_) | ObjectKind::Synonym(_) => None,
-    });
-    answer.map(i32::from)
+    })
+}
+
+fn of_constraint(name: &str, table: &Object, constraint: &str) -> Option<bool> {
+    let ObjectKind::Table(def) = &table.kind else { return None };
+    let (_, code, _) = def.constraints().find(|(own, ..)| ***own == *constraint)?;
+    let key = def.keys.iter().find(|key| *key.name == *constraint);
+    let foreign = def.foreign_keys.iter().find(|key| *key.name == *constraint);
+    let check = def.checks.iter().find(|check| *check.name == *constraint);
+    Some(match name {
+        "isconstraint" => true,
+        "isprimarykey" => code == "PK",
+        "isuniquecnst" => code == "UQ",
+        "isforeignkey" => code == "F",
+        "ischeckcnst" => code == "C",
+        "isdefaultcnst" => code == "D",
+        "cnstisclustkey" => key.is_some_and(|key| key.options.clustered),
+        "cnstisnonclustkey" => key.is_some_and(|key| !key.options.clustered),
+        "cnstisdeletecascade" => foreign.is_some_and(|key| key.on_delete == ReferentialAction::Cascade),
+        "cnstisupdatecascade" => foreign.is_some_and(|key| key.on_update == ReferentialAction::Cascade),
+        "cnstisdisabled" => foreign.is_some_and(|it| it.disabled) || check.is_some_and(|it| it.disabled),
+        "cnstisnottrusted" => {
+            foreign.is_some_and(|it| it.not_trusted) || check.is_some_and(|it| it.not_trusted)
+        }
+        "istable" | "isusertable" => false,
+        _ => return of_any(name, table),
+    })
 }
 
 /// Properties that every schema object has: what it is, and what it is not.
@@ -74,7 +114,8 @@ fn of_any(name: &str, object: &Object) -> Option<bool> {
         "isview" => module(&[ModuleKind::View]),
         "istrigger" => matches!(object.kind, ObjectKind::Trigger(_)),
         "isscalarfunction" => module(&functions[..1]),
-        "istablefunction" | "isinlinefunction" => module(&functions[1..]),
+        "istablefunction" => module(&functions[1..]),
+        "isinlinefunction" => module(&functions[1..2]),
         "isexecuted" => matches!(object.kind, ObjectKind::Procedure(_) | ObjectKind::Trigger(_)),
         "ismsshipped" => object.is_system,
         "issystemtable" | "ischeckcnst" | "isconstraint" | "isdefault" | "isdefaultcnst"
@@ -126,7 +167,10 @@ fn of_module(name: &str, module: &ModuleDef) -> Option<bool> {
         "isquotedidenton" | "execisquotedidenton" => module.quoted_identifier,
         "isencrypted" => module.encrypted,
         "execisstartup" | "execiswithnativecompilation" if module.kind == ModuleKind::Procedure => false,
-        "isschemabound" | "isdeterministic" if module.kind != ModuleKind::Procedure => false,
+        "isschemabound" => module.schema_bound,
+        "isindexed" if module.kind == ModuleKind::View => false,
+        // Only a schema-bound module can be deterministic.
+        "isdeterministic" if module.kind != ModuleKind::Procedure && !module.schema_bound => false,
         _ => return None,
     })
 }

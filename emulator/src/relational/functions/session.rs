@@ -5,6 +5,7 @@ use crate::engine::{LoginId, Op, ServerRole, User};
 use crate::error::SqlError;
 use crate::relational::convert::convert;
 use crate::relational::environment::Context;
+use crate::unbuilt;
 use crate::value::{Length, SqlType, Value};
 
 /// The functions of this file.
@@ -37,6 +38,12 @@ pub(super) const FUNCTIONS: &[Function] = &[
         &[],
         |_| SqlType::SmallInt,
         |_, ctx| Ok(Value::SmallInt(i16::from(ctx.env.session().xact_state))),
+    ),
+    of_session(
+        "CURRENT_TRANSACTION_ID",
+        &[],
+        |_| SqlType::BigInt,
+        |_, ctx| Ok(Value::BigInt(ctx.tx.transaction().0.cast_signed())),
     ),
     of_session("SCOPE_IDENTITY", &[], |_| SqlType::Decimal { precision: 38, scale: 0 }, scope_identity),
     of_session("ERROR_NUMBER", &[], int, |_, ctx| Ok(of_error(ctx, |error| Value::Int(error.number)))),
@@ -274,7 +281,16 @@ fn server_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
         | "issingleuser"
         | "isxtpsupported"
         | "ispolybaseinstalled"
-        | "isadvancedanalyticsinstalled" => Value::Int(0),
-        _ => Value::Null,
+        | "isadvancedanalyticsinstalled"
+        | "isbigdatacluster"
+        | "isexternalauthenticationonly"
+        | "isexternalgovernanceenabled"
+        | "isserversuspendedforsnapshotbackup"
+        | "istempdbmetadatamemoryoptimized"
+        | "suspendeddatabasecount"
+        | "filestreamconfiguredlevel"
+        | "filestreameffectivelevel" => Value::Int(0),
+        "comparisonstyle" => Value::Int(196_609),
+        _ => unbuilt::property(&call.string(0))?,
     })
 }

@@ -1,4 +1,5 @@
-//! Rows of a cursor over one table: each with the id of its row in the table, and its place in the order.
+//! Rows of a cursor over one table, each with the id of its row in the table and its place in the order, and the
+//! tables of a cursor over a join.
 //!
 //! This file must not know what a cursor is.
 
@@ -7,7 +8,7 @@ use std::sync::Arc;
 
 use super::CommonTables;
 use super::order::{SortColumn, row_order};
-use super::plan::{Body, Plan};
+use super::plan::{Body, Plan, bind_query};
 use super::select::bind_updatable;
 use crate::engine::{Interrupt, Op, RowId, TableDef, TableKey, Tx};
 use crate::relational::environment::{Context, Environment};
@@ -56,6 +57,43 @@ impl TableRowsShown {
     }
 }
 
+/// The tables of a join, each with the number of its writes when it was last looked at.
+#[derive(Debug, Default)]
+pub(crate) struct JoinedTables(Vec<(TableKey, u64)>);
+
+impl JoinedTables {
+    /// Those of a query; none unless it has several.
+    ///
+    /// # Errors
+    /// Those of binding the query.
+    pub(crate) fn of(
+        statement: &SelectStatement,
+        env: &mut dyn Environment,
+        tx: &mut Tx<'_>,
+    ) -> Op<JoinedTables> {
+        let mut ctx = Context::new(env, tx);
+        ctx.tables_bound = Some(Vec::new());
+        bind_query(&statement.query, None, CommonTables::of(&statement.with), &mut ctx)?;
+        let tables = ctx.tables_bound.filter(|tables| tables.len() > 1).unwrap_or_default();
+        Ok(JoinedTables(tables.into_iter().map(|table| (table, writes(table, tx))).collect()))
+    }
+
+    /// Whether one of them has been written since the last look.
+    pub(crate) fn have_changed(&mut self, tx: &Tx<'_>) -> bool {
+        let now: Vec<_> = self.0.iter().map(|(table, _)| (*table, writes(*table, tx))).collect();
+        std::mem::replace(&mut self.0, now) != self.0
+    }
+
+    /// Whether the query was no join.
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+}
+
+fn writes(table: TableKey, tx: &Tx<'_>) -> u64 {
+    tx.state().tables.get(&table).map_or(0, |data| data.writes().total)
+}
+
 /// Runs a query whose rows are rows of one table; `None` for any other, and for a sorted one over a table without
 /// a unique key, by which a server finds the rows again.
 ///
@@ -80,7 +118,7 @@ pub(crate) fn changeable_rows(
     }
     let follow_an_index = follows_an_index(&plan, def);
     let rows = plan.run_whole(None, None, &mut ctx)?;
-    let writes = ctx.tx.state().tables.get(&table).map_or(0, |data| data.writes().total);
+    let writes = writes(table, ctx.tx);
     let id_place = plan.columns.len() + plan.carried - 1;
     Ok(Some(TableRowsShown {
         table,

@@ -4,7 +4,7 @@
 
 use super::access::equal_columns;
 use super::change_table::{Changes, TrackedTable};
-use super::hints::read_options;
+use super::hints::{read_options, table_lock};
 use super::open_json::OpenJson;
 use super::pivot;
 use super::plan::bind_query;
@@ -24,6 +24,7 @@ use crate::relational::errors;
 use crate::relational::expression::scope::{Qualifier, Scope, ScopeColumn};
 use crate::relational::expression::{Binder, Bound, Collating, coerce, nodes_column, xml_constants};
 use crate::relational::names::engine_name;
+use crate::relational::tables::computed::bind_changing;
 use crate::relational::user_functions::{FunctionRows, UserFunction};
 use crate::stack::with_room;
 use crate::tsql::ast::dml::DmlTarget;
@@ -139,7 +140,9 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         if let Some(recursion) = self.ctes.repeated(name) {
             return Ok(recursion.source(&qualifier, self.ctx.collation));
         }
-        if let Some((table, inside)) = self.ctes.find(name)? {
+        if let Some((table, inside)) = self.ctes.find(name)?
+            && self.ctx.name_case.same(table.name.as_str(), own_name)
+        {
             return self.common_table(table, inside, &qualifier, is_target.then_some(offset));
         }
         let engine_name = engine_name(name)?;
@@ -189,7 +192,14 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
                         is_chained: false,
                     });
                 }
-                let source = Source::Table { key, options, with_ids: is_target };
+                self.ctx.tables_bound.iter_mut().for_each(|tables| tables.push(key));
+                let source = Source::Table {
+                    key,
+                    options,
+                    table_lock: table_lock(hints, options, is_target),
+                    recomputed: bind_changing(&table.columns, &object.name, self.ctx)?,
+                    with_ids: is_target,
+                };
                 Ok(with_id(BoundSource { source, columns }, is_target))
             }
             ObjectKind::Queue(_) if is_target => Err(errors::queue_is_not_written(&name.to_string()).into()),

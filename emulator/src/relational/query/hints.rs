@@ -1,6 +1,6 @@
 //! Table hints: how they change the way a table is read.
 
-use crate::engine::{DatabaseId, LockMode, ReadHint, ReadOptions, Tx, errors};
+use crate::engine::{DatabaseId, LockDuration, LockMode, ReadHint, ReadOptions, Tx, errors};
 use crate::error::SqlError;
 use crate::request::IsolationLevel;
 use crate::tsql::ast::query::TableHint;
@@ -40,7 +40,7 @@ pub(super) fn read_options(
             }
             TableHint::UpdLock => options.lock = Some(LockMode::U),
             TableHint::XLock => options.lock = Some(LockMode::X),
-            TableHint::TabLockX => (options.lock, options.whole_table) = (Some(LockMode::X), true),
+            TableHint::TabLockX if options.hint == ReadHint::Version => options.hint = ReadHint::Wait,
             TableHint::NoWait => tx.refuse_to_wait(),
             _ => {}
         }
@@ -59,3 +59,16 @@ pub(super) fn read_options(
     }
     Ok(options)
 }
+
+/// The lock that TABLOCK or TABLOCKX takes on the whole table, which is read with these options.
+pub(crate) fn table_lock(hints: &[TableHint], options: ReadOptions, is_changed: bool) -> Option<TableLock> {
+    let is_whole = hints.contains(&TableHint::TabLock);
+    let is_exclusive = is_changed || matches!(options.lock, Some(LockMode::U | LockMode::X));
+    if hints.contains(&TableHint::TabLockX) || is_whole && is_exclusive {
+        return Some((LockMode::X, LockDuration::Transaction));
+    }
+    (is_whole && options.hint == ReadHint::Wait).then_some((LockMode::S, LockDuration::Statement))
+}
+
+/// A lock on a whole table.
+pub(crate) type TableLock = (LockMode, LockDuration);

@@ -59,8 +59,9 @@ pub(super) mod window;
 mod written;
 
 pub(crate) use common_tables::CommonTables;
-pub(crate) use cursor::{TableRowsShown, changeable_rows};
+pub(crate) use cursor::{JoinedTables, TableRowsShown, changeable_rows};
 pub(crate) use from::FromBinder;
+pub(crate) use hints::table_lock;
 pub(crate) use order::{SortKey, bind_sort_keys, order_of};
 pub(crate) use plan::{Plan, bind_query, refuse_for};
 pub(crate) use projection::{Picked, Projection};

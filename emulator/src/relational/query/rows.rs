@@ -103,7 +103,7 @@ pub(super) fn each_row(
         }
         Source::Join(join) => return with_room(|| join_rows(join, reading, ctx, sink)),
         Source::Nothing => vec![Vec::new()],
-        Source::Table { key, options, with_ids } => table_rows(*key, *options, *with_ids, reading, ctx)?,
+        Source::Table { .. } => table_rows(source, reading, ctx)?,
         Source::Variable { name, with_ids } => variable_rows(name, *with_ids, ctx)?,
         Source::Values(rows) => values_rows(rows, outer, ctx)?,
         Source::Nodes(source) => {
@@ -171,7 +171,8 @@ pub(crate) fn scan(
     outer: Option<&Frame<'_>>,
     ctx: &mut Context<'_, '_>,
 ) -> Op<Option<Vec<Vec<Value>>>> {
-    let Source::Table { key, options, .. } = source else { return Ok(None) };
+    let Source::Table { key, options, table_lock, recomputed, .. } = source else { return Ok(None) };
+    table_lock.map_or(Ok(()), |(mode, duration)| ctx.tx.lock_object(*key, mode, duration))?;
     let mut taken = Vec::new();
     for id in row_ids(*key, *options, &Reading::new(filter, outer), ctx)? {
         if limit.is_some_and(|limit| taken.len() >= limit) {
@@ -179,7 +180,7 @@ pub(crate) fn scan(
         }
         ctx.env.note_work()?;
         let Some(row) = ctx.tx.read_row(*key, id, *options)? else { continue };
-        let row = with_row_id(&row);
+        let row = recompute(with_row_id(&row), recomputed, ctx)?;
         if satisfies(filter, &row, outer, ctx)? {
             taken.push(row);
         }
@@ -212,23 +213,26 @@ pub(crate) fn keep_locked(source: &Source, rows: &[Vec<Value>], ctx: &mut Contex
 
 /// All rows of a table. They stay locked as the hints ask for, unless the statement changes them, which locks
 /// them itself.
-fn table_rows(
-    table: TableKey,
-    options: ReadOptions,
-    with_ids: bool,
-    reading: &Reading<'_>,
-    ctx: &mut Context<'_, '_>,
-) -> Op<Vec<Vec<Value>>> {
+fn table_rows(source: &Source, reading: &Reading<'_>, ctx: &mut Context<'_, '_>) -> Op<Vec<Vec<Value>>> {
     let mut rows = Vec::new();
-    for id in row_ids(table, options, reading, ctx)? {
-        let Some(row) = ctx.tx.read_row(table, id, options)? else { continue };
-        if with_ids {
-            rows.push(with_row_id(&row));
-        } else if ctx.tx.keep_locked(table, id, options)? {
-            rows.push(row.values.to_vec());
+    let Source::Table { key, options, table_lock, recomputed, with_ids } = source else { return Ok(rows) };
+    table_lock.map_or(Ok(()), |(mode, duration)| ctx.tx.lock_object(*key, mode, duration))?;
+    for id in row_ids(*key, *options, reading, ctx)? {
+        let Some(row) = ctx.tx.read_row(*key, id, *options)? else { continue };
+        if *with_ids {
+            rows.push(recompute(with_row_id(&row), recomputed, ctx)?);
+        } else if ctx.tx.keep_locked(*key, id, *options)? {
+            rows.push(recompute(row.values.to_vec(), recomputed, ctx)?);
         }
     }
     Ok(rows)
+}
+
+fn recompute(mut row: Vec<Value>, columns: &[(usize, Bound)], ctx: &mut Context<'_, '_>) -> Op<Vec<Value>> {
+    for (place, expression) in columns {
+        row[*place] = value(expression, &Frame::new(&row, None), ctx)?;
+    }
+    Ok(row)
 }
 
 fn with_row_id(row: &RowRead) -> Vec<Value> {

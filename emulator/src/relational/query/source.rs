@@ -4,6 +4,7 @@
 
 use super::access::EqualColumns;
 use super::change_table::Changes;
+use super::hints::TableLock;
 use super::open_json::OpenJson;
 use super::plan::Plan;
 use super::recursion::StepRows;
@@ -27,6 +28,10 @@ pub(crate) enum Source {
         key: TableKey,
         /// How it is read.
         options: ReadOptions,
+        /// What TABLOCK or TABLOCKX asks for.
+        table_lock: Option<TableLock>,
+        /// The computed columns whose stored values may be out of date, by their places.
+        recomputed: Vec<(usize, Bound)>,
         /// Rows end with their id.
         with_ids: bool,
     },

@@ -17,6 +17,7 @@ use crate::relational::convert::assign;
 use crate::relational::dml::TableRows;
 use crate::relational::environment::{Context, Environment};
 use crate::relational::errors;
+use crate::relational::expression::scope::NameCase;
 use crate::relational::names::engine_name;
 use crate::relational::operators::compare::in_collation;
 use crate::relational::types::declared::{DatabaseTypes, Types};
@@ -119,7 +120,8 @@ pub(crate) fn create_index(statement: &CreateIndex, tx: &mut Tx<'_>) -> Op<()> {
 pub(crate) fn drop_index(index: &Ident, table: &ObjectName, tx: &mut Tx<'_>) -> Op<()> {
     let (table, name) = resolved(table, tx)?;
     let mut def = tx.table_def(table).cloned().unwrap_or_default();
-    let place = def.keys.iter().position(|key| eq_ignore_case(&key.name, index.as_str()));
+    let case = NameCase::of(tx.state().database(table.database).map(|it| &*it.def));
+    let place = def.keys.iter().position(|key| case.same(&key.name, index.as_str()));
     let place = place.ok_or_else(|| errors::no_index(index.as_str(), &name))?;
     if def.keys[place].constraint {
         return Err(errors::index_of_constraint(index.as_str()).into());
@@ -252,7 +254,12 @@ fn remove(
         {
             return Err(errors::key_of_tracked_table(&key.name, name).into());
         }
-        let found = if drop.column {
+        let names =
+            def.columns.iter().map(|it| it.column.name.as_str()).chain(def.constraints().map(|it| &**it.0));
+        let is_spelled_alike = { names }.any(|name| ctx.name_case.same(name, wanted));
+        let found = if !is_spelled_alike {
+            false
+        } else if drop.column {
             remove_column(&mut def, &mut kept, wanted)?
         } else {
             check_unreferenced(table, &def, wanted, ctx)?;
@@ -345,7 +352,8 @@ fn alter_column(
     ctx: &mut Context<'_, '_>,
 ) -> Op<()> {
     let column_name = written.name.as_str();
-    let place = def.column_index(column_name).ok_or_else(|| errors::no_column_to_alter(column_name, name))?;
+    let place = def.columns.iter().position(|it| ctx.name_case.same(&it.column.name, column_name));
+    let place = place.ok_or_else(|| errors::no_column_to_alter(column_name, name))?;
     let ColumnContent::Type(data_type) = &written.content else {
         return Err(SqlError::unsupported("computed column").into());
     };

@@ -4,6 +4,7 @@
 
 use crate::engine::{Op, TableColumn, TableDef};
 use crate::error::SqlError;
+use crate::name_text::qualified_names;
 use crate::relational::convert::assign;
 use crate::relational::environment::Context;
 use crate::relational::errors;
@@ -90,6 +91,32 @@ pub(crate) fn bind_computed(
             bound.push((place, Binder::new(&scope, CommonTables::NONE, ctx).expression(&expression)?));
         }
     }
+    Ok(bound)
+}
+
+/// The same for those whose value can change while their row does not, so that each read has to compute them.
+/// Inside a function the stored values are used, because the function may be the one that computes them.
+///
+/// # Errors
+/// Those of the expressions.
+pub(crate) fn bind_changing(
+    columns: &[TableColumn],
+    table: &str,
+    ctx: &mut Context<'_, '_>,
+) -> Op<Vec<(usize, Bound)>> {
+    let is_outside = ctx.env.function_depth() == 0;
+    let can_change = |column: &TableColumn| {
+        let calls_function = |text| {
+            is_outside
+                && qualified_names(text).iter().any(|(it, _)| !it.starts_with(|c: char| c.is_ascii_digit()))
+        };
+        column.computed.as_deref().is_some_and(|text| is_volatile(text) || calls_function(text))
+    };
+    if !columns.iter().any(can_change) {
+        return Ok(Vec::new());
+    }
+    let mut bound = bind_computed(columns, table, ctx)?;
+    bound.retain(|(place, _)| can_change(&columns[*place]));
     Ok(bound)
 }
 

@@ -463,6 +463,8 @@ pub(crate) struct ViewDefinition {
     pub(crate) query: Query,
     /// WITH ENCRYPTION.
     pub(crate) encryption: bool,
+    /// WITH SCHEMABINDING.
+    pub(crate) schema_binding: bool,
     /// The whole definition, as for procedures.
     pub(crate) text: Span,
 }

@@ -84,6 +84,9 @@ impl Parser<'_> {
         if self.take_keyword(Keyword::With) {
             self.comma_separated(|parser| parser.module_option(&mut options))?;
         }
+        if options.schema_binding {
+            return self.unsupported("SCHEMABINDING of procedures and triggers");
+        }
         Ok(options)
     }
 

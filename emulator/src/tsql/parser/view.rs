@@ -16,8 +16,13 @@ impl Parser<'_> {
         self.advance();
         let name = self.object_name_of(2)?;
         let columns = self.optional_ident_list()?;
-        let encryption =
-            self.take_keyword(Keyword::With) && self.comma_separated(Self::view_option)?.contains(&true);
+        let options = if self.take_keyword(Keyword::With) {
+            self.comma_separated(Self::view_option)?
+        } else {
+            Vec::new()
+        };
+        let (encryption, schema_binding) =
+            (options.contains(&"ENCRYPTION"), options.contains(&"SCHEMABINDING"));
         self.expect_keyword(Keyword::As)?;
         let with = self.with_clause()?;
         let query = self.inner_query()?;
@@ -27,16 +32,15 @@ impl Parser<'_> {
         while self.take(TokenKind::Semicolon) {}
         self.expect_end()?;
         let text = Span { start: 0, end: self.text.len() };
-        let definition = ViewDefinition { action, name, columns, with, query, encryption, text };
+        let definition =
+            ViewDefinition { action, name, columns, with, query, encryption, schema_binding, text };
         Ok(ddl(DdlStatement::View(Box::new(definition))))
     }
 
-    /// Takes one option; returns whether it is ENCRYPTION.
-    fn view_option(&mut self) -> Parsed<bool> {
-        if self.take_word("SCHEMABINDING") || self.take_word("VIEW_METADATA") {
-            return Ok(false);
+    fn view_option(&mut self) -> Parsed<&'static str> {
+        match ["SCHEMABINDING", "VIEW_METADATA"].into_iter().find(|option| self.take_word(option)) {
+            Some(option) => Ok(option),
+            None => self.expect_word("ENCRYPTION").map(|_| "ENCRYPTION"),
         }
-        self.expect_word("ENCRYPTION")?;
-        Ok(true)
     }
 }

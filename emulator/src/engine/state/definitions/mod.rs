@@ -44,6 +44,7 @@ pub use principals::{
 };
 pub(crate) use properties::{Property, PropertyOwner};
 pub use sequences::SequenceDef;
+pub(crate) use sequences::SequenceRange;
 pub use synonyms::SynonymDef;
 pub use tcp_endpoints::TcpEndpoint;
 pub use triggers::{RowAction, TriggerDef, TriggerPlace};

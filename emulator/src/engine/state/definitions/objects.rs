@@ -492,6 +492,8 @@ pub struct ModuleDef {
     pub columns: Vec<Arc<str>>,
     /// WITH ENCRYPTION.
     pub(crate) encrypted: bool,
+    /// WITH SCHEMABINDING.
+    pub(crate) schema_bound: bool,
 }
 
 impl ModuleDef {
