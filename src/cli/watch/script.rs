@@ -64,6 +64,7 @@ pub(super) fn add(watch: &Watch, selection: &Selection<'_>, backfill: Backfill) 
         key_order => each_key(", ", &|_, name, is_descending| format!("t.{name}{}", direction(is_descending))),
         reverse_order => each_key(", ", &|at, _, is_descending| format!("k{at}{}", direction(!is_descending))),
         is_same_row => each_key(" AND ", &|at, _, _| format!("d.k{at} = i.k{at}")),
+        has_deleted_key => each_key(" AND ", &|at, name, _| format!("{name} = d.k{at}")),
         is_changed_row => each_key(" AND ", &|_, name, _| format!("t.{name} = c.{name}")),
         is_at_position => each_key(" AND ", &|at, name, _| format!("t.{name} = p.k{at}")),
         is_after_position => is_after_position(key, 0),

@@ -46,6 +46,44 @@ async fn a_merge_and_a_changed_key_are_reported_row_by_row() {
     }
 }
 
+/// Each MERGE matches rows by `n`, so it can give the key of one row to another.
+#[tokio::test]
+async fn a_key_that_a_merge_frees_and_takes_again_is_deleted_first() {
+    let stage = Stage::on_any_server().await;
+    stage.sql(&format!("{ORDERS} INSERT INTO dbo.Orders VALUES (1, 10), (2, 20), (3, 30);")).await;
+    stage.watch("dbo.Orders", "trigger", &[]).await;
+    let merge = |rows: &str| {
+        format!(
+            "MERGE dbo.Orders AS t USING (VALUES {rows}) AS s (id, n) ON s.n = t.n
+             WHEN MATCHED AND s.id <> t.id THEN UPDATE SET id = s.id WHEN NOT MATCHED THEN INSERT VALUES (s.id, s.n)
+             WHEN NOT MATCHED BY SOURCE THEN DELETE;"
+        )
+    };
+    let statements = [
+        // An insert takes the key of a delete, then of an update. An update takes the key of a delete.
+        merge("(1, 11), (2, 20), (3, 30)"),
+        merge("(1, 11), (4, 20), (2, 21), (3, 30)"),
+        merge("(1, 11), (4, 20), (3, 21)"),
+        // All three actions at once.
+        merge("(1, 20), (4, 22), (3, 21)"),
+    ];
+    stage.sql(&format!("BEGIN TRANSACTION; {} COMMIT;", statements.concat())).await;
+    let mut events = stage.events(QUEUE, 12).await;
+    events.sort_by_key(|event| event["before"]["id"].as_i64().or(event["after"]["id"].as_i64()));
+    let expected = "d 1, c 1=11, d 1, c 1=20, d 2, c 2=21, d 2, d 3, c 3=21, c 4=20, d 4, c 4=22";
+    assert_eq!(events.iter().map(brief).collect::<Vec<_>>().join(", "), expected);
+
+    stage.sql("EXEC sp_rename 'dbo.Orders.id', 'number', 'COLUMN';").await;
+    stage
+        .sql(&merge("(1, 12), (4, 22), (3, 21)").replace("t.id", "t.number").replace("SET id", "SET number"))
+        .await;
+    stage
+        .sql("EXEC sp_rename 'dbo.Orders.number', 'id', 'COLUMN'; EXEC sp_rename 'dbo.Orders', 'Renamed';")
+        .await;
+    stage.sql(&merge("(1, 13), (4, 22), (3, 21)").replace("dbo.Orders", "dbo.Renamed")).await;
+    assert_eq!(stage.events(QUEUE, 4).await.len(), 4, "a renamed key or table fails no write");
+}
+
 #[tokio::test]
 async fn every_common_type_arrives_without_loss() {
     let large = "é漢😀\"\\".repeat(20_000);

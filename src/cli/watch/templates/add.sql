@@ -4,13 +4,13 @@
         @source nvarchar(max) = CONCAT(N',"source":{"db":"', STRING_ESCAPE(DB_NAME(), 'json'), {{ source|text }}),
         @time nvarchar(50) = CONCAT(N'},"ts_ms":', DATEDIFF_BIG(millisecond, '19700101', SYSUTCDATETIME()), N'}');
 {% endmacro %}
-{% macro log(lane, operation, before, after) %}
+{% macro log(lane, operation, before, after, number="NEXT VALUE FOR [ssbroker_internal].[numbers]") %}
     INSERT INTO [ssbroker_internal].[outgoing] (number, route, lane, from_service_name, to_service_name, contract_name,
         message_type_name, message_body)
-    SELECT NEXT VALUE FOR [ssbroker_internal].[numbers], @route, {{ lane|word }}, N'//ssbroker/pump', @service, N'DEFAULT', N'DEFAULT',
+    SELECT {{ number|word }}, @route, {{ lane|word }}, N'//ssbroker/pump', @service, N'DEFAULT', N'DEFAULT',
         CAST(CONCAT(N'{"op":"', {{ operation|word }},
             N'","before":', {{ before|word }}, N',"after":', {{ after|word }},
-            @source, NEXT VALUE FOR [ssbroker_internal].[numbers], @time) AS varbinary(max))
+            @source, {{ number|word }}, @time) AS varbinary(max))
 {% endmacro %}
 {% macro rows_of(side) %}
         SELECT r.* FROM {{ dropped|sql }} CROSS APPLY (
@@ -18,6 +18,14 @@
                 {{ row_json|sql }} AS row_json
             FROM {{ side|word }}) AS r
 {% endmacro %}
+{% macro changed_rows() %}
+    FROM (
+{{ rows_of("inserted") }}
+    ) AS i FULL JOIN (
+{{ rows_of("deleted") }}
+    ) AS d ON {{ is_same_row|sql }}
+{%- endmacro %}
+{% set operation = "CASE WHEN d.lane IS NULL THEN N'c' WHEN i.lane IS NULL THEN N'd' ELSE N'u' END" %}
 -- Creates or updates a watch, which puts the changes of a table on a queue. Run it as a member of db_owner.
 -- The script stops if an open transaction holds the table for five seconds, because writers would queue up behind it.
 SET NOCOUNT ON;
@@ -130,15 +138,37 @@ GO
 CREATE OR ALTER TRIGGER {{ names.trigger|sql }} ON {{ table|sql }}
 WITH EXECUTE AS 'ssbroker_pump' AFTER {{ statements|join(", ")|word }} AS
 BEGIN
+    DECLARE @total bigint = @@ROWCOUNT, @inserted bigint, @deleted bigint;
     SET NOCOUNT ON;
     SET ROWCOUNT 0;
 {{ event_parts() }}
-{{ log("ISNULL(i.lane, d.lane)", "CASE WHEN d.lane IS NULL THEN N'c' WHEN i.lane IS NULL THEN N'd' ELSE N'u' END", "ISNULL(d.row_json, N'null')", "ISNULL(i.row_json, N'null')") }}
-    FROM (
-{{ rows_of("inserted") }}
-    ) AS i FULL JOIN (
-{{ rows_of("deleted") }}
-    ) AS d ON {{ is_same_row|sql }};
+    IF @total > 1 SELECT @inserted = (SELECT COUNT_BIG(*) FROM inserted), @deleted = (SELECT COUNT_BIG(*) FROM deleted);
+    -- A MERGE fires this trigger for its inserts, then its updates, then its deletes, each time with the total as @@ROWCOUNT. It can
+    -- free a key and take it again, so its first firing reserves numbers that put such a delete before the insert.
+    IF @inserted + @deleted > 0 AND @inserted < @total AND @deleted < @total
+        IF EXISTS (SELECT 1 FROM sys.triggers WHERE object_id = @@PROCID AND parent_id = OBJECT_ID({{ table|text }}))
+    BEGIN
+        DECLARE @firing int = CASE WHEN @deleted = 0 THEN 1 WHEN @inserted > 0 THEN 2 ELSE 3 END, @size bigint = 6 * @total,
+            @statement binary(16) = CAST(CURRENT_TRANSACTION_ID() AS binary(8)) + CAST(@total AS binary(8)),
+            @state_name sysname = CONCAT(N'ssbroker.watch.', @@PROCID, N'.', @@NESTLEVEL), @range sql_variant;
+        EXEC sys.sp_sequence_get_range N'ssbroker_internal.numbers', @size, @range OUTPUT;
+        DECLARE @state binary(28) = CAST(SESSION_CONTEXT(@state_name) AS binary(28)), @reserved bigint = CAST(@range AS bigint);
+        IF SUBSTRING(@state, 1, 16) = @statement AND CAST(SUBSTRING(@state, 17, 4) AS int) < @firing
+            SET @reserved = CAST(SUBSTRING(@state, 21, 8) AS bigint);
+        SET @state = @statement + CAST(@firing AS binary(4)) + CAST(@reserved AS binary(8));
+        EXEC sys.sp_set_session_context @state_name, @state;
+{{ log("e.lane", "e.operation", "e.old_row", "e.new_row", "e.number")|indent(4, true)|word }}
+        FROM (SELECT ISNULL(i.lane, d.lane) AS lane, {{ operation|word }} AS operation,
+            ISNULL(d.row_json, N'null') AS old_row, ISNULL(i.row_json, N'null') AS new_row,
+            ROW_NUMBER() OVER (ORDER BY d.lane) - 1 + CASE WHEN i.lane IS NULL AND EXISTS (SELECT 1 FROM {{ dropped|sql }}
+                WHERE EXISTS (SELECT 1 FROM {{ table|sql }} WITH (NOLOCK) WHERE {{ has_deleted_key|sql }}))
+                THEN @reserved + (@firing - 2) * 2 * @total ELSE CAST(@range AS bigint) + 4 * @total END AS number
+{{ changed_rows() }}) AS e;
+        EXEC [ssbroker].[wake_pump];
+        RETURN;
+    END;
+{{ log("ISNULL(i.lane, d.lane)", operation, "ISNULL(d.row_json, N'null')", "ISNULL(i.row_json, N'null')") }}
+{{ changed_rows() }};
     IF @@ROWCOUNT > 0 EXEC [ssbroker].[wake_pump];
 END;
 GO
