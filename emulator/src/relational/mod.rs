@@ -52,7 +52,7 @@ pub(crate) use dml::{
 };
 pub(crate) use environment::{ContextValue, CursorPlace, Environment, SessionContext, SessionFacts};
 pub(crate) use errors::{negative_row_count, table_type_clash};
-pub(crate) use expression::{constant, has_aggregate, plain_condition, plain_value};
+pub(crate) use expression::{constant, has_aggregate, plain_condition, plain_sum, plain_value};
 pub(crate) use functions::{ApplicationLock, cut, format_message};
 
 pub(crate) use query::view::{trigger_columns, view_columns, view_definition};

@@ -6,8 +6,8 @@ use super::execution::Execution;
 use super::frame::Frame;
 use crate::interpreter::program::{Action, Step};
 use crate::interpreter::statements::name_of;
-use crate::relational::{convert, plain_condition, plain_value};
-use crate::tsql::ast::expr::AssignOp;
+use crate::relational::{convert, plain_condition, plain_sum, plain_value};
+use crate::tsql::ast::expr::{AssignOp, BinaryOp};
 use crate::tsql::ast::name::VariableName;
 use crate::tsql::ast::statement::{SetVariable, VariableChange};
 use crate::tsql::ast::{Condition, Expr, StatementKind};
@@ -33,8 +33,8 @@ impl Execution<'_> {
             }
             Action::Run(statement @ StatementKind::SetVariable(it)) => {
                 let SetVariable { variable, change } = &**it;
-                let VariableChange::Assign { op: AssignOp::Set, value } = change else { return None };
-                if !self.set_plainly(frame, variable, value) {
+                let VariableChange::Assign { op, value } = change else { return None };
+                if !self.set_plainly(frame, variable, *op, value) {
                     return None;
                 }
                 self.state.activity.run(name_of(statement));
@@ -50,12 +50,18 @@ impl Execution<'_> {
         self.may_go_on().then_some(holds)
     }
 
-    /// Gives a variable the value of a number or another variable; whether it did. Where faults are planned,
+    /// Gives a variable the value of a number, another variable or a sum; whether it did. Where faults are planned,
     /// each statement is an occasion for one.
-    fn set_plainly(&self, frame: &mut Frame, variable: &VariableName, value: &Expr) -> bool {
-        let Some((_, value)) = plain_value(value, &|name| frame.variables.known(name, frame.at)) else {
-            return false;
+    fn set_plainly(&self, frame: &mut Frame, variable: &VariableName, op: AssignOp, value: &Expr) -> bool {
+        let find = |name: &str| frame.variables.known(name, frame.at);
+        let plain = match op {
+            AssignOp::Set => plain_value(value, &find),
+            AssignOp::Combine(BinaryOp::Add) => {
+                find(variable.as_str()).and_then(|(ty, old)| plain_sum((*ty, old.clone()), value, &find))
+            }
+            AssignOp::Combine(_) => None,
         };
+        let Some((_, value)) = plain else { return false };
         let slot = frame.variables.find(variable.as_str(), frame.at);
         let ty = slot.and_then(|slot| frame.variables.scalar(slot)).map(|(ty, _)| *ty);
         let may = !self.expects_faults() && self.may_go_on();

@@ -36,7 +36,7 @@ pub(crate) use coerce::{coerce, coerce_for_assignment};
 pub(crate) use columns::looks_only_at;
 pub(crate) use evaluate::{compared, holds, value, values, whole_number};
 pub(crate) use literal::constant;
-pub(crate) use plain::{plain_condition, plain_value};
+pub(crate) use plain::{plain_condition, plain_sum, plain_value};
 pub(crate) use special::is_json_text;
 pub(crate) use xml_method::{XmlCall, constants as xml_constants, nodes_column};
 
