@@ -17,7 +17,9 @@ use tracing::Instrument as _;
 pub use guard::Ending;
 use outcome::SendAnswer;
 pub use outcome::SendOutcome;
-pub(crate) use send_each::{MOST_SHARED_BYTES, MOST_SHARED_MESSAGES, how_many_fit, send_each};
+pub(crate) use send_each::{
+    MOST_SHARED_BYTES, MOST_SHARED_MESSAGES, how_many_fit, let_callers_return, send_each,
+};
 
 use crate::client::connect::{Connection, Response, Session};
 use crate::client::error::{Error, ErrorKind, Result};

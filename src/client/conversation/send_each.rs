@@ -1,5 +1,7 @@
 //! Sending messages on different conversations in one request.
 
+use std::time::{Duration, Instant};
+
 use tracing::Instrument as _;
 
 use super::outcome::SendAnswer;
@@ -15,6 +17,9 @@ pub(crate) const MOST_SHARED_MESSAGES: usize = 1_024;
 /// The most body bytes in such a request. Beyond that, the bytes cost more than the round trip.
 pub(crate) const MOST_SHARED_BYTES: usize = 512 << 10;
 
+/// Less than the CPU time that a call costs anyway.
+const PATIENCE_FOR_EACH_CALLER: Duration = Duration::from_micros(2);
+
 /// How many of these messages, from the first, fit into one shared request. The first always does.
 pub(crate) fn how_many_fit<'m>(messages: impl Iterator<Item = &'m OutgoingMessage>) -> usize {
     let mut bytes = 0;
@@ -23,6 +28,22 @@ pub(crate) fn how_many_fit<'m>(messages: impl Iterator<Item = &'m OutgoingMessag
         *at == 0 || bytes <= MOST_SHARED_BYTES
     };
     messages.take(MOST_SHARED_MESSAGES).enumerate().take_while(fits).count()
+}
+
+/// Lets the callers that have just been `answered` run, so that those that call again at once share the next
+/// request. It sets no timer. It returns when the number of `waiting` calls is the `expected` one or stops growing.
+pub(crate) async fn let_callers_return(answered: usize, expected: usize, waiting: impl Fn() -> usize) {
+    let patience = PATIENCE_FOR_EACH_CALLER * answered.min(100) as u32;
+    let (mut count, mut since) = (waiting(), Instant::now());
+    while count < expected {
+        // The runtime polls only some dozens of other tasks before it returns here, and others run on other threads.
+        tokio::task::yield_now().await;
+        match waiting() {
+            more if more > count => (count, since) = (more, Instant::now()),
+            _ if since.elapsed() >= patience => return,
+            _ => {}
+        }
+    }
 }
 
 /// Sends each message on its conversation, in order and in one request, with an outcome for each. The caller

@@ -9,7 +9,7 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::batch::Batch;
+use super::batch::{Batch, BatchLimits};
 use super::connection::{Connectivity, Connector, ReceiverConnection};
 use super::task::{Ask, ReceiverTask, Waiting};
 use crate::client::connect::{Arrival, SessionPool};
@@ -226,9 +226,9 @@ impl Receiver {
         while connectivity.changed().await.is_ok() {}
     }
 
-    /// At most so many messages in the batches that are asked for from now on.
-    pub(crate) fn set_max_messages(&mut self, count: u32) {
-        self.spec.max_messages = count.max(1);
+    /// Limits the batches that are waited for from now on.
+    pub(crate) fn set_limits(&mut self, limits: BatchLimits) {
+        (self.spec.max_messages, self.spec.max_groups) = (limits.messages.max(1), limits.groups);
     }
 
     /// The ready messages of one conversation, without waiting for any.

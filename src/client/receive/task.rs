@@ -128,8 +128,9 @@ impl ReceiverTask {
     /// Waits until there are messages, over as many WAITFORs and connections as it takes.
     async fn receive(&mut self, spec: &ReceiveSpec, wait: Waiting) -> Result<Received, Failure> {
         let waits = wait == Waiting::ForMessages;
-        let text = statements::receive(spec, waits.then_some(self.times.wait));
+        let mut spec = Cow::Borrowed(spec);
         loop {
+            let text = statements::receive(&spec, waits.then_some(self.times.wait));
             let stop = self.stop.clone();
             let span = telemetry::receive_span(self.connection.queue());
             let session = tokio::select! {
@@ -142,12 +143,13 @@ impl ReceiverTask {
                 () = stop.cancelled() => return Err(Failure::Stopped),
             };
             let received = match outcome.and_then(Received::of) {
-                Ok(received) => self.what_fits(spec, received).await,
+                Ok(received) => self.what_fits(&spec, received).await,
                 failed => failed,
             };
             span.record("messages", received.as_ref().map_or(0, |received| received.messages.len()));
             match received {
-                Ok(received) if received.is_empty() && waits => {}
+                // Several groups go back whole if one has a long body, and would do so again.
+                Ok(received) if received.is_empty() && waits => spec.to_mut().max_groups = 1,
                 Ok(received) => return Ok(received),
                 Err(error) => {
                     self.leave(&error).await;

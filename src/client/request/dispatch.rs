@@ -6,6 +6,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
@@ -13,8 +14,8 @@ use super::outcome::{Outcome, Until, is_reply};
 use super::remembered;
 use super::waiters::{WaiterId, Waiters};
 use crate::client::connect::{SessionPool, random_fraction};
-use crate::client::conversation::Ending;
 use crate::client::conversation::guard::{EndReport, EndRule};
+use crate::client::conversation::{Ending, let_callers_return};
 use crate::client::engine::{
     self, Consumer, DeliveryRef, EndRequest, FailedAttempt, HandlerError, call_handler,
 };
@@ -22,6 +23,9 @@ use crate::client::error::Result;
 use crate::client::statements;
 use crate::client::values::{Backoff, ConversationHandle, Message, MessageKind, QueueName};
 use crate::client::work::{Handler, call_hook};
+
+/// The longest that the reader waits for requests that are being sent.
+const HEAD_START: Duration = Duration::from_micros(500);
 
 pub(super) struct Dispatcher<H> {
     pub(super) sessions: SessionPool,
@@ -116,6 +120,8 @@ impl<H: Handler> Consumer for Dispatcher<H> {
             Some(first) if outcome.is_unknown && !self.was_received(first).await => 0,
             _ => outcome.committed,
         };
+        let (answering, answered) = (self.waiters.answering.lock().await, self.batch.claimed.len());
+        let expected = answered + self.waiters.count_sending();
         for (conversation, claimed) in self.batch.claimed.drain() {
             match claimed.outcome.filter(|_| claimed.position < committed) {
                 Some(outcome) => self.waiters.deliver(claimed.id, conversation, outcome, !self.remembers),
@@ -127,8 +133,12 @@ impl<H: Handler> Consumer for Dispatcher<H> {
             self.batch.checked.remove(&message.conversation);
             self.waiters.tell_to_look(message.conversation);
         }
+        let_callers_return(answered, expected, || self.waiters.count_sending()).await;
+        drop(answering);
         let awaited = std::mem::take(&mut self.batch.awaited);
         self.stop.run_until_cancelled(self.waiters.until_sent(&awaited)).await;
+        // The next batch locks the group for two round trips, and requests that arrive just after it would wait.
+        let _ = tokio::time::timeout(HEAD_START, self.waiters.until_sent(&self.waiters.sending())).await;
     }
 }
 

@@ -176,6 +176,7 @@ impl SendingTask {
         while !self.is_finished {
             // Callers that were woken together join the same request.
             tokio::task::yield_now().await;
+            drop(self.transmitter.waiters.answering.lock().await);
             let requests = self.transmitter.take_next();
             self.is_finished = requests.is_empty();
             if !self.is_finished {

@@ -24,6 +24,8 @@ pub(super) struct Waiters {
     state: Mutex<State>,
     /// A request is no longer being sent.
     sent: Notify,
+    /// Held while the callers of a batch get their replies. Their next requests wait for it, and then go together.
+    pub(super) answering: tokio::sync::Mutex<()>,
     /// A caller has attached to a conversation.
     attached: Notify,
 }
@@ -133,6 +135,10 @@ impl Waiters {
     /// The waiters whose request is being sent at this moment.
     pub(super) fn sending(&self) -> Vec<WaiterId> {
         self.with(|state| state.sending.iter().copied().collect())
+    }
+
+    pub(super) fn count_sending(&self) -> usize {
+        self.with(|state| state.sending.len())
     }
 
     /// Waits until each of these requests is sent or has failed.

@@ -44,7 +44,7 @@ pub(crate) enum Selection {
 pub(crate) struct ReceiveSpec {
     pub(crate) queue: QueueName,
     pub(crate) max_messages: u32,
-    /// How many conversation groups the RECEIVE behind a commit may take.
+    /// How many conversation groups one request may take.
     pub(crate) max_groups: u32,
     pub(crate) selection: Selection,
     pub(crate) bodies: Bodies,
@@ -117,11 +117,19 @@ impl ReceiveSpec {
         }
     }
 
-    /// Takes one group after another, each as a result set, until a limit is reached or nothing is ready.
-    fn take_groups(&self) -> String {
+    fn takes_groups(&self) -> bool {
+        self.max_groups > 1
+            && self.selection == Selection::NextGroup
+            && matches!(self.bodies, Bodies::All | Bodies::Within(_))
+    }
+
+    /// Follows a RECEIVE, and takes one group after another, each as a result set, until a limit is reached or
+    /// nothing is ready. `@first` keeps the count of that RECEIVE.
+    fn take_further_groups(&self) -> String {
         format!(
-            "DECLARE @left int = {}, @groups int = {}, @got int = 1; WHILE @left > 0 AND @groups > 0 AND @got > 0 \
-             BEGIN SET @groups -= 1; RECEIVE TOP (@left) {} FROM {}; SET @got = @@ROWCOUNT; SET @left -= @got; END",
+            "DECLARE @first int = @@ROWCOUNT; DECLARE @got int = @first, @left int = {} - @first, @groups int = {}; \
+             WHILE @left > 0 AND @groups > 1 AND @got > 0 BEGIN SET @groups -= 1; RECEIVE TOP (@left) {} FROM {}; SET \
+             @got = @@ROWCOUNT; SET @left -= @got; END;",
             self.max_messages,
             self.max_groups,
             self.columns(),
@@ -241,13 +249,18 @@ fn deleted_columns() -> String {
     RECEIVE_COLUMNS.split(", ").map(|column| format!("deleted.{column}")).collect::<Vec<_>>().join(", ")
 }
 
-/// Opens a transaction unless one is open, then takes messages, or waits for some. One result set: the
-/// messages. When there are none the transaction ends at once, so that a receiver with nothing to do holds
+/// Opens a transaction unless one is open, then takes messages, or waits for some. One result set for each
+/// group. When there are no messages the transaction ends at once, so that a receiver with nothing to do holds
 /// none open.
 pub(crate) fn receive(spec: &ReceiveSpec, wait: Option<Duration>) -> String {
+    let count = if spec.takes_groups() {
+        &format!("{} IF @first", spec.take_further_groups())
+    } else {
+        "IF @@ROWCOUNT"
+    };
     format!(
-        "{}IF @@TRANCOUNT = 0 BEGIN TRANSACTION; SAVE TRANSACTION {BEFORE_RECEIVE}; {}; IF @@ROWCOUNT = 0 \
-         COMMIT TRANSACTION ELSE SAVE TRANSACTION {BEFORE_HANDLING};",
+        "{}IF @@TRANCOUNT = 0 BEGIN TRANSACTION; SAVE TRANSACTION {BEFORE_RECEIVE}; {}; {count} = 0 COMMIT \
+         TRANSACTION ELSE SAVE TRANSACTION {BEFORE_HANDLING};",
         spec.declarations(),
         spec.take(wait)
     )
@@ -271,15 +284,13 @@ pub(crate) fn receive_at_most_once(spec: &ReceiveSpec, wait: Duration) -> String
 /// [`COMMIT`], so it arrives whatever becomes of the second, the messages. Nothing is received while a
 /// transaction is still open: its savepoints would not be found behind those of the new one.
 pub(crate) fn commit_and_receive(spec: &ReceiveSpec) -> String {
-    let takes_groups = spec.max_groups > 1
-        && spec.selection == Selection::NextGroup
-        && matches!(spec.bodies, Bodies::All | Bodies::Within(_));
+    let further = if spec.takes_groups() { &format!(" {}", spec.take_further_groups()) } else { "" };
     format!(
         "{}IF XACT_STATE() = 1 BEGIN COMMIT TRANSACTION; SELECT @@TRANCOUNT AS open_transactions; IF \
-         @@TRANCOUNT = 0 BEGIN BEGIN TRANSACTION; SAVE TRANSACTION {BEFORE_RECEIVE}; {}; SAVE TRANSACTION \
+         @@TRANCOUNT = 0 BEGIN BEGIN TRANSACTION; SAVE TRANSACTION {BEFORE_RECEIVE}; {};{further} SAVE TRANSACTION \
          {BEFORE_HANDLING}; END; END ELSE SELECT -1 AS open_transactions;",
         spec.declarations(),
-        if takes_groups { spec.take_groups() } else { spec.take(None) }
+        spec.take(None)
     )
 }
 

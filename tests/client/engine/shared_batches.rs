@@ -11,15 +11,16 @@ use tokio::sync::{Barrier, Notify};
 use super::super::objects::Objects;
 use super::super::work::drain;
 use super::{DEAD_LETTERS, NO_TABLES, emulated_shop, numbers, requests_to, shop, store, text_of};
+use crate::support::until;
 
 impl Objects {
-    /// The texts 0, 1, 2 and so on, each on a dialog of its own. `then` follows each SEND and can use `@h` and `@n`.
+    /// The texts 0, 1, 2 and so on, each on a dialog of its own, in one transaction. `then` follows each SEND and can use `@h` and `@n`.
     async fn one_dialog_each(&self, count: i32, then: &str) {
         let Self { initiator, target, contract, request, .. } = self;
         let sql = format!(
-            "DECLARE @h uniqueidentifier, @n int = 0; WHILE @n < @P1 BEGIN BEGIN DIALOG @h FROM SERVICE [{initiator}]
-             TO SERVICE '{target}' ON CONTRACT [{contract}] WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h MESSAGE
-             TYPE [{request}] (CAST(@n AS varchar(9))); {then} SET @n += 1; END"
+            "DECLARE @h uniqueidentifier, @n int = 0; BEGIN TRANSACTION; WHILE @n < @P1 BEGIN BEGIN DIALOG @h FROM
+             SERVICE [{initiator}] TO SERVICE '{target}' ON CONTRACT [{contract}] WITH ENCRYPTION = OFF; SEND ON
+             CONVERSATION @h MESSAGE TYPE [{request}] (CAST(@n AS varchar(9))); {then} SET @n += 1; END; COMMIT;"
         );
         self.broker.execute(&sql, &[count.into()]).await.unwrap();
     }
@@ -60,6 +61,30 @@ async fn replies_share_the_requests_of_their_batch() {
     shop.drain_with(async |delivery, reply, _| echo(&delivery, &reply).await).await;
     assert!(requests_to(&embedded) - before <= 50, "{} requests", requests_to(&embedded) - before);
     assert_eq!(shop.sent_replies().await, numbers(0..1_000));
+}
+
+#[tokio::test]
+async fn groups_that_arrive_together_at_a_waiting_worker_share_a_batch_unless_a_body_is_long() {
+    let (shop, _embedded) = emulated_shop(NO_TABLES).await;
+    let longest = Arc::new(AtomicUsize::new(0));
+    let seen = Arc::clone(&longest);
+    let worker = shop.broker.worker(shop.queue(), move |delivery: Delivery| {
+        seen.fetch_max(delivery.message().body.len(), Ordering::Relaxed);
+        async { Ok(()) }
+    });
+    let handle = worker.handle();
+    let running = tokio::spawn(worker.run_forever());
+    for (dialogs, total) in [(1, 1), (4, 5)] {
+        shop.one_dialog_each(dialogs, "").await;
+        until("the messages are committed", || handle.stats().messages == total).await;
+    }
+    assert_eq!(handle.stats().batches, 2);
+    let long = "REPLICATE(CAST('x' AS varchar(max)), 3000000)";
+    let send_long = format!("IF @n = 1 SEND ON CONVERSATION @h MESSAGE TYPE [{}] ({long});", shop.request);
+    shop.one_dialog_each(3, &send_long).await;
+    until("the long message is committed", || handle.stats().messages == 9).await;
+    assert_eq!(longest.load(Ordering::Relaxed), 3_000_000);
+    running.abort();
 }
 
 #[tokio::test]

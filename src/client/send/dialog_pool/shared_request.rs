@@ -6,6 +6,8 @@
 use std::sync::Arc;
 use std::time::Instant;
 
+use tokio::sync::oneshot;
+
 use super::PoolState;
 use super::call_queue::{Admission, CallQueue, Caller, Turn};
 use super::places::Leased;
@@ -13,12 +15,15 @@ use super::slot::Decision;
 use super::waiting_calls::{Call, Round, SlotState};
 use crate::client::connect::{PooledSession, Session};
 use crate::client::conversation;
-use crate::client::conversation::outcome::SendAnswer;
+use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
 use crate::client::error::{Error, Result, server_codes};
 use crate::client::statements::Scope;
 
 /// The calls of one request, each with its number in the queue and its slot.
 type SharedCalls = Vec<(u64, usize, Call<Caller>)>;
+
+/// Where each outcome goes.
+type Answers = Vec<(oneshot::Sender<Result<Admission>>, SendOutcome)>;
 
 /// The slots that a request holds, by their index.
 type Leases = Vec<Option<Leased>>;
@@ -51,10 +56,14 @@ impl QueueTask {
                 self.queue.changed.notified().await;
                 continue;
             }
-            self.send(&mut session, calls, leases).await;
+            let answers = self.send(&mut session, calls, leases).await;
             drop(session);
-            // Callers that send again at once join the next request.
-            tokio::task::yield_now().await;
+            let (answered, waiting) = (answers.len(), || self.queue.state().calls.len());
+            let expected = answered + waiting();
+            for (answer, outcome) in answers {
+                let _ = answer.send(Ok(Admission::Shared(outcome.at(0))));
+            }
+            conversation::let_callers_return(answered, expected, waiting).await;
         }
     }
 
@@ -96,14 +105,19 @@ impl QueueTask {
         }
     }
 
-    async fn send(&self, session: &mut Session, calls: SharedCalls, mut leases: Leases) {
+    /// Returns the outcomes for the callers. The other calls have failed or are back in the queue.
+    async fn send(&self, session: &mut Session, calls: SharedCalls, mut leases: Leases) -> Answers {
         let outcomes = match request(session, &calls, &leases).await {
             Ok(Some(answer)) if !answer.rolled_back => answer.outcomes,
             // Nothing was sent. Each call finds out by itself whether it is at fault.
             Ok(_) => {
-                return calls.into_iter().for_each(|(number, _, call)| self.put_back(number, alone(call)));
+                calls.into_iter().for_each(|(number, _, call)| self.put_back(number, alone(call)));
+                return Vec::new();
             }
-            Err(error) => return fail(calls.into_iter().map(|(.., call)| call), &error),
+            Err(error) => {
+                fail(calls.into_iter().map(|(.., call)| call), &error);
+                return Vec::new();
+            }
         };
         let (mut answers, mut unusable_slot, now) = (Vec::with_capacity(calls.len()), None, Instant::now());
         for ((number, slot, call), outcome) in calls.into_iter().zip(outcomes) {
@@ -119,10 +133,7 @@ impl QueueTask {
                 self.put_back(number, Call { slot: Some(slot), ..alone(call) });
             }
         }
-        drop(leases);
-        for (answer, outcome) in answers {
-            let _ = answer.send(Ok(Admission::Shared(outcome.at(0))));
-        }
+        answers
     }
 
     fn put_back(&self, number: u64, call: Call<Caller>) {

@@ -49,6 +49,8 @@ pub(super) struct WaitingCalls<T> {
     turns: Vec<usize>,
     /// All turns in progress, including those that take any free slot.
     all_turns: usize,
+    /// The slots whose turn belongs to a message without a key.
+    is_opening: Vec<bool>,
     /// Where the next message without a key goes.
     next_slot: usize,
 }
@@ -62,11 +64,22 @@ enum Choice {
 
 impl<T> WaitingCalls<T> {
     pub(super) fn new(width: usize) -> Self {
-        Self { calls: BTreeMap::new(), last_number: 0, turns: vec![0; width], all_turns: 0, next_slot: 0 }
+        Self {
+            calls: BTreeMap::new(),
+            last_number: 0,
+            turns: vec![0; width],
+            all_turns: 0,
+            is_opening: vec![false; width],
+            next_slot: 0,
+        }
     }
 
     pub(super) fn is_empty(&self) -> bool {
         self.calls.is_empty()
+    }
+
+    pub(super) fn len(&self) -> usize {
+        self.calls.len()
     }
 
     /// Starts a turn for a call that has just arrived, unless it should wait.
@@ -82,7 +95,10 @@ impl<T> WaitingCalls<T> {
 
     pub(super) fn end_turn(&mut self, slot: Option<usize>) {
         self.all_turns -= 1;
-        slot.into_iter().for_each(|slot| self.turns[slot] -= 1);
+        if let Some(slot) = slot {
+            self.turns[slot] -= 1;
+            self.is_opening[slot] = false;
+        }
     }
 
     /// Adds a call at the end, and returns its number.
@@ -117,6 +133,7 @@ impl<T> WaitingCalls<T> {
             shares: vec![0; slots.len()],
             fair_share: without_key.div_ceil(slots.len()),
             has_ready_slot: false,
+            openings: self.openings(),
             next_slot: self.next_slot,
             messages: 0,
             bytes: 0,
@@ -139,6 +156,7 @@ impl<T> WaitingCalls<T> {
                 (Choice::Share(slot), Some(call)) => round.shared.push((number, slot, call)),
                 (Choice::Turn(slot), Some(call)) => {
                     self.start_turn(slot);
+                    slot.into_iter().for_each(|slot| self.is_opening[slot] = call.slot.is_none());
                     round.turns.push(Call { slot, ..call });
                 }
                 _ => {}
@@ -146,6 +164,12 @@ impl<T> WaitingCalls<T> {
         }
         round.shared.sort_by_key(|(_, slot, _)| *slot);
         round
+    }
+
+    /// How many messages without a key may begin a dialog now. Each needs a connection, and a burst should not open
+    /// many that are never used again. One always may, whatever the other turns are waiting for.
+    fn openings(&self) -> usize {
+        MOST_DIRECT.saturating_sub(self.all_turns).max(usize::from(!self.is_opening.contains(&true)))
     }
 
     fn start_turn(&mut self, slot: Option<usize>) {
@@ -163,6 +187,7 @@ struct Plan {
     /// Messages without a key are spread evenly, so that several readers can handle them.
     fair_share: usize,
     has_ready_slot: bool,
+    openings: usize,
     next_slot: usize,
     messages: usize,
     bytes: usize,
@@ -191,19 +216,29 @@ impl Plan {
                 Choice::Share(slot)
             }
             _ if self.shares[slot] > 0 => Choice::Wait,
+            (SlotState::NeedsDialog, _) if call.slot.is_none() => match self.openings.checked_sub(1) {
+                Some(left) => {
+                    self.openings = left;
+                    Choice::Turn(Some(slot))
+                }
+                None => Choice::Wait,
+            },
             _ => Choice::Turn(Some(slot)),
         }
     }
 
-    /// A slot that somebody else uses is waited for only if no other can be used.
+    /// Slots without a dialog come first, so that a burst reaches them all. A slot that somebody else uses is waited
+    /// for only if no other can be used.
     fn any_slot(&mut self) -> Option<usize> {
+        if let Some(slot) = self.slots.iter().position(|slot| *slot == Some(SlotState::NeedsDialog)) {
+            return Some(slot);
+        }
         let width = self.slots.len();
         let slot =
             (0..width).map(|step| (self.next_slot + step) % width).find(|slot| match self.slots[*slot] {
                 Some(SlotState::Ready(_)) => self.shares[*slot] < self.fair_share,
-                Some(SlotState::NeedsDialog) => true,
                 Some(SlotState::Taken) => !self.has_ready_slot,
-                None => false,
+                Some(SlotState::NeedsDialog) | None => false,
             })?;
         self.next_slot = slot + 1;
         Some(slot)
@@ -249,6 +284,17 @@ mod tests {
         assert_eq!(round.turns.iter().map(|call| call.slot).collect::<Vec<_>>(), [Some(3)]);
         let round = waiting(2, &[(None, Some(9)); 8]).next_round(&[SlotState::Taken; 2]);
         assert_eq!(callers(&round), (vec![], vec![0, 1]));
+    }
+
+    #[test]
+    fn a_burst_begins_a_few_dialogs_at_a_time_and_keeps_a_message_for_each_other_slot() {
+        let mut calls = waiting(8, &[(None, Some(9)); 8]);
+        let mut slots = [SlotState::NeedsDialog; 8];
+        assert_eq!(callers(&calls.next_round(&slots)), (vec![], vec![0, 1, 2, 3]));
+        assert_eq!(callers(&calls.next_round(&slots)), (vec![], vec![]));
+        calls.end_turn(Some(0));
+        slots[0] = READY;
+        assert_eq!(callers(&calls.next_round(&slots)), (vec![], vec![4]));
     }
 
     #[test]
