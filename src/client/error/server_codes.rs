@@ -256,7 +256,9 @@ catalogue! {
     GOTO_INTO_TRY = 1026, Statement, FixCall, "GOTO leads into a TRY block";
     PERCENT_RANGE = 1031, Statement, FixCall, "a percentage is out of range";
     COLUMN_NAME_EMPTY = 1038, Statement, FixCall, "a column of a new table has no name";
+    BINDING_WITH_STAR = 1054, Statement, FixCall, "a schema-bound object selects *";
     ROW_COUNT_INVALID = 1060, Statement, FixCall, "a row count is not a whole number";
+    NO_LOCK_ON_TARGET = 1065, Statement, FixCall, "NOLOCK is used on the table that a statement changes";
     RETURN_WITHOUT_VALUE = 1075, Statement, FixCall, "RETURN of a function has no value";
     EVENT_UNKNOWN = 1084, Statement, FixCall, "an event notification names an unknown event";
     TABLE_VARIABLE_UNKNOWN = 1087, Statement, FixCall, "a table variable is not declared";
@@ -354,7 +356,7 @@ catalogue! {
     CONSTRAINT_NOT_DROPPED = 3727, Statement, FixSetup,
         "the constraint could not be dropped; the error before says why";
     NOT_A_CONSTRAINT = 3728, Statement, FixSetup, "there is no constraint of that name";
-    SCHEMA_NOT_EMPTY = 3729, Statement, FixSetup, "a schema cannot be dropped while objects are in it";
+    SCHEMA_NOT_EMPTY = 3729, Statement, FixSetup, "a schema or object cannot be dropped while other objects depend on it";
     TYPE_IN_USE = 3732, Statement, FixSetup, "a column or parameter is of that type";
     KEY_OF_TRACKED_TABLE = 3735, Statement, FixSetup, "change tracking needs the primary key";
     TRANSACTION_MARK_UNNAMED = 3901, Statement, FixCall, "WITH MARK needs the name of the transaction";
@@ -394,6 +396,8 @@ catalogue! {
     VIEW_UNUSABLE = 4413, Statement, FixSetup, "a view cannot be used because of an error in its own query";
     VIEW_COLUMN_TWICE = 4506, Statement, FixCall, "a view has a column name twice";
     VIEW_COLUMN_UNNAMED = 4511, Statement, FixCall, "a column of a view has no name";
+    BINDING_WITHOUT_SCHEMA = 4512, Statement, FixCall, "a schema-bound object uses a name without its schema";
+    BINDING_TO_UNBOUND = 4513, Statement, FixCall, "a schema-bound object refers to one that is not";
     PERMISSION_NOT_FOR_OBJECT = 4606, Statement, FixCall, "objects of this kind do not have the permission";
     TRUNCATE_TARGET_UNKNOWN = 4701, Statement, FixSetup,
         "the table to truncate is not found, or the permission is missing";
@@ -725,6 +729,8 @@ catalogue! {
     SEQUENCE_WITH_ORDER = 11723, Statement, FixCall, "NEXT VALUE FOR is used with ORDER BY";
     NOT_A_SEQUENCE = 11_726, Statement, FixSetup, "an object is not a sequence";
     SEQUENCE_EXHAUSTED = 11_728, Statement, FixSetup, "a sequence is at its end";
+    SEQUENCE_RANGE_TOO_LARGE = 11732, Statement, FixCall, "a range exceeds the limit of its sequence";
+    SEQUENCE_RANGE_NOT_POSITIVE = 11733, Statement, FixCall, "the size of a range is not positive";
     SEQUENCE_WITH_TOP = 11739, Statement, FixCall, "NEXT VALUE FOR is used with TOP";
     SEQUENCE_IN_CASE = 11741, Statement, FixCall, "NEXT VALUE FOR is in a conditional expression";
     CONTAINED_USERS_REMAIN = 12809, Statement, FixSetup, "the database still has users with passwords";
@@ -793,6 +799,7 @@ catalogue! {
     RENAME_NAME_TAKEN = 15335, Statement, FixSetup, "the new name is in use";
     RENAME_BREAKS_CONSTRAINT = 15336, Statement, FixSetup, "a constraint depends on what is to be renamed";
     TRANSFER_OF_CHILD = 15347, Statement, FixCall, "what belongs to a table moves with it only";
+    TRANSFER_OF_BOUND = 15348, Statement, FixCall, "a schema-bound object refers to the object to move";
     TRANSFER_TARGET_FIXED = 15349, Statement, FixCall, "the object cannot be moved to another schema";
     CERTIFICATE_OWNER_INVALID = 15353, Statement, FixCall, "a certificate cannot be owned by a role";
     CANNOT_IMPERSONATE = 15406, PermissionDenied, FixGrant, "the principal cannot be impersonated";
