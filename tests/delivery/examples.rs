@@ -171,6 +171,7 @@ async fn the_examples_together_store_every_order_with_all_tables() {
 }
 
 async fn run_application(tables: &[Table]) -> (Emulator, Broker) {
+    let _without_simulation = super::PROCESSORS.read().await;
     let emulator = Emulator::start().await.unwrap();
     let broker = Broker::connect(&emulator.connection_string("msdb")).await.unwrap();
     broker.batch(OBJECTS).await.unwrap();

@@ -26,8 +26,12 @@ mod scenario;
 mod seeds;
 mod world;
 
+/// The simulation occupies every processor, and the examples have timeouts that users would choose. So they take turns.
+static PROCESSORS: tokio::sync::RwLock<()> = tokio::sync::RwLock::const_new(());
+
 #[test]
 fn the_simulation_loses_no_accepted_message() {
+    let _alone = PROCESSORS.blocking_write();
     let summary = seeds::run(seeds::Selection::from_environment());
     println!("{summary}");
     assert!(summary.failed.is_empty(), "{summary}");
