@@ -13,6 +13,7 @@ use tokio::process::Command;
 
 type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 
+const ROUNDS: usize = 5;
 const SINGLE_UPDATES: usize = 500;
 const UPDATE_ONE: &str = "UPDATE dbo.Orders SET total += 1 WHERE id = 1";
 const UPDATE_ALL: &str = "UPDATE dbo.Orders SET total += 1";
@@ -27,9 +28,16 @@ async fn main() -> Outcome {
         "one row, median of {SINGLE_UPDATES}: the writer needs {unwatched:.2?} without and {watched:.2?} with the watch"
     );
     println!("    from commit to consumer: {latency:.2?}");
-    let smaller = Shop::open(rows).await?.update_all().await?;
-    let larger = Shop::open(10 * rows).await?.update_all().await?;
-    println!("ten times the rows take {:.1} times as long", larger.as_secs_f64() / smaller.as_secs_f64());
+    let (mut smaller, mut larger) = (Vec::new(), Vec::new());
+    for _ in 0..ROUNDS {
+        smaller.push(Shop::open(rows).await?.update_all().await?);
+        larger.push(Shop::open(10 * rows).await?.update_all().await?);
+    }
+    let (smaller, larger) = (median(smaller), median(larger));
+    let ratio = larger.as_secs_f64() / smaller.as_secs_f64();
+    println!(
+        "medians of {ROUNDS}: {smaller:.2?} and {larger:.2?}, so ten times the rows take {ratio:.1} times as long"
+    );
     Ok(())
 }
 
