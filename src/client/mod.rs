@@ -55,6 +55,8 @@ pub(crate) use statements::watches::{WATCH_SCHEMA, WATCH_SERVICES};
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use values::GroupMark;
 #[cfg(feature = "json")]
+pub(crate) use values::counted;
+#[cfg(feature = "json")]
 pub(crate) use values::quote;
 #[cfg(feature = "activator")]
 pub(crate) use values::{MessageKey, Text, detect};

@@ -1,8 +1,9 @@
 //! Checks of internal activation: the procedure that the server starts when messages arrive.
 
-use super::facts::{DBO, Facts, OWNER, age, counted};
+use super::facts::{DBO, Facts, OWNER, age};
 use super::finding::Sightings;
 use super::fix;
+use crate::client::counted;
 use crate::client::inspect::snapshot::Queue;
 use crate::client::quote;
 

@@ -1,9 +1,10 @@
 //! Checks of conversations that are never ended, half ended or too many, and of the one that the user names.
 
-use super::facts::{Facts, age, counted, typed};
+use super::facts::{Facts, age, typed};
 use super::finding::{Sightings, Subject, with_safe_order};
 use super::fix;
 use super::outbox::{Undelivered, explain};
+use crate::client::counted;
 use crate::client::inspect::snapshot::{Backlog, CONVERSATIONS, Conversations, QUEUED_MESSAGES, Queue};
 use crate::printable::shell_word;
 

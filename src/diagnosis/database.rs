@@ -1,8 +1,9 @@
 //! Checks of the database itself: its broker, its identity, its state and its owner.
 
-use super::facts::{Facts, counted};
+use super::facts::Facts;
 use super::finding::{Sightings, Subject};
 use super::fix;
+use crate::client::counted;
 use crate::client::quote;
 
 /// What master and model have instead of a guid (M141).

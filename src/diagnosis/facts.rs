@@ -320,8 +320,3 @@ pub(crate) fn age(seconds: i64) -> String {
         _ => format!("{} days", seconds / 86_400),
     }
 }
-
-/// A number with its noun: "1 message", "2 messages".
-pub(super) fn counted(count: i64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
-}

@@ -1,10 +1,11 @@
 //! Checks of the event notifications on queues, on which external activation depends.
 
-use super::facts::{EVENT_CONTRACT, Facts, age, counted};
+use super::facts::{EVENT_CONTRACT, Facts, age};
 use super::finding::{Sightings, Subject};
 use super::outbox::explain;
 use super::routing::{RouteEnd, is_local};
 use super::{fix, watching};
+use crate::client::counted;
 use crate::client::inspect::snapshot::{Database, Notification, Queue};
 use crate::client::quote;
 

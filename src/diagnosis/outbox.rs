@@ -2,11 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use super::facts::{Facts, age, counted};
+use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
 use super::held_reasons::{Reason, by_id, reason};
 use super::neighbours::USE_CERTIFICATES;
 use super::{fix, queues};
+use crate::client::counted;
 use crate::client::inspect::snapshot::{Database, Held};
 use crate::client::quote;
 

@@ -1,10 +1,11 @@
 //! Checks of queues: disabled, unread, full of unexpected messages, or with the wrong number of readers.
 
 use super::conversations::unread_in;
-use super::facts::{Facts, age, counted, typed};
+use super::facts::{Facts, age, typed};
 use super::finding::Sightings;
 use super::fix;
 use super::sessions::is_stalled;
+use crate::client::counted;
 use crate::client::inspect::snapshot::{QUEUED_MESSAGES, Queue};
 
 /// A message counts as stuck after this many seconds.

@@ -1,8 +1,9 @@
 //! Checks of the messages that ssbroker keeps in its own tables: dead letters, retries and unsent messages.
 
-use super::facts::{Facts, age, counted};
+use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
 use super::fix;
+use crate::client::counted;
 use crate::client::inspect::snapshot::Stored;
 use crate::printable::shell_word;
 

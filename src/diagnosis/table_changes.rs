@@ -1,8 +1,9 @@
 //! Checks of the watches, and of the pump that sends for them and for `ssbroker.send`.
 
-use super::facts::{Facts, age, counted};
+use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
 use super::fix;
+use crate::client::counted;
 use crate::client::inspect::snapshot::WatchState;
 use crate::client::quote;
 use crate::printable::shell_word;

@@ -145,7 +145,7 @@ async fn drain_ends_well_when_nothing_is_on_its_way() {
     assert_eq!(server.run(&sent).await.code, Some(0));
     let held = server.run(&["drain", "--wait=300ms"]).await;
     assert_eq!(held.code, Some(1));
-    assert!(held.err.contains("1 messages wait") && held.err.contains("//shop/orders"), "{held:?}");
+    assert!(held.err.contains("still has 1 message,") && held.err.contains("//shop/orders"), "{held:?}");
 }
 
 /// The long form: `cargo run --release --example soak -- c1-commands --minutes N`.

@@ -31,7 +31,7 @@ fn a_handler_that_fails_is_launched_again_ever_more_slowly() {
         let before = bench.now;
         let failed = bench.fail(launch);
         assert!(remembers(&failed) && orders(&failed).is_empty(), "what it was launched for is not done");
-        assert!(records(&failed)[1].contains("times in a row"));
+        assert!(records(&failed)[1].contains(" in a row"));
         let again = bench.tick_when_due();
         delays.push((bench.now - before).as_secs());
         launch = bench.run(&again)[0];
@@ -110,7 +110,7 @@ fn a_run_that_takes_too_long_is_ended_killed_after_its_grace_and_counts_as_a_fai
     assert_eq!(bench.now - begin, 7 * SECOND);
     assert!(actions.contains(&Action::Kill { launch, pid: 100 }));
     let ended = bench.handle(Event::Exited { launch, outcome: Outcome::Signal(9) });
-    assert!(records(&ended).iter().any(|text| text.contains("failed 1 times")));
+    assert!(records(&ended).iter().any(|text| text.contains("failed 1 time in a row")));
     assert_eq!(orders(&bench.tick_when_due()).len(), 1);
 }
 
@@ -154,7 +154,7 @@ fn what_its_feed_finds_unfit_is_ended_and_counts_as_a_failure() {
     let actions = bench.handle(Event::Unfit { launch, reason: "no answer".to_owned() });
     assert!(actions.contains(&Action::Terminate { launch, pid: 100 }));
     let ended = bench.exit(launch);
-    assert!(records(&ended).iter().any(|text| text.contains("failed 1 times")));
+    assert!(records(&ended).iter().any(|text| text.contains("failed 1 time in a row")));
     assert!(remembers(&ended));
 }
 

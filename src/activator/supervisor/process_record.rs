@@ -3,8 +3,9 @@
 //!
 //! The text is for people; programs take the fields. Knows no logging library.
 
-use crate::activator::config::LogLevel;
+use crate::activator::config::{LogLevel, write_duration};
 use crate::activator::launch::LaunchId;
+use crate::client::counted;
 use std::fmt;
 use std::time::Duration;
 
@@ -148,7 +149,12 @@ impl fmt::Display for ProcessRecord {
                 )
             }
             Self::Pausing { app, failures, delay } => {
-                write!(f, "{app} failed {failures} times in a row; no handler is launched for {delay:?}")
+                let times = counted(failures, "time");
+                write!(
+                    f,
+                    "{app} failed {times} in a row; no handler is launched for {}",
+                    write_duration(*delay)
+                )
             }
             Self::GaveUp { app, failures } => write!(
                 f,
@@ -156,16 +162,20 @@ impl fmt::Display for ProcessRecord {
                  changed configuration or a restart tries again"
             ),
             Self::InPause { app, left } => {
-                write!(f, "{app} failed; the notification is acted on in {left:?}")
+                write!(f, "{app} failed; the notification is acted on in {}", write_duration(*left))
             }
             Self::AtRate { app, left } => {
-                write!(f, "{app} has reached its launch rate; the next launch is in {left:?}")
+                write!(
+                    f,
+                    "{app} has reached its launch rate; the next launch is in {}",
+                    write_duration(*left)
+                )
             }
             Self::IsGivenUp { app } => {
                 write!(f, "{app} is no longer restarted; the notification is kept until `activator kick`")
             }
             Self::KeepingAlive { app, starting, wanted } => {
-                write!(f, "{app} needs {wanted} handlers: starting {starting}")
+                write!(f, "{app} needs {}: starting {starting}", counted(wanted, "handler"))
             }
         }
     }

@@ -8,6 +8,7 @@ use super::super::terminal;
 use super::configuration;
 use crate::activator::config::{Config, Reading};
 use crate::activator::{Severity, check_live, programs};
+use crate::client::counted;
 use std::path::PathBuf;
 
 #[derive(Debug, clap::Args)]
@@ -32,9 +33,9 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
     else {
         return Ok(ExitStatus::NotWell);
     };
-    let services = loaded.config.notifications.len();
-    let applications = loaded.config.applications.len();
-    let summary = format!("valid, {services} notification services, {applications} applications");
+    let services = counted(loaded.config.notifications.len(), "notification service");
+    let applications = counted(loaded.config.applications.len(), "application");
+    let summary = format!("valid, {services}, {applications}");
     for app in loaded.config.applications.iter().filter(|app| app.enabled) {
         if let Some(obstacle) = programs::obstacle(app) {
             terminal::remark(format_args!("warning: application {}: {obstacle}", app.name));

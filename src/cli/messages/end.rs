@@ -8,6 +8,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::progress;
 use crate::cli::server::ServerArguments;
 use crate::cli::terminal;
+use crate::client::counted;
 use crate::client::{
     Broker, ConversationFilter, ConversationHandle, ConversationState, ConversationSummary, Error, ErrorKind,
     ServiceName, SqlValue,
@@ -221,7 +222,7 @@ impl EndArguments {
         }
         progress.finish_and_clear();
         let deleted = if deleted.is_nothing() { String::new() } else { format!(" and deleted {deleted}") };
-        terminal::remark(format_args!("ended {ended} conversations{deleted}"));
+        terminal::remark(format_args!("ended {}{deleted}", counted(ended, "conversation")));
         Ok(if failed == 0 { ExitStatus::Done } else { ExitStatus::NotWell })
     }
 
@@ -245,8 +246,9 @@ impl EndArguments {
 fn warn_of_pending(pending: Option<u64>) {
     if let Some(count @ 1..) = pending {
         terminal::remark(format_args!(
-            "warning: {count} messages of this conversation are not delivered yet. The server keeps trying, but \
-             drops them if the conversation fails first. `ssbroker outbox` shows why they wait"
+            "warning: this conversation still has {} to deliver. The server keeps trying, but drops what is left if \
+             the conversation fails first. `ssbroker outbox` shows the cause",
+            counted(count, "message")
         ));
     }
 }

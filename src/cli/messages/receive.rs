@@ -15,6 +15,7 @@ use crate::cli::stop::StopSignals;
 use crate::cli::{outage, terminal};
 use crate::client::conversation::Ending;
 use crate::client::conversation::guard::EndReport;
+use crate::client::counted;
 use crate::client::engine::{
     Consumer, DeliveryRef, EndRequest, Engine, EngineSettings, FailedAttempt, Reader, Source,
 };
@@ -26,6 +27,8 @@ use crate::client::{
 const AT_ONCE: u32 = 100;
 /// How much longer the queue is read when the connection was lost during the wait.
 const WAIT_AFTER_OUTAGE: Duration = Duration::from_secs(1);
+/// How long the server gets to take messages back after an error or an interrupt.
+const CLOSE_AFTER_ERROR: Duration = Duration::from_millis(500);
 
 const EXAMPLES: &str = "Examples:
   ssbroker receive dbo.OrderQueue --max 1
@@ -76,16 +79,33 @@ pub(in crate::cli) async fn receive(
     let mut reader = Reader::open(Arc::new(Engine::new(settings, Arc::default())), sessions).await?;
     let decoding = arguments.encoding.decoding();
     let mut printer = Printer { signals, decoding, left: arguments.max.unwrap_or(u64::MAX), end: None };
+    let printed = print_all(&mut reader, &mut printer, &broker, arguments.wait).await;
+    if printed.is_ok() {
+        reader.finish().await;
+        reader.close().await;
+    } else {
+        // Exiting in the middle of a RECEIVE would count toward the five rollbacks that disable a queue.
+        let _ = tokio::time::timeout(CLOSE_AFTER_ERROR, reader.close()).await;
+    }
+    printed.map(|()| ExitStatus::Done)
+}
+
+async fn print_all(
+    reader: &mut Reader,
+    printer: &mut Printer,
+    broker: &Broker,
+    wait: Duration,
+) -> Result<(), CliError> {
     let mut has_received = false;
     while printer.wants_more() {
-        let lost = outage::lost(&broker, reader.connectivity());
+        let lost = outage::lost(broker, reader.connectivity());
         let batch = tokio::select! {
-            batch = next(&mut reader, &broker, arguments.wait) => batch,
+            batch = next(reader, broker, wait) => batch,
             error = lost => Err(error),
             () = printer.signals.next() => return Err(CliError::interrupted()),
         };
         match batch {
-            Ok(Some(batch)) => reader.process(batch, &mut printer).await?,
+            Ok(Some(batch)) => reader.process(batch, printer).await?,
             // The conversation that was asked for has been read to its end.
             Err(error) if error.dialog_is_over() && has_received => break,
             Err(error) => return Err(error.into()),
@@ -96,9 +116,7 @@ pub(in crate::cli) async fn receive(
     if printer.end == Some(End::Interrupted) {
         return Err(CliError::interrupted());
     }
-    reader.finish().await;
-    reader.close().await;
-    Ok(ExitStatus::Done)
+    Ok(())
 }
 
 /// The next batch. `None` means that a server that was there had no message.
@@ -147,8 +165,8 @@ impl Consumer for Printer {
         let (report, conversation) = (request.run().await?, request.conversation);
         if report.unsent > 0 {
             terminal::remark(format_args!(
-                "{} messages of conversation {conversation} were not delivered; see `ssbroker unsent list`",
-                report.unsent
+                "the server could not deliver {} of conversation {conversation}; see `ssbroker unsent list`",
+                counted(report.unsent, "message")
             ));
         } else if report.ending == Ending::Pending {
             terminal::remark(format_args!(

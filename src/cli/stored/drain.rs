@@ -8,6 +8,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::progress;
 use crate::cli::server::ServerArguments;
 use crate::client::ErrorKind;
+use crate::client::counted;
 use crate::client::inspect::snapshot::HELD_MESSAGES;
 
 /// Time between two looks.
@@ -45,10 +46,10 @@ pub(in crate::cli) async fn drain(
             bar.finish_and_clear();
             let count: i64 = held.held.iter().map(|it| it.count).sum();
             let at_least = if count >= i64::from(HELD_MESSAGES) { "at least " } else { "" };
-            let wait = write_duration(arguments.wait);
+            let (wait, messages) = (write_duration(arguments.wait), counted(count, "message"));
             return Err(CliError::not_well(format!(
-                "after {wait} {at_least}{count} messages wait to be sent, the oldest from {} to {}: see ssbroker \
-                 outbox",
+                "after {wait} the transmission queue still has {at_least}{messages}, the oldest from {} to {}: see \
+                 ssbroker outbox",
                 oldest.from_service, oldest.to_service
             )));
         }

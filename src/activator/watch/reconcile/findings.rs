@@ -7,6 +7,7 @@ use super::missing_handler::MissingHandler;
 use super::rights;
 use crate::activator::config::{Application, QueueAddress};
 use crate::activator::monitoring::status::warnings::Found;
+use crate::client::counted;
 use crate::client::inspect::Snapshot;
 use crate::client::{QueueName, QueueState, ServiceState};
 use crate::diagnosis::Finding;
@@ -111,9 +112,9 @@ pub(super) fn of_handlers(on: &QueueAddress, judge: &MissingHandler, sees_monito
         found.push(Found {
             id: "exits-without-receive",
             text: format!(
-                "the handler exited {} times in a row without executing RECEIVE on {queue}; messages are \
+                "the handler exited {} in a row without executing RECEIVE on {queue}; messages are \
                  waiting, and the server sends no further notification",
-                judge.futile()
+                counted(judge.futile(), "time")
             ),
             cure:
                 "find out why it exits with `activator status --history`; it is restarted with exponential \

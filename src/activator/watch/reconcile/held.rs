@@ -7,6 +7,7 @@
 use crate::activator::config::{Application, write_duration};
 use crate::activator::monitoring::status::Board;
 use crate::activator::monitoring::status::warnings::Found;
+use crate::client::counted;
 use crate::client::{self, Broker, QueueLocation, QueueState};
 use std::time::{Duration, Instant};
 
@@ -76,10 +77,7 @@ impl Held {
 
     fn warning(&self, app: &Application) -> Option<Found> {
         let after = app.hang.after.filter(|after| self.age() >= *after)?;
-        let messages = match self.suspicion?.messages {
-            1 => "1 message".to_owned(),
-            many => format!("{many} messages"),
-        };
+        let messages = counted(self.suspicion?.messages, "message");
         Some(Found {
             id: "message-held",
             text: format!(
