@@ -148,19 +148,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         let engine_name = engine_name(name)?;
         self.ctx.env.note_table();
         if let Some(view) = catalog::find(engine_name.schema.as_deref(), &engine_name.name) {
-            let database = self.database(engine_name.database.as_deref())?;
-            let names =
-                self.ctx.tx.state().database(database).map(|it| it.def.name_collation()).unwrap_or_default();
-            if names.is_case_sensitive() && !view.is_spelled(engine_name.schema.as_deref(), &engine_name.name)
-            {
-                return Err(crate::engine::errors::invalid_object(&name.to_string()).into());
-            }
-            let mut columns = qualified(&qualifier, view.columns());
-            for scoped in &mut columns {
-                scoped.collating = Collating::implicit(view.collation_of(&scoped.column, names));
-            }
-            let hint = read_options(self.ctx.tx, database, hints)?.hint;
-            return Ok(BoundSource { source: Source::View { view, database, hint }, columns });
+            return self.catalog_view(view, name, &qualifier, hints);
         }
         if let Some(error) = unbuilt::view(engine_name.schema.as_deref(), &engine_name.name) {
             return Err(error.into());
@@ -211,6 +199,28 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
             | ObjectKind::Sequence(_)
             | ObjectKind::Synonym(_) => Err(errors::not_a_row_source(&name.to_string()).into()),
         }
+    }
+
+    fn catalog_view(
+        &self,
+        view: &'static catalog::View,
+        name: &ObjectName,
+        qualifier: &Qualifier,
+        hints: &[TableHint],
+    ) -> Op<BoundSource> {
+        let engine_name = engine_name(name)?;
+        let database = self.database(engine_name.database.as_deref())?;
+        let names =
+            self.ctx.tx.state().database(database).map(|it| it.def.name_collation()).unwrap_or_default();
+        if names.is_case_sensitive() && !view.is_spelled(engine_name.schema.as_deref(), &engine_name.name) {
+            return Err(crate::engine::errors::invalid_object(&name.to_string()).into());
+        }
+        let mut columns = qualified(qualifier, view.columns());
+        for scoped in &mut columns {
+            scoped.collating = Collating::implicit(view.collation_of(&scoped.column, names));
+        }
+        let hint = read_options(self.ctx.tx, database, hints)?.hint;
+        Ok(BoundSource { source: Source::View { view, database, hint }, columns })
     }
 
     fn database(&self, name: Option<&str>) -> Result<DatabaseId, SqlError> {
