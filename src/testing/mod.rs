@@ -49,6 +49,14 @@ impl TestBroker {
     ///
     /// # Errors
     /// The first error of the topology or the script.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(topology: ssbroker::client::setup::Topology) -> ssbroker::Result<()> {
+    /// let server = ssbroker::testing::TestBroker::start(&topology, "CREATE TABLE dbo.Orders (id int);").await?;
+    /// println!("{}", server.connection_string());
+    /// # Ok(()) }
+    /// ```
     pub async fn start(topology: &Topology, script: &str) -> Result<Self> {
         let emulator = Emulator::start()
             .await

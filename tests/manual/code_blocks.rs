@@ -9,8 +9,8 @@ use toml::Table;
 use super::assert_none;
 use super::page::{pages, read};
 
-const CHECKED: [&str; 7] = ["rust", "sh", "console", "sql", "toml", "python", "json"];
-const UNCHECKED: [&str; 6] = ["text", "yaml", "xml", "ini", "powershell", "bat"];
+const CHECKED: [&str; 8] = ["rust", "sh", "console", "sql", "toml", "xml", "python", "json"];
+const UNCHECKED: [&str; 5] = ["text", "yaml", "ini", "powershell", "bat"];
 
 /// Completes a configuration that shows only some sections.
 const REQUIRED_SECTIONS: &str = r#"
@@ -144,6 +144,13 @@ fn every_toml_block_is_a_valid_configuration_or_dependency_list() {
         } else {
             check_configuration(table)
         }
+    });
+}
+
+#[test]
+fn every_xml_block_is_a_valid_configuration() {
+    check_blocks("xml", |code| {
+        run_on_file(ssbroker().args(["activator", "check"]), "EAService.config", code)
     });
 }
 

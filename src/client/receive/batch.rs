@@ -86,6 +86,16 @@ impl Batch {
     /// Takes the messages out, to own their bodies; the batch stays to be decided.
     ///
     /// If you commit before handling them, delivery is at most once: a message that fails afterwards is lost.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(mut batch: ssbroker::Batch) -> ssbroker::Result<()> {
+    /// for message in batch.take_messages() {
+    ///     println!("{}", message.body.to_text()?);
+    /// }
+    /// batch.commit().await?;
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn take_messages(&mut self) -> Vec<Message> {
         std::mem::take(&mut self.messages)

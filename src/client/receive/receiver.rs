@@ -108,6 +108,16 @@ impl Receive {
     /// # Errors
     /// An invalid name; the errors of [`Broker::connect`](crate::Broker::connect). Cancelling closes the
     /// connection.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let mut receiver = broker.receive("dbo.OrderQueue").max_messages(50).open().await?;
+    /// let batch = receiver.next().await?;
+    /// println!("{:?}", batch.messages());
+    /// batch.commit().await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn open(self) -> Result<Receiver> {
         let spec = self.spec?;
         let connector =

@@ -162,6 +162,14 @@ impl Request {
     }
 
     /// How long the reply is waited for, progress included. Default: 30 seconds.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let request = broker.request("//shop/web", "//shop/prices", "DEFAULT", "teapot");
+    /// let reply = request.timeout(std::time::Duration::from_secs(5)).await?;
+    /// # Ok(()) }
+    /// ```
     pub fn timeout(mut self, timeout: Duration) -> Self {
         self.wait.timeout = timeout;
         self

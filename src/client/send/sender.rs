@@ -54,6 +54,14 @@ impl DialogPool {
 
 impl Sender {
     /// Under this contract. Default: the contract named `DEFAULT`.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let orders = broker.sender("//shop/web", "//shop/orders").contract("//shop/order");
+    /// orders.send("//shop/new-order", "one teapot").await?;
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn contract<C>(self, contract: C) -> Self
     where

@@ -111,6 +111,18 @@ impl Topology {
 
     /// A service on a queue. A target lists the contracts it accepts; a service that only begins dialogs
     /// needs none.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example() -> ssbroker::Result<()> {
+    /// use ssbroker::client::QueueSettings;
+    /// use ssbroker::client::setup::Topology;
+    ///
+    /// let topology = Topology::new()
+    ///     .queue("dbo.OrderQueue", QueueSettings::default())
+    ///     .service("//shop/orders", "dbo.OrderQueue", ["DEFAULT"]);
+    /// # Ok(()) }
+    /// ```
     pub fn service<S, Q, C>(self, name: S, queue: Q, contracts: impl IntoIterator<Item = C>) -> Self
     where
         S: TryInto<ServiceName>,

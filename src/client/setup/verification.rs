@@ -65,6 +65,15 @@ impl Verification {
     /// # Errors
     /// [`ErrorKind::ObjectMissing`] or [`ErrorKind::ObjectDiffers`]; the text names every finding with its
     /// statement.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// use ssbroker::client::setup::Table;
+    ///
+    /// broker.ensure_tables(&[Table::DeadLetters]).await?.into_result()?;
+    /// # Ok(()) }
+    /// ```
     pub fn into_result(self) -> Result<()> {
         if self.is_complete() {
             return Ok(());

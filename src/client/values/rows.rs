@@ -45,6 +45,15 @@ impl Results {
     }
 
     /// All rows of all result sets, in order.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// for row in broker.execute("SELECT name FROM sys.services", &[]).await?.into_rows() {
+    ///     println!("{}", row.get::<String>("name")?);
+    /// }
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn into_rows(self) -> Vec<Row> {
         self.sets.into_iter().flat_map(|set| set.rows).collect()

@@ -54,6 +54,14 @@ pub struct Delivery {
 
 impl Delivery {
     /// The message.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(delivery: ssbroker::Delivery) -> ssbroker::Result<()> {
+    /// let message = delivery.message();
+    /// println!("{}: {}", message.message_type, message.body.to_text()?);
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn message(&self) -> &Message {
         &self.message

@@ -201,6 +201,14 @@ impl<H: Handler> Worker<H> {
     /// program that an activator starts should. By default the worker never stops for idleness. All readers
     /// stop together. While a message is deferred, even for hours and even by another process, the worker
     /// keeps reading, because no other program may be started for it.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker, confirm: impl ssbroker::Handler) -> ssbroker::Result<()> {
+    /// let idle = std::time::Duration::from_secs(5);
+    /// broker.worker("dbo.OrderQueue", confirm).drain_then_exit(idle).run_forever().await?;
+    /// # Ok(()) }
+    /// ```
     pub fn drain_then_exit(mut self, idle: Duration) -> Self {
         self.settings.idle = Some(idle);
         self

@@ -92,6 +92,14 @@ impl<H: Handler> Worker<H> {
     ///
     /// # Cancellation
     /// As [`run`](Worker::run).
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker, confirm: impl ssbroker::Handler) -> ssbroker::Result<()> {
+    /// let reason = broker.worker("dbo.OrderQueue", confirm).run_forever().await?;
+    /// println!("stopped: {reason:?}");
+    /// # Ok(()) }
+    /// ```
     pub async fn run_forever(self) -> Result<StopReason> {
         self.run(std::future::pending()).await
     }

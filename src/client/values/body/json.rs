@@ -42,6 +42,13 @@ impl Body {
     /// # Errors
     /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) with the type that was asked
     /// for, what is wrong, and the line and column where.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(delivery: ssbroker::Delivery) -> ssbroker::Result<()> {
+    /// let quantities: Vec<u32> = delivery.message().body.to_json()?;
+    /// # Ok(()) }
+    /// ```
     pub fn to_json<T: DeserializeOwned>(&self) -> Result<T> {
         let content = self.content()?;
         if content.is_empty() {
