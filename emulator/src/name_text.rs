@@ -20,11 +20,11 @@ pub(crate) fn split_name(text: &str) -> Option<Vec<String>> {
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Piece {
     Name(String),
-    /// `'` stands for a whole string literal.
+    /// `'` stands for a whole string literal, and `0` for a number.
     Sign(char),
 }
 
-/// The pieces of a T-SQL text, without blanks and comments. Keywords and numbers count as names.
+/// The pieces of a T-SQL text, without blanks and comments. Keywords count as names.
 pub(crate) fn pieces(text: &str) -> Vec<Piece> {
     let is_in_word = |c: char| c.is_alphanumeric() || matches!(c, '_' | '#' | '$' | '@');
     let (mut rest, mut pieces) = (text, Vec::new());
@@ -38,6 +38,7 @@ pub(crate) fn pieces(text: &str) -> Vec<Piece> {
             '\'' => (Some(Piece::Sign(first)), after(1, "'")),
             '-' if rest.starts_with("--") => (None, after(2, "\n")),
             '/' if rest.starts_with("/*") => (None, after(2, "*/")),
+            '0'..='9' => (Some(Piece::Sign('0')), rest.trim_start_matches(|c| is_in_word(c) || c == '.')),
             _ if is_in_word(first) => {
                 let (word, after) = rest.split_at(rest.find(|c| !is_in_word(c)).unwrap_or(rest.len()));
                 (Some(Piece::Name(word.to_owned())), after)

@@ -182,7 +182,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
                 }
                 self.ctx.tables_bound.iter_mut().for_each(|tables| tables.push(key));
                 let table_lock = table_lock(hints, options, is_target);
-                let recomputed = bind_changing(&table.columns, &object.name, self.ctx)?;
+                let recomputed = bind_changing(key, (&table.columns, &object.name), self.ctx)?;
                 let source = Source::Table { key, options, table_lock, recomputed, with_ids: is_target };
                 Ok(with_id(BoundSource { source, columns }, is_target))
             }

@@ -2,7 +2,7 @@
 //!
 //! This file must not know statements.
 
-use crate::engine::{Op, TableColumn, TableDef};
+use crate::engine::{Op, TableColumn, TableDef, TableKey};
 use crate::error::SqlError;
 use crate::name_text::qualified_names;
 use crate::relational::convert::assign;
@@ -14,6 +14,7 @@ use crate::relational::query::CommonTables;
 use crate::relational::tables::stored_expression::parse_expression;
 use crate::tsql::ast::ddl::{ColumnContent, TableElement};
 use crate::tsql::ast::name::eq_ignore_case;
+use crate::tsql::ast::query::With;
 use crate::value::Value;
 
 /// Functions whose value is another one each time.
@@ -75,49 +76,57 @@ pub(crate) fn bind_computed(
     table: &str,
     ctx: &mut Context<'_, '_>,
 ) -> Op<Vec<(usize, Bound)>> {
-    let scoped = |column: &TableColumn| ScopeColumn {
-        hidden: column.computed.is_some(),
-        ..ScopeColumn::of_table(Qualifier::alias(table), column)
-    };
-    if columns.iter().all(|column| column.computed.is_none()) {
-        return Ok(Vec::new());
-    }
-    let scope_columns: Vec<ScopeColumn> = columns.iter().map(scoped).collect();
-    let scope = Scope::new(&scope_columns, None);
-    let mut bound = Vec::new();
-    for (place, column) in columns.iter().enumerate() {
-        if let Some(text) = &column.computed {
-            let expression = parse_expression(text)?;
-            bound.push((place, Binder::new(&scope, CommonTables::NONE, ctx).expression(&expression)?));
-        }
-    }
-    Ok(bound)
+    bind_chosen((columns, table), CommonTables::NONE, |_| true, ctx)
 }
 
 /// The same for those whose value can change while their row does not, so that each read has to compute them.
-/// Inside a function the stored values are used, because the function may be the one that computes them.
+///
+/// A column that calls a function keeps its stored value inside functions, which may be computing it, and in
+/// queries from another database, where the name means something else.
 ///
 /// # Errors
 /// Those of the expressions.
 pub(crate) fn bind_changing(
-    columns: &[TableColumn],
-    table: &str,
+    key: TableKey,
+    (columns, table): (&[TableColumn], &str),
     ctx: &mut Context<'_, '_>,
 ) -> Op<Vec<(usize, Bound)>> {
-    let is_outside = ctx.env.function_depth() == 0;
-    let can_change = |column: &TableColumn| {
-        let calls_function = |text| {
-            is_outside
-                && qualified_names(text).iter().any(|(it, _)| !it.starts_with(|c: char| c.is_ascii_digit()))
-        };
-        column.computed.as_deref().is_some_and(|text| is_volatile(text) || calls_function(text))
-    };
-    if !columns.iter().any(can_change) {
+    if columns.iter().all(|column| column.computed.is_none()) {
         return Ok(Vec::new());
     }
-    let mut bound = bind_computed(columns, table, ctx)?;
-    bound.retain(|(place, _)| can_change(&columns[*place]));
-    Ok(bound)
+    let may_call = ctx.env.function_depth() == 0 && key.database == ctx.tx.database();
+    let can_change = |text: &str| if qualified_names(text).is_empty() { is_volatile(text) } else { may_call };
+    // As through a view, the reader needs no permission on a function of the table's owner.
+    let no_tables = With::default();
+    let as_owner = CommonTables::of_view(&no_tables, ctx.tx.owner(key), CommonTables::NONE)?;
+    bind_chosen((columns, table), as_owner, can_change, ctx)
+}
+
+fn bind_chosen(
+    (columns, table): (&[TableColumn], &str),
+    ctes: CommonTables<'_>,
+    is_chosen: impl Fn(&str) -> bool,
+    ctx: &mut Context<'_, '_>,
+) -> Op<Vec<(usize, Bound)>> {
+    let chosen = || {
+        (0..)
+            .zip(columns)
+            .filter_map(|(place, it)| Some((place, it.computed.as_deref().filter(|text| is_chosen(text))?)))
+    };
+    if chosen().next().is_none() {
+        return Ok(Vec::new());
+    }
+    let scoped = |column: &TableColumn| ScopeColumn {
+        hidden: column.computed.is_some(),
+        ..ScopeColumn::of_table(Qualifier::alias(table), column)
+    };
+    let scope_columns: Vec<ScopeColumn> = columns.iter().map(scoped).collect();
+    let scope = Scope::new(&scope_columns, None);
+    chosen()
+        .map(|(place, text)| {
+            Ok((place, Binder::new(&scope, ctes, ctx).expression(&parse_expression(text)?)?))
+        })
+        .collect()
 }
 
 /// Puts the values of computed columns into a row.
