@@ -19,7 +19,7 @@ const STUCK: Duration = Duration::from_secs(300);
 const LONGEST_CLOSE: Duration = Duration::from_secs(3);
 /// How long the consumers of the scenario may work before healthy workers take over.
 const LONGEST_SETTLE: Duration = Duration::from_secs(15);
-/// How long a healthy worker may go without handling a message in one round of draining.
+/// How long a healthy worker may go without progress in one round of draining.
 const LONGEST_DRAIN: Duration = Duration::from_secs(8);
 /// The milliseconds before each round of draining. A violation counts if the last round still finds it.
 const AUDIT_PAUSES: [u64; 5] = [0, 0, 50, 500, 2000];
@@ -207,11 +207,13 @@ async fn drain_and_audit(world: &Arc<World>) -> Outcome {
 /// A drain that stalls is cut short and continues in the next round. A slow one goes on, because the machine may be busy.
 async fn drain_while_progressing(world: &Arc<World>, queue: Queue) -> ssbroker::Result<()> {
     let mut drain = std::pin::pin!(consumers::drain(world, queue));
+    // Error and EndDialog messages reach no handler, so only the queue shows progress on them.
+    let progress = async || (world.count(&[queue_name(queue)]).await, world.ledger().handler_calls);
     loop {
-        let before = world.ledger().handler_calls;
+        let before = progress().await;
         match tokio::time::timeout(LONGEST_DRAIN, &mut drain).await {
             Ok(drained) => return drained,
-            Err(_) if world.ledger().handler_calls == before => return Ok(()),
+            Err(_) if progress().await == before => return Ok(()),
             Err(_) => {}
         }
     }
