@@ -99,6 +99,8 @@ def measure(program: Path, case: Case, size: int, counts: bool, folder: Path) ->
         try:
             port = next(line for line in emulator.stdout or [] if line.startswith("listening")).split(":")[1].strip()
             connection = f"Server=127.0.0.1,{port};Database=Shop;User ID=sa;Password={password};Encrypt=false"
+            # valgrind slows a query down some fifty times.
+            connection += ";Command Timeout=0" if counts else ""
             write_configuration(folder, connection, size if case.command[0] == "activator" else 1)
             if counts:
                 subprocess.run(["callgrind_control", "-i", "on", str(emulator.pid)], check=True, capture_output=True)
