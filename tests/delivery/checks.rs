@@ -91,16 +91,12 @@ impl Audit<'_> {
     }
 
     /// Every place except a process's output is transactional, so a message can be in only one of them, once.
-    /// A requester whose commit was cut off cannot tell its own RECEIVE from a worker's, and then returns the reply too.
     fn duplicated(&self) -> Vec<String> {
         let mut places: BTreeMap<MessageId, Vec<&Place>> = BTreeMap::new();
         for sighting in self.census.sightings.iter().filter(|each| !matches!(each.place, Place::Written(_))) {
             places.entry(sighting.id).or_default().push(&sighting.place);
         }
-        let is_uncertain = |places: &[&Place]| {
-            self.scenario.interruptions() > 0 && matches!(places, [Place::Stored(_), Place::Returned])
-        };
-        let repeated = places.into_iter().filter(|(_, places)| places.len() > 1 && !is_uncertain(places));
+        let repeated = places.into_iter().filter(|(_, places)| places.len() > 1);
         repeated.map(|(id, places)| format!("{id} in {places:?}")).collect()
     }
 

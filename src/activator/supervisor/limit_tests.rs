@@ -31,7 +31,7 @@ fn a_handler_that_fails_is_launched_again_ever_more_slowly() {
         let before = bench.now;
         let failed = bench.fail(launch);
         assert!(remembers(&failed) && orders(&failed).is_empty(), "what it was launched for is not done");
-        assert!(records(&failed)[1].contains(" in a row"));
+        assert!(["1 time in a row", "times in a row"].iter().any(|text| records(&failed)[1].contains(text)));
         let again = bench.tick_when_due();
         delays.push((bench.now - before).as_secs());
         launch = bench.run(&again)[0];
