@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use ssbroker::client::{Delivery, Handler, HandlerError, PoolOptions, QueueName};
-use tokio::sync::Barrier;
+use tokio::sync::{Barrier, watch};
 
 use super::objects::Objects;
 
@@ -104,4 +104,33 @@ async fn l6_eight_readers_work_side_by_side() {
     let worker = worker.readers(READERS).drain_then_exit(Duration::from_millis(200));
     worker.run_forever().await.unwrap();
     assert_eq!(met.load(Ordering::Relaxed), DIALOGS);
+}
+
+/// Message 0 waits for message 3, and message 3 for message 4. The reader that finishes messages 1 and 2 at once must
+/// not take both of them.
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_few_quick_handlers_do_not_make_a_reader_take_the_groups_of_the_others() {
+    let objects = objects().await;
+    let pool = objects.broker.dialog_pool(PoolOptions::default().width(5)).unwrap();
+    for number in 0..5 {
+        let message = objects.message(&number.to_string());
+        assert!(pool.send(&objects.destination(), &[message]).await.unwrap()[0].is_sent());
+    }
+    let (started, starved) = (watch::Sender::new([false; 5]), Arc::new(AtomicUsize::new(0)));
+    let counted = Arc::clone(&starved);
+    let worker = objects.broker.worker(objects.queue(), move |delivery: ssbroker::Delivery| {
+        let (started, starved) = (started.clone(), Arc::clone(&counted));
+        async move {
+            let number: usize = delivery.message().body.to_utf8()?.parse()?;
+            started.send_modify(|started| started[number] = true);
+            let (awaited, mut started) = ([3, 1, 2, 4, 4][number], started.subscribe());
+            let has_started = started.wait_for(|started| started[awaited]);
+            let is_starved = tokio::time::timeout(Duration::from_secs(20), has_started).await.is_err();
+            starved.fetch_add(usize::from(is_starved), Ordering::Relaxed);
+            Ok(())
+        }
+    });
+    let handle = worker.handle();
+    worker.readers(2).drain_then_exit(Duration::from_secs(1)).run_forever().await.unwrap();
+    assert_eq!((handle.stats().messages, starved.load(Ordering::Relaxed)), (5, 0));
 }

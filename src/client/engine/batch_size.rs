@@ -5,7 +5,7 @@
 //! bodies. Sizes are powers of two, because the server keeps a plan for each text.
 //!
 //! While conversation groups are small and handlers are quick, a batch also takes several groups. Other readers
-//! cannot handle those meanwhile, so they get a shorter time.
+//! cannot handle those meanwhile, so they get a shorter time, and a few quick batches are not proof enough.
 
 use std::time::Duration;
 
@@ -23,6 +23,10 @@ const MOST_GROUPS: u32 = 256;
 const SMALL_GROUP: usize = 64;
 /// How long the handlers of a batch with several groups should take at most.
 const GROUPS_TIME: Duration = Duration::from_millis(50);
+/// How many batches in a row must have been quick before a reader takes groups that another reader could handle.
+const QUICK_BATCHES: u32 = 16;
+/// After so many batches in a row with a single group, a reader that waits stops looking for further groups.
+const SINGLE_GROUPS: u32 = 4;
 /// The factor by which the size grows after a full batch.
 const GROWTH: u32 = 8;
 
@@ -36,6 +40,7 @@ pub(super) struct Measured {
     pub(super) largest_body: usize,
     /// How many groups were received; 0 if the next batch must not have several.
     pub(super) groups: usize,
+    pub(super) has_other_readers: bool,
 }
 
 /// The size of the next batch.
@@ -44,11 +49,23 @@ pub(super) struct BatchSize {
     size: u32,
     most: u32,
     groups: u32,
+    /// How many batches in a row were small and quick enough to be combined.
+    quick_batches: u32,
+    /// How many batches in a row had a single group.
+    single_groups: u32,
+    has_other_readers: bool,
 }
 
 impl BatchSize {
     pub(super) fn up_to(most: u32) -> Self {
-        Self { size: 1, most: most.max(1), groups: 1 }
+        Self {
+            size: 1,
+            most: most.max(1),
+            groups: 1,
+            quick_batches: 0,
+            single_groups: 0,
+            has_other_readers: false,
+        }
     }
 
     pub(super) fn get(self) -> u32 {
@@ -57,6 +74,13 @@ impl BatchSize {
 
     pub(super) fn limits(self) -> BatchLimits {
         BatchLimits { messages: self.size, groups: self.groups }
+    }
+
+    /// The limits for a reader that waits. Other readers may be idle too, so it leaves further groups to them. A lone
+    /// reader looks for further groups unless that has lately been in vain, because looking delays the first one.
+    pub(super) fn limits_when_waiting(self) -> BatchLimits {
+        let takes_several = !self.has_other_readers && self.single_groups < SINGLE_GROUPS;
+        BatchLimits { messages: self.size, groups: if takes_several { self.groups } else { 1 } }
     }
 
     pub(super) fn learn(&mut self, batch: Measured) {
@@ -70,7 +94,11 @@ impl BatchSize {
         let by_time = how_many_in(TARGET_TIME, batch.time / count(batch.handled));
         let by_bytes = MOST_BYTES / count(batch.largest_body) / 2;
         self.size = power_of_two(wanted.min(by_time).min(by_bytes)).min(self.most);
-        self.groups = self.next_groups(batch);
+        let groups = self.next_groups(batch);
+        self.quick_batches = if groups > 1 { self.quick_batches.saturating_add(1) } else { 0 };
+        self.groups = if batch.has_other_readers && self.quick_batches < QUICK_BATCHES { 1 } else { groups };
+        self.single_groups = if batch.groups > 1 { 0 } else { self.single_groups.saturating_add(1) };
+        self.has_other_readers = batch.has_other_readers;
     }
 
     fn next_groups(self, batch: Measured) -> u32 {
@@ -105,7 +133,14 @@ mod tests {
         for _ in 0..10 {
             let count = size.get() as usize;
             let time = cost * size.get();
-            size.learn(Measured { received: count, handled: count, time, largest_body, groups: 1 });
+            size.learn(Measured {
+                received: count,
+                handled: count,
+                time,
+                largest_body,
+                groups: 1,
+                has_other_readers: false,
+            });
         }
         size.get()
     }
@@ -136,7 +171,7 @@ mod tests {
             for _ in 0..10 {
                 let groups = size.limits().groups as usize;
                 let (count, time) = (groups * each, cost * (groups * each) as u32);
-                size.learn(Measured { received: count, handled: count, time, largest_body: 9, groups });
+                size.learn(Measured { received: count, handled: count, time, groups, ..Measured::default() });
             }
             size.limits().groups
         };
@@ -147,8 +182,33 @@ mod tests {
     }
 
     #[test]
+    fn beside_other_readers_only_a_run_of_quick_batches_allows_several_groups() {
+        let quick =
+            Measured { received: 1, handled: 1, groups: 1, has_other_readers: true, ..Measured::default() };
+        let mut size = BatchSize::up_to(MOST_MESSAGES);
+        for _ in 0..2 {
+            for _ in 0..QUICK_BATCHES {
+                assert_eq!(size.limits().groups, 1);
+                size.learn(quick);
+            }
+            assert_eq!((size.limits().groups, size.limits_when_waiting().groups), (GROWTH, 1));
+            size.learn(Measured { time: GROUPS_TIME, ..quick });
+        }
+    }
+
+    #[test]
+    fn a_lone_reader_does_not_wait_for_several_groups_while_they_come_one_by_one() {
+        let mut size = BatchSize::up_to(MOST_MESSAGES);
+        let limits = [1, 1, 1, 1, 1, 3].map(|groups| {
+            size.learn(Measured { received: groups, handled: groups, groups, ..Measured::default() });
+            size.limits_when_waiting().groups
+        });
+        assert_eq!(limits, [GROWTH, GROWTH, GROWTH, 1, 1, GROWTH]);
+    }
+
+    #[test]
     fn a_short_batch_keeps_the_size_and_a_failure_shrinks_it() {
-        let mut size = BatchSize { size: 50, most: 50, groups: 1 };
+        let mut size = BatchSize { size: 50, ..BatchSize::up_to(50) };
         size.learn(Measured { received: 3, handled: 3, ..Measured::default() });
         assert_eq!(size.get(), 50);
         size.learn(Measured { received: 50, handled: 5, ..Measured::default() });

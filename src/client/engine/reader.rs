@@ -18,7 +18,7 @@ use super::settings::Source;
 use super::shared::Engine;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
-use crate::client::receive::{Batch, BatchLimits, Receive, Receiver};
+use crate::client::receive::{Batch, Receive, Receiver};
 use crate::client::statements::{Selection, consuming};
 use crate::client::values::Backoff;
 
@@ -278,9 +278,7 @@ impl Reader {
 
     async fn wait(&mut self, wake: Option<Instant>) -> Result<Found> {
         self.listed.clear();
-        // Further groups that arrive at the same time are left to the other readers, which may be idle too.
-        let (limits, is_alone) = (self.size.limits(), lock(&self.engine.parallelism).readers == 1);
-        self.receiver.set_limits(BatchLimits { groups: if is_alone { limits.groups } else { 1 }, ..limits });
+        self.receiver.set_limits(self.size.limits_when_waiting());
         let limit = wake.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
         self.is_waiting = true;
         let _idle = Counted::new(&self.engine, |it| &mut it.idle);

@@ -132,7 +132,10 @@ impl<C: Consumer> Turn<'_, C> {
         };
         let largest_body = self.messages.iter().map(|message| message.body.len()).max().unwrap_or(0);
         let runs_statements = self.effects.has_run_statements();
-        let is_shared = lock(&self.engine.parallelism).allows_several_groups(runs_statements, begun);
+        let (is_shared, has_other_readers) = {
+            let parallelism = lock(&self.engine.parallelism);
+            (parallelism.allows_several_groups(runs_statements, begun), parallelism.readers > 1)
+        };
         let groups = if is_shared { self.groups() } else { 0 };
         let size = next_size(Measured {
             received: self.messages.len(),
@@ -140,6 +143,7 @@ impl<C: Consumer> Turn<'_, C> {
             time,
             largest_body,
             groups,
+            has_other_readers,
         });
         let ends_after_commit = self.ended.iter().any(|ended| ended.after_commit.is_some());
         let is_usual =
