@@ -11,8 +11,10 @@
 //! - `batch_size.rs` and `parallelism.rs` decide how many messages and conversation groups a batch takes.
 //! - `failure` decides what happens to a message that failed.
 //! - `endings.rs` remembers conversations that are to be ended once nothing would be deleted.
+//! - `absences.rs` decides when the replies of a disconnected requester may be taken over.
 //! - `shared.rs` holds the state that all readers of one consumer share.
 
+mod absences;
 mod batch_size;
 mod chores;
 mod claims;
@@ -30,6 +32,7 @@ mod shared;
 mod stats;
 mod turn;
 
+pub(crate) use absences::Absences;
 pub(crate) use consumer::{Consumer, EndRequest, Outcome};
 pub use delivery::DeliveryRef;
 pub(crate) use delivery::MessageScope;

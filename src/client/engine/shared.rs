@@ -1,12 +1,12 @@
 //! The state that all readers of one consumer share.
 
-use std::collections::HashMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
 use tokio::sync::Notify;
 
+use super::absences::Absences;
 use super::chores::Schedule;
 use super::claims::Claims;
 use super::endings::Endings;
@@ -21,7 +21,7 @@ use crate::client::conversation::Ending;
 use crate::client::conversation::guard::{self, EndReport, EndRule};
 use crate::client::error::{CREATE_TABLES, ErrorKind, Result};
 use crate::client::statements::{self, Statement, consuming};
-use crate::client::values::{ConversationGroup, ConversationHandle, Message, QueueName, Results};
+use crate::client::values::{ConversationHandle, Message, QueueName, Results};
 
 /// The delivery engine of one consumer. It holds no connection, so it can outlive its readers.
 #[derive(Debug)]
@@ -38,8 +38,7 @@ pub(crate) struct Engine {
     pub(super) deferrals: Mutex<Deferrals>,
     pub(super) endings: Mutex<Endings>,
     pub(super) schedule: Mutex<Schedule>,
-    /// Since when the requester that owns a group has been without a connection.
-    pub(super) absent_requesters: Mutex<HashMap<ConversationGroup, Instant>>,
+    pub(super) absent_requesters: Mutex<Absences>,
     /// Wakes waiting readers when this state gives them something to do.
     pub(super) changed: Notify,
     has_attempts_table: AtomicBool,

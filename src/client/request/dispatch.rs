@@ -20,8 +20,10 @@ use crate::client::engine::{
     self, Consumer, DeliveryRef, EndRequest, FailedAttempt, HandlerError, call_handler,
 };
 use crate::client::error::Result;
-use crate::client::statements;
-use crate::client::values::{Backoff, ConversationHandle, Message, MessageKind, QueueName};
+use crate::client::statements::{self, group_locks};
+use crate::client::values::{
+    Backoff, ConversationGroup, ConversationHandle, Message, MessageKind, QueueName,
+};
 use crate::client::work::{Handler, call_hook};
 
 /// The longest that the reader waits for requests that are being sent.
@@ -30,6 +32,7 @@ const HEAD_START: Duration = Duration::from_micros(500);
 pub(super) struct Dispatcher<H> {
     pub(super) sessions: SessionPool,
     pub(super) queue: QueueName,
+    pub(super) group: ConversationGroup,
     pub(super) waiters: Arc<Waiters>,
     pub(super) recovery: H,
     /// Whether requests are remembered in the table.
@@ -116,8 +119,10 @@ impl<H: Handler> Consumer for Dispatcher<H> {
     }
 
     async fn settled(&mut self, outcome: &engine::Outcome<'_>) {
-        let committed = match outcome.messages.first() {
-            Some(first) if outcome.is_unknown && !self.was_received(first).await => 0,
+        // The broker's own messages also leave the queue when somebody else ends their conversation.
+        let held = &outcome.messages[..outcome.committed];
+        let committed = match held.iter().find(|message| message.is_user_message()).or(held.first()) {
+            Some(witness) if outcome.is_unknown && !self.was_received(witness).await => 0,
             _ => outcome.committed,
         };
         let (answering, answered) = (self.waiters.answering.lock().await, self.batch.claimed.len());
@@ -186,11 +191,15 @@ impl<H: Handler> Dispatcher<H> {
         self.batch.claimed.get_mut(&conversation)
     }
 
-    /// Whether a message has left the queue. It asks until the server answers.
+    /// Whether a message has left the queue. It asks until the server answers, and meanwhile keeps other
+    /// consumers away from the requester's group.
     async fn was_received(&self, message: &Message) -> bool {
         let statement = statements::still_queued(&self.queue, message.conversation, message.sequence_number);
-        let is_queued =
-            async || remembered::count(&self.sessions.get().await?.execute(&statement).await?, "messages");
+        let is_queued = async || {
+            let mut session = self.sessions.dedicated().await?;
+            session.execute(&group_locks::hold_group(self.group)).await?;
+            remembered::count(&session.execute(&statement).await?, "messages")
+        };
         let mut failures = 0;
         loop {
             match is_queued().await {

@@ -3,17 +3,18 @@
 //! It waits only for the requester's own conversation group. From time to time it also searches the queue for
 //! replies that it takes over: those that a caller has attached to, and those whose requester is gone.
 
+use std::collections::HashMap;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
 use super::dispatch::Dispatcher;
 use crate::client::connect::random_fraction;
-use crate::client::engine::Reader;
+use crate::client::engine::{Absences, Reader};
 use crate::client::error::{Error, Result};
 use crate::client::receive::Batch;
 use crate::client::statements::{self, Adoption, Selection};
-use crate::client::values::{Backoff, ConversationGroup, ServiceName};
+use crate::client::values::{Backoff, ConversationGroup, ConversationHandle, GroupMark, ServiceName};
 use crate::client::work::Handler;
 
 /// The longest pause between searches while a caller waits on an attached conversation.
@@ -25,8 +26,8 @@ pub(super) struct ReplyReader<H> {
     pub(super) reader: Reader,
     pub(super) dispatcher: Dispatcher<H>,
     pub(super) service: ServiceName,
-    pub(super) group: ConversationGroup,
     pub(super) adoption: Adoption,
+    pub(super) absences: Absences,
     /// The pauses between searches that find nothing.
     pub(super) search_pauses: Backoff,
 }
@@ -38,10 +39,10 @@ impl<H: Handler> ReplyReader<H> {
         let (mut failures, mut empty_searches, mut next_search) = (0, 0, Instant::now());
         loop {
             if next_search <= Instant::now() {
-                let (has_found, has_attached) = self.search().await;
+                let (has_found, longest_pause) = self.search().await;
                 empty_searches = if has_found { 0 } else { empty_searches + 1 };
                 let pause = self.search_pauses.delay(empty_searches, 1.0);
-                next_search = Instant::now() + if has_attached { pause.min(WHILE_ATTACHED) } else { pause };
+                next_search = Instant::now() + pause.min(longest_pause);
             }
             let received = tokio::select! {
                 biased;
@@ -79,25 +80,47 @@ impl<H: Handler> ReplyReader<H> {
         }
     }
 
-    /// Offers the reader the conversations to take over. Returns whether there were any, and whether a caller
-    /// waits on an attached conversation.
-    async fn search(&mut self) -> (bool, bool) {
-        let Dispatcher { sessions, queue, waiters, .. } = &self.dispatcher;
-        let attached = waiters.attached(MOST_ATTACHED);
-        let statement =
-            statements::adoptable_conversations((queue, &self.service, self.group), self.adoption, &attached);
-        let found = async {
-            let rows = sessions.get().await?.execute(&statement).await?.into_rows();
-            rows.iter().map(|row| row.get("conversation_handle")).collect::<Result<Vec<_>>>()
-        };
-        let found = found.await.unwrap_or_else(|error| {
+    /// Offers the reader the conversations to take over. Returns whether there were any, and the longest pause before
+    /// the next search.
+    async fn search(&mut self) -> (bool, Duration) {
+        let attached = self.dispatcher.waiters.attached(MOST_ATTACHED);
+        let mut longest_pause = if attached.is_empty() { Duration::MAX } else { WHILE_ATTACHED };
+        let found = self.find(&attached).await.unwrap_or_else(|error| {
             tracing::debug!(%error, "the search for abandoned replies failed and will be repeated");
             Vec::new()
         });
+        let (mut taken, mut abandoned) = (Vec::new(), HashMap::<_, Vec<_>>::new());
+        for (conversation, group) in found {
+            match GroupMark::of(group) {
+                Some(_) if !attached.contains(&conversation) => {
+                    abandoned.entry(group).or_default().push(conversation)
+                }
+                _ => taken.push(conversation),
+            }
+        }
+        for (group, conversations) in abandoned {
+            match self.absences.observe(group, &conversations, Instant::now().into_std()) {
+                Some(pause) => longest_pause = longest_pause.min(pause),
+                None => taken.extend(conversations),
+            }
+        }
         let mut has_found = false;
-        for conversation in found {
+        for conversation in taken {
             has_found |= self.reader.offer(Selection::Conversation(conversation));
         }
-        (has_found, !attached.is_empty())
+        (has_found, longest_pause)
+    }
+
+    async fn find(
+        &mut self,
+        attached: &[ConversationHandle],
+    ) -> Result<Vec<(ConversationHandle, ConversationGroup)>> {
+        let Dispatcher { sessions, queue, group, .. } = &self.dispatcher;
+        let statement =
+            statements::adoptable_conversations((queue, &self.service, *group), self.adoption, attached);
+        let rows = sessions.get().await?.execute(&statement).await?.into_rows();
+        rows.iter()
+            .map(|row| Ok((row.get("conversation_handle")?, row.get("conversation_group_id")?)))
+            .collect()
     }
 }

@@ -16,7 +16,7 @@ use super::transmit::Transmitter;
 use super::waiters::Waiters;
 use crate::client::connect::SessionPool;
 use crate::client::conversation;
-use crate::client::engine::{Engine, EngineSettings, PoisonAction, PoisonPolicy, Reader, Source};
+use crate::client::engine::{Absences, Engine, EngineSettings, PoisonAction, PoisonPolicy, Reader, Source};
 use crate::client::error::{Error, Result};
 use crate::client::statements::Adoption;
 use crate::client::values::{Backoff, GroupMark, ServiceName};
@@ -106,6 +106,7 @@ impl<H: Handler> RequesterBuilder<H> {
             dispatcher: Dispatcher {
                 sessions: self.sessions.clone(),
                 queue: queue.clone(),
+                group,
                 waiters: Arc::clone(&waiters),
                 recovery: self.handler,
                 remembers: self.remembered_as.is_some(),
@@ -113,8 +114,8 @@ impl<H: Handler> RequesterBuilder<H> {
                 batch: BatchState::default(),
             },
             service: service.clone(),
-            group,
             adoption,
+            absences: Absences::default(),
             search_pauses: if is_plain { PLAIN_SEARCH_PAUSES } else { SEARCH_PAUSES },
         };
         let shared = RequesterState {

@@ -222,7 +222,7 @@ pub(crate) struct Adoption {
 }
 
 /// The conversations with waiting messages that a requester takes over, including those in `attached`.
-/// Returns up to 200 rows: `conversation_handle`.
+/// Returns up to 200 rows: `conversation_handle`, `conversation_group_id`.
 pub(crate) fn adoptable_conversations<'a>(
     (queue, service, own): (&QueueName, &'a ServiceName, ConversationGroup),
     adoption: Adoption,
@@ -245,7 +245,7 @@ pub(crate) fn adoptable_conversations<'a>(
         conditions.push(format!("q.conversation_handle IN ({})", handles.join(", ")));
     }
     Statement::look(format!(
-        "SELECT TOP (200) q.conversation_handle FROM (SELECT DISTINCT conversation_handle, \
+        "SELECT TOP (200) q.conversation_handle, q.conversation_group_id FROM (SELECT DISTINCT conversation_handle, \
          conversation_group_id FROM {} WITH (NOLOCK) WHERE status = 1 AND service_name = @service AND \
          conversation_group_id <> @group) AS q WHERE {};",
         queue.quoted(),

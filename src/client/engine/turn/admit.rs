@@ -17,10 +17,6 @@ use crate::client::values::{Backoff, GroupMark, Message};
 
 /// How long the replies to a running requester are left alone before they are looked at again.
 const LEAVE_TO_REQUESTER: Backoff = Backoff::new(Duration::from_millis(4), Duration::from_secs(5));
-/// How long a requester has to reconnect before its replies go to another consumer.
-const RECONNECT_GRACE: Duration = Duration::from_secs(2);
-/// How long it is remembered that a requester is gone.
-const REMEMBER_ABSENCE: Duration = Duration::from_secs(60);
 
 impl Engine {
     /// Whether a batch holds replies to a requester that is running or may be reconnecting. If so, its group is
@@ -40,18 +36,14 @@ impl Engine {
         }
         let results = sessions.get().await?.execute(&group_locks::is_group_held(first.group)).await?;
         let is_held = results.first_row().map(|row| row.get::<i32>("is_held")).transpose()? == Some(1);
-        let mut absent = lock(&self.absent_requesters);
-        absent
-            .retain(|group, since| since.elapsed() < REMEMBER_ABSENCE && !(is_held && *group == first.group));
         let wait = if is_held {
-            LEAVE_TO_REQUESTER.delay(lock(&self.failed).left_to_requester(first.key()), 1.0)
+            lock(&self.absent_requesters).forget(first.group);
+            Some(LEAVE_TO_REQUESTER.delay(lock(&self.failed).left_to_requester(first.key()), 1.0))
         } else {
-            RECONNECT_GRACE.saturating_sub(absent.entry(first.group).or_insert_with(Instant::now).elapsed())
+            let waiting: Vec<_> = messages.iter().map(|message| message.conversation).collect();
+            lock(&self.absent_requesters).observe(first.group, &waiting, Instant::now())
         };
-        if !wait.is_zero() {
-            self.defer(first, wait);
-        }
-        Ok(!wait.is_zero())
+        Ok(wait.inspect(|wait| self.defer(first, *wait)).is_some())
     }
 }
 

@@ -1,0 +1,105 @@
+//! When another consumer may take over the replies of a requester that has no connection. Pure: the time is passed in.
+//!
+//! A requester whose commit was cut off concludes from the queue whether the commit happened. That is right only if
+//! nobody else has received its replies in the meantime. So they stay in the queue until the requester has been seen
+//! without a connection for a while. Time in which the observer could not look, as during an outage of the server,
+//! hardly counts.
+
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+use crate::client::values::{ConversationGroup, ConversationHandle};
+
+/// How long a requester has to reconnect before its replies go to another consumer.
+const GRACE: Duration = Duration::from_secs(2);
+/// The pause between two looks.
+const LOOK_EVERY: Duration = Duration::from_millis(250);
+/// The most that the time between two looks counts.
+const LONGEST_COUNTED: Duration = Duration::from_millis(500);
+/// How long an observation is kept without another look.
+const REMEMBER: Duration = Duration::from_secs(60);
+
+/// The requesters that were seen without a connection, by their conversation group.
+#[derive(Debug, Default)]
+pub(crate) struct Absences(HashMap<ConversationGroup, Absence>);
+
+#[derive(Debug)]
+struct Absence {
+    /// A conversation that had a message at the last look. If it has none now, the requester may have been back.
+    witness: Option<ConversationHandle>,
+    observed: Duration,
+    last_look: Instant,
+}
+
+impl Absences {
+    /// Records that the requester of a group has no connection while these conversations have messages. Returns when
+    /// to look again, or `None` if the messages may be taken.
+    pub(crate) fn observe(
+        &mut self,
+        group: ConversationGroup,
+        waiting: &[ConversationHandle],
+        now: Instant,
+    ) -> Option<Duration> {
+        self.0.retain(|_, absence| now - absence.last_look < REMEMBER);
+        let observed = self.0.get(&group).map_or(Duration::ZERO, |earlier| {
+            let gap = now - earlier.last_look;
+            let is_being_taken_over = earlier.observed >= GRACE && gap < GRACE;
+            let is_untouched = earlier.witness.is_some_and(|witness| waiting.contains(&witness));
+            if is_being_taken_over || is_untouched {
+                earlier.observed + gap.min(LONGEST_COUNTED)
+            } else {
+                Duration::ZERO
+            }
+        });
+        self.0.insert(group, Absence { witness: waiting.first().copied(), observed, last_look: now });
+        (observed < GRACE).then(|| (GRACE - observed).min(LOOK_EVERY))
+    }
+
+    /// Records that the requester of a group has a connection.
+    pub(super) fn forget(&mut self, group: ConversationGroup) {
+        self.0.remove(&group);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use uuid::Uuid;
+
+    use super::*;
+
+    /// Looks at these milliseconds, each time with one waiting conversation. Returns when it may be taken.
+    fn taken_at(looks: impl IntoIterator<Item = (u64, u128)>) -> Vec<u64> {
+        let (start, mut absences) = (Instant::now(), Absences::default());
+        let may_take = |(at, conversation): &(u64, u128)| {
+            let (waiting, now) =
+                ([Uuid::from_u128(*conversation).into()], start + Duration::from_millis(*at));
+            absences.observe(Uuid::nil().into(), &waiting, now).is_none()
+        };
+        looks.into_iter().filter(may_take).map(|(at, _)| at).collect()
+    }
+
+    fn watching(from: u64, to: u64, conversation: u128) -> impl Iterator<Item = (u64, u128)> {
+        (from..=to).step_by(250).map(move |at| (at, conversation))
+    }
+
+    #[test]
+    fn replies_are_taken_after_two_seconds_and_those_behind_them_at_once() {
+        assert_eq!(taken_at(watching(0, 2_000, 1).chain([(2_010, 2), (3_000, 3)])), [2_000, 2_010, 3_000]);
+    }
+
+    #[test]
+    fn an_outage_of_the_server_does_not_use_up_the_time_to_reconnect() {
+        assert_eq!(taken_at(watching(0, 0, 1).chain(watching(30_000, 31_500, 1))), [31_500]);
+    }
+
+    #[test]
+    fn an_earlier_absence_does_not_count_for_another_reply() {
+        assert_eq!(taken_at(watching(0, 1_750, 1).chain(watching(2_000, 4_000, 2))), [4_000]);
+        assert_eq!(taken_at(watching(0, 2_000, 1).chain(watching(9_000, 11_000, 2))), [2_000, 11_000]);
+    }
+
+    #[test]
+    fn a_busy_consumer_that_looks_rarely_takes_over_in_the_end() {
+        assert_eq!(taken_at((0..5).map(|look| (look * 10_000, 1))), [40_000]);
+    }
+}
