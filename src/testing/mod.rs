@@ -116,6 +116,16 @@ impl TestBroker {
     }
 
     /// The connection string of the database, for a program under test.
+    ///
+    /// # Examples
+    /// ```
+    /// # #[tokio::main] async fn main() -> ssbroker::Result<()> {
+    /// use ssbroker::{Broker, client::Topology, testing::TestBroker};
+    ///
+    /// let server = TestBroker::start(&Topology::new(), "").await?;
+    /// let broker = Broker::connect(&server.connection_string()).await?;
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn connection_string(&self) -> String {
         self.emulator.connection_string(DATABASE)

@@ -97,7 +97,16 @@ impl Topology {
         })
     }
 
-    /// A queue. Without a schema the login's default schema is meant.
+    /// Declares a queue. A name without a schema is in the login's default schema.
+    ///
+    /// # Examples
+    /// ```
+    /// use ssbroker::client::{QueueSettings, Topology};
+    ///
+    /// let topology = Topology::new()
+    ///     .queue("dbo.OrderQueue", QueueSettings::default())
+    ///     .queue("dbo.AuditQueue", QueueSettings::default().retention(true));
+    /// ```
     pub fn queue<Q>(self, name: Q, settings: QueueSettings) -> Self
     where
         Q: TryInto<QueueName>,

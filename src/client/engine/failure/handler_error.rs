@@ -69,6 +69,12 @@ impl HandlerError {
 
     /// Says what the handler was doing. The log and the dead letter show `context` before the cause, and the
     /// message is treated as before.
+    ///
+    /// # Examples
+    /// ```
+    /// let error = ssbroker::HandlerError::from("no such customer").context("storing order 7");
+    /// assert_eq!(error.to_string(), "storing order 7: no such customer");
+    /// ```
     #[must_use]
     pub fn context(self, context: impl fmt::Display) -> Self {
         Self {
