@@ -19,11 +19,47 @@ pub(crate) struct Projection {
     columns: Arc<[Column]>,
 }
 
-/// A list that has nothing but columns, each once: rows are picked by it, whatever session and catalog.
+/// A list that has nothing but columns, each once. It depends on neither session nor catalog, so it can be kept.
 #[derive(Debug)]
 pub(crate) struct Picked {
-    places: Vec<usize>,
+    places: Vec<Place>,
     columns: Arc<[Column]>,
+}
+
+/// A column of the row, or the first bytes of a binary one, with which a reader limits the size of its messages.
+#[derive(Debug)]
+struct Place {
+    index: usize,
+    most_bytes: usize,
+}
+
+impl Place {
+    fn of(item: &Bound) -> Option<Place> {
+        match &item.node {
+            Node::Column { level: 0, index } => Some(Place { index: *index, most_bytes: usize::MAX }),
+            Node::Call { function, arguments } if function.name == "SUBSTRING" && item.ty.is_binary() => {
+                let nodes: Vec<_> = arguments.iter().map(|argument| &argument.node).collect();
+                let [
+                    Node::Column { level: 0, index },
+                    Node::Constant(Value::Int(1)),
+                    Node::Constant(Value::Int(length)),
+                ] = nodes[..]
+                else {
+                    return None;
+                };
+                Some(Place { index: *index, most_bytes: usize::try_from(*length).ok()? })
+            }
+            _ => None,
+        }
+    }
+
+    fn take(&self, row: &mut [Value]) -> Value {
+        let mut value = std::mem::take(&mut row[self.index]);
+        if let Value::Binary(bytes) = &mut value {
+            bytes.truncate(self.most_bytes);
+        }
+        value
+    }
 }
 
 impl Projection {
@@ -108,7 +144,7 @@ impl Projection {
         tx: &mut Tx<'_>,
     ) -> Op<Vec<Value>> {
         match &self.picked {
-            Some(picked) => Ok(picked.places.iter().map(|place| std::mem::take(&mut row[*place])).collect()),
+            Some(picked) => Ok(picked.places.iter().map(|place| place.take(&mut row)).collect()),
             None => self.row(&row, env, tx),
         }
     }
@@ -122,13 +158,10 @@ impl Projection {
     }
 }
 
-fn places(items: &[Bound]) -> Option<Vec<usize>> {
-    let mut places = Vec::with_capacity(items.len());
+fn places(items: &[Bound]) -> Option<Vec<Place>> {
+    let mut places: Vec<Place> = Vec::with_capacity(items.len());
     for item in items {
-        match item.node {
-            Node::Column { level: 0, index } if !places.contains(&index) => places.push(index),
-            _ => return None,
-        }
+        places.push(Place::of(item).filter(|new| places.iter().all(|place| place.index != new.index))?);
     }
     Some(places)
 }
