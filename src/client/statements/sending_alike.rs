@@ -4,10 +4,19 @@
 //! The messages take the last of the slots, so that no slot has to ask whether it is used. One TRY stands around
 //! all of them, in a loop: what is refused is told, and the loop goes on behind it.
 
+use std::borrow::Cow;
 use std::fmt::Write;
+use std::sync::LazyLock;
 
+use super::sending::SEND_SIZES;
 use super::{Argument, Statement};
 use crate::client::values::OutgoingMessage;
+
+/// The text for each of the usual sizes, and the names of their bodies. Formatting them for every request would take
+/// a third of a sender's time.
+static TEXTS: LazyLock<[String; SEND_SIZES.len()]> = LazyLock::new(|| SEND_SIZES.map(text_of_slots));
+static BODY_NAMES: LazyLock<[String; SEND_SIZES[SEND_SIZES.len() - 1]]> =
+    LazyLock::new(|| std::array::from_fn(body_name));
 
 /// Whether the text of this file can send them.
 pub(super) fn are_alike(messages: &[&OutgoingMessage]) -> bool {
@@ -17,6 +26,18 @@ pub(super) fn are_alike(messages: &[&OutgoingMessage]) -> bool {
 
 /// `@position` is declared before. Answers a row for each message that failed, as `send_batch` says.
 pub(super) fn push_slots(text: &mut String, slots: usize) {
+    match SEND_SIZES.iter().position(|size| *size == slots) {
+        Some(index) => text.push_str(&TEXTS[index]),
+        None => text.push_str(&text_of_slots(slots)),
+    }
+}
+
+fn body_name(slot: usize) -> String {
+    format!("@b{slot}")
+}
+
+fn text_of_slots(slots: usize) -> String {
+    let mut text = String::new();
     let mut push = |piece: std::fmt::Arguments<'_>| {
         let pushed = text.write_fmt(piece);
         debug_assert!(pushed.is_ok(), "writing to a string cannot fail");
@@ -25,7 +46,7 @@ pub(super) fn push_slots(text: &mut String, slots: usize) {
         push(format_args!(
             " BEGIN TRY SET @position = 0; {SEND} (@b0); {CATCH} @position AS position, {ERROR}"
         ));
-        return;
+        return text;
     }
     push(format_args!(" SET @position = {slots} - @count; WHILE @position < {slots} BEGIN BEGIN TRY"));
     for slot in 0..slots {
@@ -33,6 +54,7 @@ pub(super) fn push_slots(text: &mut String, slots: usize) {
         push(format_args!("\nIF @position = {slot} BEGIN SET @position = {next}; {SEND} (@b{slot}); END;"));
     }
     push(format_args!(" {CATCH} @position - {} + @count AS position, {ERROR} END;", slots + 1));
+    text
 }
 
 const SEND: &str = "SEND ON CONVERSATION @handle MESSAGE TYPE @type";
@@ -51,6 +73,9 @@ pub(super) fn bind_slots<'a>(
     let bodies = messages.iter().map(|message| Argument::Bytes(message.body.as_bytes()));
     unused.chain(bodies).enumerate().fold(
         statement.bind("@type", "nvarchar(128)", Argument::Text(message_type)),
-        |statement, (slot, body)| statement.bind(format!("@b{slot}"), "varbinary(max)", body),
+        |statement, (slot, body)| {
+            let name = BODY_NAMES.get(slot).map_or_else(|| Cow::from(body_name(slot)), Cow::from);
+            statement.bind(name, "varbinary(max)", body)
+        },
     )
 }

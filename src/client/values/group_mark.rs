@@ -32,9 +32,12 @@ impl GroupMark {
 
     /// A new group id with this mark.
     pub(crate) fn new_group(self) -> ConversationGroup {
-        let random = Uuid::new_v4();
-        let (_, _, third, rest) = random.as_fields();
-        Uuid::from_fields(PREFIX, self as u16, third, rest).into()
+        Uuid::from_u128(self.bits() | Uuid::new_v4().as_u128() << 48 >> 48).into()
+    }
+
+    /// A group id with this mark in which everything else is zero.
+    pub(super) fn bits(self) -> u128 {
+        u128::from(PREFIX) << 96 | (self as u128) << 80
     }
 
     /// The mark of a group, if it has one.

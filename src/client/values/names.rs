@@ -5,6 +5,7 @@
 
 use std::fmt;
 use std::str::FromStr;
+use std::sync::Arc;
 
 use crate::client::error::{Error, Result};
 
@@ -17,7 +18,7 @@ macro_rules! object_name {
     ($(#[$doc:meta])* $name:ident, $what:literal, $longest:expr) => {
         $(#[$doc])*
         #[derive(Clone, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
-        pub struct $name(String);
+        pub struct $name(Arc<str>);
 
         impl $name {
             /// Checks and takes a name.
@@ -26,7 +27,7 @@ macro_rules! object_name {
             /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) when it is empty, too long or holds a
             /// control character.
             pub fn new(name: impl Into<String>) -> Result<Self> {
-                check($what, name.into(), $longest).map(Self)
+                check($what, name.into(), $longest).map(|name| Self(name.into()))
             }
 
             /// The name as written.

@@ -35,7 +35,7 @@ impl PoolGroup {
 
     /// The group id.
     pub(crate) fn id(self) -> ConversationGroup {
-        let mark = GroupMark::PoolDialog.new_group().as_uuid().as_u128() >> 80 << 80;
+        let mark = GroupMark::PoolDialog.bits();
         let parts =
             u128::from(self.destination) << 48 | u128::from(self.owner) << 16 | u128::from(self.serial);
         Uuid::from_u128(mark | parts).into()

@@ -1,5 +1,6 @@
 //! Where a pooled message goes, and the options of a pool. Values only.
 
+use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
 use super::rate_limit::Rate;
@@ -19,12 +20,19 @@ pub struct Destination {
 }
 
 /// What dialogs are shared by: everything of a destination but the key.
-#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Route {
     from: ServiceName,
     to: ServiceName,
     contract: Option<ContractName>,
     broker_instance: Option<String>,
+}
+
+/// Every send looks its route up several times, and the target alone tells most routes apart.
+impl Hash for Route {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write(self.to.as_str().as_bytes());
+    }
 }
 
 impl Destination {

@@ -148,6 +148,11 @@ impl Writer<'_> {
         if !text.is_ascii() {
             return text.encode_utf16().for_each(|unit| self.put(&unit.to_le_bytes()));
         }
+        if let Some(room) = self.room.checked_sub(2 * text.len()) {
+            self.target.extend(text.bytes().flat_map(|byte| [byte, 0]));
+            self.room = room;
+            return;
+        }
         let mut wide = [[0; 2]; 64];
         for part in text.as_bytes().chunks(wide.len()) {
             wide.iter_mut().zip(part).for_each(|(unit, byte)| *unit = u16::from(*byte).to_le_bytes());
@@ -155,7 +160,19 @@ impl Writer<'_> {
         }
     }
 
-    fn put(&mut self, mut bytes: &[u8]) {
+    /// Inlined, so that the many short pieces of a fixed length become single stores.
+    #[inline(always)]
+    fn put(&mut self, bytes: &[u8]) {
+        match self.room.checked_sub(bytes.len()) {
+            Some(room) => {
+                self.target.extend_from_slice(bytes);
+                self.room = room;
+            }
+            None => self.put_across_packets(bytes),
+        }
+    }
+
+    fn put_across_packets(&mut self, mut bytes: &[u8]) {
         while bytes.len() > self.room {
             let (fitting, rest) = bytes.split_at(self.room);
             self.target.extend_from_slice(fitting);
