@@ -1,0 +1,272 @@
+//! The shapes of the texts, and Microsoft's parser as the judge of all of them.
+
+mod texts;
+
+use std::io::Write as _;
+use std::path::Path;
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use super::*;
+use crate::client::values::{ConversationGroup, QueueLocation, QueueName};
+use texts::{every_text, inspection_texts, message, spec};
+
+/// A snapshot of a million messages costs as much as one of a thousand.
+#[test]
+fn what_grows_with_traffic_is_read_in_part() {
+    for (part, view, first) in [
+        ("conversations", "sys.conversation_endpoints", snapshot::CONVERSATIONS),
+        ("held", "sys.transmission_queue", snapshot::HELD_MESSAGES),
+    ] {
+        let (_, text) = snapshot::CATALOG.iter().find(|(name, _)| *name == part).unwrap();
+        assert!(text.contains(&format!("SELECT TOP ({first}) ")), "{text}");
+        assert_eq!(text.matches(view).count(), 1, "{text}");
+    }
+}
+
+/// Pain 35.
+#[test]
+fn no_look_counts_or_reads_a_queue() {
+    let queue = QueueName::in_schema("dbo", "q").unwrap();
+    let location = QueueLocation::from(&queue);
+    for text in inspection_texts() {
+        assert!(!text.contains("COUNT(") && !text.contains("COUNT_BIG("), "{text}");
+    }
+    assert!(inspect::ready(&location).text().contains("; SELECT TOP (1) "));
+    let many = inspect::ready_queues([(0, &location)].into_iter());
+    assert!(many.text().contains("WHERE EXISTS (SELECT 1 FROM"));
+    assert!(
+        inspect::oldest(&location).text().contains("(SELECT TOP (1000) message_enqueue_time FROM [dbo].[q]")
+    );
+    assert!(inspect::depth(&location, 1).text().contains("FROM sys.internal_tables"));
+}
+
+#[test]
+fn every_text_passes_microsofts_parser() {
+    let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/tsql-check");
+    if !Command::new(&tool).arg("--installed").status().is_ok_and(|status| status.success()) {
+        println!("skipped: Microsoft's parser is not installed; run `.ci/install parser`");
+        return;
+    }
+    let script = every_text().join("\nGO\n");
+    let mut checker = Command::new(tool)
+        .stdin(Stdio::piped())
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    checker.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
+    let output = checker.wait_with_output().unwrap();
+    assert!(
+        output.status.success(),
+        "{}{}",
+        String::from_utf8_lossy(&output.stdout),
+        String::from_utf8_lossy(&output.stderr)
+    );
+}
+
+#[test]
+fn names_are_quoted_and_the_target_is_a_parameter() {
+    let spec = spec();
+    let statement = begin_dialog(&spec);
+    assert!(
+        statement.text().contains("FROM SERVICE [//t/it's]] me] TO SERVICE @to, @instance"),
+        "{statement:?}"
+    );
+    assert_eq!(
+        statement.declarations(),
+        "@to nvarchar(256), @instance nvarchar(128), @related uniqueidentifier"
+    );
+}
+
+#[test]
+fn an_empty_body_is_not_an_argument() {
+    let handle = ConversationHandle::from_uuid(uuid::Uuid::nil());
+    let empty = message(b"");
+    assert!(!send(handle, &empty).text().contains("@body"));
+    assert!(!send_on(&[handle], &empty).declarations().contains("@body"));
+}
+
+#[test]
+fn a_batch_uses_the_smallest_text_that_holds_it_and_its_text_does_not_depend_on_the_messages() {
+    let handle = ConversationHandle::from_uuid(uuid::Uuid::nil());
+    // With an empty one among them, and without.
+    for smallest in [0, 1] {
+        let owned: Vec<_> = (smallest..21).map(|size| message(&vec![0; size * 1000])).collect();
+        let messages: Vec<_> = owned.iter().collect();
+        let text = |count: usize| {
+            let statement = send_batch(Scope::Own, Opening::Existing(handle), &messages[..count]);
+            assert!(statement.parameters().len() < 2_100);
+            (statement.text().to_owned(), statement.declarations())
+        };
+        assert_eq!(text(6), text(20));
+        assert_eq!(text(2), text(5));
+        assert_ne!(text(5), text(6));
+    }
+}
+
+/// Texts that read and wait for others on purpose, by what is particular to each.
+const WAITING: [(&str, &str); 8] = [
+    (
+        "@after AND is_conversation_error = 0",
+        "what is pending is sent again: nothing may be missing, and 1222 undoes it",
+    ),
+    ("(READCOMMITTEDLOCK)", "a message that somebody receives is there or gone when that ends"),
+    ("UPDLOCK", "what is read is about to be changed"),
+    ("w.is_ended, w.error_code", "the row of one request, which a reply is written to"),
+    ("WHERE requester = @requester", "requests that are just answered must not be missing"),
+    (
+        "[ssbroker].[attempts] WHERE conversation_handle = @handle",
+        "rows of a conversation that the reader holds",
+    ),
+    ("AS default_schema", "set-up acts on what it finds, under its own lock"),
+    ("sys.columns", "as the line before"),
+];
+
+/// Assumption 3 of the client: SELECT on the catalog, the transmission queue and queues waits for open
+/// transactions (M061).
+#[test]
+fn m061_what_only_looks_waits_for_nobody() {
+    const CHANGING: [&str; 13] = [
+        "INSERT ",
+        "UPDATE ",
+        "DELETE ",
+        "RECEIVE ",
+        "CREATE ",
+        "ALTER ",
+        "DROP ",
+        "BEGIN DIALOG",
+        "SEND ON",
+        "END CONVERSATION",
+        "COMMIT",
+        "ROLLBACK",
+        "sp_getapplock",
+    ];
+    let looks = |text: &String| {
+        let changes = CHANGING.iter().any(|word| text.contains(word));
+        text.contains("SELECT ") && !changes && !WAITING.iter().any(|(mark, _)| text.contains(mark))
+    };
+    let texts: Vec<String> = every_text().into_iter().filter(looks).collect();
+    for text in &texts {
+        println!("{text}");
+        for source in text.split(" FROM ").skip(1).flat_map(|rest| rest.split(" JOIN ")) {
+            let is_table = source.starts_with("sys.") || source.starts_with('[');
+            let table =
+                source.split(" WHERE ").next().unwrap_or_default().split(" ON ").next().unwrap_or_default();
+            let is_free =
+                table.contains("WITH (NOLOCK)") || table.contains("WITH (READPAST, READCOMMITTEDLOCK)");
+            assert!(!is_table || is_free, "{table}\nin {text}");
+        }
+    }
+    assert!(texts.len() > 20, "{}", texts.len());
+    for text in every_text().iter().filter(|text| !WAITING.iter().any(|(mark, _)| text.contains(mark))) {
+        for view in ["sys.conversation_endpoints", "sys.transmission_queue"] {
+            for rest in text.split(view).skip(1) {
+                assert!(rest.split(" WHERE ").next().unwrap().contains("WITH (NOLOCK)"), "{view} in {text}");
+            }
+        }
+    }
+    for (mark, why) in WAITING {
+        assert!(every_text().iter().any(|text| text.contains(mark)), "no text waits any more because {why}");
+    }
+}
+
+/// Assumption 5 of the client: with READ_COMMITTED_SNAPSHOT, READPAST alone reads what somebody has taken.
+#[test]
+fn what_skips_locked_rows_says_that_it_reads_by_locks() {
+    for text in every_text() {
+        for hints in text.split("WITH (").skip(1).filter_map(|rest| rest.split(')').next()) {
+            assert!(!hints.contains("READPAST") || hints.contains("READCOMMITTEDLOCK"), "{hints} in {text}");
+        }
+    }
+}
+
+/// Assumption 7 of the client: nobody has seen how a server marks the conversations of event notifications.
+#[test]
+fn no_text_relies_on_is_system() {
+    for text in every_text() {
+        assert!(!text.contains("is_system"), "{text}");
+    }
+}
+
+/// Outside a transaction RECEIVE would commit by itself: the messages would be gone.
+#[tokio::test]
+async fn what_is_received_inside_a_transaction_is_not_received_without_one() {
+    let emulator = ssbroker_emulator::Emulator::start().await.unwrap();
+    let broker = crate::client::Broker::connect(&emulator.connection_string("msdb")).await.unwrap();
+    let objects = "CREATE QUEUE q; CREATE SERVICE [//s] ON QUEUE q ([DEFAULT]); DECLARE @h uniqueidentifier; \
+                   BEGIN DIALOG @h FROM SERVICE [//s] TO SERVICE N'//s' WITH ENCRYPTION = OFF; SEND ON \
+                   CONVERSATION @h (0x01);";
+    broker.batch(objects).await.unwrap();
+    let look = "SELECT conversation_handle, conversation_group_id FROM q";
+    let rows = broker.execute(look, &[]).await.unwrap();
+    let row = rows.first_row().unwrap();
+    let queue = QueueName::new("q").unwrap();
+    let (handle, group) =
+        (row.get("conversation_handle").unwrap(), row.get("conversation_group_id").unwrap());
+    let fewer = receive_fewer(&ReceiveSpec::new(queue.clone()), &[(ConversationGroup::from_uuid(group), 1)]);
+    let more = receive_more(&ReceiveSpec::new(queue.clone()));
+    for (text, number) in [(fewer, 3903), (more, 628), (take_cause(&queue, handle), 628)] {
+        assert_eq!(broker.batch(&text).await.unwrap_err().server_number(), Some(number), "{text}");
+        assert_eq!(broker.execute(look, &[]).await.unwrap().into_rows().len(), 1, "{text}");
+    }
+}
+
+/// A batch that is given back goes to the latest savepoint of that name, which must be the one before its
+/// RECEIVE.
+#[test]
+fn a_look_at_a_dead_dialog_in_a_batch_does_not_hide_the_savepoint_of_the_batch() {
+    let queue = QueueName::in_schema("dbo", "q").unwrap();
+    let look = take_cause(&queue, ConversationHandle::from_uuid(uuid::Uuid::from_u128(2)));
+    let saved = |text: &str| -> Vec<String> {
+        let after = text.split("SAVE TRANSACTION ").skip(1);
+        after.map(|rest| rest.split([';', ' ']).next().unwrap().to_owned()).collect()
+    };
+    let received = saved(&receive(&ReceiveSpec::new(queue.clone()), None));
+    assert!(!received.is_empty() && saved(&look).iter().all(|name| !received.contains(name)), "{look}");
+}
+
+/// Leases and counts of pruned rows read how many rows a statement has changed; a server may have NOCOUNT as
+/// its default.
+#[test]
+fn a_session_counts_rows_whatever_the_servers_default_is() {
+    assert!(SESSION_SETTINGS.contains("NOCOUNT") && SESSION_SETTINGS.ends_with(" OFF;"));
+}
+
+#[test]
+fn a_callers_values_are_numbered_from_one() {
+    let values = [SqlValue::from(7), SqlValue::from(vec![1u8])];
+    let statement = Statement::with_values("SELECT @P1, @P2", &values);
+    assert_eq!(statement.declarations(), "@P1 int, @P2 varbinary(max)");
+}
+
+/// Assumption 4 of the client: where rows have versions, a message that is being received is still there for
+/// a plain read, and a reply would be taken for lost.
+#[tokio::test]
+async fn with_row_versions_a_queue_is_read_as_without() {
+    let emulator = ssbroker_emulator::Emulator::start().await.unwrap();
+    let master = crate::client::Broker::connect(&emulator.connection_string("master")).await.unwrap();
+    master.batch("CREATE DATABASE versions").await.unwrap();
+    master.batch("ALTER DATABASE versions SET READ_COMMITTED_SNAPSHOT ON").await.unwrap();
+    let broker = crate::client::Broker::connect(&emulator.connection_string("versions")).await.unwrap();
+    let objects = "CREATE QUEUE q; CREATE SERVICE [//s] ON QUEUE q ([DEFAULT]); DECLARE @h uniqueidentifier; \
+                   BEGIN DIALOG @h FROM SERVICE [//s] TO SERVICE N'//s' WITH ENCRYPTION = OFF; SEND ON \
+                   CONVERSATION @h (0x01);";
+    broker.batch(objects).await.unwrap();
+    let queue = QueueName::new("q").unwrap();
+    let mut receiver = broker.receive(queue.clone()).open().await.unwrap();
+    let batch = receiver.next().await.unwrap();
+    let (handle, sequence) = (batch.messages()[0].conversation, batch.messages()[0].sequence_number);
+
+    let mut session = broker.session().await.unwrap();
+    let ready = session.execute(&inspect::ready(&QueueLocation::from(&queue))).await.unwrap();
+    assert!(ready.first_row().is_none(), "a message in somebody's hands is not ready");
+    let statement = still_queued(&queue, handle, sequence);
+    let question = session.execute(&statement);
+    tokio::pin!(question);
+    let early = tokio::time::timeout(Duration::from_millis(200), &mut question).await;
+    assert!(early.is_err(), "it answers before the receiver has decided: {early:?}");
+    batch.commit().await.unwrap();
+    let answer = question.await.unwrap();
+    assert_eq!(answer.first_row().unwrap().get::<i32>("messages").unwrap(), 0);
+}
