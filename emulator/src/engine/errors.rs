@@ -85,7 +85,7 @@ pub(crate) fn deadlock_victim(spid: i16) -> SqlError {
 
 /// 1222: LOCK_TIMEOUT is over.
 pub(crate) fn lock_timeout() -> SqlError {
-    SqlError::new(1222, "the lock request was given up after the session's LOCK_TIMEOUT").state(51)
+    SqlError::new(1222, "the lock request timed out after the session's LOCK_TIMEOUT").state(51)
 }
 
 /// 650: READPAST at an isolation level that cannot skip.
@@ -496,7 +496,7 @@ pub(crate) fn not_fired_by(name: &str, action: &str) -> SqlError {
 
 /// 15130: a place that another trigger has.
 pub(crate) fn trigger_place_taken(action: &str) -> SqlError {
-    SqlError::new(15130, format!("another trigger of the table has that place for {action} already"))
+    SqlError::new(15130, format!("another trigger of the table has that position for {action} already"))
 }
 
 /// 15133: an order for an INSTEAD OF trigger.

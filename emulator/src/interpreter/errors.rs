@@ -122,12 +122,12 @@ pub(super) fn goto_into_try(label: &str) -> SqlError {
 
 /// 135: BREAK outside a loop.
 pub(super) fn break_outside_loop() -> SqlError {
-    SqlError::with_severity(135, 15, "BREAK stands outside a WHILE loop")
+    SqlError::with_severity(135, 15, "BREAK is outside a WHILE loop")
 }
 
 /// 136: CONTINUE outside a loop.
 pub(super) fn continue_outside_loop() -> SqlError {
-    SqlError::with_severity(136, 15, "CONTINUE stands outside a WHILE loop")
+    SqlError::with_severity(136, 15, "CONTINUE is outside a WHILE loop")
 }
 
 /// 178: RETURN with a value outside a procedure.
@@ -563,7 +563,7 @@ pub(crate) fn cursor_read_only() -> SqlError {
 
 /// 16931: a cursor that stands at no row.
 pub(crate) fn cursor_at_no_row() -> SqlError {
-    SqlError::new(16931, "the cursor stands at no row; FETCH one first")
+    SqlError::new(16931, "the cursor is not on a row; FETCH one first")
 }
 
 /// 2501

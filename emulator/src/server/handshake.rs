@@ -224,7 +224,7 @@ async fn refuse<T, W: AsyncWrite + Unpin>(
     mut reply: ReplySink<W>,
     error: SqlError,
 ) -> Result<Option<T>, ReadError> {
-    info!(%error, "login refused");
+    info!(%error, "login rejected");
     reply.encoder().emit(Event::Error(error));
     reply.end().await?;
     reply.shutdown().await?;

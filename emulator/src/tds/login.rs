@@ -177,7 +177,7 @@ impl Fields {
             return Ok(Bytes::new());
         }
         if offset + length > self.bytes.len() {
-            return Err(ProtocolError::malformed(format!("LOGIN7 field {field:?} lies outside"), offset));
+            return Err(ProtocolError::malformed(format!("LOGIN7 field {field:?} is outside"), offset));
         }
         Ok(self.bytes.slice(offset..offset + length))
     }
@@ -302,7 +302,7 @@ mod tests {
             let ticket = Login::decode(bytes.clone().freeze()).unwrap().ticket.unwrap();
             assert!(ticket.len() == length && ticket.iter().all(|byte| *byte == 7));
             bytes[79] = 0xFF;
-            assert!(Login::decode(bytes.freeze()).unwrap_err().to_string().contains("Ticket lies outside"));
+            assert!(Login::decode(bytes.freeze()).unwrap_err().to_string().contains("Ticket is outside"));
         }
     }
 
@@ -311,7 +311,7 @@ mod tests {
         let mut bytes = encoded(&sample());
         bytes[TABLE + 6] = 0xFF;
         bytes[TABLE + 7] = 0xFF;
-        assert!(Login::decode(bytes.freeze()).unwrap_err().to_string().contains("User lies outside"));
+        assert!(Login::decode(bytes.freeze()).unwrap_err().to_string().contains("User is outside"));
         let whole = encoded(&sample());
         for cut in 0..whole.len() {
             assert!(Login::decode(whole.clone().freeze().slice(..cut)).is_err(), "cut at {cut}");

@@ -77,7 +77,7 @@ impl PreLogin {
             let length = usize::from(table.u16_be("PRELOGIN option length")?);
             let data = payload
                 .get(offset..offset + length)
-                .ok_or_else(|| table.malformed(format!("PRELOGIN option 0x{option:02X} lies outside")))?;
+                .ok_or_else(|| table.malformed(format!("PRELOGIN option 0x{option:02X} is outside")))?;
             found.take_option(option, data, &table)?;
         }
     }
@@ -142,7 +142,7 @@ mod tests {
     #[test]
     fn options_outside_the_message_are_refused() {
         let error = PreLogin::decode(Bytes::from_static(&[0, 0, 6, 0, 6, 0xFF])).unwrap_err();
-        assert!(error.to_string().contains("lies outside"), "{error}");
+        assert!(error.to_string().contains("is outside"), "{error}");
         assert!(PreLogin::decode(Bytes::from_static(&[0, 0, 6])).is_err());
         assert!(PreLogin::decode(Bytes::new()).is_err());
     }

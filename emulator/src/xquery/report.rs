@@ -59,7 +59,7 @@ impl Report {
 
 /// 6307: an attribute where no element takes it.
 pub(super) fn misplaced_attribute() -> SqlError {
-    SqlError::new(6307, "XML well-formedness check: an attribute stands outside of the start of an element")
+    SqlError::new(6307, "XML well-formedness check: an attribute is outside the start tag of an element")
 }
 
 /// 6308: an element would have two attributes of one name.

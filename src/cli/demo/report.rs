@@ -109,7 +109,7 @@ impl fmt::Display for Report {
             it.seconds, it.messages_per_second, it.leaked_conversations
         )?;
         for fault in &self.counts.faults {
-            writeln!(f, "fault: {fault}")?;
+            writeln!(f, "error: {fault}")?;
         }
         f.write_str(if self.is_well() { "everything verified" } else { "NOT everything verified" })
     }

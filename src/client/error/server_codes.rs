@@ -336,8 +336,8 @@ catalogue! {
     SEVERITY_NEEDS_LOG = 2754, Statement, FixCall, "the severity of RAISERROR needs WITH LOG";
     STATE_OUT_OF_RANGE = 2756, Statement, FixCall, "the state of RAISERROR is out of range";
     SCHEMA_UNKNOWN = 2760, Statement, FixSetup, "a schema is unknown or not permitted";
-    SUBSTITUTION_MISMATCH = 2786, Statement, FixCall, "an argument of RAISERROR does not fit its place";
-    FORMAT_SPECIFICATION = 2787, Statement, FixCall, "a place in a message is not understood";
+    SUBSTITUTION_MISMATCH = 2786, Statement, FixCall, "an argument of RAISERROR does not match its placeholder";
+    FORMAT_SPECIFICATION = 2787, Statement, FixCall, "a placeholder in a message is invalid";
     PROCEDURE_UNKNOWN = 2812, Statement, FixSetup, "a stored procedure is unknown";
     TRANSACTION_ENDED_IN_TRIGGER = 3609, Statement, FixCall,
         "a trigger ended the transaction, and the batch with it";
@@ -528,7 +528,7 @@ catalogue! {
     CONTRACT_NOT_OFFERED_DROPPED = 8409, MessageRefused, FixSetup,
         "a message was dropped because the target service does not support its contract";
     TIMER_BEYOND_LIFETIME = 8410, Statement, FixCall,
-        "the conversation timer lies beyond the lifetime of the dialog";
+        "the conversation timer exceeds the lifetime of the dialog";
     LIFETIME_OUT_OF_RANGE = 8411, Statement, FixCall, "the dialog lifetime is out of range";
     SERVICE_NAME_MALFORMED = 8412, Statement, FixCall, "malformed service name";
     BROKER_INSTANCE_MALFORMED = 8413, Statement, FixCall, "malformed broker instance";
@@ -617,7 +617,7 @@ catalogue! {
     QUERY_WATCH_NO_EQUAL = 9231, Statement, FixCall, "an option of a query notification lacks its equal sign";
     QUERY_WATCH_NO_SEMICOLON = 9232, Statement, FixCall, "options of a query notification are not parted";
     QUERY_WATCH_NO_SERVICE = 9233, Statement, FixCall, "a query notification names no service";
-    QUERY_WATCH_TWO_PLACES = 9234, Statement, FixCall, "a query notification names two places of its service";
+    QUERY_WATCH_TWO_PLACES = 9234, Statement, FixCall, "a query notification names two locations of its service";
     QUERY_WATCH_NO_VALUE = 9235, Statement, FixCall, "an option of a query notification has no value";
     QUERY_WATCH_DATABASE = 9236, Statement, FixSetup, "a query notification names an unknown database";
     XQUERY_COMMENT_DASHES = 9322, Statement, FixCall, "a comment in xml holds two dashes";
@@ -758,7 +758,7 @@ catalogue! {
     PROPERTY_TOO_LARGE = 15097, Statement, FixCall, "the value of an extended property is too large";
     OWNER_HAS_USER = 15110, Statement, FixSetup, "the new owner has a user in the database already";
     TRIGGER_NOT_FIRED_BY = 15125, Statement, FixCall, "the trigger is not fired by that action";
-    TRIGGER_PLACE_TAKEN = 15130, Statement, FixSetup, "another trigger has that place in the order";
+    TRIGGER_PLACE_TAKEN = 15130, Statement, FixSetup, "another trigger has that position in the order";
     TRIGGER_WITHOUT_ORDER = 15133, Statement, FixCall, "INSTEAD OF triggers have no order";
     PROPERTY_OWNER_UNKNOWN = 15135, Statement, FixSetup, "the object of an extended property does not exist";
     PRINCIPAL_OWNS_OBJECTS = 15138, Statement, FixSetup, "a principal owns something and cannot be dropped";

@@ -71,7 +71,7 @@ pub(crate) fn lifetime_out_of_range(lifetime: i64) -> SqlError {
 
 /// 8412
 pub(crate) fn malformed_service_name(name: &str) -> SqlError {
-    SqlError::new(8412, format!("service name '{name}' is not well formed; it needs 1 to 256 characters"))
+    SqlError::new(8412, format!("service name '{name}' is invalid; it needs 1 to 256 characters"))
 }
 
 /// 8413

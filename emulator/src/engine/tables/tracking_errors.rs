@@ -45,7 +45,7 @@ pub(super) fn system_database(database: &str) -> SqlError {
 /// 22115: a table is still tracked.
 pub(super) fn tables_still_tracked(database: &str) -> SqlError {
     let text = format!(
-        "change tracking of database '{database}' cannot be switched off while tables have it; disable it on \
+        "change tracking of database '{database}' cannot be disabled while tables have it; disable it on \
          them first (sys.change_tracking_tables lists them)"
     );
     SqlError::new(22115, text)

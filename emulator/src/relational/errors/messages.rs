@@ -15,8 +15,7 @@ pub(crate) fn substitution_type(position: usize) -> SqlError {
 
 /// 2786: an argument does not fit its place in the message.
 pub(crate) fn substitution_mismatch(position: usize) -> SqlError {
-    let text =
-        format!("RAISERROR argument {position} does not fit the type its place in the message asks for");
+    let text = format!("RAISERROR argument {position} does not match the type of its placeholder");
     SqlError::new(2786, text)
 }
 

@@ -81,7 +81,7 @@ pub(crate) fn no_within_group(function: &str) -> SqlError {
 
 /// 10758: ORDER BY in the OVER clause of a function whose order stands in WITHIN GROUP.
 pub(crate) fn order_in_window(function: &str) -> SqlError {
-    let text = format!("the OVER clause of {function} takes no ORDER BY; its order stands in WITHIN GROUP");
+    let text = format!("the OVER clause of {function} takes no ORDER BY; its order belongs in WITHIN GROUP");
     SqlError::with_severity(10758, 15, text)
 }
 

@@ -34,7 +34,7 @@ pub(super) fn write(target: &mut OutputBuffer, value: &Value) -> Result<(), Misf
         Value::Text(text) => return write_text(target, text),
         Value::Binary(bytes) => return write_binary(target, bytes),
         Value::Xml(_) => {
-            return Err(Misfit::new(SqlType::SqlVariant, value, "xml has no place in a sql_variant"));
+            return Err(Misfit::new(SqlType::SqlVariant, value, "a sql_variant cannot hold xml"));
         }
         value => {
             let (byte, ty, properties) = scalar_type(value);

@@ -245,7 +245,7 @@ fn missing_places(key: &PlaceKey) -> Error {
     Error::new(
         ErrorKind::ObjectMissing,
         format!(
-            "pool {} has fewer places in ssbroker.pool_dialogs than its width for route {}, or they belong \
+            "pool {} has fewer slots in ssbroker.pool_dialogs than its width for route {}, or they belong \
              to another route",
             key.pool, key.route
         ),
