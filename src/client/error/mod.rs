@@ -121,7 +121,17 @@ impl Error {
         self
     }
 
-    /// The kind.
+    /// The category of the error, by which a program decides what to do.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// match broker.request("//shop/web", "//shop/orders", "DEFAULT", "one teapot").await {
+    ///     Err(error) if error.kind() == ssbroker::ErrorKind::ReplyTimeout => println!("no reply yet"),
+    ///     reply => println!("{}", reply?.body.to_text()?),
+    /// }
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn kind(&self) -> ErrorKind {
         self.inner.kind

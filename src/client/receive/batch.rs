@@ -78,6 +78,15 @@ impl Batch {
     }
 
     /// The messages, in the order in which the server gave them.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(batch: ssbroker::Batch) -> ssbroker::Result<()> {
+    /// for message in batch.messages() {
+    ///     println!("{}: {} bytes", message.message_type, message.body.len());
+    /// }
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn messages(&self) -> &[Message] {
         &self.messages

@@ -180,6 +180,14 @@ impl Request {
     ///
     /// It is called by the task that reads the queue, so it must be quick; and once more for the same message
     /// when a transaction had to be repeated. When it panics the message counts as the reply.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let request = broker.request("//shop/web", "//shop/orders", "DEFAULT", "one teapot");
+    /// let reply = request.until(|message_type, _body| message_type == "//shop/confirmed").await?;
+    /// # Ok(()) }
+    /// ```
     pub fn until(mut self, is_reply: impl Fn(&str, &Body) -> bool + Send + Sync + 'static) -> Self {
         self.wait = self.wait.until(is_reply);
         self

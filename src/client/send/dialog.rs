@@ -112,6 +112,17 @@ impl DialogBuilder {
     /// outcome. When the transaction was rolled back there is no dialog: `TransactionDoomed`.
     ///
     /// Dropping the future leaves it unknown whether the dialog was begun.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let order = ssbroker::client::OutgoingMessage::new("DEFAULT".parse()?, "one teapot");
+    /// let (dialog, outcomes) = broker.dialog("//shop/web", "//shop/orders").begin_with(&[order]).await?;
+    /// for outcome in outcomes {
+    ///     outcome.into_result()?;
+    /// }
+    /// # Ok(()) }
+    /// ```
     pub async fn begin_with(self, messages: &[OutgoingMessage]) -> Result<(Dialog, Vec<SendOutcome>)> {
         let spec = self.spec?;
         let mut session = self.sessions.get().await?;

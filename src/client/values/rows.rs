@@ -39,6 +39,16 @@ impl Results {
     }
 
     /// The first row of the first result set that has one.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let results = broker.execute("SELECT item FROM dbo.Orders WHERE id = @P1", &[7.into()]).await?;
+    /// if let Some(row) = results.first_row() {
+    ///     println!("{}", row.get::<String>("item")?);
+    /// }
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn first_row(&self) -> Option<&Row> {
         self.sets.iter().find_map(|set| set.rows.first())

@@ -41,11 +41,30 @@ impl WorkerHandle {
 
     /// Stops the worker as its shutdown future does: no further handler starts, and the finished ones are
     /// committed.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let worker = broker.worker("dbo.OrderQueue", async |_delivery: ssbroker::Delivery| Ok(()));
+    /// let handle = worker.handle();
+    /// let running = tokio::spawn(worker.run_forever());
+    /// handle.stop();
+    /// println!("{:?}", running.await);
+    /// # Ok(()) }
+    /// ```
     pub fn stop(&self) {
         self.0.stop.cancel();
     }
 
     /// What the worker has done so far.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(handle: ssbroker::client::WorkerHandle) -> ssbroker::Result<()> {
+    /// let stats = handle.stats();
+    /// println!("{} messages in {} batches", stats.messages, stats.batches);
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn stats(&self) -> WorkerStats {
         self.0.counters.read()

@@ -40,6 +40,16 @@ impl<H: Handler> Worker<H> {
     }
 
     /// The handle of this worker, to pause, resume or stop it while it runs and to see what it has done.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let worker = broker.worker("dbo.OrderQueue", async |_delivery: ssbroker::Delivery| Ok(()));
+    /// let handle = worker.handle();
+    /// tokio::spawn(worker.run_forever());
+    /// handle.pause();
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn handle(&self) -> WorkerHandle {
         WorkerHandle::new(Arc::clone(&self.control))
@@ -58,6 +68,14 @@ impl<H: Handler> Worker<H> {
     /// # Cancellation
     /// Dropping the future cancels handlers; their messages return to the queue. Attempts that a ledger has
     /// counted stay counted; a shutdown takes them back.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let worker = broker.worker("dbo.OrderQueue", async |_delivery: ssbroker::Delivery| Ok(()));
+    /// worker.run(tokio::time::sleep(std::time::Duration::from_secs(60))).await?;
+    /// # Ok(()) }
+    /// ```
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
         self.settings.check()?;
         verify_tables(&self.sessions, &self.settings.needed_tables()).await?;

@@ -40,6 +40,12 @@ impl Destination {
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
+    ///
+    /// # Examples
+    /// ```
+    /// let orders = ssbroker::client::Destination::new("//shop/web", "//shop/orders")?;
+    /// # Ok::<_, ssbroker::Error>(())
+    /// ```
     pub fn new<F, T>(from: F, to: T) -> Result<Self>
     where
         F: TryInto<ServiceName>,
@@ -187,6 +193,13 @@ impl PoolOptions {
     ///
     /// A queue gives each dialog to one reader at a time, so this is also how many handlers can work on the
     /// pool's messages at once.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let pool = broker.dialog_pool(ssbroker::client::PoolOptions::default().width(32))?;
+    /// # Ok(()) }
+    /// ```
     #[must_use]
     pub fn width(mut self, dialogs: usize) -> Self {
         self.width = Some(dialogs.max(1));

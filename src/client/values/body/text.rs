@@ -123,7 +123,14 @@ impl Body {
     ///
     /// # Errors
     /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) when it is not UTF-8; the text
-    /// says where it stops to be.
+    /// gives the position of the first invalid byte.
+    ///
+    /// # Examples
+    /// ```
+    /// let body = ssbroker::Body::utf8("one teapot");
+    /// assert_eq!(body.to_utf8()?, "one teapot");
+    /// # Ok::<_, ssbroker::Error>(())
+    /// ```
     pub fn to_utf8(&self) -> Result<&str> {
         let bytes = self.0.strip_prefix(UTF8_MARK).unwrap_or(&self.0);
         str::from_utf8(bytes).map_err(|error| {

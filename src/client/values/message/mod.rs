@@ -29,6 +29,12 @@ pub struct OutgoingMessage {
 
 impl OutgoingMessage {
     /// A message of this type with this body.
+    ///
+    /// # Examples
+    /// ```
+    /// let order = ssbroker::client::OutgoingMessage::new("//shop/new-order".parse()?, "one teapot");
+    /// # Ok::<_, ssbroker::Error>(())
+    /// ```
     #[must_use]
     pub fn new(message_type: MessageTypeName, body: impl Into<Body>) -> Self {
         Self { message_type, body: body.into() }
