@@ -99,7 +99,7 @@ fn a_variant_carries_values_with_their_type() {
         }
     }
     assert_eq!(read(written(SqlType::SqlVariant, &Value::Null)).unwrap().1, Value::Null);
-    assert!(misfit(SqlType::SqlVariant, &Value::Xml(Text::unicode("<a/>"))).contains("no place"));
+    assert!(misfit(SqlType::SqlVariant, &Value::Xml(Text::unicode("<a/>"))).contains("cannot hold xml"));
     assert!(misfit(SqlType::SqlVariant, &binary(8001)).contains("too long"));
 }
 
