@@ -73,7 +73,8 @@ impl HandlerError {
     /// # Examples
     /// ```
     /// let error = ssbroker::HandlerError::from("no such customer").context("storing order 7");
-    /// assert_eq!(error.to_string(), "storing order 7: no such customer");
+    /// assert_eq!(error.to_string(), "storing order 7");
+    /// assert_eq!(error.cause().source().map(ToString::to_string).as_deref(), Some("no such customer"));
     /// ```
     #[must_use]
     pub fn context(self, context: impl fmt::Display) -> Self {
