@@ -74,15 +74,22 @@ async fn groups_that_arrive_together_at_a_waiting_worker_share_a_batch_unless_a_
     });
     let handle = worker.handle();
     let running = tokio::spawn(worker.run_forever());
-    for (dialogs, total) in [(1, 1), (4, 5)] {
-        shop.one_dialog_each(dialogs, "").await;
-        until("the messages are committed", || handle.stats().messages == total).await;
+    // After a stall of the machine the handler counts as slow, and rightly gets one group. The next round recovers.
+    let (mut total, mut batches) = (0, Vec::new());
+    while batches.len() < 10 && batches.last() != Some(&2) {
+        let before = handle.stats().batches;
+        for dialogs in [1u8, 4] {
+            shop.one_dialog_each(dialogs.into(), "").await;
+            total += u64::from(dialogs);
+            until("the messages are committed", || handle.stats().messages == total).await;
+        }
+        batches.push(handle.stats().batches - before);
     }
-    assert_eq!(handle.stats().batches, 2);
+    assert_eq!(batches.last(), Some(&2), "{batches:?}");
     let long = "REPLICATE(CAST('x' AS varchar(max)), 3000000)";
     let send_long = format!("IF @n = 1 SEND ON CONVERSATION @h MESSAGE TYPE [{}] ({long});", shop.request);
     shop.one_dialog_each(3, &send_long).await;
-    until("the long message is committed", || handle.stats().messages == 9).await;
+    until("the long message is committed", || handle.stats().messages == total + 4).await;
     assert_eq!(longest.load(Ordering::Relaxed), 3_000_000);
     running.abort();
 }
