@@ -91,37 +91,28 @@ async fn c116_readers_that_cannot_help_are_not_started_one_after_another() {
     .await;
     let daemon = site.daemon(state.path(), &shell("Orders", "exec sleep 300", "max = 16"));
     daemon.launched(1).await;
-    // What the handlers would do: the first takes message by message, the second waits.
-    let queue = || QueueName::in_schema("dbo", "Orders").unwrap();
-    // One long wait: between two, a reader would miss many of these quick seconds.
-    let reader = || site.owner.receive(queue()).max_messages(1).wait(Duration::from_secs(120)).open();
-    let mut first = reader().await.unwrap();
+    // The first handler receives one message per second. It stays in one transaction: at a commit the waiting
+    // reader could take the conversation, and for that moment nobody would wait, which calls for another reader.
+    let mut first = site.owner.begin().await.unwrap();
     let clock = site.embedded.manual_clock().unwrap();
-    let mut batch = first.next().await.unwrap();
-    for second in 0..6 {
-        clock.advance(Duration::from_secs(1));
-        batch = batch.commit_and_next().await.unwrap().unwrap_or_else(|| panic!("second {second}"));
-    }
+    let mut work_for = async |seconds: u32| {
+        for second in 0..seconds {
+            let received = first.execute("RECEIVE TOP (1) message_body FROM dbo.Orders;", &[]).await.unwrap();
+            assert!(received.first_row().is_some(), "second {second}");
+            clock.advance(Duration::from_secs(1));
+        }
+    };
+    work_for(6).await;
     daemon.launched(2).await;
-    let mut second = reader().await.unwrap();
+    // The second handler waits. One long wait: between two, it would miss many of these quick seconds.
+    let queue = QueueName::in_schema("dbo", "Orders").unwrap();
+    let mut second = site.owner.receive(queue).wait(Duration::from_secs(120)).open().await.unwrap();
     begin_waiting(&site, &mut second).await;
-    for _ in 0..60 {
-        clock.advance(Duration::from_secs(1));
-        batch = match batch.commit_and_next().await.unwrap() {
-            Some(next) => next,
-            // The waiting reader got the conversation at the commit, so the two change roles.
-            None => {
-                std::mem::swap(&mut first, &mut second);
-                let next = first.next().await.unwrap();
-                begin_waiting(&site, &mut second).await;
-                next
-            }
-        };
-    }
+    work_for(60).await;
+    site.drained("Notifications").await;
     // This one is handled after all that the server may have sent.
     daemon.notify("Orders").await.unwrap();
     assert_eq!(pids(&daemon.records()).len(), 3, "two, and the one for this test's own notification");
-    drop(batch);
 }
 
 /// Returns once the reader waits on the server.
