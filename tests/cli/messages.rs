@@ -1,6 +1,9 @@
 //! `send`, `receive`, `peek`, `tail`, `request`, `end`, `timer` on the embedded broker.
 
+use std::time::Duration;
+
 use serde_json::{Value, json};
+use ssbroker_emulator::{Fault, Trigger};
 
 use super::at_server::{AtServer, Ended};
 
@@ -214,6 +217,17 @@ async fn receive_leaves_the_backlog_behind_an_error_and_ends_the_conversation_af
         number(&server, "SELECT COUNT(*) FROM sys.conversation_endpoints WHERE state = 'ER'").await,
         0
     );
+}
+
+#[tokio::test]
+async fn receive_reads_the_whole_backlog_when_answers_take_longer_than_it_waits() {
+    let server = AtServer::start(SHOP).await;
+    for _ in 0..3 {
+        backlog(&server, 2).await;
+    }
+    let receives = Trigger::request().containing("RECEIVE").always();
+    server.emulator().faults().plan(receives, Fault::DelayAnswer(Duration::from_millis(400)));
+    assert_eq!(texts(&server.run(&["receive", "dbo.OrderQueue", "--wait=1ms"]).await).len(), 6);
 }
 
 /// Runs `request`, and answers it by these statements, which have the target's handle in `@h`.

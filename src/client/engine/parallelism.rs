@@ -15,6 +15,8 @@ pub(super) struct Parallelism {
     pub(super) readers: usize,
     /// The readers that wait for any message.
     pub(super) idle: usize,
+    /// The readers that have not seen an empty queue since their last batch or deferral.
+    pub(super) expecting: usize,
     single_groups_until: Option<Instant>,
     /// Since when every batch has come from a backlog while a reader was idle.
     capped_since: Option<Instant>,

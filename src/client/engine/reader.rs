@@ -3,6 +3,9 @@
 //! Normally a reader waits in `WAITFOR (RECEIVE)`. That statement would return a deferred group again and
 //! again, so while anything is deferred the reader lists the groups that have messages and receives them by
 //! name. No transaction or connection is held for a deferred message.
+//!
+//! A wait that is not answered in time does not show that the queue is empty, because the answer may be slow. So a
+//! reader with an idle limit waits only after the server has said that there is no message.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -16,6 +19,7 @@ use super::lock;
 use super::parallelism::Parallelism;
 use super::settings::Source;
 use super::shared::Engine;
+use super::turn::Prefetch;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::receive::{Batch, Receive, Receiver};
@@ -44,6 +48,8 @@ pub(crate) struct Reader {
     has_looked: bool,
     /// Whether the queue was empty at the last attempt to receive.
     pub(super) is_idle: bool,
+    /// Present until the server has said that no message is left after the last batch or deferral.
+    expects_messages: Option<Counted>,
     /// The batch that came with the last commit.
     prefetched: Option<Batch>,
     /// Other places to take messages from. They take turns with the queue.
@@ -74,6 +80,8 @@ impl Drop for Counted {
 /// The result of one attempt to find a batch.
 enum Found {
     Batch(Batch),
+    /// The server has just said that the queue is empty.
+    Empty,
     Nothing,
     /// Messages are waiting, but none may be handled before this time.
     Deferred(Instant),
@@ -88,6 +96,7 @@ impl Reader {
         Ok(Self {
             size: BatchSize::up_to(engine.settings.largest_batch()),
             _counted: Counted::new(&engine, |it| &mut it.readers),
+            expects_messages: Some(Counted::new(&engine, |it| &mut it.expecting)),
             engine,
             sessions,
             receiver,
@@ -118,8 +127,13 @@ impl Reader {
         self.has_looked
     }
 
-    /// Waits for the next batch. Returns `None` once nothing has come for `limit`; time during which messages
-    /// are deferred or the consumer is paused does not count. Cancelling is safe.
+    /// Whether any reader of the consumer has not found the queue empty since its last batch or deferral.
+    pub(crate) fn any_expects_messages(&self) -> bool {
+        lock(&self.engine.parallelism).expecting > 0
+    }
+
+    /// Waits for the next batch. Returns `None` once the queue was empty and nothing has come for `limit`; time
+    /// during which messages are deferred or the consumer is paused does not count. Cancelling is safe.
     pub(crate) async fn next(&mut self, limit: Option<Duration>) -> Result<Option<Batch>> {
         if let Some(batch) = self.prefetched.take() {
             return Ok(Some(batch));
@@ -129,14 +143,19 @@ impl Reader {
         loop {
             let changed = engine.changed.notified();
             match self.find(deadline).await? {
-                Found::Batch(batch) => return Ok(Some(batch)),
-                Found::Nothing
-                    if deadline.is_some_and(|at| at <= Instant::now()) && self.offered.is_empty() =>
-                {
-                    return Ok(None);
+                Found::Batch(batch) => {
+                    self.expect_messages();
+                    return Ok(Some(batch));
                 }
-                Found::Nothing => {}
+                Found::Empty => (self.expects_messages, deadline) = (None, deadline_from_now()),
+                Found::Nothing => {
+                    let is_empty = self.expects_messages.is_none() && self.offered.is_empty();
+                    if is_empty && deadline.is_some_and(|at| at <= Instant::now()) {
+                        return Ok(None);
+                    }
+                }
                 Found::Deferred(until) => {
+                    self.expect_messages();
                     let _ = tokio::time::timeout_at(until.into(), changed).await;
                     deadline = deadline_from_now();
                 }
@@ -158,7 +177,7 @@ impl Reader {
         };
         let processed = self.engine.process_with(&self.sessions, batch, consumer, may_prefetch).await;
         self.size = size;
-        self.prefetched = processed?;
+        self.keep(processed?);
         Ok(())
     }
 
@@ -172,8 +191,20 @@ impl Reader {
         if !(wants_more && self.may_prefetch(batch.selection())) {
             return batch.commit().await;
         }
-        self.prefetched = batch.commit_and_take(self.size.limits()).await?;
+        self.keep(batch.commit_and_take(self.size.limits()).await?.into());
         Ok(())
+    }
+
+    fn keep(&mut self, prefetch: Prefetch) {
+        match prefetch {
+            Prefetch::Batch(batch) => self.prefetched = Some(batch),
+            Prefetch::Empty => self.expects_messages = None,
+            Prefetch::Skipped => {}
+        }
+    }
+
+    fn expect_messages(&mut self) {
+        self.expects_messages.get_or_insert_with(|| Counted::new(&self.engine, |it| &mut it.expecting));
     }
 
     /// Has the reader take messages from this place too, until it is empty. Returns false if the place is
@@ -248,7 +279,7 @@ impl Reader {
             return Ok(Found::Batch(batch));
         }
         if !self.has_looked {
-            return self.look_first().await;
+            return self.look().await;
         }
         self.do_chores().await;
         self.is_offers_turn = !self.is_offers_turn;
@@ -260,20 +291,28 @@ impl Reader {
         let now = Instant::now();
         let soon = (!self.offered.is_empty()).then_some(now);
         let wake = [deadline, self.next_chore(), soon].into_iter().flatten().min();
-        let found = if self.must_choose(now) { self.choose(wake).await? } else { self.wait(wake).await? };
+        let found = if self.must_choose(now) {
+            self.choose(wake).await?
+        } else if deadline.is_some() && self.expects_messages.is_some() {
+            self.receiver.set_limits(self.size.limits_when_waiting());
+            self.look().await?
+        } else {
+            self.wait(wake).await?
+        };
         self.is_idle = !matches!(found, Found::Batch(_));
         Ok(found)
     }
 
-    /// The first RECEIVE does not wait, so that a missing queue or permission shows at once.
-    async fn look_first(&mut self) -> Result<Found> {
+    /// Receives without waiting. A reader begins with this, so that a missing queue or permission shows at once.
+    async fn look(&mut self) -> Result<Found> {
         let selection = match self.engine.settings.receive_spec().selection {
             Selection::Group(group) => Selection::UnlockedGroup(group),
             other => other,
         };
-        let batch = self.receiver.try_next(selection, self.size.get()).await?;
+        let most = self.size.get();
+        let batch = self.free_receiver().await?.try_next(selection, most).await?;
         (self.has_looked, self.is_idle) = (true, batch.is_none());
-        Ok(batch.map_or(Found::Deferred(Instant::now()), Found::Batch))
+        Ok(batch.map_or(Found::Empty, Found::Batch))
     }
 
     async fn wait(&mut self, wake: Option<Instant>) -> Result<Found> {
@@ -299,7 +338,8 @@ impl Reader {
         if let Some(end) = last_end.filter(|end| *end <= now + SHORT_DEFERRAL) {
             return Ok(Found::Deferred(end));
         }
-        if is_probe || self.listed.is_empty() {
+        let is_fresh = is_probe || self.listed.is_empty();
+        if is_fresh {
             self.list().await?;
         }
         let mut next_end = None;
@@ -324,6 +364,9 @@ impl Reader {
         if let Some(end) = next_end {
             // The idle limit does not apply, and must not make this poll faster.
             return Ok(Found::Deferred(end.min(if self.offered.is_empty() { poll } else { now })));
+        }
+        if is_fresh && self.expects_messages.is_some() {
+            return Ok(Found::Empty);
         }
         tokio::time::sleep_until(until.into()).await;
         Ok(Found::Nothing)
@@ -359,16 +402,20 @@ impl Reader {
 
     /// Receives what is ready, without waiting.
     async fn try_next(&mut self, selection: Selection, most: u32) -> Result<Option<Batch>> {
-        let receiver = match (self.is_waiting, &mut self.spare) {
-            (false, _) => &mut self.receiver,
-            (true, Some(spare)) => spare,
-            (true, spare) => spare.insert(receive(&self.engine, &self.sessions).open().await?),
-        };
-        match receiver.try_next(selection, most).await {
+        match self.free_receiver().await?.try_next(selection, most).await {
             // Somebody else has ended that conversation.
             Err(error) if error.dialog_is_over() => Ok(None),
             received => received,
         }
+    }
+
+    /// A receiver that is not occupied by a wait.
+    async fn free_receiver(&mut self) -> Result<&mut Receiver> {
+        Ok(match (self.is_waiting, &mut self.spare) {
+            (false, _) => &mut self.receiver,
+            (true, Some(spare)) => spare,
+            (true, spare) => spare.insert(receive(&self.engine, &self.sessions).open().await?),
+        })
     }
 }
 

@@ -144,8 +144,7 @@ impl Control {
         if rest.is_zero() { idle } else { rest }
     }
 
-    /// Whether nobody has had a message for so long, and none has come while `waits` found that nothing waits
-    /// in a table.
+    /// Whether nobody has had a message for so long, and none has come while `waits` found that nothing is left.
     pub(super) async fn is_quiet_for(
         &self,
         idle: Duration,

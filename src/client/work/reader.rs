@@ -80,7 +80,7 @@ impl<H: Handler> Step for QueueReader<H> {
                 reader.process(batch, &mut &**handlers).await.map(|()| None)
             }
             Next::Idle => {
-                let waits = async || reader.is_drained().await.map(|is_drained| !is_drained);
+                let waits = async || Ok(reader.any_expects_messages() || !reader.is_drained().await?);
                 if control.is_quiet_for(idle.unwrap_or(Duration::MAX), waits).await? {
                     control.drained.cancel();
                     return Ok(Some(Ended::Idle));

@@ -197,7 +197,7 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// Stops the worker when no reader has had a message for this long and no deferred message is left, as a
+    /// Stops the worker when the queue is empty, no message has come for this long and none is deferred, as a
     /// program that an activator starts should. By default the worker never stops for idleness. All readers
     /// stop together. While a message is deferred, even for hours and even by another process, the worker
     /// keeps reading, because no other program may be started for it.

@@ -3,6 +3,7 @@
 
 mod batches;
 mod endings;
+mod idle_exit;
 mod outages;
 mod poison;
 mod requests;

@@ -70,6 +70,20 @@ struct Turn<'a, C> {
     blocked: Option<Error>,
 }
 
+/// The result of the RECEIVE that can go with a commit.
+pub(super) enum Prefetch {
+    Batch(Batch),
+    Empty,
+    /// No RECEIVE was sent.
+    Skipped,
+}
+
+impl From<Option<Batch>> for Prefetch {
+    fn from(received: Option<Batch>) -> Self {
+        received.map_or(Self::Empty, Self::Batch)
+    }
+}
+
 impl Engine {
     /// Has the consumer handle a batch, and settles it. The errors are those of `Reader::process`.
     pub(crate) async fn process(
@@ -88,7 +102,7 @@ impl Engine {
         mut batch: Batch,
         consumer: &mut impl Consumer,
         next_size: impl FnOnce(Measured) -> Option<BatchLimits>,
-    ) -> Result<Option<Batch>> {
+    ) -> Result<Prefetch> {
         let messages = batch.take_messages();
         let _claim = self.claims.claim(&messages).await;
         let mut turn = Turn {
@@ -118,7 +132,7 @@ impl<C: Consumer> Turn<'_, C> {
         &mut self,
         mut batch: Batch,
         next_size: impl FnOnce(Measured) -> Option<BatchLimits>,
-    ) -> Result<Option<Batch>> {
+    ) -> Result<Prefetch> {
         let begun = Instant::now();
         let settled = async {
             let admitted = self.admit(&mut batch).await?;
@@ -128,7 +142,7 @@ impl<C: Consumer> Turn<'_, C> {
         };
         let time = match settled.await {
             Ok(time) => time,
-            Err(error) => return self.abandon(batch, error).await.map(|()| None),
+            Err(error) => return self.abandon(batch, error).await.map(|()| Prefetch::Skipped),
         };
         let largest_body = self.messages.iter().map(|message| message.body.len()).max().unwrap_or(0);
         let runs_statements = self.effects.has_run_statements();
@@ -149,9 +163,9 @@ impl<C: Consumer> Turn<'_, C> {
         let is_usual =
             self.held > 0 && self.failure.is_none() && self.blocked.is_none() && !ends_after_commit;
         let committed = match size.filter(|_| is_usual && self.consumer.wants_more()) {
-            Some(size) => batch.commit_and_take(size).await,
-            None if self.held == 0 => batch.commit_returned().await.map(|()| None),
-            None => batch.commit().await.map(|()| None),
+            Some(size) => batch.commit_and_take(size).await.map(Prefetch::from),
+            None if self.held == 0 => batch.commit_returned().await.map(|()| Prefetch::Skipped),
+            None => batch.commit().await.map(|()| Prefetch::Skipped),
         };
         match committed {
             Ok(next) => {
@@ -161,7 +175,7 @@ impl<C: Consumer> Turn<'_, C> {
                 }
                 Ok(next)
             }
-            Err(error) => self.commit_failed(error).await.map(|()| None),
+            Err(error) => self.commit_failed(error).await.map(|()| Prefetch::Skipped),
         }
     }
 
