@@ -85,10 +85,14 @@ async fn a_breaker_keeps_messages_from_a_handler_that_only_fails_until_it_works_
     }
     let (calls, attempts) = (Arc::new(AtomicUsize::new(0)), Arc::new(Mutex::new(Vec::new())));
     let (counted, seen) = (Arc::clone(&calls), Arc::clone(&attempts));
+    let both = Arc::new(tokio::sync::Barrier::new(2));
     let handler = handler_fn(move |delivery| {
         let (call, seen) = (counted.fetch_add(1, Ordering::Relaxed), Arc::clone(&seen));
+        let both = Arc::clone(&both);
         Box::pin(async move {
             if call < 2 {
+                // Two messages fail together, so that the second failure cannot be a retry of the first.
+                both.wait().await;
                 return Err("the other system is away".into());
             }
             seen.lock().unwrap().push(delivery.attempt());
@@ -97,7 +101,7 @@ async fn a_breaker_keeps_messages_from_a_handler_that_only_fails_until_it_works_
     });
     let policy = PoisonPolicy::new(1, PoisonAction::Park).with_retries(quickly());
     let worker = objects.broker.worker(objects.queue(), handler).poison(policy);
-    let worker = worker.breaker(2, Duration::from_millis(100));
+    let worker = worker.readers(2).breaker(2, Duration::from_millis(100));
     let handle = worker.handle();
     drain(worker).await;
     let mut attempts = attempts.lock().unwrap().clone();
