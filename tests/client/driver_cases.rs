@@ -161,3 +161,18 @@ async fn c121_a_worker_outlives_a_server_that_refuses_connections() {
     handle.stop();
     assert_eq!(running.await.unwrap().unwrap(), StopReason::Shutdown);
 }
+
+#[tokio::test]
+async fn a_caller_that_reuses_a_connection_at_once_does_not_overtake_those_that_wait() {
+    let emulator = Emulator::start().await.unwrap();
+    let broker = broker(&emulator, |options| options.with_max_pool_size(1)).await;
+    let turns = std::sync::Mutex::new(Vec::new());
+    let ask = async |caller: i32| {
+        for _ in 0..3 {
+            let answer = number(&broker, caller).await;
+            turns.lock().unwrap().push(answer);
+        }
+    };
+    tokio::join!(ask(1), ask(2), ask(3));
+    assert_eq!(*turns.lock().unwrap(), [1, 2, 3, 1, 2, 3, 1, 2, 3]);
+}

@@ -4,11 +4,12 @@
 //! changed is discarded when it comes back. After a failover all older sessions are discarded. Nothing here
 //! knows what the sessions are used for.
 
+use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use bb8::{ManageConnection, PooledConnection, RunError};
-use tokio::sync::watch;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use uuid::Uuid;
 
 use super::disruptions::Disruptions;
@@ -19,7 +20,26 @@ use crate::client::values::Backoff;
 use crate::client::{statements, telemetry};
 
 /// A session on loan; it goes back when dropped.
-pub(crate) type PooledSession = PooledConnection<'static, SessionManager>;
+#[derive(Debug)]
+pub(crate) struct PooledSession {
+    /// Declared first, so that it is back in the pool before the next caller gets its turn.
+    session: PooledConnection<'static, SessionManager>,
+    _turn: OwnedSemaphorePermit,
+}
+
+impl Deref for PooledSession {
+    type Target = Session;
+
+    fn deref(&self) -> &Session {
+        &self.session
+    }
+}
+
+impl DerefMut for PooledSession {
+    fn deref_mut(&mut self) -> &mut Session {
+        &mut self.session
+    }
+}
 
 /// A session idle for longer is asked whether it still lives before it is lent. Asking every time would
 /// double the round trips of a single send.
@@ -31,6 +51,9 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Clone, Debug)]
 pub(crate) struct SessionPool {
     sessions: bb8::Pool<SessionManager>,
+    /// One permit for each connection, granted in order of arrival. bb8 alone lets a caller that returns a connection
+    /// take it again at once, so busy callers would starve the others.
+    turns: Arc<Semaphore>,
     failures: watch::Receiver<Option<Error>>,
     manager: SessionManager,
     /// Whether the metrics show the connections of this pool.
@@ -67,7 +90,8 @@ impl SessionPool {
             .retry_connection(false)
             .queue_strategy(bb8::QueueStrategy::Lifo)
             .build_unchecked(manager.clone());
-        Self { sessions, failures: manager.report.subscribe(), manager, is_reported: false }
+        let turns = Arc::new(Semaphore::new((options.max_pool_size as usize).min(Semaphore::MAX_PERMITS)));
+        Self { sessions, turns, failures: manager.report.subscribe(), manager, is_reported: false }
     }
 
     /// Connects once and keeps the session for the first caller: wrong options fail here, at once.
@@ -87,7 +111,9 @@ impl SessionPool {
         failures.mark_unchanged();
         let lent = tokio::select! {
             biased;
-            session = self.sessions.get_owned() => session.map_err(|error| self.explain(error)),
+            session = tokio::time::timeout(self.options().acquire_timeout, self.take_in_turn()) => {
+                session.unwrap_or(Err(RunError::TimedOut)).map_err(|error| self.explain(error))
+            }
             failure = next_failure(&mut failures) => Err(failure),
         };
         if self.is_reported {
@@ -95,6 +121,11 @@ impl SessionPool {
             telemetry::pool(state.idle_connections, state.connections);
         }
         lent
+    }
+
+    async fn take_in_turn(&self) -> Result<PooledSession, RunError<Error>> {
+        let turn = Arc::clone(&self.turns).acquire_owned().await.map_err(|_closed| closed())?;
+        Ok(PooledSession { session: self.sessions.get_owned().await?, _turn: turn })
     }
 
     /// A session of one's own, outside the pool. One attempt.
@@ -139,10 +170,14 @@ impl SessionPool {
     }
 }
 
+fn closed() -> Error {
+    Error::new(ErrorKind::Closed, "the connection pool is closed")
+}
+
 async fn next_failure(failures: &mut watch::Receiver<Option<Error>>) -> Error {
     loop {
         if failures.changed().await.is_err() {
-            return Error::new(ErrorKind::Closed, "the connection pool is closed");
+            return closed();
         }
         if let Some(error) = failures.borrow_and_update().clone() {
             return error;
