@@ -23,6 +23,10 @@ pub(crate) fn program() -> PathBuf {
 /// The connection string of the only notification service, which is not listened on.
 pub(crate) const CONNECTION: &str = "server=tcp:db1,14330;database=Sales;user id=ea;password=s3cret";
 
+/// The keys of an application whose failed handler is not launched again during a test. The default is about a second.
+#[cfg(unix)]
+pub(crate) const NO_RELAUNCH: &str = "backoff = { first = \"1h\", max = \"1h\" }";
+
 struct NoReferences;
 
 impl Resolver for NoReferences {

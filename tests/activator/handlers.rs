@@ -1,6 +1,6 @@
 //! What a handler is given, and how its start and its end are told.
 
-use super::daemon::{CONNECTION, Daemon, config, eventually, shell};
+use super::daemon::{CONNECTION, Daemon, NO_RELAUNCH, config, eventually, shell};
 use nix::libc;
 use ssbroker::activator::Record;
 use ssbroker::activator::launch::Outcome;
@@ -234,7 +234,7 @@ async fn what_a_handler_writes_is_kept_in_files_and_empty_files_go() {
 async fn exit_codes_and_signals_are_told_apart() {
     let place = Place::new();
     let scripts = [("a", "exit 0"), ("b", "echo sorry >&2; exit 3"), ("c", "kill -9 $$"), ("d", "exit 127")];
-    let apps: String = scripts.iter().map(|(queue, script)| shell(queue, script, "")).collect();
+    let apps: String = scripts.iter().map(|(queue, script)| shell(queue, script, NO_RELAUNCH)).collect();
     let daemon = place.daemon(&apps);
     for (count, (queue, _)) in scripts.iter().enumerate() {
         daemon.notify(queue).await.unwrap();

@@ -1,6 +1,6 @@
 //! What people ask of a running daemon, and what monitoring sees of it.
 
-use super::daemon::{Daemon, config, outcomes, parse, pids, program, shell, within};
+use super::daemon::{Daemon, NO_RELAUNCH, config, outcomes, parse, pids, program, shell, within};
 use super::site::{order, status, until};
 use ssbroker::activator::control::{self, Answer, Request, socket_path};
 use ssbroker::activator::launch::Outcome;
@@ -19,7 +19,8 @@ use tokio::process::Command;
 #[tokio::test(flavor = "multi_thread")]
 async fn the_status_shows_processes_and_the_last_exit_and_has_the_documented_names() {
     let state = TempDir::new().unwrap();
-    let apps = shell("orders", "echo sorry >&2; exit 3", "") + &shell("returns", "exec sleep 300", "max = 2");
+    let apps = shell("orders", "echo sorry >&2; exit 3", NO_RELAUNCH)
+        + &shell("returns", "exec sleep 300", "max = 2");
     let daemon = Daemon::start(config(state.path(), &apps));
     daemon.notify("orders").await.unwrap();
     daemon.notify("returns").await.unwrap();
@@ -168,7 +169,7 @@ async fn metrics_health_and_readiness_are_served() {
         "[state]\ndir = {:?}\n[metrics]\nlisten = \"127.0.0.1:{port}\"\n[[notification]]\nname = \"//n\"\n\
          connection = \"server=tcp:127.0.0.1,1;user id=a;password=b\"\n{}",
         state.path().display().to_string(),
-        shell("orders", "exit 5", "")
+        shell("orders", "exit 5", NO_RELAUNCH)
     );
     let daemon = Daemon::start(parse(&text));
     daemon.notify("orders").await.unwrap();

@@ -1,6 +1,6 @@
 //! Runs in the table `ssbroker.runs`, on the embedded broker.
 
-use super::daemon::{Daemon, parse, shell, within};
+use super::daemon::{Daemon, NO_RELAUNCH, parse, shell, within};
 use super::site::{Site, config_text};
 use crate::support::run_script;
 use ssbroker::activator::launch::Outcome;
@@ -37,7 +37,8 @@ async fn runs(site: &Site, count: usize) -> Vec<Row> {
 #[tokio::test(flavor = "multi_thread")]
 async fn runs_are_kept_in_the_table_once_it_is_there_and_the_last_ones_when_the_daemon_stops() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders", "Returns"]).await);
-    let apps = shell("Orders", "echo last words >&2; exit 3", "") + &shell("Returns", "exec sleep 300", "");
+    let apps =
+        shell("Orders", "echo last words >&2; exit 3", NO_RELAUNCH) + &shell("Returns", "exec sleep 300", "");
     let daemon = daemon(&site, state.path(), &apps);
     daemon.notify("Orders").await.unwrap();
     assert_eq!(daemon.outcomes(1).await, [Outcome::Code(3)]);
