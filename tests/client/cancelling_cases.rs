@@ -94,6 +94,8 @@ const DEADLINE: Duration = Duration::from_secs(5);
 async fn c123_receivers_and_a_request_are_given_up_in_a_black_hole_and_their_connections_discarded() {
     let (proxy, objects) = behind_a_proxy().await;
     let waiting = waiting_receivers(&objects, 50).await;
+    // A connection that was idle for seconds would be checked and replaced before the request is sent.
+    assert_eq!(number(&objects.broker, 6).await, 6);
     proxy.black_hole();
     let begun = Instant::now();
     drop(waiting);

@@ -10,7 +10,7 @@ use ssbroker::client::{
     Body, Broker, DialogPool, ErrorKind, MessageTypeName, OutgoingMessage, PoisonAction, PoisonPolicy,
     PoolOptions, QueueName, Repair, handler_fn, server_codes,
 };
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::stage::{Stage, by_key};
@@ -25,6 +25,8 @@ const EACH: usize = 2;
 struct Progress {
     sent: AtomicUsize,
     moved: Notify,
+    /// How many calls each sender may make for now, so that it cannot finish before the faults begin.
+    allowed: watch::Sender<usize>,
 }
 
 impl Progress {
@@ -59,7 +61,8 @@ fn send_by_key(
             (0..CALLS).map(|call| (0..EACH).map(|at| text(call, at)).collect()).collect();
         let (pool, progress) = (pool.clone(), Arc::clone(progress));
         tokio::spawn(async move {
-            for messages in calls {
+            for (call, messages) in calls.into_iter().enumerate() {
+                progress.allowed.subscribe().wait_for(|allowed| call < *allowed).await.unwrap();
                 let outcomes = pool.send(&destination, &messages).await.unwrap();
                 outcomes.into_iter().for_each(|outcome| outcome.into_result().unwrap());
                 progress.add();
@@ -102,10 +105,13 @@ async fn fail_mid_stream(number: u32, by: Reading) -> usize {
     let stop = CancellationToken::new();
     let reading = tokio::spawn(read(Arc::clone(&stage), pool.clone(), by, stop.clone()));
     let calls = KEYS * CALLS;
+    progress.allowed.send_replace(3 * CALLS / 10);
     progress.reached(calls / 5).await;
     stage.target_takes_messages(false).await;
+    progress.allowed.send_replace(3 * CALLS / 5);
     progress.reached(2 * calls / 5).await;
     stage.fail_all(number).await;
+    progress.allowed.send_replace(CALLS);
     progress.reached(3 * calls / 5).await;
     stage.target_takes_messages(true).await;
     progress.reached(4 * calls / 5).await;

@@ -43,9 +43,11 @@ class Dependency
         var command = new SqlCommand(query, connection);
         command.Parameters.Add("@least", SqlDbType.Int).Value = 0;
         var told = new ManualResetEvent(false);
+        string notification = "nothing was told";
         new SqlDependency(command).OnChange += (sender, note) =>
         {
-            Console.WriteLine(note.Type + " " + note.Source + " " + note.Info);
+            // An invalid query is reported at once, possibly before its rows have been printed.
+            notification = note.Type + " " + note.Source + " " + note.Info;
             told.Set();
         };
         using (var reader = command.ExecuteReader())
@@ -53,7 +55,7 @@ class Dependency
                 Console.WriteLine("row " + reader.GetInt32(0));
         if (change != "")
             new SqlCommand(change, connection).ExecuteNonQuery();
-        if (!told.WaitOne(TimeSpan.FromSeconds(30)))
-            Console.WriteLine("nothing was told");
+        told.WaitOne(TimeSpan.FromSeconds(30));
+        Console.WriteLine(notification);
     }
 }
