@@ -125,10 +125,11 @@ async fn session(sessions: &SessionPool) -> Result<PooledSession> {
 }
 
 impl Reader {
-    /// Whether no message waits in a table for a later attempt, so that an idle consumer may exit. If so, the
-    /// finished conversations are ended first.
+    /// Whether an idle consumer may exit: no message waits in a table for a later attempt, and it was not idle for
+    /// lack of a connection. If so, the finished conversations are ended first.
     pub(crate) async fn is_drained(&mut self) -> Result<bool> {
-        if self.engine.settings.takes_requeued && self.check_tables().await? {
+        let waits_in_table = self.engine.settings.takes_requeued && self.check_tables().await?;
+        if waits_in_table || self.may_have_missed_messages() {
             return Ok(false);
         }
         self.finish().await;

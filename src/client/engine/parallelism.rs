@@ -15,7 +15,7 @@ pub(super) struct Parallelism {
     pub(super) readers: usize,
     /// The readers that wait for any message.
     pub(super) idle: usize,
-    /// The readers that have not seen an empty queue since their last batch or deferral.
+    /// The readers that have yet to find the queue empty.
     pub(super) expecting: usize,
     single_groups_until: Option<Instant>,
     /// Since when every batch has come from a backlog while a reader was idle.

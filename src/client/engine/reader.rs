@@ -11,6 +11,7 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use tokio::sync::watch;
 use uuid::Uuid;
 
 use super::batch_size::{BatchSize, Measured};
@@ -22,7 +23,7 @@ use super::shared::Engine;
 use super::turn::Prefetch;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
-use crate::client::receive::{Batch, Receive, Receiver};
+use crate::client::receive::{Batch, Connectivity, Receive, Receiver};
 use crate::client::statements::{Selection, consuming};
 use crate::client::values::Backoff;
 
@@ -41,6 +42,8 @@ pub(crate) struct Reader {
     receiver: Receiver,
     /// Whether a wait that was abandoned still occupies the connection of `receiver`.
     is_waiting: bool,
+    /// Shows whether `receiver` has lost its connection since this was last read.
+    connection_changes: watch::Receiver<Connectivity>,
     /// A second connection for use during such a wait, opened when it is first needed.
     spare: Option<Receiver>,
     size: BatchSize,
@@ -48,7 +51,7 @@ pub(crate) struct Reader {
     has_looked: bool,
     /// Whether the queue was empty at the last attempt to receive.
     pub(super) is_idle: bool,
-    /// Present until the server has said that no message is left after the last batch or deferral.
+    /// Present until the server has said that no message is left after the last batch, deferral, pause or outage.
     expects_messages: Option<Counted>,
     /// The batch that came with the last commit.
     prefetched: Option<Batch>,
@@ -99,6 +102,7 @@ impl Reader {
             expects_messages: Some(Counted::new(&engine, |it| &mut it.expecting)),
             engine,
             sessions,
+            connection_changes: receiver.connectivity(),
             receiver,
             is_waiting: false,
             spare: None,
@@ -118,7 +122,7 @@ impl Reader {
 
     /// Follows whether the reader has its connection.
     #[cfg(all(feature = "cli", feature = "emulator"))]
-    pub(crate) fn connectivity(&self) -> tokio::sync::watch::Receiver<crate::client::receive::Connectivity> {
+    pub(crate) fn connectivity(&self) -> watch::Receiver<Connectivity> {
         self.receiver.connectivity()
     }
 
@@ -127,7 +131,7 @@ impl Reader {
         self.has_looked
     }
 
-    /// Whether any reader of the consumer has not found the queue empty since its last batch or deferral.
+    /// Whether any reader of the consumer has yet to find the queue empty.
     pub(crate) fn any_expects_messages(&self) -> bool {
         lock(&self.engine.parallelism).expecting > 0
     }
@@ -142,7 +146,8 @@ impl Reader {
         let (engine, mut deadline) = (Arc::clone(&self.engine), deadline_from_now());
         loop {
             let changed = engine.changed.notified();
-            match self.find(deadline).await? {
+            let found = self.find(deadline).await;
+            match found.inspect_err(|_| self.expect_messages())? {
                 Found::Batch(batch) => {
                     self.expect_messages();
                     return Ok(Some(batch));
@@ -217,8 +222,19 @@ impl Reader {
         is_new
     }
 
-    /// Returns a batch that came with the last commit to the queue.
+    /// Whether messages may have arrived unnoticed while the connection was lost. If so, the next call of
+    /// [`next`](Self::next) asks the server.
+    pub(super) fn may_have_missed_messages(&mut self) -> bool {
+        let has_changed = self.connection_changes.borrow_and_update().has_changed();
+        if has_changed {
+            self.expect_messages();
+        }
+        has_changed
+    }
+
+    /// Returns a batch that came with the last commit to the queue, for a reader that pauses or is about to exit.
     pub(crate) async fn release(&mut self) -> Result<()> {
+        self.expect_messages();
         match self.prefetched.take() {
             Some(batch) => batch.give_back().await,
             None => Ok(()),

@@ -15,6 +15,8 @@ use crate::support::{Embedded, until};
 const IDLE: Duration = Duration::from_millis(10);
 /// Far longer than `IDLE` and than the other requests take.
 const SLOW: Duration = Duration::from_millis(400);
+/// An idle limit within which a test can send a message.
+const LONG_IDLE: Duration = Duration::from_secs(3);
 
 /// Delays the answer to every request that receives messages.
 fn slow_down_receiving(embedded: &Embedded) {
@@ -60,6 +62,39 @@ async fn a_worker_returns_to_a_deferred_message_on_a_slow_connection() {
         worker.readers(readers).drain_then_exit(IDLE).run_forever().await.unwrap();
         assert_eq!(shop.stored().await, ["later"], "{readers} readers");
     }
+}
+
+#[tokio::test]
+async fn a_worker_finds_the_messages_that_came_during_a_pause_on_a_slow_connection() {
+    let (shop, embedded) = emulated_shop(NO_TABLES).await;
+    let waits = Trigger::request().containing("WAITFOR").always();
+    let waits = embedded.emulator.faults().plan(waits, Fault::Delay(LONG_IDLE * 5));
+    let worker = shop.broker.worker(shop.queue(), async |delivery: Delivery| store(&delivery).await);
+    let handle = worker.handle();
+    let running = tokio::spawn(worker.drain_then_exit(LONG_IDLE).run_forever());
+    until("the worker waits", || waits.struck() == 1).await;
+    handle.pause();
+    shop.begin_with(&["paused"]).await;
+    handle.resume();
+    running.await.unwrap().unwrap();
+    assert_eq!(shop.stored().await, ["paused"]);
+}
+
+#[tokio::test]
+async fn a_worker_does_not_exit_while_it_reconnects_and_a_message_waits() {
+    let (shop, embedded) = emulated_shop(NO_TABLES).await;
+    let faults = embedded.emulator.faults();
+    // Fills the pool, so that the next login after the cut is the receiver's.
+    let hold = || shop.broker.batch("WAITFOR DELAY '00:00:00.100'");
+    tokio::try_join!(hold(), hold(), hold()).unwrap();
+    let cut = faults.plan(Trigger::request().containing("WAITFOR"), Fault::CutBefore);
+    faults.plan(Trigger::login().nth(2), Fault::Delay(LONG_IDLE * 5));
+    let worker = shop.broker.worker(shop.queue(), async |delivery: Delivery| store(&delivery).await);
+    let running = tokio::spawn(worker.drain_then_exit(LONG_IDLE).run_forever());
+    until("the connection is cut", || cut.struck() == 1).await;
+    shop.begin_with(&["meanwhile"]).await;
+    running.await.unwrap().unwrap();
+    assert_eq!(shop.stored().await, ["meanwhile"]);
 }
 
 struct CountsCompletions(Arc<AtomicUsize>);
