@@ -87,7 +87,7 @@ pub(super) fn suggest_code_page(error: NotText) -> NotText {
     error.suggesting("save it as UTF-8, or name its encoding with --code-page, such as --code-page 1252")
 }
 
-/// The start of a user's text, short enough to quote in an error.
+/// The start of a user's text, short enough to quote.
 pub(super) fn excerpt(text: &str) -> String {
     match text.char_indices().nth(200) {
         Some((end, _)) => format!("{}...", &text[..end]),

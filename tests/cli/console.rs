@@ -316,6 +316,26 @@ async fn a_group_is_counted_first_and_later_messages_are_left_alone() {
 }
 
 #[tokio::test]
+async fn a_requeued_letter_that_waits_in_the_table_is_not_deleted_with_the_others() {
+    let server = start_with_tables().await;
+    server.batch("DROP TABLE ssbroker.retries;").await;
+    add_letters(&server, "VALUES (N'repaired'), (N'hopeless'), (N'outdated')").await;
+    assert_eq!(server.run(&["dlq", "requeue", "1"]).await.code, Some(0));
+    let console = Console::start(&server).await;
+    assert!(!console.shows("/dead-letters", &["hopeless"]).await.contains("repaired"));
+    console.shows("/dead-letters/confirm?action=delete", &["Delete 2 dead letters?"]).await;
+    console
+        .submit("/dead-letters/change", &[("action", "delete"), ("last", "2")], "Deleted 1 dead letter.")
+        .await;
+
+    let preview = server.run(&["dlq", "purge", "--older-than=0s"]).await;
+    assert_eq!(preview.err.trim(), "would remove 1; add --yes to confirm");
+    assert_eq!(server.run(&["dlq", "purge", "--older-than=0s", "--yes"]).await.code, Some(0));
+    assert_eq!(number(&server, LETTERS).await, 1);
+    console.shows("/dead-letters/message?id=1", &["repaired", "requeued"]).await;
+}
+
+#[tokio::test]
 async fn an_unsent_message_is_edited_and_resent() {
     let server = start_with_tables().await;
     server

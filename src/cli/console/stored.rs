@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 
 use super::visit::{Fields, Visit};
 use super::{Console, pages};
-use crate::client::{Body, Broker, DeadLetter, Error, SqlDateTime, UnsentMessage};
+use crate::client::{Body, Broker, DeadLetter, DeadLetterCause, Error, SqlDateTime, UnsentMessage};
 
 /// How many messages one page of a list reads and groups.
 const WINDOW: u32 = 1_000;
@@ -141,6 +141,8 @@ pub(super) struct Stored {
     pub(super) destination: String,
     pub(super) message_type: String,
     pub(super) reason: String,
+    /// Whether it only waits for a consumer. Lists and their actions leave such a message out.
+    is_requeued: bool,
     /// The other fields, each with its label.
     pub(super) details: Vec<(&'static str, String)>,
     /// `None` in a list.
@@ -157,8 +159,9 @@ impl From<DeadLetter> for Stored {
             ("Conversation", letter.conversation.as_uuid().to_string()),
             ("Sequence number", letter.sequence_number.to_string()),
         ];
+        let is_requeued = letter.cause == DeadLetterCause::Requeued;
         let DeadLetter { id, parked, queue, message_type, reason, body, .. } = letter;
-        Self { id, at: parked, destination: queue, message_type, reason, details, body }
+        Self { id, at: parked, destination: queue, message_type, reason, is_requeued, details, body }
     }
 }
 
@@ -168,7 +171,7 @@ impl From<UnsentMessage> for Stored {
         details.extend(message.code.map(|code| ("Error code", code.to_string())));
         details.extend(message.conversation.map(|handle| ("Conversation", handle.as_uuid().to_string())));
         let UnsentMessage { id, noted, to, message_type, reason, body, .. } = message;
-        Self { id, at: noted, destination: to, message_type, reason, details, body }
+        Self { id, at: noted, destination: to, message_type, reason, is_requeued: false, details, body }
     }
 }
 
@@ -243,7 +246,7 @@ impl Filter {
             let mut fields = fields.chain(message.details.iter().map(|(_, value)| value));
             fields.any(|field| field.to_lowercase().contains(text))
         };
-        self.id.is_none_or(|id| id == message.id)
+        self.id.map_or(!message.is_requeued, |id| id == message.id)
             && self.destination.as_ref().is_none_or(|destination| *destination == message.destination)
             && self.pattern.as_ref().is_none_or(|pattern| *pattern == reason_pattern(&message.reason))
             && self.search.as_ref().is_none_or(contains)

@@ -272,16 +272,17 @@ async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<
         terminal::remark(format_args!("{removed} dead letters removed"));
         return Ok(ExitStatus::Done);
     }
-    let is_old = |letter: &&DeadLetter| {
+    let is_purged = |letter: &&DeadLetter| {
         let parked = letter.parked.to_system_time();
-        parked.and_then(|at| at.elapsed().ok()).is_some_and(|passed| passed >= age)
+        let is_old = parked.and_then(|at| at.elapsed().ok()).is_some_and(|passed| passed >= age);
+        is_old && letter.cause != DeadLetterCause::Requeued
     };
     let (mut after, mut count) = (0, 0);
     loop {
         let page = letters.list(queue, after, PAGE).await?;
         let Some(last) = page.last() else { break };
         after = last.id;
-        count += page.iter().filter(is_old).count();
+        count += page.iter().filter(is_purged).count();
     }
     terminal::remark(format_args!("would remove {count}; add --yes to confirm"));
     Ok(ExitStatus::Done)

@@ -63,11 +63,11 @@ pub(crate) fn hand_back_dead_letter(id: i64) -> Statement<'static> {
     .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 
-/// Deletes a bounded number of dead letters that are older than `older_than`.
+/// Deletes a bounded number of dead letters that are older than `older_than`. A requeued one waits for its consumer.
 pub(crate) fn purge_dead_letters(queue: Option<&str>, older_than: Duration, limit: u32) -> Statement<'_> {
     Statement::new(
         "DELETE TOP (@limit) FROM [ssbroker].[dead_letters] WHERE parked <= DATEADD(second, -@age, \
-         SYSUTCDATETIME()) AND (@queue IS NULL OR queue_name = @queue);",
+         SYSUTCDATETIME()) AND (@queue IS NULL OR queue_name = @queue) AND cause <> N'requeued';",
     )
     .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
     .bind_int("@age", i32::try_from(older_than.as_secs()).unwrap_or(i32::MAX))

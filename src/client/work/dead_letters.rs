@@ -183,7 +183,7 @@ impl DeadLetters {
     }
 
     /// Removes all dead letters that were dead-lettered at least this long ago, of one queue or of all, a
-    /// thousand in a statement. Returns how many there were.
+    /// thousand in a statement. Returns how many there were. [Requeued](DeadLetterCause::Requeued) letters stay.
     ///
     /// # Errors
     /// As [`list`](Self::list); those removed so far stay removed. Cancelling stops between two statements.

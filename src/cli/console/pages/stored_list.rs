@@ -10,6 +10,7 @@ use super::parts::{
 use super::{frame, missing, queue};
 use crate::cli::console::stored::{Filter, Found, Group, Store, Stored, groups};
 use crate::cli::console::visit::{Visit, link};
+use crate::cli::input::excerpt;
 use crate::client::counted;
 
 /// The groups on one page.
@@ -103,11 +104,7 @@ pub(super) fn destination(visit: &Visit, message: &Stored) -> Markup {
 /// The start of a reason, which is never empty, so that it can be a link.
 fn reason(text: &str) -> String {
     let line = first_line(text);
-    match line.char_indices().nth(200) {
-        Some((end, _)) => format!("{}…", &line[..end]),
-        None if line.trim().is_empty() => "(no reason)".to_owned(),
-        None => line,
-    }
+    if line.trim().is_empty() { "(no reason)".to_owned() } else { excerpt(&line) }
 }
 
 fn change_links(visit: &Visit, store: Store, filter: &Filter, suffix: &str) -> Markup {
