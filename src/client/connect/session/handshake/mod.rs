@@ -19,10 +19,12 @@ mod trust;
 mod tunnel;
 
 use std::io;
+use std::sync::LazyLock;
 
 use tiberius::{Client, Config};
 use tokio::io::{AsyncWrite, AsyncWriteExt};
 use tokio_util::compat::TokioAsyncWriteCompatExt;
+use tracing::Dispatch;
 use tracing::instrument::WithSubscriber;
 use tracing::subscriber::NoSubscriber;
 
@@ -77,12 +79,16 @@ pub(super) fn decided(carrier: Carrier, decision: &[u8]) -> Stream {
     stream
 }
 
+/// Discards the driver's log of a login. Logins share it, because each new `Dispatch` makes `tracing` visit every log
+/// statement of the process.
+static SILENT: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::default()));
+
 /// Hands such a stream to the driver. Its error is the server's rejection or redirect.
 pub(super) async fn hand_over(stream: Stream, config: Config) -> tiberius::Result<Driver> {
     // The driver would keep an endless answer in memory.
     stream.allow(Some(LONGEST_MESSAGE));
     let driver = Client::connect(config, stream.clone().compat_write());
-    let driver = driver.with_subscriber(NoSubscriber::default()).await;
+    let driver = driver.with_subscriber(SILENT.clone()).await;
     stream.allow(None);
     driver
 }
@@ -93,7 +99,7 @@ async fn rehearse(config: Config) -> io::Result<(Vec<u8>, Vec<u8>)> {
     server.write_all(&packets(ANSWER, &PRELOGIN_WITHOUT_ENCRYPTION).concat()).await?;
     server.shutdown().await?;
     // It fails, since nobody answers its login.
-    let _ = Client::connect(config, driver.compat_write()).with_subscriber(NoSubscriber::default()).await;
+    let _ = Client::connect(config, driver.compat_write()).with_subscriber(SILENT.clone()).await;
     let (_, prelogin) = read_message(&mut server).await?;
     let (_, login) = read_message(&mut server).await?;
     Ok((prelogin, login))
