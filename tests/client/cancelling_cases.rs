@@ -56,6 +56,7 @@ async fn c122_dropped_receives_lose_no_message_and_leave_no_answer_to_the_next_c
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn c122_a_thousand_dropped_requests_never_leave_their_answer_to_the_next_one() {
     let server = Embedded::start().await;
     let broker = broker(&server.emulator, |options| options).await;

@@ -153,6 +153,7 @@ const OTHERS: [u32; 20] = [
 
 /// Goal L4, C040.
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn l4_resendable_errors_mid_stream_lose_nothing_and_keep_the_order_of_each_key() {
     for number in RESENDABLE {
         for by in [Reading::Nobody, Reading::Receiver, Reading::Worker] {

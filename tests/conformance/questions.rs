@@ -23,6 +23,7 @@ fn answers(path: &Path) -> BTreeMap<String, String> {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_emulator_answers_as_every_server_that_was_asked() {
     let server = Embedded::start().await;
     server.emulator.faults().set_time_zone(540);

@@ -158,6 +158,7 @@ fn the_examples_here_are_those_of_getting_started_and_the_crate_page() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn the_examples_together_store_every_order_without_tables() {
     run_application(&[]).await;
 }

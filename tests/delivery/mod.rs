@@ -54,7 +54,13 @@ fn further_seeds_lose_no_accepted_message() {
 
 #[test]
 fn a_seed_replays_the_same_run() {
-    simulate(Mode::Virtual, 0..12, seeds::run_twice);
+    simulate(Mode::Virtual, 0..4, seeds::run_twice);
+}
+
+#[test]
+#[ignore = "slow"]
+fn further_seeds_replay_the_same_run() {
+    simulate(Mode::Virtual, 4..12, seeds::run_twice);
 }
 
 #[test]

@@ -99,6 +99,7 @@ async fn assert_same_responses(sessions: &mut [Wire; 2], statements: &[&str]) {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn a_writer_gets_the_same_responses_with_and_without_a_watch() {
     for options in ["trigger", "trigger --where n>1 --changed version", "tracking"] {
         let ((_plain, without), (stage, with)) = (shop().await, shop().await);

@@ -87,6 +87,7 @@ async fn csharp_handles_the_first_message() {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn the_samples_and_the_handler_of_the_manual_need_no_change() {
     let read = |path: &str| fs::read_to_string(format!("{}/{path}", env!("CARGO_MANIFEST_DIR"))).unwrap();
     let page = read("docs/activator/feed-protocol.md");

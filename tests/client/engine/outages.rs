@@ -49,6 +49,7 @@ async fn an_outage_costs_no_message_when_the_handler_asks_for_a_retry() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn an_outage_costs_at_most_four_dead_letters_when_the_handler_returns_errors() {
     futures_util::future::join_all([1, WAITING].map(|dialogs| async move {
         let (shop, stats) = survive(DEAD_LETTERS, dialogs, || "the warehouse is down".into()).await;

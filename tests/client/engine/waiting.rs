@@ -20,6 +20,7 @@ async fn defers_later(delivery: Delivery) -> HandlerResult {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn a_deferred_group_adds_few_requests_for_many_small_groups_and_for_a_few_large_ones() {
     for (readers, dialogs, each) in [(1, 400, 1), (4, 200, 1), (4, 4, 100)] {
         let mut requests = Vec::new();

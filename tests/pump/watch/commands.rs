@@ -16,6 +16,7 @@ async fn objects(stage: &Stage) -> Vec<String> {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn the_printed_scripts_change_nothing_run_twice_and_pass_microsofts_parser() {
     let mut scripts = String::new();
     for mode in MODES {

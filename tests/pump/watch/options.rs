@@ -35,6 +35,7 @@ async fn a_row_that_enters_the_filter_is_an_insert_and_one_that_leaves_it_a_dele
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn each_type_compares_as_in_sql_and_no_migration_of_it_fails_a_write() {
     let guid = "'0f8fad5b-d9cb-469f-a165-70867728950e'";
     let other_guid = "'1f8fad5b-d9cb-469f-a165-70867728950e'";

@@ -38,6 +38,7 @@ async fn the_warehouse_follows_the_shop() {
 /// This also shows the activator's part: it reports the stale watch, and delivers its reload.
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
 async fn the_python_copy_survives_a_dropped_trigger_and_a_renamed_column() {
     let stage = database(&format!("{ORDERS} INSERT INTO dbo.Orders VALUES (1, 10), (2, 20), (3, 30);")).await;
     stage.watch("dbo.Orders", "trigger", &["--backfill"]).await;

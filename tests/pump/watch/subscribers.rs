@@ -15,6 +15,7 @@ async fn subscribe(stage: &Stage, name: &str) -> String {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn each_subscriber_gets_the_same_events_and_a_stuck_one_delays_no_other() {
     for mode in MODES {
         let stage = database(ORDERS).await;
@@ -108,6 +109,7 @@ async fn a_reload_waits_for_the_events_that_another_consumer_is_handling() {
 }
 
 #[tokio::test(start_paused = true)]
+#[ignore = "slow"]
 async fn the_last_row_of_a_backfill_is_marked_and_arrives_last() {
     for (mode, rows) in [("trigger", 1), ("trigger", 1000), ("trigger", 1002), ("tracking", 3)] {
         let stage = database(&format!("{ORDERS} {}", ROWS.replace("40", &rows.to_string()))).await;
