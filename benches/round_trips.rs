@@ -1,6 +1,6 @@
 //! How many requests, transactions and dialogs the library needs, counted by the embedded broker: goals P1, P2 and P3.
 //!
-//! Counts do not depend on the machine, so this is no measurement of time: it runs each case once, prints a line, and fails
+//! On one thread and virtual time, the counts do not depend on the machine. It runs each case once, prints a line, and fails
 //! when a goal is missed. `cargo bench --profile dev --bench round_trips`, and `cargo test` runs it too.
 #![allow(clippy::print_stdout, reason = "printing the numbers is what this program is for")]
 
@@ -8,8 +8,9 @@ use std::error::Error;
 use std::sync::atomic::Ordering;
 
 use ssbroker::client::{
-    Body, Broker, Destination, DialogPool, MessageTypeName, OutgoingMessage, PoolOptions, QueueName,
+    Body, Destination, DialogPool, MessageTypeName, OutgoingMessage, PoolOptions, QueueName, Topology,
 };
+use ssbroker::testing::TestBroker;
 use ssbroker_emulator::Emulator;
 
 type Outcome<T = ()> = Result<T, Box<dyn Error>>;
@@ -21,7 +22,7 @@ const OBJECTS: &str = "CREATE MESSAGE TYPE [//b/m] VALIDATION = NONE; CREATE MES
     CREATE CONTRACT [//b/c] ([//b/m] SENT BY INITIATOR, [//b/end] SENT BY INITIATOR);
     CREATE QUEUE bi; CREATE QUEUE bt; CREATE SERVICE [//b/i] ON QUEUE bi; CREATE SERVICE [//b/t] ON QUEUE bt ([//b/c]);";
 
-#[tokio::main]
+#[tokio::main(flavor = "current_thread", start_paused = true)]
 async fn main() -> Outcome {
     let sent = pooled_batches().await?;
     let received = receiving().await?;
@@ -35,11 +36,11 @@ async fn main() -> Outcome {
 
 /// P1: pooled sends of 100 messages a transaction.
 async fn pooled_batches() -> Outcome<bool> {
-    let (emulator, broker) = start().await?;
+    let broker = start().await?;
     let pool = broker.dialog_pool(PoolOptions::default().width(4))?;
-    let before = Counts::of(&emulator);
+    let before = Counts::of(broker.emulator());
     send_all(&pool).await?;
-    let spent = Counts::of(&emulator).since(before);
+    let spent = Counts::of(broker.emulator()).since(before);
     Ok(report(
         "P1 requests per message, pooled, 100 a transaction",
         spent.requests as f64 / MESSAGES as f64,
@@ -49,10 +50,10 @@ async fn pooled_batches() -> Outcome<bool> {
 
 /// P2, L2: a backlog received 100 at a time, each batch committed with the next RECEIVE.
 async fn receiving() -> Outcome<bool> {
-    let (emulator, broker) = start().await?;
+    let broker = start().await?;
     send_all(&broker.dialog_pool(PoolOptions::default().width(1))?).await?;
     let mut receiver = broker.receive(QueueName::new("bt")?).max_messages(100).open().await?;
-    let before = Counts::of(&emulator);
+    let before = Counts::of(broker.emulator());
     let mut messages = 0;
     let mut batches = 0;
     let mut batch = Some(receiver.next().await?);
@@ -61,7 +62,7 @@ async fn receiving() -> Outcome<bool> {
         batches += 1;
         batch = current.commit_and_next().await?;
     }
-    let spent = Counts::of(&emulator).since(before);
+    let spent = Counts::of(broker.emulator()).since(before);
     if messages != MESSAGES {
         return Err(format!("{messages} messages arrived").into());
     }
@@ -74,13 +75,13 @@ async fn receiving() -> Outcome<bool> {
 
 /// P3: a pool of 10 dialogs, each recycled after 1,000 messages; the target ends first.
 async fn recycling() -> Outcome<bool> {
-    let (emulator, broker) = start().await?;
+    let broker = start().await?;
     let end = MessageTypeName::new("//b/end")?;
     let pool = broker.dialog_pool(PoolOptions::default().width(10).max_sends(1_000).end_of_stream(end))?;
-    let before = Counts::of(&emulator);
+    let before = Counts::of(broker.emulator());
     send_all(&pool).await?;
     pool.close().await?;
-    let spent = Counts::of(&emulator).since(before);
+    let spent = Counts::of(broker.emulator()).since(before);
     let mut targets = broker.receive(QueueName::new("bt")?).max_messages(10_000).open().await?;
     let mut ended = 0;
     while ended < spent.dialogs {
@@ -140,11 +141,8 @@ impl Counts {
     }
 }
 
-async fn start() -> Outcome<(Emulator, Broker)> {
-    let emulator = Emulator::start().await?;
-    let broker = Broker::connect(&emulator.connection_string("msdb")).await?;
-    broker.batch(OBJECTS).await?;
-    Ok((emulator, broker))
+async fn start() -> Outcome<TestBroker> {
+    Ok(TestBroker::start(&Topology::default(), OBJECTS).await?)
 }
 
 async fn send_all(pool: &DialogPool) -> Outcome {
