@@ -160,6 +160,7 @@ const ABSENCES: &[Absence] = &[
             "src/client/engine/parallelism.rs",
             "src/client/send/dialog_pool/waiting_calls.rs",
             "src/client/engine/lifecycle.rs",
+            "src/client/engine/state.rs",
             "src/client/engine/reader/listing.rs",
             "src/client/engine/reader/state.rs",
             "src/client/engine/failure/circuit.rs",

@@ -2,7 +2,6 @@
 
 use tokio::sync::watch;
 
-use super::lock;
 use super::shared::Engine;
 use crate::client::error::Error;
 use crate::client::receive::Connectivity;
@@ -51,14 +50,14 @@ fn is_open(reader: &watch::Receiver<Connectivity>) -> bool {
 
 impl Engine {
     pub(crate) fn health(&self) -> WorkerHealth {
-        let is_paused = lock(&self.outage).is_paused();
-        let Connections { readers, error } = &*lock(&self.connections);
+        let state = self.state();
+        let Connections { readers, error } = &state.connections;
         let is_connected = |reader| is_open(reader) && matches!(*reader.borrow(), Connectivity::Connected);
         let is_queue_disabled = error.as_ref().is_some_and(Error::queue_is_disabled);
         let is_lost = error.as_ref().is_some_and(Error::is_connection_lost);
         WorkerHealth {
             is_connected: !is_lost && readers.iter().any(is_connected),
-            is_paused,
+            is_paused: state.outage.is_paused(),
             is_queue_disabled,
             is_retrying: error.is_some() && !is_queue_disabled,
         }
@@ -66,7 +65,7 @@ impl Engine {
 
     /// Records an error of a reader. A disabled queue is logged whatever has happened before, once for all readers.
     pub(super) fn note_error(&self, error: &Error) {
-        let before = lock(&self.connections).error.replace(error.clone());
+        let before = self.state().connections.error.replace(error.clone());
         if error.queue_is_disabled() && !before.is_some_and(|before| before.queue_is_disabled()) {
             let queue = &*self.queue;
             tracing::error!(
@@ -79,6 +78,6 @@ impl Engine {
 
     /// Records that a reader has received from the queue without an error.
     pub(super) fn note_readable(&self) {
-        lock(&self.connections).error = None;
+        self.state().connections.error = None;
     }
 }

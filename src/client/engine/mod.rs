@@ -16,7 +16,7 @@
 //! 5. `batch_run` undoes failed work and commits the rest. `endings.rs` remembers conversations that are to be ended
 //!    once nothing would be deleted.
 //!
-//! `shared.rs` holds the state that all readers of one consumer share, and `health.rs` and `stats.rs` report it.
+//! `shared.rs` holds the `state.rs` that all readers of one consumer share, and `health.rs` and `stats.rs` report it.
 //! `in_flight.rs` keeps two readers from trying one message. `absent_requesters.rs` decides when the replies of a
 //! disconnected requester may be taken over.
 
@@ -38,6 +38,7 @@ mod replies;
 mod run;
 mod settings;
 mod shared;
+mod state;
 mod stats;
 
 pub(crate) use absent_requesters::AbsentRequesters;

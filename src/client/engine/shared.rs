@@ -1,21 +1,16 @@
-//! The state that all readers of one consumer share.
+//! The engine of one consumer: its settings, its state, and what it has found out about the database.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
 use std::time::Duration;
 
 use tokio::sync::Notify;
 
-use super::absent_requesters::AbsentRequesters;
-use super::endings::Endings;
-use super::failure::{Deferrals, FailedMessages, Outage, Probe};
-use super::health::Connections;
-use super::in_flight::InFlight;
 use super::lock;
-use super::parallelism::{Parallelism, Sharing};
-use super::reader::{Listing, Schedule};
+use super::parallelism::Sharing;
 use super::replies::AcceptedReplies;
 use super::settings::{EngineSettings, Source};
+use super::state::State;
 use super::stats::Counters;
 use crate::client::connect::{Session, SessionPool};
 use crate::client::conversation::Ending;
@@ -32,19 +27,12 @@ pub(crate) struct Engine {
     /// The queue, quoted.
     pub(crate) queue: Arc<str>,
     pub(crate) counters: Arc<Counters>,
-    pub(super) in_flight: InFlight,
     pub(super) accepted_replies: Arc<AcceptedReplies>,
-    pub(super) parallelism: Mutex<Parallelism>,
-    pub(super) failed: Mutex<FailedMessages>,
-    pub(super) outage: Mutex<Outage>,
-    pub(super) deferrals: Mutex<Deferrals>,
-    pub(super) listing: Mutex<Listing>,
-    pub(super) connections: Mutex<Connections>,
-    pub(super) endings: Mutex<Endings>,
-    pub(super) schedule: Mutex<Schedule>,
-    pub(super) absent_requesters: Mutex<AbsentRequesters>,
-    /// Wakes waiting readers when this state gives them something to do.
+    state: Mutex<State>,
+    /// Wakes waiting readers when the state gives them something to do. Subscribe before reading the state.
     pub(super) changed: Notify,
+    /// Wakes the readers that wait for messages in flight.
+    pub(super) released: Notify,
     has_attempts_table: AtomicBool,
     facts: OnceLock<QueueFacts>,
 }
@@ -61,23 +49,20 @@ impl Engine {
     pub(crate) fn new(settings: EngineSettings, counters: Arc<Counters>) -> Self {
         Self {
             queue: settings.queue.quoted().into(),
+            state: Mutex::new(State { stores_messages: settings.stores_messages, ..State::default() }),
             settings,
             counters,
-            in_flight: InFlight::default(),
             accepted_replies: Arc::default(),
-            parallelism: Mutex::default(),
-            failed: Mutex::default(),
-            outage: Mutex::default(),
-            deferrals: Mutex::default(),
-            listing: Mutex::default(),
-            connections: Mutex::default(),
-            endings: Mutex::default(),
-            schedule: Mutex::new(Schedule::new(Instant::now())),
-            absent_requesters: Mutex::default(),
             changed: Notify::new(),
+            released: Notify::new(),
             has_attempts_table: AtomicBool::new(false),
             facts: OnceLock::new(),
         }
+    }
+
+    /// Locks the state. The lock is not reentrant, so call no method that takes it while the guard lives.
+    pub(super) fn state(&self) -> MutexGuard<'_, State> {
+        lock(&self.state)
     }
 
     /// Finds out which tables exist and loads the attempts that earlier runs have counted. Returns whether
@@ -130,60 +115,54 @@ impl Engine {
     }
 
     pub(super) fn sharing(&self) -> Sharing {
-        lock(&self.parallelism).sharing(self.settings.max_readers, self.settings.shares_transactions)
+        self.state().parallelism.sharing(self.settings.max_readers, self.settings.shares_transactions)
     }
 
     /// The first messages that have failed and hold up their conversations.
     #[cfg(feature = "activator")]
     pub(crate) fn blockers(&self, most: usize) -> Vec<super::failure::Blocker> {
-        lock(&self.failed).blockers(Instant::now()).take(most).collect()
+        self.state().failed.blockers(Instant::now()).take(most).collect()
     }
 
     /// The last failure, if a dependency of the handler is blamed for it.
     #[cfg(feature = "activator")]
     pub(crate) fn pause_reason(&self) -> Option<String> {
-        lock(&self.outage).reason().map(str::to_owned)
+        self.state().outage.reason().map(str::to_owned)
     }
 
     /// How many messages wait on the queue for their next attempt.
     #[cfg(feature = "activator")]
     pub(crate) fn deferred_messages(&self) -> usize {
-        lock(&self.deferrals).active(Instant::now())
+        self.state().deferrals.active(Instant::now())
     }
 
     /// Waits while the consumer is paused, and says which work item the caller is to take.
     pub(crate) async fn until_admitted(&self) -> ItemOrder {
         loop {
-            let (changed, now) = (self.changed.notified(), Instant::now());
-            let until = {
-                let mut outage = lock(&self.outage);
-                let Some(probes) = outage.next_probes() else { return ItemOrder::Oldest };
-                // The rarer probe goes first, because the caller cannot say that no untried item is left.
-                match probes.into_iter().rev().find(|(probe, _)| outage.admit(*probe, now).is_ok()) {
-                    Some((Probe::Failed, _)) => return ItemOrder::LongestDue,
-                    Some((Probe::Untried { is_newest }, _)) => return ItemOrder::Untried { is_newest },
-                    None => probes[0].1.min(probes[1].1),
-                }
-            };
-            let _ = tokio::time::timeout_at(until, changed).await;
+            let changed = self.changed.notified();
+            let admitted = self.state().admit_work_item(Instant::now());
+            match admitted {
+                Ok(order) => return order,
+                Err(until) => drop(tokio::time::timeout_at(until, changed).await),
+            }
         }
     }
 
     /// How often a message has failed in this process without an attempt being counted.
     pub(crate) fn uncounted_attempts(&self, message: &Message) -> u32 {
-        lock(&self.failed).get(message.key()).map_or(0, |tries| tries.uncounted)
+        self.state().failed.get(message.key()).map_or(0, |tries| tries.uncounted)
     }
 
     /// Ends a conversation between batches, as soon as no message would be deleted.
     #[cfg(feature = "activator")]
     pub(crate) fn end_later(&self, conversation: ConversationHandle, rule: EndRule) {
-        lock(&self.endings).add(conversation, super::endings::WantedEnd::by(rule), Instant::now());
+        self.state().endings.add(conversation, super::endings::WantedEnd::by(rule), Instant::now());
         self.changed.notify_waiters();
     }
 
     /// Keeps this consumer from handling a message, and those that have to follow it, for a while.
     pub(super) fn defer(&self, message: &Message, delay: Duration) {
-        lock(&self.deferrals).defer(self.settings.unit_of(message), message.key(), delay, Instant::now());
+        self.state().deferrals.defer(self.settings.unit_of(message), message.key(), delay, Instant::now());
     }
 
     /// Whether attempts are kept in `ssbroker.attempts`.
@@ -211,7 +190,7 @@ impl Engine {
     /// Remembers rows of `ssbroker.attempts`. Returns whether there were any.
     pub(super) fn note_attempts(&self, results: Results) -> Result<bool> {
         let rows = results.into_rows();
-        let mut failed = lock(&self.failed);
+        let failed = &mut self.state().failed;
         for row in &rows {
             let attempts = u32::try_from(row.get::<i32>("attempts")?).unwrap_or(0);
             let key = (row.get("conversation_handle")?, row.get("message_sequence_number")?);
@@ -222,7 +201,7 @@ impl Engine {
 
     /// Records the committed result of an attempt to end a conversation.
     pub(super) fn note_ending(&self, conversation: ConversationHandle, report: EndReport) {
-        if lock(&self.endings).checked(conversation, report.ending) {
+        if self.state().endings.checked(conversation, report.ending) {
             tracing::warn!(
                 queue = &*self.queue, %conversation,
                 "a conversation stays open because messages that were sent on it may not have been delivered; \

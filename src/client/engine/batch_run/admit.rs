@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use super::super::consumer::Consumer;
 use super::super::failure::Probe;
-use super::super::lock;
 use super::super::parallelism::Sharing;
 use super::super::settings::Source;
 use super::super::shared::Engine;
@@ -38,11 +37,12 @@ impl Engine {
         let results = sessions.get().await?.execute(&group_locks::is_group_held(first.group)).await?;
         let is_held = results.first_row().map(|row| row.get::<i32>("is_held")).transpose()? == Some(1);
         let wait = if is_held {
-            lock(&self.absent_requesters).forget(first.group);
-            Some(LEAVE_TO_REQUESTER.delay(lock(&self.failed).left_to_requester(first.key()), 1.0))
+            let mut state = self.state();
+            state.absent_requesters.forget(first.group);
+            Some(LEAVE_TO_REQUESTER.delay(state.failed.left_to_requester(first.key()), 1.0))
         } else {
             let waiting: Vec<_> = messages.iter().map(|message| message.conversation).collect();
-            lock(&self.absent_requesters).observe(first.group, &waiting, Instant::now())
+            self.state().absent_requesters.observe(first.group, &waiting, Instant::now())
         };
         Ok(wait.inspect(|wait| self.defer(first, *wait)).is_some())
     }
@@ -90,7 +90,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         let mut groups = self.messages.chunk_by(|left, right| left.group == right.group);
         let has_owner = groups.any(|group| GroupMark::of(group[0].group).is_some());
         if has_owner {
-            lock(&self.engine.parallelism).has_owned_groups = true;
+            self.engine.state().parallelism.has_owned_groups = true;
         }
         has_owner && self.groups() > 1
     }
@@ -105,47 +105,24 @@ impl<C: Consumer> BatchRun<'_, C> {
             // The long worker was admitted before it began the work.
             return self.messages.len();
         }
-        let (engine, now) = (self.engine, Instant::now());
-        let count =
-            if is_from_queue(self.selection) { self.before_deferred(now) } else { self.messages.len() };
-        if count == 0 {
-            return 0;
+        let (settings, mut state, now) = (&self.engine.settings, self.engine.state(), Instant::now());
+        let (mut count, mut probe) = (self.messages.len(), Probe::Failed);
+        if is_from_queue(self.selection) {
+            let waiting = self.messages.iter().position(|it| state.must_wait(it, settings.unit_of(it), now));
+            count = waiting.unwrap_or(count);
+            probe = state.outage.probe_of(settings.unit_of(&self.messages[0]));
         }
-        let mut outage = lock(&engine.outage);
-        let probe = match is_from_queue(self.selection) {
-            true => outage.probe_of(engine.settings.unit_of(&self.messages[0])),
-            false => Probe::Failed,
-        };
-        match outage.admit(probe, now) {
-            Ok(false) => count,
-            Ok(true) => 1,
-            Err(_next_probe) => 0,
+        // Admitting a probe starts the pause before the next one, so ask only if there is a message to try.
+        match (count > 0).then(|| state.outage.admit(probe, now)) {
+            Some(Ok(false)) => count,
+            Some(Ok(true)) => 1,
+            Some(Err(_)) | None => 0,
         }
-    }
-
-    /// How many messages come before the first deferred group or conversation.
-    fn before_deferred(&self, now: Instant) -> usize {
-        let (settings, mut deferrals) = (&self.engine.settings, lock(&self.engine.deferrals));
-        if deferrals.last_end(now).is_none() {
-            return self.messages.len();
-        }
-        let is_deferred = |message: &Message| {
-            let unit = settings.unit_of(message);
-            let Some(cause @ (conversation, sequence)) = deferrals.cause_of(unit, now) else { return false };
-            // An operator or another replica has taken the message, so the ones behind it need not wait any longer.
-            if message.conversation == conversation && (0..message.sequence_number).contains(&sequence) {
-                deferrals.remove(unit);
-                lock(&self.engine.failed).forget(cause);
-                return false;
-            }
-            true
-        };
-        self.messages.iter().position(is_deferred).unwrap_or(self.messages.len())
     }
 
     /// Shortens the batch so that a message that has failed before is alone in it.
     pub(super) fn isolated(&self, count: usize) -> usize {
-        let failed = lock(&self.engine.failed);
+        let failed = &self.engine.state().failed;
         let suspect = self.messages[..count].iter().position(|message| failed.get(message.key()).is_some());
         suspect.map_or(count, |position| position.max(1))
     }

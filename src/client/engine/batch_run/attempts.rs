@@ -5,13 +5,12 @@ use std::time::Duration;
 
 use super::super::consumer::Consumer;
 use super::super::failure::{DeadLetterCause, FailedAttempt, FailureKind};
-use super::super::lock;
 use super::BatchRun;
 use super::admit::is_from_queue;
 use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
-use crate::client::statements::{self, Statement};
+use crate::client::statements::{self, Selection, Statement};
 use crate::client::values::{Message, Results};
 
 /// How long another replica may take to count a rollback: at least this time, and at least so many round trips.
@@ -27,11 +26,11 @@ impl<C: Consumer> BatchRun<'_, C> {
     /// would pass from one to the next until the fifth rollback disables the queue.
     pub(super) async fn learn_attempts(&mut self, batch: &mut Batch) -> Result<()> {
         let (engine, first) = (self.engine, &self.messages[0]);
-        let known = lock(&engine.failed).get(first.key()).cloned();
+        let known = engine.state().failed.get(first.key()).cloned();
         if !is_from_queue(self.selection) {
             // Another replica has moved the message to this table, so this process knows only its earlier life.
             if known.is_some_and(|tries| tries.was_in_queue) {
-                lock(&engine.failed).forget(first.key());
+                engine.state().failed.forget(first.key());
             }
             return Ok(());
         }
@@ -51,7 +50,7 @@ impl<C: Consumer> BatchRun<'_, C> {
     /// Returns whether the table has more attempts for a message of this conversation than this process knew of.
     async fn read_attempts_on(&mut self, batch: &mut Batch, message: &Message) -> Result<bool> {
         let rows = batch.run(statements::attempts_on(message.conversation)).await?.into_rows();
-        let (mut failed, mut has_learned) = (lock(&self.engine.failed), false);
+        let (failed, mut has_learned) = (&mut self.engine.state().failed, false);
         for row in rows {
             let key = (message.conversation, row.get("message_sequence_number")?);
             if !self.messages.iter().any(|received| received.key() == key) {
@@ -70,7 +69,7 @@ impl<C: Consumer> BatchRun<'_, C> {
 
     /// The number of this attempt, or the failure that stands for a message that has had all its attempts.
     pub(super) fn next_attempt(&self, message: &Message) -> Result<u32, FailedAttempt> {
-        let tries = lock(&self.engine.failed).get(message.key()).cloned().unwrap_or_default();
+        let tries = self.engine.state().failed.get(message.key()).cloned().unwrap_or_default();
         let attempts = tries.attempts.max(self.consumer.recorded_failures(message));
         match tries.verdict {
             Some((cause, reason)) => Err(FailedAttempt::new(FailureKind::Exhausted(cause), reason)),
@@ -86,11 +85,20 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.earlier.attempts.saturating_sub(u32::from(self.is_work_item()))
     }
 
+    /// Whether the message's own row holds its attempts, rather than memory and `ssbroker.attempts`.
+    pub(super) fn has_own_row(&self) -> bool {
+        matches!(self.selection, Selection::DueRetries | Selection::WorkItem { .. })
+    }
+
+    pub(super) fn counts_in_table(&self) -> bool {
+        self.engine.counts_in_table() && !self.has_own_row()
+    }
+
     /// Counts an attempt for each message on another connection. Returns how many messages may be handled.
     pub(super) async fn open_ledger(&mut self, mut count: usize) -> Result<usize> {
         let (engine, first) = (self.engine, &self.messages[0]);
         let mut session = self.sessions.get().await?;
-        while lock(&engine.failed).get(first.key()).is_none() {
+        while engine.state().failed.get(first.key()).is_none() {
             let tried_before = session.execute(&statements::open_ledger(&self.messages[..count])).await?;
             if !engine.note_attempts(tried_before)? {
                 self.in_ledger = count;
@@ -101,7 +109,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         if self.next_attempt(first).is_ok() {
             let counted =
                 session.execute(&statements::count_attempt(first, "the attempt did not finish")).await?;
-            lock(&engine.failed).entry(first.key()).attempts = attempts_in(&counted)?.saturating_sub(1);
+            engine.state().failed.entry(first.key()).attempts = attempts_in(&counted)?.saturating_sub(1);
             self.in_ledger = 1;
         }
         Ok(1)
@@ -118,11 +126,12 @@ impl<C: Consumer> BatchRun<'_, C> {
                 self.messages[..self.held].chunk_by(|left, right| left.conversation == right.conversation);
             runs.map(|run| statements::forget_attempts_between(&run[0], &run[run.len() - 1])).collect()
         } else {
-            let failed = lock(&self.engine.failed);
+            let failed = &self.engine.state().failed;
             let known = self.messages[..self.held].iter().filter(|it| failed.get(it.key()).is_some());
             known.map(statements::forget_attempts).collect()
         };
-        let counted = self.failure.as_ref().filter(|failure| self.counts_in_table(failure));
+        let counted =
+            self.failure.as_ref().filter(|it| it.verdict.counts_in_place() && self.counts_in_table());
         let returned = (self.held..self.in_ledger).filter(|at| counted.is_none_or(|it| it.position != *at));
         statements.extend(returned.map(|position| statements::uncount_attempt(&self.messages[position])));
         statements

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use super::super::consumer::{Consumer, EndRequest};
 use super::super::endings::WantedEnd;
 use super::super::failure::Disposal;
-use super::super::lock;
 use super::settle::Setback;
 use super::{BatchRun, NOT_NOW};
 use crate::client::conversation::Ending;
@@ -46,7 +45,7 @@ impl<C: Consumer> BatchRun<'_, C> {
                 }
             }
         };
-        let (held, endings) = (&self.messages[..self.held], lock(&self.engine.endings));
+        let (held, endings) = (&self.messages[..self.held], &self.engine.state().endings);
         if !endings.is_empty() {
             for run in held.chunk_by(|left, right| left.conversation == right.conversation) {
                 let conversation = run[0].conversation;
@@ -139,7 +138,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             let after_commit = ends_after_commit.then(|| wanted.clone());
             // Before the commit, because another reader may get the next batch of the conversation at once.
             let is_new = report.ending != Ending::Ended
-                && lock(&self.engine.endings).postpone(conversation, wanted, Instant::now());
+                && self.engine.state().endings.postpone(conversation, wanted, Instant::now());
             self.ended.push(Ended { conversation, report, is_new, after_commit });
         }
         Ok(None)
@@ -147,10 +146,7 @@ impl<C: Consumer> BatchRun<'_, C> {
 
     /// Takes back what this batch has added to the list of conversations to end.
     pub(super) fn forget_endings(&mut self) {
-        let mut endings = lock(&self.engine.endings);
-        self.ended
-            .drain(..)
-            .filter(|ended| ended.is_new)
-            .for_each(|ended| endings.remove(ended.conversation));
+        let endings = &mut self.engine.state().endings;
+        self.ended.drain(..).filter(|it| it.is_new).for_each(|it| endings.remove(it.conversation));
     }
 }

@@ -3,11 +3,13 @@
 //! 1. `admit.rs` decides how many of the messages may be handled now. `attempts.rs` reads and writes how
 //!    often they have failed in any process.
 //! 2. The consumer handles them in order, until one fails or it is stopping.
-//! 3. `fail.rs` counts a failure and decides what happens to that message.
+//! 3. `fail.rs` gathers the facts about a failure and gets the verdict.
 //! 4. `settle.rs` returns the unhandled messages to the queue, undoes the work of the failed one, carries the
-//!    decision out and sends the deferred replies.
-//! 5. `end.rs` ends the conversations that are finished. All of that is committed together.
+//!    verdict out and sends the deferred replies.
+//! 5. `end.rs` ends the conversations that are finished. All of that is committed together, and
+//!    `abandon.rs` takes over if the transaction is lost.
 
+mod abandon;
 mod admit;
 mod attempts;
 mod end;
@@ -23,7 +25,6 @@ use super::consumer::{Consumer, Failed, Outcome};
 use super::delivery::{DeliveryRef, MessageScope};
 use super::effects::Effects;
 use super::failure::{Decision, FailedAttempt, FailureKind, Ticket};
-use super::lock;
 use super::shared::Engine;
 use super::stats::{count, count_many};
 use crate::client::connect::SessionPool;
@@ -110,7 +111,7 @@ impl Engine {
         plan_next: impl FnOnce(Measured, &[Message]) -> Option<NextBatch>,
     ) -> Result<Prefetch> {
         let messages = batch.take_messages();
-        let _claim = self.in_flight.claim(&messages).await;
+        let _claim = self.claim(&messages).await;
         let mut run = BatchRun {
             engine: self,
             sessions,
@@ -193,7 +194,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         if admitted > 1 && !self.engine.settings.shares_transactions {
             self.effects.isolate_statements(batch.shortener(&self.messages[..admitted]));
         }
-        self.ticket = lock(&self.engine.outage).begin();
+        self.ticket = self.engine.state().outage.begin();
         let (mut failed, mut rejected, begun) = (None, None, Instant::now());
         for message in &self.messages[..admitted] {
             let is_complete = self.effects.is_complete() || self.effects.is_isolating();
@@ -239,7 +240,7 @@ impl<C: Consumer> BatchRun<'_, C> {
     async fn note_statements(&mut self, batch: &mut Batch) -> Result<bool> {
         // A requester keeps sharing, because only the rare reply without a caller reaches its handler.
         if self.effects.has_run_statements() && self.engine.settings.own_group().is_none() {
-            lock(&self.engine.parallelism).runs_statements = true;
+            self.engine.state().parallelism.runs_statements = true;
         }
         if self.effects.is_isolating() {
             // This waits for the statement of a handler that was cancelled. A lost transaction shows again later.
@@ -268,7 +269,7 @@ impl<C: Consumer> BatchRun<'_, C> {
     /// A success ends an outage, even if a later message of the batch fails.
     fn note_successes(&self) {
         let has_succeeded = self.messages[..self.handled].iter().any(|it| self.consumer.proves_health(it));
-        if has_succeeded && lock(&self.engine.outage).succeeded(self.ticket) {
+        if has_succeeded && self.engine.state().outage.succeeded(self.ticket) {
             tracing::info!(queue = &*self.engine.queue, "a message was handled; the consumer resumes");
             self.engine.changed.notify_waiters();
         }
@@ -277,7 +278,7 @@ impl<C: Consumer> BatchRun<'_, C> {
     fn committed(&mut self) {
         let engine = self.engine;
         if self.held > 0 {
-            lock(&engine.failed).committed(self.messages[..self.held].iter().map(Message::key));
+            engine.state().failed.committed(self.messages[..self.held].iter().map(Message::key));
             count(&engine.counters.batches);
             count_many(&engine.counters.messages, self.held as u64);
         }
@@ -286,11 +287,11 @@ impl<C: Consumer> BatchRun<'_, C> {
             None => self.note_successes(),
         }
         let left = self.messages[..self.held].iter().map(|it| (it.key(), engine.settings.unit_of(it)));
-        lock(&engine.outage).forget(left);
+        engine.state().outage.forget(left);
         for Ended { conversation, report, after_commit, .. } in &self.ended {
             engine.note_ending(*conversation, *report);
             if let Some(wanted) = after_commit {
-                lock(&engine.endings).add(*conversation, wanted.clone(), Instant::now());
+                engine.state().endings.add(*conversation, wanted.clone(), Instant::now());
             }
         }
         let undelivered = self.effects.take_undelivered();
@@ -322,8 +323,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         let failed = self.failure.as_ref().map(|failure| Failed {
             message: &self.messages[failure.position],
             reason: &failure.attempt.reason,
-            is_retried: !matches!(failure.decision, Decision::GiveUp { .. }),
-            is_counted: failure.is_counted,
+            is_retried: !matches!(failure.verdict.decision, Decision::GiveUp(_)),
+            is_counted: failure.verdict.is_counted,
         });
         let moved: u64 = self.ended.iter().map(|ended| ended.report.dead_letters).sum();
         let outcome = Outcome {

@@ -4,8 +4,7 @@ use std::time::Duration;
 
 use super::super::consumer::Consumer;
 use super::super::effects::NotApplied;
-use super::super::failure::{Decision, Disposal};
-use super::super::lock;
+use super::super::failure::{Decision, Disposal, Verdict};
 use super::super::stats::count;
 use super::BatchRun;
 use super::admit::is_from_queue;
@@ -13,7 +12,7 @@ use super::fail::Failure;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
-use crate::client::statements::{self, Failed};
+use crate::client::statements::{self, Failed, Selection, Statement, consuming};
 use crate::client::telemetry::{self, PutAside};
 use crate::client::values::Message;
 
@@ -31,6 +30,20 @@ pub(super) enum Setback {
 }
 
 impl<C: Consumer> BatchRun<'_, C> {
+    /// Says how a message that gets no further attempt leaves the queue. The tables may have been created meanwhile.
+    pub(super) async fn choose_disposal(&mut self, batch: &mut Batch) -> Result<()> {
+        let is_final = |failure: &&mut Failure| matches!(failure.verdict.decision, Decision::GiveUp(_));
+        let Some(failure) = self.failure.as_mut().filter(is_final) else { return Ok(()) };
+        let (engine, message) = (self.engine, &self.messages[failure.position]);
+        let has_table = engine.note_tables(&batch.run(Statement::look(statements::MESSAGE_TABLES)).await?)?;
+        failure.disposal = Some(engine.settings.policy.disposal(message, has_table));
+        if engine.settings.notifies_sender && failure.disposal == Some(Disposal::DeadLetter) {
+            let is_alone = batch.run(consuming::has_carried_one_request(message.conversation)).await?;
+            failure.notifies_sender = message.is_user_message() && is_alone.first_row().is_some();
+        }
+        Ok(())
+    }
+
     /// Each setback shortens the batch, so this ends.
     pub(super) async fn settle(&mut self, batch: &mut Batch) -> Result<()> {
         let mut must_undo = self.effects.has_written_from(self.handled);
@@ -91,9 +104,7 @@ impl<C: Consumer> BatchRun<'_, C> {
 
     /// The failed message, if it leaves the queue with this batch.
     pub(super) fn leaving(&self) -> Option<&Failure> {
-        let leaves =
-            |failure: &&Failure| !failure.stays && !matches!(failure.decision, Decision::Return { .. });
-        self.failure.as_ref().filter(leaves)
+        self.failure.as_ref().filter(|it| !it.stays && it.verdict.decision != Decision::Return)
     }
 
     /// How many messages have their deferred replies and ends carried out.
@@ -111,28 +122,51 @@ impl<C: Consumer> BatchRun<'_, C> {
         let message = &self.messages[position];
         self.failure.take_if(|failure| failure.position == position);
         self.return_from(position);
-        lock(&self.engine.failed).forget(message.key());
+        self.engine.state().failed.forget(message.key());
         if self.engine.settings.own_group().is_some() {
             self.engine.defer(message, BLOCKED);
         }
         self.blocked = Some(blocked(message, &self.engine.queue, reason));
     }
 
+    /// The statements that record the failure of a message that goes back to where it came from.
+    pub(super) fn record_return(&self, failure: &Failure) -> Vec<Statement<'static>> {
+        let (message, reason) = (&self.messages[failure.position], failure.attempt.reason.as_str());
+        let Verdict { decision, delay, is_counted, attempts, retries } = failure.verdict;
+        let in_attempts = match failure.verdict.counts_in_place() {
+            true if failure.position < self.in_ledger => Some(statements::note_reason(message, reason)),
+            true => Some(statements::count_attempt(message, reason)),
+            false => is_from_queue(self.selection).then(|| statements::note_uncounted(message, reason)),
+        };
+        let in_row = match self.selection {
+            Selection::DueRetries => {
+                Some(statements::defer_retry(message, (attempts, retries), reason, delay))
+            }
+            Selection::Requeued => Some(statements::defer_requeued(message, delay)),
+            Selection::WorkItem { id, lease } => {
+                Some(statements::release_work_item((id, lease), delay, reason, is_counted))
+            }
+            _ => None,
+        };
+        // A queue has no column for a due time, so the readers remember it.
+        if in_row.is_none() && decision == Decision::Return && !delay.is_zero() {
+            self.engine.defer(message, delay);
+        }
+        in_attempts.filter(|_| self.counts_in_table()).into_iter().chain(in_row).collect()
+    }
+
     /// Writes a failed message to the retries or the dead letters.
     async fn move_failed(&mut self, batch: &mut Batch) -> Result<()> {
         let Some(failure) = self.leaving() else { return Ok(()) };
-        let (attempts, retries) = match (failure.decision, failure.disposal) {
-            (Decision::RetryLater { attempts, retries, .. }, _) => (attempts, retries),
-            (Decision::GiveUp { attempts, .. }, Some(Disposal::DeadLetter)) => (attempts, 0),
-            _ => return Ok(()),
-        };
+        let Verdict { decision, delay, attempts, retries, .. } = failure.verdict;
         let (message, reason) = (self.messages[failure.position].clone(), failure.attempt.reason.clone());
         let failed = Failed { message, queue: self.engine.queue.to_string(), attempts, retries, reason };
-        let statement = match failure.decision {
-            Decision::GiveUp { cause, .. } => statements::park(&failed, cause.as_str()),
-            Decision::RetryLater { delay, .. } | Decision::Return { delay, .. } => {
-                statements::schedule_retry(&failed, delay)
+        let statement = match (decision, failure.disposal) {
+            (Decision::RetryLater, _) => statements::schedule_retry(&failed, delay),
+            (Decision::GiveUp(cause), Some(Disposal::DeadLetter)) => {
+                statements::park(&failed, cause.as_str())
             }
+            _ => return Ok(()),
         };
         batch.run(statement.into_owned()).await.map(drop)
     }
@@ -145,28 +179,29 @@ impl<C: Consumer> BatchRun<'_, C> {
     pub(super) fn failure_committed(&self, failure: &Failure) {
         let (engine, queue) = (self.engine, &*self.engine.queue);
         let (conversation, reason) = (self.messages[failure.position].conversation, &*failure.attempt.reason);
-        match (failure.decision, failure.disposal) {
-            (Decision::Return { delay, .. }, _) => {
+        let Verdict { decision, delay, attempts, .. } = failure.verdict;
+        match (decision, failure.disposal) {
+            (Decision::Return, _) => {
                 telemetry::retried(queue);
                 if !is_from_queue(self.selection) {
                     engine.check_tables_in(delay);
                 }
             }
             _ if failure.stays => telemetry::retried(queue),
-            (Decision::RetryLater { attempts, delay, .. }, _) => {
+            (Decision::RetryLater, _) => {
                 count(&engine.counters.put_off);
                 telemetry::retried(queue);
                 engine.check_tables_in(delay);
                 tracing::info!(queue, %conversation, attempts, ?delay, "a message is tried again later");
             }
-            (Decision::GiveUp { attempts, cause }, Some(Disposal::DeadLetter)) => {
-                lock(&engine.outage).restart_patience(Instant::now());
+            (Decision::GiveUp(cause), Some(Disposal::DeadLetter)) => {
+                engine.state().outage.restart_patience(Instant::now());
                 engine.counters.dead_lettered(queue, 1);
                 let cause = cause.as_str();
                 tracing::error!(queue, %conversation, attempts, reason, cause, "a message was moved to the dead letters");
             }
-            (Decision::GiveUp { attempts, .. }, _) => {
-                lock(&engine.outage).restart_patience(Instant::now());
+            (Decision::GiveUp(_), _) => {
+                engine.state().outage.restart_patience(Instant::now());
                 count(&engine.counters.ended);
                 telemetry::put_aside(queue, PutAside::ConversationEnded, 1);
                 tracing::error!(queue, %conversation, attempts, reason, "a conversation was ended because of a message");

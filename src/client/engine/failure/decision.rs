@@ -1,16 +1,29 @@
-//! What becomes of a message whose handler failed. Pure: what is known of the failure comes in, a decision
-//! goes out.
+//! The verdict on a message whose handler failed. Pure: the facts come in, and the whole verdict goes out.
 
 use std::time::Duration;
 
+use super::attempt::Presumption;
 use super::outage::Health;
 use super::policy::{PoisonAction, PoisonPolicy, RetrySchedule};
-use crate::client::values::Message;
+use crate::client::values::{Backoff, Message};
+
+/// The server disables a queue with poison message handling at the fifth rollback in a row. So after this many, the
+/// message that caused the last one is not tried again.
+const MAX_ROLLBACKS: usize = 3;
+/// The same for a deadlock victim, for which only its own rollbacks count.
+const MAX_TRANSIENT_ROLLBACKS: usize = 4;
+/// So many transient failures of a message, such as deadlocks, do not count as attempts.
+const MAX_TRANSIENT: u32 = 10;
+/// The pauses after transient failures.
+const TRANSIENT_PAUSES: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
+/// A handler that asks for a later attempt waits at least this long, so that it cannot spin.
+const SHORTEST_RETRY: Duration = Duration::from_millis(10);
 
 /// Why an attempt to handle a message failed, as far as it matters for what comes next.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum FailureKind {
     /// The handler answered with an error, or panicked.
+    #[default]
     Error,
     /// The handler asks for another attempt after this time.
     RetryAfter(Duration),
@@ -33,43 +46,60 @@ impl FailureKind {
     }
 }
 
-/// What is known about a message that failed, and about its consumer.
+/// What is known about a failure, its message and its consumer.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct History {
-    /// How many earlier failures count as attempts.
+pub(crate) struct Facts {
+    pub(crate) kind: FailureKind,
+    pub(crate) is_rolled_back: bool,
+    /// If that rollback counts towards disabling the queue: how many there were in a row, and how many of those
+    /// belong to this message.
+    pub(crate) rollbacks: Option<(usize, usize)>,
+    /// If the cause was transient, such as a deadlock: how many such failures the message had before.
+    pub(crate) transient: Option<u32>,
+    /// How many earlier failures count as attempts, and how many do not.
     pub(crate) attempts: u32,
-    /// How many earlier failures do not.
     pub(crate) uncounted: u32,
-    /// How often it has been moved to the retries.
+    /// How often the message has been moved to the retries.
     pub(crate) retries: u32,
     /// How long ago it came into its queue.
     pub(crate) age: Duration,
-    /// How long it would wait in place before its next attempt.
+    /// How long it would wait before its next attempt, and whether that is a step of `http.retry_schedule`.
     pub(crate) delay: Duration,
+    pub(crate) is_scheduled: bool,
+    /// Whether it is in the retries or the work items, where its own row holds its attempts.
+    pub(crate) has_own_row: bool,
+    pub(crate) is_work_item: bool,
     pub(crate) health: Health,
     /// Whether the tables of `sql/05-dead-letters.sql` exist.
     pub(crate) has_tables: bool,
 }
 
-/// What becomes of a message that failed. The attempts include this failure if it counts.
+/// What becomes of a message that failed. The counts include this failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Decision {
-    /// It stays where it is, ahead of the later messages of its group, and is tried again after `delay`.
-    Return { delay: Duration, counts: bool },
-    /// It moves to the retries.
-    RetryLater { attempts: u32, retries: u32, delay: Duration },
-    /// It is not tried again; [`Disposal`] says how it leaves the queue.
-    GiveUp { attempts: u32, cause: DeadLetterCause },
+pub(crate) struct Verdict {
+    pub(crate) decision: Decision,
+    pub(crate) delay: Duration,
+    /// Whether the failure counts as an attempt.
+    pub(crate) is_counted: bool,
+    pub(crate) attempts: u32,
+    pub(crate) retries: u32,
 }
 
-impl Decision {
-    /// Whether the failure counts as an attempt.
-    pub(crate) fn counts(self, before: History) -> bool {
-        match self {
-            Self::Return { counts, .. } => counts,
-            Self::RetryLater { attempts, .. } | Self::GiveUp { attempts, .. } => attempts > before.attempts,
-        }
+impl Verdict {
+    /// Whether the attempt is counted where the message is. A move to the retries takes the count along.
+    pub(crate) fn counts_in_place(&self) -> bool {
+        self.is_counted && self.decision != Decision::RetryLater
     }
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Decision {
+    /// The message stays where it is, ahead of the later messages of its group.
+    Return,
+    /// It moves to the retries.
+    RetryLater,
+    /// It is not tried again; [`Disposal`] says how it leaves the queue.
+    GiveUp(DeadLetterCause),
 }
 
 /// How a message leaves the queue after its last attempt.
@@ -83,9 +113,6 @@ pub(crate) enum Disposal {
     /// It cannot leave the queue without being lost, so the consumer stops.
     Stop,
 }
-
-/// A handler that asks for a later attempt waits at least this long, so that it cannot spin.
-const SHORTEST_RETRY: Duration = Duration::from_millis(10);
 
 /// Why a message became a dead letter.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -148,55 +175,56 @@ impl DeadLetterCause {
 }
 
 impl PoisonPolicy {
-    /// What becomes of a message after a failure. `jitter` is a random number from 0 to 1.
-    pub(crate) fn decide(&self, history: History, kind: FailureKind, jitter: f64) -> Decision {
-        let attempts = history.attempts.saturating_add(1);
-        let give_up = |cause| Decision::GiveUp { attempts, cause };
-        let out_of_attempts = give_up(if kind == FailureKind::TimedOut {
-            DeadLetterCause::TimedOut
-        } else {
-            DeadLetterCause::Attempts
-        });
-        let asked = match kind {
-            FailureKind::RetryAfter(delay) => Some(delay),
-            _ => None,
+    /// The first rule that applies decides. `jitter` is a random number from 0 to 1.
+    pub(crate) fn decide(&self, facts: Facts, jitter: f64) -> Verdict {
+        use DeadLetterCause::{Attempts, Expired, Refused, Retries, TimedOut};
+        use FailureKind::{BreakerOpen, RetryAfter};
+        let facts = facts.protecting_queue(self.max_attempts());
+        let Facts { kind, retries, health, delay, .. } = facts;
+        if let Some(earlier @ ..MAX_TRANSIENT) = facts.transient.filter(|_| !facts.is_last_rollback()) {
+            return facts.stay(TRANSIENT_PAUSES.delay(earlier, jitter), false);
+        }
+        let later = |schedule: RetrySchedule, counts: bool| {
+            let pause = match kind {
+                RetryAfter(asked) | BreakerOpen(asked) => asked,
+                _ => schedule.pause(retries, jitter),
+            };
+            match schedule.is_over(facts.age, pause) {
+                true => facts.give_up(Expired, counts),
+                false => facts.move_to_retries(pause, counts),
+            }
         };
-        let pause =
-            |schedule: RetrySchedule| asked.unwrap_or_else(|| schedule.pause(history.retries, jitter));
+        let out_of_attempts =
+            facts.give_up(if kind == FailureKind::TimedOut { TimedOut } else { Attempts }, true);
+        let has_attempts_left = retries == 0 && facts.attempts.saturating_add(1) < self.max_attempts();
         match (kind, self.retries()) {
-            (FailureKind::Refused, _) => give_up(DeadLetterCause::Refused),
-            (FailureKind::Exhausted(cause), _) => Decision::GiveUp { attempts: history.attempts, cause },
-            (FailureKind::BreakerOpen(delay), Some(schedule)) => wait_uncounted(history, schedule, delay),
-            (FailureKind::RetryAfter(delay) | FailureKind::BreakerOpen(delay), None) => {
-                Decision::Return { delay: delay.max(SHORTEST_RETRY), counts: false }
-            }
-            (_, Some(schedule)) if history.health == Health::Paused => {
-                wait_uncounted(history, schedule, pause(schedule))
-            }
-            (_, None) if self.is_stuck(history) => out_of_attempts,
-            (_, None) if history.health != Health::Working => {
-                Decision::Return { delay: history.delay, counts: false }
-            }
-            _ if asked.is_none() && history.retries == 0 && attempts < self.max_attempts() => {
-                Decision::Return { delay: history.delay, counts: true }
-            }
-            (_, Some(schedule)) if history.retries >= schedule.most() => give_up(DeadLetterCause::Retries),
-            (_, Some(schedule)) if schedule.is_over(history.age, pause(schedule)) => {
-                give_up(DeadLetterCause::Expired)
-            }
-            (_, Some(schedule)) => {
-                Decision::RetryLater { attempts, retries: history.retries + 1, delay: pause(schedule) }
-            }
+            (FailureKind::Refused, _) => facts.give_up(Refused, true),
+            (FailureKind::Exhausted(cause), _) => facts.give_up(cause, false),
+            (RetryAfter(asked) | BreakerOpen(asked), None) => facts.stay(asked.max(SHORTEST_RETRY), false),
+            (BreakerOpen(_), Some(schedule)) => later(schedule, false),
+            // A paused consumer blames a dependency, so it counts nothing until its patience has run out.
+            (_, Some(schedule)) if health == Health::Paused => later(schedule, false),
+            (_, None) if self.is_stuck(&facts) => out_of_attempts,
+            (_, None) if health != Health::Working => facts.stay(delay, false),
+            _ if has_attempts_left && !matches!(kind, RetryAfter(_)) => match facts.is_scheduled {
+                // The attempts alone say how far `http.retry_schedule` is, so no retry is used up.
+                true if !facts.is_rolled_back => facts.verdict(Decision::RetryLater, delay, true),
+                _ => facts.stay(delay, true),
+            },
+            (_, Some(schedule)) if retries >= schedule.most() => facts.give_up(Retries, true),
+            (_, Some(schedule)) => later(schedule, true),
             (_, None) => out_of_attempts,
         }
     }
 
-    /// Whether a failure is evidence of an outage. A rejected message says nothing about the handler, and
-    /// neither does the first move to the retries that a handler asks for.
-    pub(crate) fn suggests_outage(&self, kind: FailureKind, history: History) -> bool {
-        match kind {
-            FailureKind::Error | FailureKind::TimedOut => true,
-            FailureKind::RetryAfter(_) => self.retries().is_none() || history.retries > 0,
+    /// Whether a failure is evidence of an outage. A rejected message says nothing about the handler, and neither does
+    /// the first move to the retries that a handler asks for. `http.retry_schedule` is meant to outlast an outage.
+    pub(crate) fn suggests_outage(&self, facts: &Facts, presumption: Presumption) -> bool {
+        match facts.kind {
+            FailureKind::Error | FailureKind::TimedOut => {
+                !facts.is_scheduled || presumption != Presumption::None
+            }
+            FailureKind::RetryAfter(_) => self.retries().is_none() || facts.retries > 0,
             _ => false,
         }
     }
@@ -215,48 +243,97 @@ impl PoisonPolicy {
 
     /// A long run of poison messages looks like an outage that never ends. So when the patience has run out,
     /// a message that has failed several probes is dead-lettered, which deletes nothing.
-    fn is_stuck(&self, history: History) -> bool {
-        let can_dead_letter = history.has_tables && self.action() == PoisonAction::Park;
-        history.health == Health::Overdue && can_dead_letter && history.uncounted >= self.max_attempts()
+    fn is_stuck(&self, facts: &Facts) -> bool {
+        let can_dead_letter = facts.has_tables && self.action() == PoisonAction::Park;
+        facts.health == Health::Overdue && can_dead_letter && facts.uncounted >= self.max_attempts()
     }
 }
 
-/// Moves a message to the retries without counting an attempt.
-fn wait_uncounted(history: History, schedule: RetrySchedule, delay: Duration) -> Decision {
-    let History { attempts, retries, age, .. } = history;
-    match schedule.is_over(age, delay) {
-        true => Decision::GiveUp { attempts, cause: DeadLetterCause::Expired },
-        false => Decision::RetryLater { attempts, retries, delay },
+impl Facts {
+    /// Whether the message has to leave the queue before a further rollback disables it.
+    pub(crate) fn is_last_rollback(&self) -> bool {
+        self.rollbacks.is_some_and(|(all, own)| match self.transient {
+            Some(_) => own >= MAX_TRANSIENT_ROLLBACKS,
+            None => all >= MAX_ROLLBACKS,
+        })
+    }
+
+    /// Waiting and trying again would disable a queue with poison message handling. So there every rollback is an
+    /// attempt, even in an outage or if the handler has asked to wait.
+    fn protecting_queue(mut self, max_attempts: u32) -> Self {
+        if self.rollbacks.is_some() {
+            self.health = Health::Working;
+            if let FailureKind::RetryAfter(asked) = self.kind {
+                (self.kind, self.delay) = (FailureKind::Error, asked);
+            }
+        }
+        if self.is_last_rollback() && self.transient.is_some() {
+            // Its earlier rollbacks were not counted, but they have used up its attempts all the same.
+            self.attempts = self.attempts.max(max_attempts - 1);
+        }
+        self
+    }
+
+    fn verdict(&self, decision: Decision, delay: Duration, is_counted: bool) -> Verdict {
+        let attempts = self.attempts.saturating_add(is_counted.into());
+        Verdict { decision, delay, is_counted, attempts, retries: self.retries }
+    }
+
+    fn stay(&self, delay: Duration, counts: bool) -> Verdict {
+        match self.is_last_rollback() {
+            true => self.give_up(DeadLetterCause::Interrupted, true),
+            false => self.verdict(Decision::Return, delay, counts),
+        }
+    }
+
+    fn move_to_retries(&self, delay: Duration, counts: bool) -> Verdict {
+        let is_waiting = self.health != Health::Working || matches!(self.kind, FailureKind::RetryAfter(_));
+        // Moving a message out of the queue needs the transaction that was rolled back.
+        let cannot_move = self.is_rolled_back && !self.has_own_row;
+        match cannot_move {
+            true if is_waiting => self.stay(delay, false),
+            true => self.give_up(DeadLetterCause::Interrupted, true),
+            false if self.is_work_item => self.stay(delay, counts),
+            false => Verdict {
+                retries: self.retries + u32::from(counts),
+                ..self.verdict(Decision::RetryLater, delay, counts)
+            },
+        }
+    }
+
+    fn give_up(&self, cause: DeadLetterCause, counts: bool) -> Verdict {
+        use DeadLetterCause::{Attempts, Interrupted, Retries};
+        let cause =
+            if self.is_rolled_back && matches!(cause, Attempts | Retries) { Interrupted } else { cause };
+        self.verdict(Decision::GiveUp(cause), Duration::ZERO, counts)
     }
 }
 
 #[cfg(test)]
 mod tests {
+    use DeadLetterCause::{Attempts, Expired, Refused, Retries, TimedOut};
+    use Decision::{GiveUp, RetryLater, Return};
+
     use super::*;
-    use crate::client::values::Backoff;
 
-    const AGAIN: Decision = Decision::Return { delay: Duration::ZERO, counts: true };
+    const SECOND: Duration = Duration::from_secs(1);
     const MINUTE: Duration = Duration::from_secs(60);
+    const ASKS_TO_WAIT: FailureKind = FailureKind::RetryAfter(MINUTE);
 
-    fn failed(attempts: u32) -> History {
-        History { attempts, has_tables: true, ..History::default() }
+    fn failed(attempts: u32) -> Facts {
+        Facts { attempts, has_tables: true, ..Facts::default() }
     }
 
-    /// The decision after an error, with the longest pause.
-    fn after(policy: &PoisonPolicy, history: History) -> Decision {
-        policy.decide(history, FailureKind::Error, 1.0)
-    }
-
-    fn dead(attempts: u32, cause: DeadLetterCause) -> Decision {
-        Decision::GiveUp { attempts, cause }
+    /// The decision, the attempts, the retries and the longest delay in seconds.
+    fn after(policy: PoisonPolicy, facts: Facts) -> (Decision, u32, u32, u64) {
+        let verdict = policy.decide(facts, 1.0);
+        (verdict.decision, verdict.attempts, verdict.retries, verdict.delay.as_secs())
     }
 
     #[test]
     fn the_last_attempt_decides_and_later_ones_stay_decided() {
-        let policy = PoisonPolicy::default();
-        let decisions: Vec<Decision> = (0..4).map(|attempts| after(&policy, failed(attempts))).collect();
-        let dead = |attempts| dead(attempts, DeadLetterCause::Attempts);
-        assert_eq!(decisions, [AGAIN, AGAIN, dead(3), dead(4)]);
+        let decisions = [0, 1, 2, 3].map(|attempts| after(PoisonPolicy::default(), failed(attempts)).0);
+        assert_eq!(decisions, [Return, Return, GiveUp(Attempts), GiveUp(Attempts)]);
     }
 
     #[test]
@@ -267,81 +344,67 @@ mod tests {
 
     #[test]
     fn with_a_schedule_the_attempts_at_once_come_first_then_growing_pauses_then_the_dead_letters() {
-        let schedule = RetrySchedule::new(Backoff::new(Duration::from_secs(3), MINUTE), 2);
+        let schedule = RetrySchedule::new(Backoff::new(3 * SECOND, MINUTE), 2);
         let policy = PoisonPolicy::new(2, PoisonAction::Park).with_retries(schedule);
-        assert_eq!(after(&policy, failed(0)), AGAIN);
-        let later = |attempts, retries, seconds| Decision::RetryLater {
-            attempts,
-            retries,
-            delay: Duration::from_secs(seconds),
-        };
-        assert_eq!(after(&policy, failed(1)), later(2, 1, 3));
-        let retried = |attempts, retries| History { retries, ..failed(attempts) };
-        assert_eq!(after(&policy, retried(2, 1)), later(3, 2, 6));
-        assert_eq!(after(&policy, retried(3, 2)), dead(4, DeadLetterCause::Retries));
+        assert_eq!(after(policy, failed(0)), (Return, 1, 0, 0));
+        assert_eq!(after(policy, failed(1)), (RetryLater, 2, 1, 3));
+        assert_eq!(after(policy, Facts { retries: 1, ..failed(2) }), (RetryLater, 3, 2, 6));
+        assert_eq!(after(policy, Facts { retries: 2, ..failed(3) }), (GiveUp(Retries), 4, 2, 0));
     }
 
     #[test]
     fn a_handler_may_ask_for_a_later_attempt_or_for_none() {
         let policy = PoisonPolicy::default().with_retries(RetrySchedule::default());
-        let later = Decision::RetryLater { attempts: 1, retries: 1, delay: MINUTE };
-        assert_eq!(policy.decide(failed(0), FailureKind::RetryAfter(MINUTE), 1.0), later);
-        assert_eq!(policy.decide(failed(0), FailureKind::Refused, 1.0), dead(1, DeadLetterCause::Refused));
+        assert_eq!(after(policy, Facts { kind: ASKS_TO_WAIT, ..failed(0) }), (RetryLater, 1, 1, 60));
+        assert_eq!(
+            after(policy, Facts { kind: FailureKind::Refused, ..failed(0) }),
+            (GiveUp(Refused), 1, 0, 0)
+        );
     }
 
     #[test]
     fn without_a_schedule_a_requested_retry_always_waits_in_place_and_counts_nothing() {
         for health in [Health::Working, Health::Paused, Health::Overdue] {
-            let history = History { health, uncounted: 99, ..failed(2) };
-            let decision = PoisonPolicy::default().decide(history, FailureKind::RetryAfter(MINUTE), 1.0);
-            assert_eq!(decision, Decision::Return { delay: MINUTE, counts: false });
+            let facts = Facts { kind: ASKS_TO_WAIT, health, uncounted: 99, ..failed(2) };
+            assert_eq!(after(PoisonPolicy::default(), facts), (Return, 2, 0, 60));
         }
     }
 
     #[test]
     fn an_outage_counts_no_attempt_until_the_patience_has_run_out() {
-        let (policy, waits) =
-            (PoisonPolicy::default(), Decision::Return { delay: Duration::ZERO, counts: false });
-        let paused = History { health: Health::Paused, uncounted: 9, ..failed(2) };
-        assert_eq!(after(&policy, paused), waits);
-        assert!(!after(&policy.with_retries(RetrySchedule::default()), paused).counts(paused));
-        let overdue = History { health: Health::Overdue, ..paused };
-        assert_eq!(after(&policy, overdue), dead(3, DeadLetterCause::Attempts));
-        assert_eq!(after(&policy, History { uncounted: 0, ..overdue }), waits);
-        assert_eq!(after(&policy, History { has_tables: false, ..overdue }), waits);
-        assert_eq!(after(&PoisonPolicy::new(3, PoisonAction::EndConversation), overdue), waits);
+        let (policy, waits) = (PoisonPolicy::default(), (Return, 2, 0, 0));
+        let paused = Facts { health: Health::Paused, uncounted: 9, ..failed(2) };
+        assert_eq!(after(policy, paused), waits);
+        assert_eq!(after(policy.with_retries(RetrySchedule::default()), paused), (RetryLater, 2, 0, 3));
+        let overdue = Facts { health: Health::Overdue, ..paused };
+        assert_eq!(after(policy, overdue), (GiveUp(Attempts), 3, 0, 0));
+        assert_eq!(after(policy, Facts { uncounted: 0, ..overdue }), waits);
+        assert_eq!(after(policy, Facts { has_tables: false, ..overdue }), waits);
+        assert_eq!(after(PoisonPolicy::new(3, PoisonAction::EndConversation), overdue), waits);
     }
 
     #[test]
     fn a_message_that_would_be_too_old_at_its_next_attempt_is_given_up() {
-        let second = Duration::from_secs(1);
-        let schedule = RetrySchedule::new(Backoff::new(second, second), 10).with_max_age(MINUTE);
+        let schedule = RetrySchedule::new(Backoff::new(SECOND, SECOND), 10).with_max_age(MINUTE);
         let policy = PoisonPolicy::new(1, PoisonAction::Park).with_retries(schedule);
-        let aged = |age, kind| policy.decide(History { age, ..failed(0) }, kind, 1.0);
-        let later = |attempts, retries, delay| Decision::RetryLater { attempts, retries, delay };
-        assert_eq!(aged(MINUTE - second, FailureKind::Error), later(1, 1, second));
-        assert_eq!(aged(MINUTE, FailureKind::Error), dead(1, DeadLetterCause::Expired));
-        let wait = FailureKind::BreakerOpen(second);
-        assert_eq!(aged(second, wait), later(0, 0, second), "waiting is no attempt");
-        assert_eq!(aged(MINUTE, wait), dead(0, DeadLetterCause::Expired));
+        let aged = |age, kind| after(policy, Facts { age, kind, ..failed(0) });
+        assert_eq!(aged(MINUTE - SECOND, FailureKind::Error), (RetryLater, 1, 1, 1));
+        assert_eq!(aged(MINUTE, FailureKind::Error), (GiveUp(Expired), 1, 0, 0));
+        let wait = FailureKind::BreakerOpen(SECOND);
+        assert_eq!(aged(SECOND, wait), (RetryLater, 0, 0, 1), "waiting is no attempt");
+        assert_eq!(aged(MINUTE, wait), (GiveUp(Expired), 0, 0, 0));
     }
 
     #[test]
     fn an_attempt_that_takes_too_long_is_a_failed_one_and_names_itself_in_the_end() {
         let policy = PoisonPolicy::new(2, PoisonAction::Park);
-        let timed_out = |attempts| policy.decide(failed(attempts), FailureKind::TimedOut, 1.0);
-        assert_eq!([timed_out(0), timed_out(1)], [AGAIN, dead(2, DeadLetterCause::TimedOut)]);
+        let timed_out = |attempts| after(policy, Facts { kind: FailureKind::TimedOut, ..failed(attempts) });
+        assert_eq!([timed_out(0), timed_out(1)], [(Return, 1, 0, 0), (GiveUp(TimedOut), 2, 0, 0)]);
     }
 
     #[test]
     fn a_cause_is_read_as_it_was_written() {
-        for cause in [
-            DeadLetterCause::Attempts,
-            DeadLetterCause::Refused,
-            DeadLetterCause::TimedOut,
-            DeadLetterCause::Expired,
-            DeadLetterCause::Interrupted,
-        ] {
+        for cause in [Attempts, Refused, TimedOut, Expired, DeadLetterCause::Interrupted] {
             assert_eq!(DeadLetterCause::read(cause.as_str()), cause);
         }
         assert_eq!(DeadLetterCause::read("boredom"), DeadLetterCause::Other);

@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use super::decision::DeadLetterCause;
+use super::decision::{DeadLetterCause, Decision, Facts, Verdict};
 use crate::client::runtime::{HashMap, Instant};
 use crate::client::values::{ConversationHandle, MessageKey};
 
@@ -76,6 +76,31 @@ impl FailedMessages {
         self.tries.entry(key).or_default()
     }
 
+    /// Remembers a failure and its verdict, for the next attempt.
+    pub(crate) fn record(
+        &mut self,
+        key: MessageKey,
+        (facts, verdict): (&Facts, &Verdict),
+        reason: &str,
+        is_in_queue: bool,
+        now: Instant,
+    ) {
+        self.urgent = facts.is_last_rollback().then_some(key.0).or(self.urgent);
+        let (tries, is_transient) = (self.entry(key), facts.transient.is_some());
+        let moves_along = verdict.is_counted && !verdict.counts_in_place();
+        tries.attempts = if facts.has_own_row { 0 } else { verdict.attempts - u32::from(moves_along) };
+        let is_uncounted = !(verdict.is_counted || (facts.is_rolled_back && is_transient));
+        tries.uncounted = tries.uncounted.saturating_add(is_uncounted.into());
+        tries.transient = tries.transient.saturating_add(is_transient.into());
+        tries.verdict = match verdict.decision {
+            Decision::GiveUp(cause) => Some((cause, reason.to_owned())),
+            _ => None,
+        };
+        (tries.was_in_queue, tries.was_rolled_back) = (is_in_queue, facts.is_rolled_back);
+        let is_blocking = is_in_queue && verdict.decision == Decision::Return;
+        tries.last_failure = is_blocking.then(|| (reason.to_owned(), now));
+    }
+
     pub(crate) fn forget(&mut self, key: MessageKey) {
         if self.tries.remove(&key).is_some() {
             self.in_order.retain(|each| *each != key);
@@ -115,10 +140,6 @@ impl FailedMessages {
         if !self.tries.is_empty() {
             keys.for_each(|key| self.forget(key));
         }
-    }
-
-    pub(crate) fn set_urgent(&mut self, conversation: ConversationHandle) {
-        self.urgent = Some(conversation);
     }
 
     pub(crate) fn take_urgent(&mut self) -> Option<ConversationHandle> {

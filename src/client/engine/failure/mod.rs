@@ -17,18 +17,20 @@ mod outage;
 mod policy;
 mod tables;
 
+#[cfg(feature = "activator")]
+pub(crate) use attempt::Presumption;
 pub(super) use attempt::is_transient;
-pub(crate) use attempt::{FailedAttempt, Presumption, call_handler};
+pub(crate) use attempt::{FailedAttempt, call_handler};
 pub(crate) use circuit::Circuit;
 pub use decision::DeadLetterCause;
 pub(crate) use decision::FailureKind;
-pub(super) use decision::{Decision, Disposal, History};
+pub(super) use decision::{Decision, Disposal, Facts, Verdict};
 pub(super) use deferrals::Deferrals;
 #[cfg(feature = "activator")]
 pub(crate) use failed_messages::Blocker;
 pub(super) use failed_messages::FailedMessages;
 pub(crate) use failed_messages::MAX_REMEMBERED;
 pub use handler_error::{HandlerContext, HandlerError};
-pub(super) use outage::{Health, Outage, Probe, Subject, Ticket};
+pub(super) use outage::{Outage, Probe, Subject, Ticket};
 pub use policy::{PoisonAction, PoisonPolicy, RetrySchedule};
 pub(super) use tables::read_noted;

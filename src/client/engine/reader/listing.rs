@@ -23,10 +23,10 @@ const PAUSE_FACTOR: u32 = 10;
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);
 
 /// A group or conversation, with its position in the listing.
-pub(super) type Candidate = (i64, Uuid);
+pub(crate) type Candidate = (i64, Uuid);
 
 #[derive(Debug, Default)]
-pub(in super::super) struct Listing {
+pub(crate) struct Listing {
     /// The groups or conversations that may have messages, in the order in which to try them.
     units: BTreeMap<i64, Uuid>,
     /// When to list again if there is no candidate, and when to do so in any case.
@@ -68,7 +68,7 @@ impl Listing {
     }
 
     /// When a reader without a candidate lists again.
-    pub(super) fn next_due(&self) -> Option<Instant> {
+    pub(crate) fn next_due(&self) -> Option<Instant> {
         self.due.map(|(soon, _)| soon)
     }
 
@@ -82,7 +82,7 @@ impl Listing {
     }
 
     /// Adds a group whose deferral has ended. It has waited longest.
-    pub(super) fn push_front(&mut self, unit: Uuid) {
+    pub(crate) fn push_front(&mut self, unit: Uuid) {
         self.units.insert(self.units.keys().next().map_or(0, |first| first - 1), unit);
     }
 
@@ -92,12 +92,12 @@ impl Listing {
     }
 
     /// The first candidates. They stay listed until they are [`tried`](Self::tried).
-    pub(super) fn first(&self, count: usize) -> Vec<Candidate> {
+    pub(crate) fn first(&self, count: usize) -> Vec<Candidate> {
         self.candidates().take(count).collect()
     }
 
     /// The first candidates for a probe of this kind.
-    pub(super) fn first_for(&self, probe: Probe, outage: &Outage, count: usize) -> Vec<Candidate> {
+    pub(crate) fn first_for(&self, probe: Probe, outage: &Outage, count: usize) -> Vec<Candidate> {
         let is_untried = |(_, unit): &Candidate| outage.last_failure_of(*unit).is_none();
         match probe {
             Probe::Untried { is_newest: true } => {

@@ -7,9 +7,9 @@
 use std::time::Duration;
 
 use super::super::endings::{MAX_ENDINGS, WantedEnd};
-use super::super::lock;
 use super::super::settings::{EngineSettings, Source};
 use super::super::shared::{Engine, guarded_end};
+use super::super::state::State;
 use super::Reader;
 use crate::client::connect::{PooledSession, Session, SessionPool};
 use crate::client::conversation::guard::EndRule;
@@ -27,30 +27,20 @@ const ENDING_TIME: Duration = Duration::from_millis(50);
 /// How long a task waits for a pooled connection. Handlers may be using all of them.
 const CONNECTION_WAIT: Duration = Duration::from_secs(2);
 
-/// When each task is due.
-#[derive(Debug)]
+/// When each task is due. `None` means at once.
+#[derive(Debug, Default)]
 pub(in super::super) struct Schedule {
-    tables: Instant,
-    sweep: Instant,
+    tables: Option<Instant>,
+    sweep: Option<Instant>,
     /// Whether the tables have been checked since the last reader was opened.
     has_checked_tables: bool,
 }
 
-impl Schedule {
-    pub(in super::super) fn new(now: Instant) -> Self {
-        Self { tables: now, sweep: now, has_checked_tables: false }
-    }
-
-    pub(super) fn restart(&mut self, now: Instant) {
-        *self = Self::new(now);
-    }
-}
-
 /// Whether `due` has come. If so, it moves on by `interval`.
-fn take_turn(due: &mut Instant, interval: Duration, now: Instant) -> bool {
-    let is_due = *due <= now;
+fn take_turn(due: &mut Option<Instant>, interval: Duration, now: Instant) -> bool {
+    let is_due = due.is_none_or(|due| due <= now);
     if is_due {
-        *due = now + interval;
+        *due = Some(now + interval);
     }
     is_due
 }
@@ -59,9 +49,8 @@ impl Engine {
     /// Has a reader check the tables after this time at the latest.
     pub(crate) fn check_tables_in(&self, delay: Duration) {
         let due = Instant::now() + delay.min(self.settings.table_check_interval);
-        let mut schedule = lock(&self.schedule);
-        if due < schedule.tables {
-            schedule.tables = due;
+        if let Some(planned) = self.state().schedule.tables.as_mut().filter(|planned| due < **planned) {
+            *planned = due;
             self.changed.notify_waiters();
         }
     }
@@ -72,7 +61,7 @@ impl Engine {
     }
 
     async fn end_conversations(&self, sessions: &SessionPool, most: usize) -> Result<()> {
-        let due = lock(&self.endings).take_due(Instant::now(), most);
+        let due = self.state().endings.take_due(Instant::now(), most);
         if due.is_empty() {
             return Ok(());
         }
@@ -142,34 +131,33 @@ impl Reader {
             if self.state.is_idle() {
                 self.sweep().await?;
             }
-            lock(&self.engine.endings).make_all_due(Instant::now());
+            self.engine.state().endings.make_all_due(Instant::now());
             self.engine.end_conversations(&self.sessions, MAX_ENDINGS).await
         };
         let finished = finished.await;
         self.engine.log_failure(finished);
     }
 
-    pub(super) fn next_maintenance(&self) -> Option<Instant> {
-        let schedule = lock(&self.engine.schedule);
-        let tables = self.engine.settings.takes_requeued.then_some(schedule.tables);
-        let sweep = self.state.is_idle().then_some(schedule.sweep);
-        [tables, sweep, lock(&self.engine.endings).next_due()].into_iter().flatten().min()
+    pub(super) fn next_maintenance(&self, state: &State, now: Instant) -> Option<Instant> {
+        let tables = self.engine.settings.takes_requeued.then_some(state.schedule.tables.unwrap_or(now));
+        let sweep = self.state.is_idle().then_some(state.schedule.sweep.unwrap_or(now));
+        [tables, sweep, state.endings.next_due()].into_iter().flatten().min()
     }
 
     pub(super) async fn do_maintenance(&mut self) {
         let now = Instant::now();
-        if lock(&self.engine.outage).expire(now) {
+        if self.engine.state().outage.expire(now) {
             tracing::info!(
                 queue = &*self.engine.queue,
                 "no message is failing any more; the consumer resumes"
             );
         }
         let EngineSettings { takes_requeued, table_check_interval, .. } = self.engine.settings;
-        if takes_requeued && take_turn(&mut lock(&self.engine.schedule).tables, table_check_interval, now) {
+        if takes_requeued && take_turn(&mut self.engine.state().schedule.tables, table_check_interval, now) {
             let checked = self.check_tables().await;
             self.engine.log_failure(checked.map(drop));
         }
-        if self.state.is_idle() && take_turn(&mut lock(&self.engine.schedule).sweep, SWEEP, now) {
+        if self.state.is_idle() && take_turn(&mut self.engine.state().schedule.sweep, SWEEP, now) {
             self.engine.log_failure(self.sweep().await);
         }
         self.engine.log_failure(self.end_for_a_while(now).await);
@@ -179,7 +167,7 @@ impl Reader {
     /// trips, so on a slow network a long list would keep new messages waiting for seconds.
     async fn end_for_a_while(&self, now: Instant) -> Result<()> {
         let (begun, mut most) = (Instant::now(), 1);
-        while lock(&self.engine.endings).next_due().is_some_and(|due| due <= now)
+        while self.engine.state().endings.next_due().is_some_and(|due| due <= now)
             && begun.elapsed() < ENDING_TIME
         {
             self.engine.end_conversations(&self.sessions, most).await?;
@@ -190,12 +178,12 @@ impl Reader {
 
     /// Offers the tables that have a due row to this reader. Returns whether any row waits, due or not.
     async fn check_tables(&mut self) -> Result<bool> {
-        let is_first = !lock(&self.engine.schedule).has_checked_tables;
+        let is_first = !self.engine.state().schedule.has_checked_tables;
         let statement = consuming::next_due(&self.engine.settings.receive_spec(), is_first);
         let results = session(&self.sessions).await?.execute(&statement).await?;
         let Some(row) = results.first_row() else { return Ok(false) };
         let (retry, requeued) = (row.get::<Option<i64>>("retry")?, row.get::<Option<i64>>("requeued")?);
-        lock(&self.engine.schedule).has_checked_tables = requeued.is_none();
+        self.engine.state().schedule.has_checked_tables = requeued.is_none();
         for (wait, selection) in [(retry, Selection::DueRetries), (requeued, Selection::Requeued)] {
             match wait {
                 Some(..=0) => _ = self.offer(selection),
@@ -218,7 +206,7 @@ impl Reader {
                 rows.iter().map(|row| row.get("conversation_handle")).collect::<Result<_>>()?
             }
         };
-        let (mut endings, now) = (lock(&self.engine.endings), Instant::now());
+        let (endings, now) = (&mut self.engine.state().endings, Instant::now());
         for conversation in found {
             endings.add(conversation, WantedEnd::by(EndRule::IfFinished), now);
         }

@@ -9,15 +9,16 @@ mod listing;
 mod maintenance;
 mod state;
 
+use std::pin::{Pin, pin};
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::sync::futures::Notified;
 use tokio::sync::watch;
 
 use super::batch_run::{Prefetch, is_from_queue};
 use super::batch_size::{BatchSize, Measured};
 use super::consumer::Consumer;
-use super::lock;
 use super::parallelism::Parallelism;
 use super::shared::Engine;
 use crate::client::connect::SessionPool;
@@ -26,8 +27,8 @@ use crate::client::receive::{Batch, BatchLimits, Connectivity, NextBatch, Receiv
 use crate::client::runtime::Instant;
 use crate::client::statements::{ReceiveSpec, Selection};
 use crate::client::values::Message;
-pub(super) use listing::Listing;
-use listing::{Candidate, POLLING};
+use listing::POLLING;
+pub(super) use listing::{Candidate, Listing};
 pub(super) use maintenance::Schedule;
 use state::{Event, ReaderState, Situation, Step};
 
@@ -60,14 +61,14 @@ struct Counted(Arc<Engine>, fn(&mut Parallelism) -> &mut usize);
 
 impl Counted {
     fn new(engine: &Arc<Engine>, count: fn(&mut Parallelism) -> &mut usize) -> Self {
-        *count(&mut lock(&engine.parallelism)) += 1;
+        *count(&mut engine.state().parallelism) += 1;
         Self(Arc::clone(engine), count)
     }
 }
 
 impl Drop for Counted {
     fn drop(&mut self) {
-        *self.1(&mut lock(&self.0.parallelism)) -= 1;
+        *self.1(&mut self.0.state().parallelism) -= 1;
     }
 }
 
@@ -92,8 +93,8 @@ impl Reader {
         engine.check_queue(&sessions).await?;
         let (settings, receive) = (&engine.settings, receive(&engine, &sessions));
         let receiver = settings.own_group().into_iter().fold(receive, Receive::owning).open().await?;
-        lock(&engine.schedule).restart(Instant::now());
-        lock(&engine.connections).add(receiver.connectivity());
+        engine.state().schedule = Schedule::default();
+        engine.state().connections.add(receiver.connectivity());
         Ok(Self {
             size: BatchSize::new(settings.largest_batch(), settings.max_readers > 1),
             _counted: Counted::new(&engine, |it| &mut it.readers),
@@ -122,7 +123,7 @@ impl Reader {
 
     /// Whether any reader of the consumer has yet to find the queue empty.
     pub(crate) fn any_expects_messages(&self) -> bool {
-        lock(&self.engine.parallelism).expecting > 0
+        self.engine.state().parallelism.expecting > 0
     }
 
     /// Receives without waiting, so that a missing queue or permission shows at once. Cancelling is safe.
@@ -145,8 +146,10 @@ impl Reader {
         let deadline_from_now = || limit.and_then(|limit| Instant::now().checked_add(limit));
         let (engine, mut deadline) = (Arc::clone(&self.engine), deadline_from_now());
         loop {
-            let changed = engine.changed.notified();
-            let found = self.step(deadline).await;
+            self.do_maintenance().await;
+            // Subscribing before the state is read ensures that no later change is missed by a wait.
+            let mut changed = pin!(engine.changed.notified());
+            let found = self.step(deadline, changed.as_mut()).await;
             match found.inspect_err(|_| self.note(Event::Doubt))? {
                 Found::Batch(batch) => {
                     self.note(Event::Batch);
@@ -215,7 +218,7 @@ impl Reader {
     /// already offered or is deferred.
     pub(crate) fn offer(&mut self, selection: Selection) -> bool {
         let is_deferred = matches!(selection, Selection::Conversation(handle)
-            if lock(&self.engine.deferrals).cause_of(handle.as_uuid(), Instant::now()).is_some());
+            if self.engine.state().deferrals.cause_of(handle.as_uuid(), Instant::now()).is_some());
         !is_deferred && self.state.offer(selection)
     }
 
@@ -246,21 +249,22 @@ impl Reader {
         }
     }
 
-    async fn step(&mut self, deadline: Option<Instant>) -> Result<Found> {
-        self.do_maintenance().await;
-        let urgent = lock(&self.engine.failed).take_urgent();
-        let situation = Situation {
-            urgent,
-            must_choose: self.must_choose(),
-            holds_offers: self.holds_offers(),
-            has_idle_limit: deadline.is_some(),
+    async fn step(&mut self, deadline: Option<Instant>, changed: Pin<&mut Notified<'_>>) -> Result<Found> {
+        let situation = {
+            let (mut state, now) = (self.engine.state(), Instant::now());
+            Situation {
+                urgent: state.failed.take_urgent(),
+                must_choose: state.must_choose(now),
+                holds_offers: state.holds_offers(now),
+                has_idle_limit: deadline.is_some(),
+            }
         };
         let batch = match self.state.next_step(situation) {
             Step::TakeUrgent(conversation) => self.try_next(Selection::Conversation(conversation), 1).await?,
             Step::TakeOffered(selection) => self.take_offered(selection).await?,
             Step::Choose => return self.choose().await,
             Step::Look => return self.look().await,
-            Step::Wait => return self.wait(deadline).await,
+            Step::Wait => return self.wait(deadline, changed).await,
         };
         Ok(batch.map_or(Found::Missed, Found::Batch))
     }
@@ -285,7 +289,7 @@ impl Reader {
         Ok(self.free_receiver().await?.try_next(selection, most).await?.map_or(Found::Empty, Found::Batch))
     }
 
-    async fn wait(&mut self, deadline: Option<Instant>) -> Result<Found> {
+    async fn wait(&mut self, deadline: Option<Instant>, changed: Pin<&mut Notified<'_>>) -> Result<Found> {
         self.receiver.set_limits(self.size.limits_when_waiting());
         let wake = deadline.into_iter().chain(self.next_own_work()).min();
         let limit = wake.map_or(Duration::MAX, |at| at.saturating_duration_since(Instant::now()));
@@ -294,7 +298,7 @@ impl Reader {
         let received = tokio::select! {
             biased;
             received = self.receiver.next_within(limit.max(SHORTEST_WAIT)) => received.transpose(),
-            () = self.engine.changed.notified() => None,
+            () = changed => None,
         };
         self.is_waiting = received.is_none();
         Ok(received.transpose()?.map_or(Found::Nothing, Found::Batch))
@@ -302,8 +306,9 @@ impl Reader {
 
     /// When the reader has something to do that does not come from its queue.
     fn next_own_work(&self) -> Option<Instant> {
-        let offers = (self.state.has_offers() && !self.holds_offers()).then(Instant::now);
-        offers.or_else(|| self.next_maintenance())
+        let (state, now) = (self.engine.state(), Instant::now());
+        let offers = (self.state.has_offers() && !state.holds_offers(now)).then_some(now);
+        offers.or_else(|| self.next_maintenance(&state, now))
     }
 
     fn wake_by(&self, until: Instant) -> Instant {
@@ -319,20 +324,20 @@ impl Reader {
         limits: BatchLimits,
         candidates: &mut Vec<Candidate>,
     ) -> Option<NextBatch> {
-        let now = Instant::now();
-        let has_other_work = self.state.has_offers() || self.next_maintenance().is_some_and(|due| due <= now);
-        if !matches!(last, Selection::NextGroup | Selection::Listed) || has_other_work || self.is_paused() {
+        let (mut state, now) = (self.engine.state(), Instant::now());
+        let has_other_work =
+            self.state.has_offers() || self.next_maintenance(&state, now).is_some_and(|due| due <= now);
+        if !matches!(last, Selection::NextGroup | Selection::Listed) || has_other_work || state.is_paused() {
             return None;
         }
-        if !self.must_choose() {
+        if !state.must_choose(now) {
             return Some(NextBatch { limits, selection: Selection::NextGroup, listed: Vec::new() });
         }
-        *candidates = self.candidates(limits.groups);
-        let mut listing = lock(&self.engine.listing);
-        if candidates.is_empty() || listing.is_due(true, now) {
+        *candidates = state.candidates(limits.groups, now);
+        if candidates.is_empty() || state.listing.is_due(true, now) {
             return None;
         }
-        listing.reserve(candidates);
+        state.listing.reserve(candidates);
         Some(NextBatch { limits, selection: Selection::Listed, listed: choose::groups_of(candidates) })
     }
 
@@ -343,16 +348,15 @@ impl Reader {
                 self.prefetched = Some(batch);
             }
             Prefetch::Empty if candidates.is_empty() => self.note(Event::Empty),
-            Prefetch::Empty | Prefetch::Skipped => lock(&self.engine.listing).put_back(candidates),
+            Prefetch::Empty | Prefetch::Skipped => self.engine.state().listing.put_back(candidates),
         }
     }
 
     /// Keeps the last group of a full batch among the candidates, which saves listing the queue for its next batch.
     fn relist_if_full(&self, handled: &[Message]) {
-        if let Some(last) =
-            handled.last().filter(|_| handled.len() >= self.size.get() as usize && self.must_choose())
-        {
-            lock(&self.engine.listing).push_back(self.engine.settings.unit_of(last));
+        let (mut state, is_full) = (self.engine.state(), handled.len() >= self.size.get() as usize);
+        if let Some(last) = handled.last().filter(|_| is_full && state.must_choose(Instant::now())) {
+            state.listing.push_back(self.engine.settings.unit_of(last));
         }
     }
 
@@ -368,7 +372,7 @@ impl Reader {
 
     /// Warns once if a backlog is in too few conversation groups to occupy all readers.
     fn report_idle_readers(&self, batch: &Batch) {
-        let (messages, mut readers) = (batch.messages(), lock(&self.engine.parallelism));
+        let (messages, readers) = (batch.messages(), &mut self.engine.state().parallelism);
         let Some(first) = messages.first().filter(|_| readers.readers > 1) else { return };
         if readers.is_newly_capped(messages.len() >= self.size.get() as usize, first.age(), Instant::now()) {
             tracing::warn!(
@@ -379,20 +383,6 @@ impl Reader {
                  at a time; send on more dialogs (more keys, or a larger `PoolOptions::width`) to use them all"
             );
         }
-    }
-
-    fn must_choose(&self) -> bool {
-        self.is_paused() || lock(&self.engine.deferrals).last_end(Instant::now()).is_some()
-    }
-
-    /// Storing messages calls no handler, so it goes on during an outage.
-    fn is_paused(&self) -> bool {
-        !self.engine.settings.stores_messages && lock(&self.engine.outage).is_paused()
-    }
-
-    fn holds_offers(&self) -> bool {
-        self.is_paused()
-            && lock(&self.engine.outage).next_probes().is_some_and(|[_, (_, at)]| at > Instant::now())
     }
 
     /// Receives what is ready, without waiting.

@@ -1,0 +1,88 @@
+//! What is left to do when the transaction of a batch is lost.
+
+use std::time::Duration;
+
+use super::super::consumer::Consumer;
+use super::BatchRun;
+use super::admit::is_from_queue;
+use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::receive::Batch;
+
+impl<C: Consumer> BatchRun<'_, C> {
+    /// Abandons the transaction after an error. If a handler's failure has ended it, that failure is counted on
+    /// another connection. A lost connection is not the message's fault, unless a statement took too long.
+    pub(super) async fn abandon(&mut self, batch: Batch, error: Error) -> Result<()> {
+        let is_lost = error.is_connection_lost() || error.kind() == ErrorKind::Closed;
+        let is_rolled_back = batch.has_timed_out() || (batch.is_over() && !is_lost);
+        let held = self.held;
+        self.not_committed();
+        if is_rolled_back && self.undecided.is_some() {
+            tracing::warn!(queue = &*self.engine.queue, %error, "the handler's transaction was rolled back");
+            // Another replica may have the message already, so counting must not wait for anything else.
+            let (given_back, counted) = tokio::join!(biased; batch.give_back(), self.count_rollback());
+            return given_back.and(counted);
+        }
+        // If this fails, the connection is closed and the server returns the messages.
+        let _ = batch.give_back().await;
+        if is_rolled_back && held > 1 && !error.is_retryable() {
+            return self.handle_alone(held, &error).await;
+        }
+        self.record_elsewhere().await.and(Err(error))
+    }
+
+    /// The commit has failed. If the handlers left the transaction unusable, a message that was alone is at
+    /// fault.
+    pub(super) async fn commit_failed(&mut self, error: Error) -> Result<()> {
+        let (held, handled) = (self.held, self.handled);
+        self.not_committed();
+        if error.kind() != ErrorKind::TransactionDoomed {
+            let recorded = self.record_elsewhere().await;
+            if error.kind() == ErrorKind::CommitUnknown {
+                (self.held, self.handled) = (held, handled);
+                // Any other error would report these messages as certainly committed.
+                return Err(error);
+            }
+            return recorded.and(Err(error));
+        }
+        if held != 1 {
+            return self.handle_alone(held, &error).await;
+        }
+        self.note_failure(0, error.into());
+        self.count_rollback().await
+    }
+
+    /// Nobody knows which of these messages is at fault, so none is counted and each is handled alone next.
+    async fn handle_alone(&mut self, count: usize, error: &Error) -> Result<()> {
+        tracing::warn!(queue = &*self.engine.queue, %error, "the work of the handlers cannot be committed");
+        {
+            let failed = &mut self.engine.state().failed;
+            self.messages.iter().take(1).for_each(|first| _ = failed.rolled_back(first.key()));
+            self.messages[..count].iter().for_each(|message| _ = failed.entry(message.key()));
+        }
+        self.record_elsewhere().await
+    }
+
+    async fn count_rollback(&mut self) -> Result<()> {
+        // The next attempt reads what other replicas have counted.
+        self.decide(0, true);
+        self.record_elsewhere().await?;
+        if !is_from_queue(self.selection) {
+            self.engine.check_tables_in(Duration::ZERO);
+        }
+        Ok(())
+    }
+
+    /// Writes the failure and the corrections to advance counts outside the transaction, which is lost.
+    async fn record_elsewhere(&mut self) -> Result<()> {
+        let mut statements = self.close_ledger();
+        statements.extend(self.failure.iter().flat_map(|failure| self.record_return(failure)));
+        if statements.is_empty() {
+            return Ok(());
+        }
+        let mut session = self.sessions.get().await?;
+        for statement in &statements {
+            session.execute(statement).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,113 @@
+//! What the readers of one consumer know together. It is one value behind one lock, so that a decision sees all of it
+//! at the same moment. Pure: the time is passed in.
+
+use std::time::Duration;
+
+use uuid::Uuid;
+
+use super::absent_requesters::AbsentRequesters;
+use super::endings::Endings;
+use super::failure::{Deferrals, FailedMessages, Outage, Probe};
+use super::health::Connections;
+use super::parallelism::Parallelism;
+use super::reader::{Candidate, Listing, Schedule};
+use crate::client::runtime::{HashSet, Instant};
+use crate::client::statements::ItemOrder;
+use crate::client::values::{Message, MessageKey};
+
+/// Deferrals that all end within this time are waited for, which is cheaper than listing the queue.
+const SHORT_DEFERRAL: Duration = Duration::from_millis(25);
+/// How many candidates one request names beyond those that it is to take, because others may have taken some.
+const SPARE_CANDIDATES: usize = 31;
+
+#[derive(Debug, Default)]
+pub(super) struct State {
+    /// Whether the readers only store messages. That calls no handler, so it goes on during an outage.
+    pub(super) stores_messages: bool,
+    pub(super) parallelism: Parallelism,
+    /// The first message of each conversation in a batch. The later ones cannot come again without it.
+    pub(super) in_flight: HashSet<MessageKey>,
+    pub(super) failed: FailedMessages,
+    pub(super) outage: Outage,
+    pub(super) deferrals: Deferrals,
+    pub(super) listing: Listing,
+    pub(super) connections: Connections,
+    pub(super) endings: Endings,
+    pub(super) schedule: Schedule,
+    pub(super) absent_requesters: AbsentRequesters,
+}
+
+impl State {
+    /// Whether readers may only probe.
+    pub(super) fn is_paused(&self) -> bool {
+        !self.stores_messages && self.outage.is_paused()
+    }
+
+    /// Whether readers have to receive groups by name, because a plain RECEIVE could return one that has to wait.
+    pub(super) fn must_choose(&self, now: Instant) -> bool {
+        self.is_paused() || self.deferrals.last_end(now).is_some()
+    }
+
+    /// Whether a pause forbids the messages of the library's tables, all of which have failed before.
+    pub(super) fn holds_offers(&self, now: Instant) -> bool {
+        self.is_paused() && self.outage.next_probes().is_some_and(|[_, (_, failed)]| failed > now)
+    }
+
+    /// The time until which a listing would be of no use. `is_alone` says that there is only one conversation.
+    pub(super) fn nothing_to_choose_until(&self, is_alone: bool, now: Instant) -> Option<Instant> {
+        match self.outage.next_probes().filter(|_| self.is_paused()) {
+            Some([(_, untried), (_, failed)]) => Some(untried.min(failed)).filter(|next| *next > now),
+            None => self.deferrals.last_end(now).filter(|end| is_alone || *end <= now + SHORT_DEFERRAL),
+        }
+    }
+
+    /// The groups or conversations to try for a batch that takes so many of them.
+    pub(super) fn candidates(&mut self, groups: u32, now: Instant) -> Vec<Candidate> {
+        let ended: Vec<_> = std::iter::from_fn(|| self.deferrals.take_ended(now)).collect();
+        ended.into_iter().rev().for_each(|unit| self.listing.push_front(unit));
+        let count = groups as usize + SPARE_CANDIDATES;
+        if !self.is_paused() {
+            return self.listing.first(count);
+        }
+        let due = self.outage.next_probes().into_iter().flatten().filter(|(_, at)| *at <= now);
+        let mut candidates = due.map(|(probe, _)| self.listing.first_for(probe, &self.outage, count));
+        candidates.find(|it| !it.is_empty()).unwrap_or_default()
+    }
+
+    /// When a reader that has found no candidate may find one.
+    pub(super) fn next_candidate(&self, now: Instant) -> Instant {
+        let probes = self.outage.next_probes().into_iter().flatten().map(|(_, at)| at).filter(|at| *at > now);
+        probes.chain(self.listing.next_due()).chain(self.deferrals.first_end()).min().unwrap_or(now)
+    }
+
+    /// Whether a group or conversation has to wait, now that `first` is its first sequence number in the queue. If the
+    /// deferred message seems to be gone, the group is tried early, and the batch shows whether it is.
+    pub(super) fn is_still_deferred(&mut self, unit: Uuid, first: i64, now: Instant) -> bool {
+        let cause = self.deferrals.cause_of(unit, now).filter(|(_, sequence)| !(0..first).contains(sequence));
+        cause.inspect(|cause| self.failed.seen(*cause, now)).is_some()
+    }
+
+    /// Whether a received message has to wait, together with its group or conversation `unit`.
+    pub(super) fn must_wait(&mut self, message: &Message, unit: Uuid, now: Instant) -> bool {
+        let Some(cause @ (conversation, sequence)) = self.deferrals.cause_of(unit, now) else { return false };
+        // An operator or another replica has taken the message, so the ones behind it need not wait any longer.
+        let is_gone =
+            message.conversation == conversation && (0..message.sequence_number).contains(&sequence);
+        if is_gone {
+            self.deferrals.remove(unit);
+            self.failed.forget(cause);
+        }
+        !is_gone
+    }
+
+    /// Which work item a long worker may take now, or else when to ask again.
+    pub(super) fn admit_work_item(&mut self, now: Instant) -> Result<ItemOrder, Instant> {
+        let Some(probes) = self.outage.next_probes() else { return Ok(ItemOrder::Oldest) };
+        // The rarer probe goes first, because the caller cannot say that no untried item is left.
+        match probes.into_iter().rev().find(|(probe, _)| self.outage.admit(*probe, now).is_ok()) {
+            Some((Probe::Failed, _)) => Ok(ItemOrder::LongestDue),
+            Some((Probe::Untried { is_newest }, _)) => Ok(ItemOrder::Untried { is_newest }),
+            None => Err(probes[0].1.min(probes[1].1)),
+        }
+    }
+}
