@@ -218,7 +218,7 @@ pub const CHECKS: &[Check] = &[
     check(
         "conversation-blocked",
         Warning,
-        "A message that has failed holds up its conversation",
+        "Messages that have failed hold up their conversations",
         "sql/05-dead-letters.sql",
         stored::conversation_blocked,
     ),

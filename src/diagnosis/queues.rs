@@ -41,7 +41,11 @@ pub(super) fn off(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn poison_undetected(facts: &Facts<'_>, found: &mut Sightings) {
-    // ssbroker creates the queues of the pump and of watches with this setting on purpose.
+    // ssbroker chooses this setting for every queue that it creates, and asks for it on every queue that it reads. The
+    // dead-letter table shows that its consumers are in use.
+    if facts.seen.kept.iter().any(|it| it.name == "dead_letters") {
+        return;
+    }
     let is_own = |queue: &Queue| {
         facts.seen.pump_queue() == Some(queue) || facts.seen.watch_queues.iter().any(|it| it.id == queue.id)
     };
@@ -50,10 +54,8 @@ pub(super) fn poison_undetected(facts: &Facts<'_>, found: &mut Sightings) {
             facts.queue(queue),
             "poison message handling is disabled, so the server lets a failing message be retried forever",
             "sys.service_queues.is_poison_message_handling_enabled = 0",
-            fix::after_note(
-                "Do nothing if the readers dead-letter failing messages, as ssbroker's workers do.",
-                &facts.alter_queue(queue, "POISON_MESSAGE_HANDLING (STATUS = ON)"),
-            ),
+            "Keep this setting if ssbroker reads the queue, because its consumers count attempts themselves. Make sure \
+             that any other reader does so too.",
         );
     }
 }

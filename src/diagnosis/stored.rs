@@ -4,6 +4,7 @@ use super::facts::{Facts, age, typed};
 use super::finding::{Sightings, Subject};
 use super::fix;
 use crate::client::counted;
+use crate::client::engine::{WITHOUT_ORDER, describe_pause};
 use crate::client::inspect::snapshot::Stored;
 use crate::printable::shell_word;
 
@@ -65,9 +66,29 @@ pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
+/// Reports each queue once, because an outage or a run of bad messages blocks all its conversations.
 pub(super) fn conversation_blocked(facts: &Facts<'_>, found: &mut Sightings) {
-    for it in &facts.seen.blockers {
-        let Some(queue) = facts.queues().find(|queue| queue.id == it.queue) else { continue };
+    for queue in facts.queues() {
+        let blockers: Vec<_> = facts.seen.blockers.iter().filter(|it| it.queue == queue.id).collect();
+        let same_reason = |reason: &str| blockers.iter().filter(|it| it.reason == reason).count();
+        let Some(it) = blockers.iter().max_by_key(|it| same_reason(&it.reason)) else { continue };
+        // The snapshots of older versions have no total.
+        let total = blockers.len().max(usize::try_from(it.total).unwrap_or(0));
+        if total > 1 {
+            found.add(
+                facts.queue(queue),
+                format!("{}; their most common last error: {}", describe_pause(total), it.reason),
+                "rows of ssbroker.attempts whose messages are still in the queue",
+                fix::command(
+                    &format!("ssbroker dlq add {} --failing", typed(queue)),
+                    &format!(
+                        "This lists the messages, and with --yes moves them to the dead letters. Do nothing during an \
+                         outage: the consumer keeps trying. For the future, {WITHOUT_ORDER}."
+                    ),
+                ),
+            );
+            continue;
+        }
         let (conversation, sequence) = (&it.conversation, it.sequence);
         found.add(
             facts.queue(queue),

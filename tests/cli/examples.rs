@@ -28,7 +28,9 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("dlq show", &["GRANT SELECT, UPDATE ON SCHEMA::ssbroker TO u;"]),
     (
         "dlq add",
-        &["GRANT RECEIVE ON dbo.OrderQueue TO u; GRANT SELECT, INSERT, DELETE ON SCHEMA::ssbroker TO u;"],
+        &[
+            "GRANT RECEIVE, SELECT ON dbo.OrderQueue TO u; GRANT SELECT, INSERT, DELETE ON SCHEMA::ssbroker TO u;",
+        ],
     ),
     ("dlq edit", &["GRANT SELECT, UPDATE ON SCHEMA::ssbroker TO u;"]),
     ("dlq requeue", &["GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO u;"]),

@@ -4,6 +4,7 @@ use super::request::Outgoing;
 use super::response::{Response, Verdict};
 use crate::activator::config::{HttpSettings, write_duration};
 use crate::activator::http_client::{self, HttpClient};
+use crate::activator::monitoring::status::CANNOT_CONNECT;
 use crate::activator::text::errors::chain;
 use http_body_util::BodyExt;
 use hyper::StatusCode;
@@ -97,7 +98,7 @@ impl Endpoint {
             Ok(Err(error)) => {
                 let cause = http_client::explain(error.source().unwrap_or(&error), "http.ca");
                 match error.is_connect() {
-                    true => down(format!("cannot connect to the endpoint: {cause}")),
+                    true => down(format!("{CANNOT_CONNECT}: {cause}")),
                     false => Verdict::NoResponse(format!("the endpoint sent no response: {cause}")),
                 }
             }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::Page;
+use super::add_dead_letters::{ADD_EXAMPLES, AddArguments, add};
 use super::change_many::{PAGE, change_many};
 use super::shown::ShownLetter;
 use crate::activator::Decoding;
@@ -13,7 +14,7 @@ use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::messages::{BodyArguments, EncodingArgument};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, terminal};
-use crate::client::{Broker, ConversationHandle, DeadLetter, DeadLetterCause, DeadLetters, Error, QueueName};
+use crate::client::{Broker, DeadLetter, DeadLetterCause, DeadLetters, Error, QueueName};
 
 #[derive(Debug, clap::Subcommand)]
 pub(in crate::cli) enum Command {
@@ -23,7 +24,7 @@ pub(in crate::cli) enum Command {
     /// Show a dead letter with its body
     #[command(after_help = "Examples:\n  ssbroker dlq show 1\n  ssbroker dlq show 1 --raw > body.txt")]
     Show(ShowArguments),
-    /// Move a message that holds up its conversation from its queue to the dead letters
+    /// Move messages that hold up their conversations from their queue to the dead letters
     #[command(after_help = ADD_EXAMPLES)]
     Add(AddArguments),
     /// Replace the body of a dead letter
@@ -36,12 +37,6 @@ pub(in crate::cli) enum Command {
     #[command(after_help = "Example:\n  ssbroker dlq purge --older-than 30d --yes")]
     Purge(PurgeArguments),
 }
-
-const ADD_EXAMPLES: &str = "Example:
-  ssbroker dlq add dbo.OrderQueue \"$CONVERSATION\" 0
-
-`ssbroker doctor` and `ssbroker activator status` name such messages. The message must be the first
-one of its conversation that is waiting. Consumers need not be stopped. `dlq requeue` brings it back.";
 
 const REQUEUE_EXAMPLES: &str = "Examples:
   ssbroker dlq requeue 1
@@ -74,19 +69,6 @@ pub(in crate::cli) struct ShowArguments {
     raw: bool,
     #[command(flatten)]
     encoding: EncodingArgument,
-    #[command(flatten)]
-    server: ServerArguments,
-}
-
-#[derive(Debug, clap::Args)]
-pub(in crate::cli) struct AddArguments {
-    /// Queue, with its schema if that is not dbo
-    queue: QueueName,
-    /// Conversation handle of the message
-    conversation: ConversationHandle,
-    /// Sequence number of the message
-    #[arg(allow_negative_numbers = true)]
-    sequence: i64,
     #[command(flatten)]
     server: ServerArguments,
 }
@@ -209,17 +191,6 @@ async fn show(arguments: &ShowArguments, environment: &Environment) -> Result<Ex
             .expect("texts and numbers are always JSON"),
     );
     Ok(ExitStatus::Done)
-}
-
-async fn add(arguments: &AddArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
-    let AddArguments { queue, conversation, sequence, server } = arguments;
-    match server.connect(environment).await?.dead_letters().add(queue, *conversation, *sequence).await? {
-        true => Ok(ExitStatus::Done),
-        false => Err(CliError::not_well(format!(
-            "message {sequence} is not the first waiting message of conversation {conversation} in queue {queue}; \
-             `ssbroker peek` shows which one is"
-        ))),
-    }
 }
 
 async fn edit(arguments: &EditArguments, environment: &Environment) -> Result<ExitStatus, CliError> {

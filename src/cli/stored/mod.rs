@@ -1,6 +1,7 @@
 //! What the tables of the library keep (`sql/`): dead letters, unsent messages, messages that are tried again,
 //! requests without a reply; and waiting until nothing is on its way.
 
+mod add_dead_letters;
 mod change_many;
 mod dead_letters;
 mod drain;

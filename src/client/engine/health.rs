@@ -19,13 +19,22 @@ pub struct WorkerHealth {
     pub is_queue_disabled: bool,
     /// Whether it is waiting for anything else to be fixed, such as a queue that was dropped.
     pub is_retrying: bool,
+    /// Whether a handler has been running for more than ten minutes. The `work` of a long worker does not count.
+    pub has_hanging_handler: bool,
 }
 
 impl WorkerHealth {
-    /// Whether the worker would handle a new message now.
+    /// Whether the worker can receive from its queue and is not paused. Bad messages can pause a worker, so prefer
+    /// [`can_receive`](Self::can_receive) for the readiness probe of a process that also serves requests.
     #[must_use]
     pub fn is_ready(&self) -> bool {
-        self.is_connected && !self.is_paused && !self.is_queue_disabled && !self.is_retrying
+        self.can_receive() && !self.is_paused
+    }
+
+    /// Whether the worker can receive from its queue, paused or not.
+    #[must_use]
+    pub fn can_receive(&self) -> bool {
+        self.is_connected && !self.is_queue_disabled && !self.is_retrying
     }
 }
 
@@ -60,6 +69,7 @@ impl Engine {
             is_paused: state.outage.is_paused(),
             is_queue_disabled,
             is_retrying: error.is_some() && !is_queue_disabled,
+            ..WorkerHealth::default()
         }
     }
 

@@ -48,8 +48,10 @@ pub(crate) use delivery::MessageScope;
 #[cfg(feature = "activator")]
 pub(crate) use effects::Effects;
 #[cfg(feature = "activator")]
-pub(crate) use failure::{Blocker, Presumption};
-pub(crate) use failure::{Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, call_handler};
+pub(crate) use failure::{Blocker, Presumption, ways_out};
+pub(crate) use failure::{
+    Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, WITHOUT_ORDER, call_handler, describe_pause,
+};
 pub use failure::{DeadLetterCause, HandlerContext, HandlerError, PoisonAction, PoisonPolicy, RetrySchedule};
 pub use health::WorkerHealth;
 pub(crate) use lifecycle::{ErrorRun, Exit, Reaction};

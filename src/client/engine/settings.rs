@@ -69,6 +69,11 @@ impl RetryDelay {
         }
     }
 
+    /// Whether a failed message waits in its queue before its next attempt.
+    pub(super) fn waits_in_queue(&self) -> bool {
+        !self.is_scheduled() && !self.after(0, 1.0).is_zero()
+    }
+
     pub(crate) fn is_scheduled(&self) -> bool {
         matches!(self, Self::Scheduled(_))
     }

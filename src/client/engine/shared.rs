@@ -124,6 +124,11 @@ impl Engine {
         self.state().failed.blockers(Instant::now()).take(most).collect()
     }
 
+    /// How many conversations a message holds up that has failed in this process.
+    pub(crate) fn blocked_conversations(&self) -> usize {
+        self.state().failed.blockers(Instant::now()).count()
+    }
+
     /// The last failure, if a dependency of the handler is blamed for it.
     #[cfg(feature = "activator")]
     pub(crate) fn pause_reason(&self) -> Option<String> {

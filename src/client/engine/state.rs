@@ -80,9 +80,10 @@ impl State {
         probes.chain(self.listing.next_due()).chain(self.deferrals.first_end()).min().unwrap_or(now)
     }
 
-    /// Whether a group or conversation has to wait, now that `first` is its first sequence number in the queue. If the
-    /// deferred message seems to be gone, the group is tried early, and the batch shows whether it is.
+    /// Learns that `first` is the first sequence number of a group or conversation, and returns whether that has to
+    /// wait. If its failed message seems to be gone, it is tried early, and the batch shows whether it is.
     pub(super) fn is_still_deferred(&mut self, unit: Uuid, first: i64, now: Instant) -> bool {
+        self.outage.check_failed(unit, first).inspect(|message| self.failed.seen(*message, now));
         let cause = self.deferrals.cause_of(unit, now).filter(|(_, sequence)| !(0..first).contains(sequence));
         cause.inspect(|cause| self.failed.seen(*cause, now)).is_some()
     }

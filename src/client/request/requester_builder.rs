@@ -18,7 +18,7 @@ use super::waiters::Waiters;
 use crate::client::connect::SessionPool;
 use crate::client::conversation;
 use crate::client::engine::{
-    AbsentRequesters, Engine, EngineSettings, PoisonAction, PoisonPolicy, Reader, Source,
+    AbsentRequesters, Engine, EngineSettings, PoisonAction, PoisonPolicy, Reader, RetryDelay, Source,
 };
 use crate::client::error::{Error, Result};
 use crate::client::statements::Adoption;
@@ -98,6 +98,7 @@ impl<H: Handler> RequesterBuilder<H> {
         let settings = EngineSettings {
             source: Source::Requester(group),
             policy: self.poison,
+            retry_delay: RetryDelay::Fixed(self.poison.retry_delay()),
             most_messages: MOST_REPLIES,
             takes_requeued: adoption.takes_unmarked,
             ..EngineSettings::new(queue.clone())

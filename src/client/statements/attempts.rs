@@ -61,13 +61,15 @@ impl<'a> Statement<'a> {
     }
 }
 
-/// How often a message failed before: one row, or none.
+/// The row of the message that `@handle` and `@sequence` name.
+const ROW: &str = "conversation_handle = @handle AND message_sequence_number = @sequence";
+/// What is read from it. `elapsed` is in milliseconds.
+const COUNTED: &str =
+    "attempts, last_reason, DATEDIFF_BIG(millisecond, last_attempt, SYSUTCDATETIME()) AS elapsed";
+
+/// How often a message failed before, and how long ago: one row, or none.
 pub(crate) fn read_attempts(message: &Message) -> Statement<'static> {
-    Statement::new(
-        "SELECT attempts, last_reason FROM [ssbroker].[attempts] WHERE conversation_handle = @handle AND \
-         message_sequence_number = @sequence;",
-    )
-    .bind_message(message)
+    Statement::new(format!("SELECT {COUNTED} FROM [ssbroker].[attempts] WHERE {ROW};")).bind_message(message)
 }
 
 /// How often each message of a conversation failed: one row for each that did (`sql/05-dead-letters.sql`).
@@ -90,42 +92,56 @@ pub(crate) fn recent_attempts(least: u32) -> Statement<'static> {
     .bind_count("@least", least)
 }
 
-/// Counts one more attempt. One row: how many there are now.
-///
-/// A reader that counts after a rollback holds no lock on the message, so another may make the row in between. A
-/// lock on the range would keep those who count other messages waiting.
+/// Counts one more attempt.
 pub(crate) fn count_attempt(message: &Message, reason: &str) -> Statement<'static> {
-    add_attempts(message, reason, 1)
+    count_attempt_once(message, reason, u32::MAX)
+}
+
+/// Counts the attempt with this number, unless another replica has done so.
+pub(crate) fn count_attempt_once(message: &Message, reason: &str, number: u32) -> Statement<'static> {
+    add_attempt(message, reason, number, true)
+}
+
+/// Counts an attempt before it is made. [`note_reason`] starts the delay after it, if it fails.
+pub(crate) fn count_in_advance(message: &Message) -> Statement<'static> {
+    add_attempt(message, "the attempt did not finish", u32::MAX, false)
 }
 
 /// Records why a message waits without counting an attempt, so that `doctor` can name it.
 pub(crate) fn note_uncounted(message: &Message, reason: &str) -> Statement<'static> {
-    add_attempts(message, reason, 0)
+    add_attempt(message, reason, 0, false)
 }
 
-fn add_attempts(message: &Message, reason: &str, count: u32) -> Statement<'static> {
-    let row = "conversation_handle = @handle AND message_sequence_number = @sequence";
+/// Adds an attempt unless the message has `limit` already, and returns its row as [`read_attempts`] does.
+///
+/// Once an attempt is counted, `last_attempt` is the start of the delay after it. Only a counted failure may move
+/// that, or replicas that try the message early would keep it from ever becoming a dead letter.
+///
+/// A reader that counts after a rollback holds no lock on the message, so another may make the row in between. A
+/// lock on the range would keep those who count other messages waiting.
+fn add_attempt(message: &Message, reason: &str, limit: u32, starts_delay: bool) -> Statement<'static> {
     let update = format!(
-        "UPDATE [ssbroker].[attempts] SET attempts = attempts + @count, last_reason = @reason, last_attempt = \
-         SYSUTCDATETIME() WHERE {row};"
+        "UPDATE [ssbroker].[attempts] SET attempts = attempts + CASE WHEN attempts < @limit THEN 1 ELSE 0 END, \
+         last_reason = @reason, last_attempt = CASE WHEN @starts_delay = 1 OR attempts = 0 THEN SYSUTCDATETIME() ELSE \
+         last_attempt END WHERE {ROW};"
     );
     Statement::new(format!(
         "{update} IF @@ROWCOUNT = 0 BEGIN TRY INSERT INTO [ssbroker].[attempts] (conversation_handle, \
-         message_sequence_number, attempts, last_reason, last_attempt) VALUES (@handle, @sequence, @count, \
+         message_sequence_number, attempts, last_reason, last_attempt) VALUES (@handle, @sequence, SIGN(@limit), \
          @reason, SYSUTCDATETIME()); END TRY BEGIN CATCH IF ERROR_NUMBER() <> 2627 THROW; {update} END \
-         CATCH; SELECT attempts FROM [ssbroker].[attempts] WHERE {row};"
+         CATCH; SELECT {COUNTED} FROM [ssbroker].[attempts] WHERE {ROW};"
     ))
     .bind_message(message)
-    .bind_count("@count", count)
+    .bind_count("@limit", limit)
+    .bind_count("@starts_delay", starts_delay.into())
     .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
 
-/// Notes why the attempt that was counted before has failed.
+/// Notes why the attempt that was counted before has failed, and starts the delay after it.
 pub(crate) fn note_reason(message: &Message, reason: &str) -> Statement<'static> {
-    Statement::new(
-        "UPDATE [ssbroker].[attempts] SET last_reason = @reason WHERE conversation_handle = @handle AND \
-         message_sequence_number = @sequence;",
-    )
+    Statement::new(format!(
+        "UPDATE [ssbroker].[attempts] SET last_reason = @reason, last_attempt = SYSUTCDATETIME() WHERE {ROW};"
+    ))
     .bind_message(message)
     .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }

@@ -47,9 +47,10 @@ mod work_items;
 use std::borrow::Cow;
 
 pub(crate) use attempts::{
-    Failed, LEDGER_SIZES, MESSAGE_TABLES, attempts_on, count_attempt, defer_requeued, defer_retry,
-    forget_attempts, forget_attempts_between, note_reason, note_uncounted, open_ledger, park,
-    park_if_possible, prune_attempts, read_attempts, recent_attempts, schedule_retry, uncount_attempt,
+    Failed, LEDGER_SIZES, MESSAGE_TABLES, attempts_on, count_attempt, count_attempt_once, count_in_advance,
+    defer_requeued, defer_retry, forget_attempts, forget_attempts_between, note_reason, note_uncounted,
+    open_ledger, park, park_if_possible, prune_attempts, read_attempts, recent_attempts, schedule_retry,
+    uncount_attempt,
 };
 pub(crate) use dead_letters::{
     delete_dead_letter, get_dead_letter, hand_back_dead_letter, list_dead_letters, purge_dead_letters,

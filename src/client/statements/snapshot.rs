@@ -260,13 +260,15 @@ pub(crate) fn backlogs(queue: &str) -> String {
     )
 }
 
-/// The first messages of a queue that have failed and hold up their conversations. Without a final semicolon.
+/// The first messages of a queue that have failed and hold up their conversations, each with the number of all such
+/// messages. Without a final semicolon.
 ///
 /// A message that is being tried again is not visible in the queue. It counts if it has failed in the last minute and
 /// later messages are waiting.
-pub(crate) fn blockers(id: i32, queue: &str) -> String {
+pub(crate) fn blockers(id: i32, queue: &str, limit: u32) -> String {
     format!(
-        "SELECT TOP (10) {id} AS queue, CONVERT(nvarchar(36), a.conversation_handle) AS conversation, \
+        "SELECT TOP ({limit}) {id} AS queue, COUNT(*) OVER () AS total, \
+         CONVERT(nvarchar(36), a.conversation_handle) AS conversation, \
          a.message_sequence_number AS sequence, a.attempts AS attempts, a.last_reason AS reason, SUM(CASE WHEN \
          m.message_sequence_number > a.message_sequence_number THEN 1 ELSE 0 END) AS behind FROM {queue} AS m WITH \
          (NOLOCK) JOIN [ssbroker].[attempts] AS a WITH (NOLOCK) ON a.conversation_handle = m.conversation_handle WHERE \

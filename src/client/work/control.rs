@@ -6,6 +6,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, OnceCell, watch};
 use tokio_util::sync::CancellationToken;
 
+use super::running_handlers::RunningHandlers;
 use crate::client::engine::{Counters, Engine, WorkerHealth, WorkerStats};
 use crate::client::runtime::Instant;
 
@@ -71,13 +72,14 @@ impl WorkerHandle {
     /// # Examples
     /// ```no_run
     /// # fn example(handle: ssbroker::client::WorkerHandle) {
-    /// let status = if handle.health().is_ready() { 200 } else { 503 };
+    /// let status = if handle.health().can_receive() { 200 } else { 503 };
     /// # }
     /// ```
     #[must_use]
     pub fn health(&self) -> WorkerHealth {
         let mut health = self.0.engine.get().map(|engine| engine.health()).unwrap_or_default();
         health.is_paused |= self.is_paused();
+        health.has_hanging_handler = self.0.handlers.any_hangs();
         health
     }
 }
@@ -93,6 +95,7 @@ pub(super) struct Control {
     pub(super) drained: CancellationToken,
     pub(super) paused: watch::Sender<bool>,
     activity: Mutex<Activity>,
+    pub(super) handlers: RunningHandlers,
     /// Messages were stored, or an item of a group is done with.
     pub(super) stored: Notify,
     pub(super) counters: Arc<Counters>,
@@ -109,6 +112,7 @@ impl Control {
             drained: CancellationToken::new(),
             paused: watch::Sender::new(false),
             activity: Mutex::new(Activity { in_flight: 0, last: Instant::now() }),
+            handlers: RunningHandlers::default(),
             stored: Notify::new(),
             counters: Arc::default(),
             engine: OnceCell::new(),

@@ -11,7 +11,7 @@ use crate::client::connect::SessionPool;
 use crate::client::conversation;
 use crate::client::engine::DeadLetterCause;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::receive::Receive;
+use crate::client::receive::{Receive, Receiver};
 use crate::client::statements::{self, DialogSpec, Scope, Selection};
 use crate::client::values::{
     Body, ContractName, ConversationGroup, ConversationHandle, MessageTypeName, OutgoingMessage, QueueName,
@@ -24,7 +24,7 @@ const AT_ONCE: u32 = 1000;
 /// The dead letters of a database.
 #[derive(Clone, Debug)]
 pub struct DeadLetters {
-    sessions: SessionPool,
+    pub(super) sessions: SessionPool,
 }
 
 /// A message in the dead-letter queue.
@@ -100,24 +100,15 @@ impl DeadLetters {
         conversation: ConversationHandle,
         sequence: i64,
     ) -> Result<bool> {
-        verify_tables(&self.sessions, &["dead_letters", "attempts"]).await?;
-        let queue = as_in_catalog(&self.sessions, queue.clone()).await?;
+        let queue = self.check_queue(queue).await?;
         let mut receiver = Receive::new(self.sessions.clone(), Ok(queue)).open().await?;
-        let Some(mut batch) = receiver.try_next(Selection::Conversation(conversation), 1).await? else {
-            return Ok(false);
-        };
-        let Some(message) = batch.take_messages().pop().filter(|it| it.sequence_number == sequence) else {
-            return batch.give_back().await.map(|()| false);
-        };
-        let (mut attempts, mut reason) = (0, "an operator has moved it to the dead letters".to_owned());
-        if let Some(row) = batch.run(statements::read_attempts(&message)).await?.first_row() {
-            attempts = row.get::<i32>("attempts")?.unsigned_abs();
-            reason.extend(
-                row.get::<Option<String>>("last_reason")?.map(|last| format!("; its last error: {last}")),
-            );
-        }
-        batch.dead_letter(message, attempts, DeadLetterCause::Refused, reason).await?;
-        batch.commit().await.map(|()| true)
+        move_first(&mut receiver, conversation, sequence).await
+    }
+
+    /// Checks that messages can be moved, and returns the queue's name as the catalog spells it.
+    pub(super) async fn check_queue(&self, queue: &QueueName) -> Result<QueueName> {
+        verify_tables(&self.sessions, &["dead_letters", "attempts"]).await?;
+        as_in_catalog(&self.sessions, queue.clone()).await
     }
 
     /// Returns a dead letter to the workers of its queue: it goes through the same handler once more, on its
@@ -226,6 +217,29 @@ impl DeadLetter {
             body,
         })
     }
+}
+
+/// Moves a message to the dead letters. Returns false unless it is the first waiting message of its conversation.
+pub(super) async fn move_first(
+    receiver: &mut Receiver,
+    conversation: ConversationHandle,
+    sequence: i64,
+) -> Result<bool> {
+    let Some(mut batch) = receiver.try_next(Selection::Conversation(conversation), 1).await? else {
+        return Ok(false);
+    };
+    let Some(message) = batch.take_messages().pop().filter(|it| it.sequence_number == sequence) else {
+        return batch.give_back().await.map(|()| false);
+    };
+    let (mut attempts, mut reason) = (0, "an operator has moved it to the dead letters".to_owned());
+    if let Some(row) = batch.run(statements::read_attempts(&message)).await?.first_row() {
+        attempts = row.get::<i32>("attempts")?.unsigned_abs();
+        reason.extend(
+            row.get::<Option<String>>("last_reason")?.map(|last| format!("; its last error: {last}")),
+        );
+    }
+    batch.dead_letter(message, attempts, DeadLetterCause::Refused, reason).await?;
+    batch.commit().await.map(|()| true)
 }
 
 async fn get(session: &mut Session, id: i64, lock: bool) -> Result<Option<DeadLetter>> {

@@ -48,7 +48,7 @@ impl<H: Handler> Consumer for &Handlers<H> {
         let (message, queue) = (delivery.message, &*delivery.scope.queue);
         self.ask_breaker(message)?;
         let (span, begun) = (telemetry::handle_span(queue, message), Instant::now());
-        let active = telemetry::handling(queue, message.age());
+        let active = (telemetry::handling(queue, message.age()), self.control.handlers.begin(message));
         let call = call_handler(self.settings.handler_timeout, self.call(delivery).instrument(span.clone()));
         let handled = tokio::select! {
             biased;

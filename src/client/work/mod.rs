@@ -16,6 +16,8 @@ mod control;
 mod dead_letters;
 mod delivery;
 mod executor;
+#[cfg(all(feature = "cli", feature = "emulator"))]
+mod failing_messages;
 mod handled_messages;
 mod handler;
 mod handlers;
@@ -24,6 +26,7 @@ mod needed_tables;
 mod reader;
 mod routes;
 mod running;
+mod running_handlers;
 mod settings;
 mod tasks;
 mod worker;

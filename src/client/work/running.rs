@@ -58,6 +58,11 @@ impl Running {
         futures_util::future::join_all(attempts.into_iter().chain(handled).map(remove)).await;
     }
 
+    /// Logs the handlers that hang, until the worker stops.
+    pub(super) async fn report_hanging_handlers(self: Arc<Self>) {
+        self.control.handlers.report(&self.for_engine.queue.quoted()).await;
+    }
+
     /// Decides about an error that is not a handler's. Only the first of a run of errors is logged.
     pub(super) fn react(&self, error: &Error, earlier: ErrorRun) -> Reaction {
         count(&self.control.counters.troubles);

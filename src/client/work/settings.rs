@@ -7,7 +7,7 @@ use super::circuit_breaker::BreakerPolicy;
 use super::handler::Handler;
 use super::tasks::GIVING_BACK;
 use super::worker::Worker;
-use crate::client::engine::{EngineSettings, PoisonAction, PoisonPolicy};
+use crate::client::engine::{EngineSettings, PoisonAction, PoisonPolicy, RetryDelay};
 use crate::client::error::{Error, Result};
 use crate::client::send::DialogPool;
 use crate::client::values::{MessageTypeName, QueueName, ServiceName};
@@ -83,6 +83,7 @@ impl Settings {
         let defaults = EngineSettings::new(queue);
         EngineSettings {
             policy: self.poison,
+            retry_delay: RetryDelay::Fixed(self.poison.retry_delay()),
             most_messages: self.max_messages.unwrap_or(defaults.most_messages),
             shares_transactions: self.max_messages.is_some(),
             max_readers: self.readers,

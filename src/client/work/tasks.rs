@@ -33,7 +33,7 @@ pub(super) struct Tasks {
     pub(super) readers: JoinSet<Result<Exit>>,
     /// They end when the readers have ended and nothing is left for them.
     pub(super) helpers: JoinSet<Result<Exit>>,
-    /// They remove old rows, and end with the others.
+    /// They remove old rows and watch the handlers, and end with the others.
     pub(super) cleanups: JoinSet<()>,
 }
 

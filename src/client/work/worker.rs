@@ -85,6 +85,7 @@ impl<H: Handler> Worker<H> {
             tasks.readers.spawn(read_queue(Arc::clone(&worker), Arc::clone(&handlers)));
         }
         tasks.cleanups.spawn(Arc::clone(&worker).clean_up());
+        tasks.cleanups.spawn(Arc::clone(&worker).report_hanging_handlers());
         supervise(tasks, &worker.control, settings.shutdown_budget, shutdown).await
     }
 

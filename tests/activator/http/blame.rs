@@ -88,6 +88,39 @@ async fn the_status_names_the_message_that_holds_a_conversation_and_one_command_
 }
 
 #[tokio::test]
+async fn a_run_of_bad_messages_is_not_called_an_outage_and_one_command_removes_the_failing_ones() {
+    let (stage, endpoint) = (Stage::new().await, as_named());
+    for _ in 0..6 {
+        stage.send(&["500", "500", "good"]).await;
+    }
+    let daemon = stage.daemon(&endpoint.url(), "http.retry = \"1h\"");
+    until(&stage.state(), APP, |app| (app.blocking.len() == 6).then_some(())).await;
+    let paused = warning(&stage.state(), APP, "consumer-paused").await;
+    let said = ["6 conversations", "or these messages are bad", "answered 500"];
+    assert!(said.iter().all(|it| paused.text.contains(it)) && !paused.text.contains("down"), "{paused:?}");
+    assert!(paused.cure.contains("--failing") && paused.cure.contains("retry_schedule"), "{paused:?}");
+
+    let listed = stage.command("dlq add dbo.Hooks --failing").await;
+    assert_eq!(
+        (listed.matches("answered 500").count(), stage.dead_letters().await.len()),
+        (6, 0),
+        "{listed}"
+    );
+    // On a slow machine, the command can end before the next message has failed.
+    support::eventually(|| async {
+        let left = 12 - stage.dead_letters().await.len();
+        stage.command(&format!("dlq add dbo.Hooks --failing --yes --max {left}")).await;
+        (stage.dead_letters().await.len() == 12).then_some(()).ok_or("bad messages are left")
+    })
+    .await;
+    stage.until_rows("dbo.Hooks", 0).await;
+    cured(&stage.state(), APP, "consumer-paused").await;
+    until(&stage.state(), APP, |app| app.blocking.is_empty().then_some(())).await;
+    daemon.stop().await;
+    assert_eq!(endpoint.texts().iter().filter(|text| *text == "good").count(), 6);
+}
+
+#[tokio::test]
 async fn a_caller_gets_an_error_for_a_dead_letter_only_if_its_dialog_carried_nothing_else() {
     let (stage, endpoint) = (Stage::new().await, as_named());
     for texts in [&["422", "behind it"][..], &["first", "422"], &["422"]] {

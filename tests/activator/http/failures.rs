@@ -70,7 +70,11 @@ async fn without_tables_messages_wait_for_an_unreachable_endpoint_and_keep_their
     let daemon = stage.daemon(&endpoint.url(), ONE_ATTEMPT);
     stage.send(&["one", "two", "three"]).await;
     let down = warning(&stage.state(), APP, "consumer-paused").await;
-    assert!(down.text.contains("cannot connect to the endpoint"), "{down:?}");
+    assert!(
+        down.text.contains("is down") && down.text.contains("cannot connect to the endpoint"),
+        "{down:?}"
+    );
+    assert!(!down.cure.contains("dlq add"), "{down:?}");
     endpoint.come_up();
     endpoint.requests(3).await;
     assert_eq!(endpoint.texts(), ["one", "two", "three"]);

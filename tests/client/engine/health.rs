@@ -1,12 +1,13 @@
-//! A worker's start, its health, and what it logs about a queue that can be or is disabled.
+//! A worker's start, its health, and what it logs about a disabled queue, a pause and a handler that hangs.
 
 use std::time::Duration;
 
-use ssbroker::client::{QueueSettings, Topology};
+use ssbroker::client::{PoisonAction, PoisonPolicy, QueueSettings, Topology};
+use ssbroker::diagnosis::{Focus, judge};
 use ssbroker::{Broker, Delivery, StopReason};
 use tokio::time::{Instant, sleep};
 
-use super::{Log, NO_TABLES, emulated_shop, shop, store};
+use super::{DEAD_LETTERS, Log, NO_TABLES, emulated_shop, shop, store};
 use crate::support::{Backend, Link, until};
 
 #[tokio::test(start_paused = true)]
@@ -83,4 +84,60 @@ async fn a_worker_warns_once_unless_its_queue_cannot_be_disabled() {
         format!("ALTER QUEUE [dbo].[{}] WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.target_queue);
     let warnings = log.lines_with("POISON_MESSAGE_HANDLING");
     assert!(warnings.len() == 1 && warnings[0].contains(&statement), "{warnings:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_paused_worker_says_what_it_knows_and_can_still_receive_and_doctor_reports_it_once() {
+    let (log, shop) = (Log::capture(), shop(DEAD_LETTERS).await);
+    let alter = format!("ALTER QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.queue());
+    shop.broker.batch(&alter).await.unwrap();
+    let sender = shop.default_sender();
+    for _ in 0..100 {
+        sender.send(&*shop.request, "order").await.unwrap();
+    }
+    let worker = shop.broker.worker(shop.queue(), async |_: Delivery| Err("no such customer".into()));
+    let (handle, running) = (worker.handle(), tokio::spawn(worker.run_forever()));
+    sleep(Duration::from_secs(200)).await;
+    let health = handle.health();
+    assert!(health.is_paused && !health.is_ready() && health.can_receive(), "{health:?}");
+    let reports = log.lines_with("has paused");
+    let said =
+        ["16 conversations", "no such customer", "or these messages are bad", "--failing", "retry schedule"];
+    assert!(reports.len() <= 4 && said.iter().all(|it| reports.last().unwrap().contains(it)), "{reports:#?}");
+    assert_eq!(handle.stats().outages, 1);
+
+    let findings = judge(&shop.broker.snapshot(None).await.unwrap(), &Focus::default()).findings;
+    let blocked: Vec<_> = findings.iter().filter(|it| it.id == "conversation-blocked").collect();
+    assert!(blocked.len() == 1 && said.iter().all(|it| format!("{blocked:?}").contains(it)), "{blocked:#?}");
+    assert!(!findings.iter().any(|it| it.id == "poison-undetected"), "{findings:#?}");
+    running.abort();
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_handler_that_has_run_for_ten_minutes_is_logged_once_and_shows_in_the_health() {
+    let (log, shop, minute) = (Log::capture(), shop(NO_TABLES).await, Duration::from_secs(60));
+    let worker = shop.broker.worker(shop.queue(), move |_: Delivery| async move {
+        sleep(25 * minute).await;
+        Ok(())
+    });
+    let (handle, running) = (worker.handle(), tokio::spawn(worker.run_forever()));
+    sleep(3 * minute).await;
+    shop.begin_with(&["order"]).await;
+    for (minutes, expected) in [(9, (false, 0)), (2, (true, 1)), (13, (true, 1)), (2, (false, 1))] {
+        sleep(minutes * minute).await;
+        let warnings = log.lines_with("has been running for ten minutes");
+        assert_eq!((handle.health().has_hanging_handler, warnings.len()), expected);
+    }
+    running.abort();
+}
+
+#[test]
+fn a_policy_logs_when_it_lowers_the_number_of_attempts() {
+    let log = Log::capture();
+    let attempts = [3, 10].map(|attempts| PoisonPolicy::new(attempts, PoisonAction::Park).max_attempts());
+    let warnings = log.lines_with("WARN");
+    assert!(
+        attempts == [3, 3] && warnings.len() == 1 && warnings[0].contains("10 attempts to 3"),
+        "{warnings:?}"
+    );
 }

@@ -110,3 +110,18 @@ async fn a_run_of_poison_messages_in_one_conversation_is_dead_lettered_when_the_
     drain(shop.broker.worker(shop.queue(), fails_unless_good).poison(policy)).await;
     assert_eq!((shop.stored().await.len(), shop.rows("dead_letters").await), (1, 5));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_delay_of_minutes_between_attempts_does_not_end_the_pause_of_an_outage() {
+    let shop = shop(DEAD_LETTERS).await;
+    for text in numbers(0..12) {
+        shop.begin_with(&[&text]).await;
+    }
+    let over = Instant::now() + Duration::from_secs(290);
+    let worker = shop.broker.worker(shop.queue(), move |delivery: Delivery| async move {
+        if Instant::now() < over { Err("the warehouse is down".into()) } else { store(&delivery).await }
+    });
+    let worker = worker.poison(PoisonPolicy::default().with_retry_delay(Duration::from_secs(80)));
+    worker.run(tokio::time::sleep(Duration::from_secs(400))).await.unwrap();
+    assert_eq!((shop.stored().await.len(), shop.rows("dead_letters").await), (12, 0));
+}

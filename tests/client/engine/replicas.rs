@@ -1,4 +1,4 @@
-//! Several workers on one queue count the attempts of a message together.
+//! Several workers on one queue count the attempts of a message together, and keep the delay between them.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -7,8 +7,10 @@ use std::time::Duration;
 use ssbroker::client::{PoisonAction, PoisonPolicy};
 use ssbroker::{Broker, Delivery};
 use tokio::task::JoinSet;
+use tokio::time::Instant;
 
 use super::{DEAD_LETTERS, shop};
+use crate::support::until;
 
 /// Sends one message to idle replicas whose handler runs `sql`. Returns how often they have tried it.
 async fn attempts_of(replicas: usize, sql: &'static str, policy: PoisonPolicy) -> usize {
@@ -51,5 +53,65 @@ async fn replicas_share_three_attempts_under_every_policy() {
             3,
             "{action:?}"
         );
+    }
+}
+
+/// How a handler fails, and how its attempts are counted.
+#[derive(Clone, Copy, Debug)]
+enum Failing {
+    Error,
+    CountedInAdvance,
+    Rollback,
+}
+
+/// Sends one message to replicas that make three attempts five seconds apart, and whose handler fails for `outage`.
+/// Returns the attempts of its dead letter, if it became one, and when it left the queue.
+async fn fate_with_delay(replicas: usize, failing: Failing, outage: Duration) -> (Option<u32>, Duration) {
+    let (shop, mut workers) = (shop(DEAD_LETTERS).await, JoinSet::new());
+    let alter = format!("ALTER QUEUE {} WITH POISON_MESSAGE_HANDLING (STATUS = OFF)", shop.queue());
+    shop.broker.batch(&alter).await.unwrap();
+    let policy = PoisonPolicy::default().with_retry_delay(Duration::from_secs(5));
+    let (policy, sql) = match failing {
+        Failing::Error => (policy, "RAISERROR (N'x', 16, 1)"),
+        Failing::CountedInAdvance => (policy.with_ledger(), "RAISERROR (N'x', 16, 1)"),
+        Failing::Rollback => (policy, "SELECT CAST('x' AS int)"),
+    };
+    let (sent, mut handles) = (Instant::now() + Duration::from_secs(2), Vec::new());
+    for _ in 0..replicas {
+        let broker = Broker::connect(&shop.backend().connection_string()).await.unwrap();
+        let worker = broker.worker(shop.queue(), move |delivery: Delivery| async move {
+            if sent.elapsed() < outage { delivery.execute(sql, &[]).await.map(drop) } else { Ok(()) }
+        });
+        handles.push(worker.handle());
+        workers.spawn(worker.poison(policy).run_forever());
+    }
+    tokio::time::sleep_until(sent).await;
+    shop.begin_with(&["order"]).await;
+    until("the message has left the queue", || handles.iter().any(|it| it.stats().messages > 0)).await;
+    let (took, letters) = (sent.elapsed(), shop.broker.dead_letters().list(None, 0, 9).await.unwrap());
+    println!("{replicas} replicas, {failing:?}: {} dead letters after {took:?}", letters.len());
+    (letters.first().map(|letter| letter.attempts), took)
+}
+
+#[tokio::test(start_paused = true)]
+async fn three_attempts_five_seconds_apart_outlast_an_outage_of_eight_seconds_with_any_number_of_replicas() {
+    for failing in [Failing::Error, Failing::CountedInAdvance, Failing::Rollback] {
+        for replicas in [1, 3, 10] {
+            let (attempts, _) = fate_with_delay(replicas, failing, Duration::from_secs(8)).await;
+            assert_eq!(attempts, None, "{replicas} replicas, {failing:?}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn replicas_that_try_a_bad_message_early_do_not_keep_it_from_becoming_a_dead_letter() {
+    for failing in [Failing::Error, Failing::CountedInAdvance, Failing::Rollback] {
+        for replicas in [1, 3, 10] {
+            let (attempts, took) = fate_with_delay(replicas, failing, Duration::MAX).await;
+            assert!(
+                attempts == Some(3) && (10..20).contains(&took.as_secs()),
+                "{replicas} replicas, {failing:?}: {attempts:?} attempts in {took:?}"
+            );
+        }
     }
 }

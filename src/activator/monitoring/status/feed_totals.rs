@@ -3,15 +3,15 @@
 //! The feeds write through their [`FeedProgress`](super::FeedProgress); status and metrics read. The totals
 //! outlive handler processes and reloads of the configuration.
 
-use super::quotes::Audience;
+use super::quotes::{Audience, CANNOT_CONNECT};
 use super::view::BlockingMessage;
 use super::warnings::Found;
 use crate::activator::config::Application;
 use crate::activator::launch::LaunchId;
 use crate::activator::text::lines::readable;
 use crate::activator::text::moments::rfc3339;
-use crate::client::CREATE_TABLES;
-use crate::client::engine::{Blocker, Engine};
+use crate::client::engine::{Blocker, Engine, describe_pause, ways_out};
+use crate::client::{CREATE_TABLES, QueueName, counted};
 use crate::printable::shell_word;
 use prometheus_client::metrics::histogram::Histogram;
 use std::collections::BTreeMap;
@@ -190,6 +190,38 @@ impl FeedTotals {
         })
     }
 
+    /// Only a failure to connect shows that an endpoint is down. Any other failure can also be the message's fault.
+    fn pause_warning(&self, application: &Application, reason: &str) -> Found {
+        let (app, on, is_http) = (&application.name, &application.on, application.kind.http().is_some());
+        let blocked: usize = self.engines().map(|engine| engine.blocked_conversations()).sum();
+        if is_http && reason.starts_with(CANNOT_CONNECT) {
+            let blocked = counted(blocked, "conversation");
+            return Found {
+                id: "consumer-paused",
+                text: format!("the endpoint of {app} is down, which blocks {blocked} so far: {reason}"),
+                cure: "check the endpoint and [app.http]; the activator keeps trying and resumes by itself"
+                    .to_owned(),
+            };
+        }
+        let queue = QueueName::in_schema(&*on.schema, &*on.queue)
+            .map_or("QUEUE".to_owned(), |it| shell_word(it.to_string()));
+        let (state, handler) = match is_http {
+            true => (format!("messages for the endpoint of {app} wait"), "endpoint"),
+            false => {
+                (format!("the feed of {app} has paused because different messages fail in a row"), "handler")
+            }
+        };
+        Found {
+            id: "consumer-paused",
+            text: format!("{state}; {}; the last error: {reason}", describe_pause(blocked)),
+            cure: format!(
+                "check the {handler} and the systems it depends on; the activator probes and resumes when a message \
+                 succeeds; {}",
+                ways_out(&queue)
+            ),
+        }
+    }
+
     /// The warnings about the feeds of `app`.
     pub(super) fn warnings(&self, application: &Application, audience: Audience) -> Vec<Found> {
         let (app, is_http) = (&application.name, application.kind.http().is_some());
@@ -208,22 +240,7 @@ impl FeedTotals {
             ),
             cure: format!("wait, or end the wait with `ssbroker activator resume {}`", shell_word(app)),
         });
-        let paused = outage.map(|reason| {
-            let (text, cure) = match is_http {
-                true => (
-                    format!("the endpoint of {app} is down, so its messages wait: {reason}"),
-                    "check the endpoint and [app.http]; the activator keeps trying and resumes by itself",
-                ),
-                false => (
-                    format!(
-                        "the feed of {app} has paused because different messages fail in a row: {reason}"
-                    ),
-                    "check the handler and the systems it depends on; the feed probes with one message and \
-                     resumes by itself",
-                ),
-            };
-            Found { id: "consumer-paused", text, cure: cure.to_owned() }
-        });
+        let paused = outage.map(|reason| self.pause_warning(application, &reason));
         let gone = self.gone.as_ref().filter(|_| is_http).map(shown).map(|reason| Found {
             id: "endpoint-gone",
             text: format!("{app} is paused because {reason}"),

@@ -14,7 +14,7 @@ pub(crate) mod warnings;
 
 pub(crate) use board::{Board, Handlers, Silence, Work};
 pub(crate) use progress::FeedProgress;
-pub(crate) use quotes::ENDPOINT_ANSWERED;
+pub(crate) use quotes::{CANNOT_CONNECT, ENDPOINT_ANSWERED};
 pub(crate) use refresh::{LookRequest, Looks};
 pub use view::{
     AppStatus, BlockingMessage, ChildStatus, LastExit, ListenerState, ListenerStatus, PairRole, PairStatus,

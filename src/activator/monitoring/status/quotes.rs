@@ -2,6 +2,8 @@
 
 /// Begins the description of a response. Only the status follows before the first colon, and a quote after it.
 pub(crate) const ENDPOINT_ANSWERED: &str = "the endpoint answered";
+/// Begins the reason for a request that found no endpoint.
+pub(crate) const CANNOT_CONNECT: &str = "cannot connect to the endpoint";
 
 /// Who reads a warning.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -5,8 +5,10 @@ use std::time::Duration;
 use super::super::consumer::Consumer;
 use super::BatchRun;
 use super::admit::is_from_queue;
+use super::attempts::Counted;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::Batch;
+use crate::client::statements;
 
 impl<C: Consumer> BatchRun<'_, C> {
     /// Abandons the transaction after an error. If a handler's failure has ended it, that failure is counted on
@@ -63,8 +65,14 @@ impl<C: Consumer> BatchRun<'_, C> {
     }
 
     async fn count_rollback(&mut self) -> Result<()> {
-        // The next attempt reads what other replicas have counted.
-        self.decide(0, true);
+        // Where rollbacks can disable the queue there is no time to read, and each of them counts anyway. The next
+        // attempt then reads what other replicas have counted.
+        let read = self.undecided.as_ref().filter(|_| self.shares_delay() && !self.engine.detects_poison());
+        let in_table = match read.map(|(position, _)| statements::read_attempts(&self.messages[*position])) {
+            Some(statement) => Counted::read(&self.sessions.get().await?.execute(&statement).await?)?,
+            None => Counted::default(),
+        };
+        self.decide(in_table, true);
         self.record_elsewhere().await?;
         if !is_from_queue(self.selection) {
             self.engine.check_tables_in(Duration::ZERO);

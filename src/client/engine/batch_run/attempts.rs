@@ -94,6 +94,14 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.engine.counts_in_table() && !self.has_own_row()
     }
 
+    /// Whether the replicas need `ssbroker.attempts` to agree on the delay after an attempt. A row of any other table
+    /// has a due time.
+    pub(super) fn shares_delay(&self) -> bool {
+        self.engine.settings.retry_delay.waits_in_queue()
+            && is_from_queue(self.selection)
+            && self.counts_in_table()
+    }
+
     /// Counts an attempt for each message on another connection. Returns how many messages may be handled.
     pub(super) async fn open_ledger(&mut self, mut count: usize) -> Result<usize> {
         let (engine, first) = (self.engine, &self.messages[0]);
@@ -107,9 +115,8 @@ impl<C: Consumer> BatchRun<'_, C> {
             count = self.isolated(count);
         }
         if self.next_attempt(first).is_ok() {
-            let counted =
-                session.execute(&statements::count_attempt(first, "the attempt did not finish")).await?;
-            engine.state().failed.entry(first.key()).attempts = attempts_in(&counted)?.saturating_sub(1);
+            let counted = Counted::read(&session.execute(&statements::count_in_advance(first)).await?)?;
+            engine.state().failed.entry(first.key()).attempts = counted.attempts.saturating_sub(1);
             self.in_ledger = 1;
         }
         Ok(1)
@@ -138,8 +145,20 @@ impl<C: Consumer> BatchRun<'_, C> {
     }
 }
 
-/// The count that a statement about attempts returns; 0 without a row.
-pub(super) fn attempts_in(results: &Results) -> Result<u32> {
-    let attempts = results.first_row().map(|row| row.get::<i32>("attempts")).transpose()?;
-    Ok(attempts.and_then(|count| u32::try_from(count).ok()).unwrap_or(0))
+/// What `ssbroker.attempts` holds about one message.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Counted {
+    pub(super) attempts: u32,
+    /// The time since the last of them, by the server's clock.
+    pub(super) elapsed: Duration,
+}
+
+impl Counted {
+    pub(super) fn read(results: &Results) -> Result<Self> {
+        let Some(row) = results.first_row() else { return Ok(Self::default()) };
+        Ok(Self {
+            attempts: u32::try_from(row.get::<i32>("attempts")?).unwrap_or(0),
+            elapsed: Duration::from_millis(u64::try_from(row.get::<i64>("elapsed")?).unwrap_or(0)),
+        })
+    }
 }

@@ -1,13 +1,17 @@
 //! Gathers the facts about a failure, gets the verdict from `failure/decision.rs` and remembers it. `settle.rs` carries
 //! the verdict out, or `abandon.rs` if the transaction is lost.
 
+use std::time::Duration;
+
 use super::super::consumer::Consumer;
-use super::super::failure::{Disposal, Facts, FailedAttempt, FailureKind, Subject, Verdict};
+use super::super::failure::{
+    Disposal, Facts, FailedAttempt, FailureKind, Subject, Verdict, describe_pause, ways_out,
+};
 use super::super::state::State;
 use super::super::stats::count;
 use super::BatchRun;
 use super::admit::is_from_queue;
-use super::attempts::attempts_in;
+use super::attempts::Counted;
 use crate::client::error::{Error, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::{Instant, random_fraction};
@@ -40,10 +44,10 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.note_successes();
         self.note_failure(position, attempt);
         batch.check_transaction().await?;
-        // Counting in advance has already shown what other processes have counted.
-        let in_table = match self.counts_in_table() && self.in_ledger == 0 {
-            true => attempts_in(&batch.run(statements::read_attempts(&self.messages[position])).await?)?,
-            false => 0,
+        // Counting in advance has already shown what other processes have counted, but not when.
+        let in_table = match self.shares_delay() || (self.counts_in_table() && self.in_ledger == 0) {
+            true => Counted::read(&batch.run(statements::read_attempts(&self.messages[position])).await?)?,
+            false => Counted::default(),
         };
         self.decide(in_table, false);
         self.choose_disposal(batch).await
@@ -75,14 +79,13 @@ impl<C: Consumer> BatchRun<'_, C> {
         (self.undecided, self.failure) = (Some((position, attempt)), None);
     }
 
-    /// Gets the verdict and remembers it, under one lock. `in_table` is the count of `ssbroker.attempts`.
-    pub(super) fn decide(&mut self, in_table: u32, is_rolled_back: bool) {
+    /// Gets the verdict and remembers it, under one lock.
+    pub(super) fn decide(&mut self, in_table: Counted, is_rolled_back: bool) {
         let Some((position, attempt)) = self.undecided.take() else { return };
         let (engine, message, now) = (self.engine, &self.messages[position], Instant::now());
-        let recorded = in_table.max(self.consumer.recorded_failures(message));
         let mut state = engine.state();
         let was_paused = state.outage.is_paused();
-        let facts = self.gather(&mut state, (message, &attempt), recorded, is_rolled_back, now);
+        let facts = self.gather(&mut state, (message, &attempt), in_table, is_rolled_back, now);
         let verdict = engine.settings.policy.decide(facts, random_fraction());
         state.failed.record(
             message.key(),
@@ -91,17 +94,13 @@ impl<C: Consumer> BatchRun<'_, C> {
             is_from_queue(self.selection),
             now,
         );
-        let has_paused = state.outage.is_paused() && !was_paused;
+        if !engine.settings.policy.only_waits(&facts) {
+            state.outage.expect_retry(verdict.delay, now);
+        }
+        let is_report_due = state.outage.is_report_due(now);
         drop(state);
-        if has_paused {
-            count(&engine.counters.outages);
-            telemetry::outage(&engine.queue);
-            tracing::warn!(
-                queue = &*engine.queue,
-                reason = attempt.reason,
-                "different messages have failed in a row, which looks like an outage; the consumer pauses and \
-                 probes with one message at a time"
-            );
+        if is_report_due {
+            self.report_pause(&attempt.reason, !was_paused);
         }
         self.failure = Some(Failure {
             position,
@@ -113,12 +112,28 @@ impl<C: Consumer> BatchRun<'_, C> {
         });
     }
 
+    fn report_pause(&self, reason: &str, is_new: bool) {
+        let (engine, queue) = (self.engine, &*self.engine.queue);
+        if is_new {
+            count(&engine.counters.outages);
+            telemetry::outage(queue);
+        }
+        tracing::warn!(
+            queue,
+            reason,
+            "the consumer has paused because different messages have failed in a row, and probes with one message at \
+             a time; {}; {}",
+            describe_pause(engine.blocked_conversations()),
+            ways_out("QUEUE")
+        );
+    }
+
     /// Adds the failure to the evidence, and returns all that the verdict depends on.
     fn gather(
         &self,
         state: &mut State,
         (message, attempt): (&Message, &FailedAttempt),
-        recorded: u32,
+        in_table: Counted,
         is_rolled_back: bool,
         now: Instant,
     ) -> Facts {
@@ -131,12 +146,25 @@ impl<C: Consumer> BatchRun<'_, C> {
             false => attempt.is_transient && attempt.kind == FailureKind::Error,
         };
         let tries = state.failed.entry(message.key());
-        let attempts = self.attempts_in_row().saturating_add(tries.attempts.max(recorded));
+        // Counting in advance includes this attempt, and after a rollback perhaps that of the next replica too.
+        let in_advance = u32::from(self.in_ledger > 0);
+        let shared = if in_advance == 0 { in_table.attempts } else { 0 };
+        let known = tries.attempts.max(shared).max(self.consumer.recorded_failures(message));
+        let attempts = self.attempts_in_row().saturating_add(known);
+        // After an attempt of its own, this process has deferred the message. The jitter of another process is unknown,
+        // so its delay is taken to be the longest.
+        let delay_left = match self.shares_delay() && in_table.attempts > tries.counted_here + in_advance {
+            true => {
+                settings.retry_delay.after(attempts.saturating_sub(1), 1.0).saturating_sub(in_table.elapsed)
+            }
+            false => Duration::ZERO,
+        };
         let mut facts = Facts {
             kind: attempt.kind,
             is_rolled_back,
             rollbacks,
-            transient: is_transient.then_some(tries.transient),
+            is_transient,
+            transient: tries.transient,
             attempts,
             uncounted: tries.uncounted,
             retries: match self.is_work_item() {
@@ -147,6 +175,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             age: message.age(),
             delay: settings.retry_delay.after(attempts, random_fraction()),
             is_scheduled: settings.retry_delay.is_scheduled(),
+            delay_left,
             has_own_row: self.has_own_row(),
             is_work_item: self.is_work_item(),
             has_tables: self.engine.counts_in_table(),
@@ -157,10 +186,10 @@ impl<C: Consumer> BatchRun<'_, C> {
             state.outage.answered();
             return facts;
         }
-        let subject =
-            Subject { message: message.key(), unit: settings.unit_of(message), ticket: self.ticket };
+        let (unit, is_new_evidence) = (settings.unit_of(message), facts.is_new_evidence());
+        let subject = Subject { message: message.key(), unit, ticket: self.ticket, is_new_evidence };
         (facts.kind, facts.health) = state.outage.failed(subject, attempt, policy.outage_patience(), now);
-        if matches!(facts.kind, FailureKind::RetryAfter(_)) && policy.retries().is_none() {
+        if policy.only_waits(&facts) {
             // This confirms the outage, so the time so far says nothing against a message that fails later.
             state.outage.restart_patience(now);
         }

@@ -135,6 +135,10 @@ impl<C: Consumer> BatchRun<'_, C> {
         let Verdict { decision, delay, is_counted, attempts, retries } = failure.verdict;
         let in_attempts = match failure.verdict.counts_in_place() {
             true if failure.position < self.in_ledger => Some(statements::note_reason(message, reason)),
+            // After a rollback, the next replica may have failed with the message and counted the same attempt.
+            true if self.shares_delay() && !self.engine.detects_poison() => {
+                Some(statements::count_attempt_once(message, reason, attempts))
+            }
             true => Some(statements::count_attempt(message, reason)),
             false => is_from_queue(self.selection).then(|| statements::note_uncounted(message, reason)),
         };

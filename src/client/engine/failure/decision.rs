@@ -54,8 +54,9 @@ pub(crate) struct Facts {
     /// If that rollback counts towards disabling the queue: how many there were in a row, and how many of those
     /// belong to this message.
     pub(crate) rollbacks: Option<(usize, usize)>,
-    /// If the cause was transient, such as a deadlock: how many such failures the message had before.
-    pub(crate) transient: Option<u32>,
+    /// Whether the cause was transient, such as a deadlock, and how many such failures the message had before.
+    pub(crate) is_transient: bool,
+    pub(crate) transient: u32,
     /// How many earlier failures count as attempts, and how many do not.
     pub(crate) attempts: u32,
     pub(crate) uncounted: u32,
@@ -66,6 +67,8 @@ pub(crate) struct Facts {
     /// How long it would wait before its next attempt, and whether that is a step of `http.retry_schedule`.
     pub(crate) delay: Duration,
     pub(crate) is_scheduled: bool,
+    /// What is left of the delay after the last counted attempt, if another process has counted that.
+    pub(crate) delay_left: Duration,
     /// Whether it is in the retries or the work items, where its own row holds its attempts.
     pub(crate) has_own_row: bool,
     pub(crate) is_work_item: bool,
@@ -181,8 +184,8 @@ impl PoisonPolicy {
         use FailureKind::{BreakerOpen, RetryAfter};
         let facts = facts.protecting_queue(self.max_attempts());
         let Facts { kind, retries, health, delay, .. } = facts;
-        if let Some(earlier @ ..MAX_TRANSIENT) = facts.transient.filter(|_| !facts.is_last_rollback()) {
-            return facts.stay(TRANSIENT_PAUSES.delay(earlier, jitter), false);
+        if facts.is_transient && facts.transient < MAX_TRANSIENT && !facts.is_last_rollback() {
+            return facts.stay(TRANSIENT_PAUSES.delay(facts.transient, jitter), false);
         }
         let later = |schedule: RetrySchedule, counts: bool| {
             let pause = match kind {
@@ -206,6 +209,10 @@ impl PoisonPolicy {
             (_, Some(schedule)) if health == Health::Paused => later(schedule, false),
             (_, None) if self.is_stuck(&facts) => out_of_attempts,
             (_, None) if health != Health::Working => facts.stay(delay, false),
+            // Otherwise each replica would spend one attempt at once, and no delay would outlast an outage.
+            (FailureKind::Error | FailureKind::TimedOut, _) if !facts.delay_left.is_zero() => {
+                facts.stay(facts.delay_left, false)
+            }
             _ if has_attempts_left && !matches!(kind, RetryAfter(_)) => match facts.is_scheduled {
                 // The attempts alone say how far `http.retry_schedule` is, so no retry is used up.
                 true if !facts.is_rolled_back => facts.verdict(Decision::RetryLater, delay, true),
@@ -229,6 +236,11 @@ impl PoisonPolicy {
         }
     }
 
+    /// Whether the message waits in place without an attempt being counted, whatever the state of the consumer.
+    pub(crate) fn only_waits(&self, facts: &Facts) -> bool {
+        matches!(facts.kind, FailureKind::RetryAfter(_)) && self.retries().is_none()
+    }
+
     /// How a message leaves the queue after its last attempt.
     pub(crate) fn disposal(&self, message: &Message, has_dead_letters: bool) -> Disposal {
         match (self.action(), has_dead_letters) {
@@ -250,24 +262,36 @@ impl PoisonPolicy {
 }
 
 impl Facts {
+    /// Whether this is the first failure of the message that suggests an outage. Its retries are no new evidence.
+    ///
+    /// Failures that only another process has seen and not counted do not matter, because each process needs evidence
+    /// of its own to pause.
+    pub(crate) fn is_new_evidence(&self) -> bool {
+        let has_only_asked =
+            matches!(self.kind, FailureKind::RetryAfter(_)) && (self.attempts, self.retries) == (1, 1);
+        // `suggests_outage` has ignored these earlier attempts.
+        let attempts = if self.is_scheduled || has_only_asked { 0 } else { self.attempts };
+        (attempts, self.uncounted, self.transient) == (0, 0, 0)
+    }
+
     /// Whether the message has to leave the queue before a further rollback disables it.
     pub(crate) fn is_last_rollback(&self) -> bool {
-        self.rollbacks.is_some_and(|(all, own)| match self.transient {
-            Some(_) => own >= MAX_TRANSIENT_ROLLBACKS,
-            None => all >= MAX_ROLLBACKS,
+        self.rollbacks.is_some_and(|(all, own)| match self.is_transient {
+            true => own >= MAX_TRANSIENT_ROLLBACKS,
+            false => all >= MAX_ROLLBACKS,
         })
     }
 
     /// Waiting and trying again would disable a queue with poison message handling. So there every rollback is an
-    /// attempt, even in an outage or if the handler has asked to wait.
+    /// attempt, even in an outage, within a delay, or if the handler has asked to wait.
     fn protecting_queue(mut self, max_attempts: u32) -> Self {
         if self.rollbacks.is_some() {
-            self.health = Health::Working;
+            (self.health, self.delay_left) = (Health::Working, Duration::ZERO);
             if let FailureKind::RetryAfter(asked) = self.kind {
                 (self.kind, self.delay) = (FailureKind::Error, asked);
             }
         }
-        if self.is_last_rollback() && self.transient.is_some() {
+        if self.is_last_rollback() && self.is_transient {
             // Its earlier rollbacks were not counted, but they have used up its attempts all the same.
             self.attempts = self.attempts.max(max_attempts - 1);
         }
@@ -311,7 +335,7 @@ impl Facts {
 
 #[cfg(test)]
 mod tests {
-    use DeadLetterCause::{Attempts, Expired, Refused, Retries, TimedOut};
+    use DeadLetterCause::{Attempts, Expired, Interrupted, Refused, Retries, TimedOut};
     use Decision::{GiveUp, RetryLater, Return};
 
     use super::*;
@@ -403,8 +427,60 @@ mod tests {
     }
 
     #[test]
+    fn a_failure_within_the_delay_of_another_process_waits_for_the_rest_and_counts_nothing() {
+        let early = |attempts| Facts { delay: MINUTE, delay_left: 7 * SECOND, ..failed(attempts) };
+        for policy in
+            [PoisonPolicy::default(), PoisonPolicy::default().with_retries(RetrySchedule::default())]
+        {
+            assert_eq!([1, 2].map(|it| after(policy, early(it))), [(Return, 1, 0, 7), (Return, 2, 0, 7)]);
+            assert_eq!(after(policy, Facts { kind: FailureKind::Refused, ..early(1) }).0, GiveUp(Refused));
+        }
+    }
+
+    #[test]
+    fn every_rollback_that_could_disable_the_queue_counts_and_the_third_in_a_row_is_the_last() {
+        let policy = PoisonPolicy::default();
+        let once = Facts { is_rolled_back: true, rollbacks: Some((1, 1)), ..failed(0) };
+        assert_eq!(
+            after(policy, Facts { health: Health::Paused, delay_left: MINUTE, ..once }),
+            (Return, 1, 0, 0)
+        );
+        assert_eq!(after(policy, Facts { kind: ASKS_TO_WAIT, ..once }), (Return, 1, 0, 60));
+        assert_eq!(after(policy, Facts { rollbacks: Some((3, 1)), ..once }), (GiveUp(Interrupted), 1, 0, 0));
+        let deadlocks = |own| after(policy, Facts { is_transient: true, rollbacks: Some((4, own)), ..once });
+        assert_eq!([deadlocks(3), deadlocks(4)], [(Return, 0, 0, 0), (GiveUp(Interrupted), 3, 0, 0)]);
+    }
+
+    #[test]
+    fn only_a_message_that_keeps_its_transaction_or_has_a_row_can_wait_for_a_scheduled_retry() {
+        let policy = PoisonPolicy::default().with_retries(RetrySchedule::default());
+        let rolled_back = Facts { is_rolled_back: true, ..failed(2) };
+        assert_eq!(after(policy, rolled_back), (GiveUp(Interrupted), 3, 0, 0));
+        assert_eq!(after(policy, Facts { kind: ASKS_TO_WAIT, ..rolled_back }), (Return, 2, 0, 60));
+        assert_eq!(after(policy, Facts { has_own_row: true, ..rolled_back }), (RetryLater, 3, 1, 3));
+        assert_eq!(
+            after(policy, Facts { has_own_row: true, is_work_item: true, ..failed(2) }),
+            (Return, 3, 0, 3)
+        );
+    }
+
+    #[test]
+    fn only_the_first_failure_that_suggests_an_outage_is_evidence() {
+        let asked_again = |times| Facts { kind: ASKS_TO_WAIT, retries: times, ..failed(times) };
+        let first = [failed(0), asked_again(1), Facts { is_scheduled: true, ..failed(4) }];
+        assert!(first.iter().all(Facts::is_new_evidence));
+        let later = [
+            failed(1),
+            asked_again(2),
+            Facts { uncounted: 1, ..failed(0) },
+            Facts { transient: 1, ..failed(0) },
+        ];
+        assert!(!later.iter().any(Facts::is_new_evidence));
+    }
+
+    #[test]
     fn a_cause_is_read_as_it_was_written() {
-        for cause in [Attempts, Refused, TimedOut, Expired, DeadLetterCause::Interrupted] {
+        for cause in [Attempts, Refused, TimedOut, Expired, Interrupted] {
             assert_eq!(DeadLetterCause::read(cause.as_str()), cause);
         }
         assert_eq!(DeadLetterCause::read("boredom"), DeadLetterCause::Other);

@@ -1,7 +1,8 @@
 //! Conversation groups, or conversations, that a consumer leaves on the queue for a while. Pure: the time is
 //! passed in.
 //!
-//! Deferrals live in memory. Another process, or this one after a restart, may try the message earlier.
+//! Deferrals live in memory. Another process, or this one after a restart, may try the message earlier. If it
+//! fails then, `decision.rs` counts no attempt.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -12,7 +13,7 @@ use crate::client::runtime::{HashMap, Instant};
 use crate::client::values::MessageKey;
 
 /// The longest deferral.
-const LONGEST: Duration = Duration::from_secs(24 * 3600);
+pub(super) const LONGEST_DEFERRAL: Duration = Duration::from_secs(24 * 3600);
 /// The most deferrals. Beyond that, the one that ends first ends at once.
 const MAX_DEFERRALS: usize = 10_000;
 
@@ -33,7 +34,7 @@ impl Deferrals {
         if let Some(&(_, first)) = self.by_end.first().filter(|_| self.len() >= MAX_DEFERRALS) {
             self.remove(first);
         }
-        let end = now + delay.min(LONGEST);
+        let end = now + delay.min(LONGEST_DEFERRAL);
         self.by_unit.insert(unit, (end, message));
         self.by_end.insert((end, unit));
     }
@@ -92,6 +93,6 @@ mod tests {
             [now, now + second, now + second].map(|at| deferrals.take_ended(at)),
             [None, Some(one), None]
         );
-        assert_eq!((deferrals.len(), deferrals.last_end(now)), (1, Some(now + LONGEST)));
+        assert_eq!((deferrals.len(), deferrals.last_end(now)), (1, Some(now + LONGEST_DEFERRAL)));
     }
 }

@@ -15,13 +15,14 @@ pub(crate) const MAX_REMEMBERED: usize = 10_000;
 const DISABLING_ROLLBACKS: usize = 5;
 
 /// A failed message that has not been seen for this long is no longer reported, because another reader has taken it.
-#[cfg(feature = "activator")]
 const BLOCKER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(70);
 
 #[derive(Debug, Default)]
 pub(crate) struct FailedMessages {
     tries: HashMap<MessageKey, Tries>,
     in_order: VecDeque<MessageKey>,
+    /// The sequence number of the failed message that has stayed in the queue, for each conversation that has one.
+    heads: HashMap<ConversationHandle, i64>,
     /// The message of each transaction that was rolled back as a whole since the last commit.
     rollbacks: VecDeque<MessageKey>,
     /// A conversation whose message has to be dead-lettered before a fifth rollback disables the queue.
@@ -34,7 +35,9 @@ pub(crate) struct FailedMessages {
 pub(crate) struct Tries {
     /// Failures that count towards the policy's limit.
     pub(crate) attempts: u32,
-    /// Calls that asked for a later attempt, or failed during an outage.
+    /// The number of the last attempt that this process has counted itself.
+    pub(crate) counted_here: u32,
+    /// Calls that asked for a later attempt, or failed during an outage or within the delay after an attempt.
     pub(crate) uncounted: u32,
     /// Transient failures such as deadlocks, which the handler does not see as attempts.
     pub(crate) transient: u32,
@@ -49,8 +52,8 @@ pub(crate) struct Tries {
 }
 
 /// A message that has failed and holds up the rest of its conversation.
-#[cfg(feature = "activator")]
 #[derive(Clone, Debug)]
+#[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) struct Blocker {
     pub(crate) message: MessageKey,
     /// All its failed attempts, whether they count or not.
@@ -69,7 +72,7 @@ impl FailedMessages {
             if self.in_order.len() >= MAX_REMEMBERED
                 && let Some(oldest) = self.in_order.pop_front()
             {
-                self.tries.remove(&oldest);
+                self.remove(oldest);
             }
             self.in_order.push_back(key);
         }
@@ -86,7 +89,15 @@ impl FailedMessages {
         now: Instant,
     ) {
         self.urgent = facts.is_last_rollback().then_some(key.0).or(self.urgent);
-        let (tries, is_transient) = (self.entry(key), facts.transient.is_some());
+        let is_blocking = is_in_queue && verdict.decision == Decision::Return;
+        if is_blocking {
+            self.forget_taken_before(key);
+            self.heads.insert(key.0, key.1);
+        }
+        let (tries, is_transient) = (self.entry(key), facts.is_transient);
+        if verdict.is_counted {
+            tries.counted_here = verdict.attempts;
+        }
         let moves_along = verdict.is_counted && !verdict.counts_in_place();
         tries.attempts = if facts.has_own_row { 0 } else { verdict.attempts - u32::from(moves_along) };
         let is_uncounted = !(verdict.is_counted || (facts.is_rolled_back && is_transient));
@@ -97,13 +108,26 @@ impl FailedMessages {
             _ => None,
         };
         (tries.was_in_queue, tries.was_rolled_back) = (is_in_queue, facts.is_rolled_back);
-        let is_blocking = is_in_queue && verdict.decision == Decision::Return;
         tries.last_failure = is_blocking.then(|| (reason.to_owned(), now));
     }
 
     pub(crate) fn forget(&mut self, key: MessageKey) {
-        if self.tries.remove(&key).is_some() {
+        if self.remove(key) {
             self.in_order.retain(|each| *each != key);
+        }
+    }
+
+    fn remove(&mut self, key @ (conversation, sequence): MessageKey) -> bool {
+        if self.heads.get(&conversation) == Some(&sequence) {
+            self.heads.remove(&conversation);
+        }
+        self.tries.remove(&key).is_some()
+    }
+
+    /// This message was received, so an operator or another replica has taken any that failed before it.
+    fn forget_taken_before(&mut self, (conversation, sequence): MessageKey) {
+        if let Some(&head) = self.heads.get(&conversation).filter(|head| (0..sequence).contains(head)) {
+            self.forget((conversation, head));
         }
     }
 
@@ -115,7 +139,6 @@ impl FailedMessages {
     }
 
     /// The messages that hold up their conversations, the one that failed first at the front.
-    #[cfg(feature = "activator")]
     pub(crate) fn blockers(&self, now: Instant) -> impl Iterator<Item = Blocker> {
         self.in_order.iter().filter_map(move |message| {
             let tries = self.tries.get(message)?;
@@ -138,7 +161,10 @@ impl FailedMessages {
     pub(crate) fn committed(&mut self, keys: impl Iterator<Item = MessageKey>) {
         self.rollbacks.clear();
         if !self.tries.is_empty() {
-            keys.for_each(|key| self.forget(key));
+            for key in keys {
+                self.forget(key);
+                self.forget_taken_before(key);
+            }
         }
     }
 

@@ -2,9 +2,10 @@
 //!
 //! `attempt.rs` calls a handler and describes its failure. `policy.rs` holds what the program wants,
 //! `outage.rs` says whether the message or a dependency is to blame, and `decision.rs` decides from both.
-//! `circuit.rs` paces the probes of a pause. `failed_messages.rs` and `deferrals.rs` remember the result.
-//! All of these are free of IO; `batch_run` carries the decision out.
+//! `circuit.rs` paces the probes of a pause. `failed_messages.rs` and `deferrals.rs` remember the result, and
+//! `advice.rs` describes a pause. All of these are free of IO; `batch_run` carries the decision out.
 
+mod advice;
 #[cfg(feature = "anyhow")]
 mod anyhow_errors;
 mod attempt;
@@ -17,6 +18,7 @@ mod outage;
 mod policy;
 mod tables;
 
+pub(crate) use advice::{WITHOUT_ORDER, describe_pause, ways_out};
 #[cfg(feature = "activator")]
 pub(crate) use attempt::Presumption;
 pub(super) use attempt::is_transient;

@@ -1,8 +1,8 @@
 //! Decides who is to blame for a failure: the message, or something that the handler depends on. Pure: the time is
 //! passed in.
 //!
-//! - If five different messages fail in a row, the dependency is to blame. The consumer pauses and probes with one
-//!   message at a time, until one succeeds.
+//! - If five different messages fail in a row, each for the first time, the dependency is to blame. The consumer
+//!   pauses and probes with one message at a time, until one succeeds.
 //! - If a message fails again after a later message has succeeded, the message is to blame.
 //! - Without either kind of evidence, the [`Presumption`] of the failure decides.
 
@@ -13,7 +13,8 @@ use uuid::Uuid;
 use super::attempt::{FailedAttempt, Presumption};
 use super::circuit::Circuit;
 use super::decision::FailureKind;
-use crate::client::runtime::{HashMap, Instant};
+use super::deferrals::LONGEST_DEFERRAL;
+use crate::client::runtime::{HashMap, HashSet, Instant};
 use crate::client::values::{Backoff, MessageKey};
 
 /// So many different messages have to fail in a row. Those before the last can become dead letters.
@@ -23,8 +24,10 @@ const FAILED_PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration
 /// The pauses between probes with groups that have not. These stay short, because a run of bad messages also pauses
 /// the consumer, and a good message must not wait long for that.
 const UNTRIED_PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(1));
-/// An outage is over when nothing has failed for this long, because nothing is left to probe with.
+/// An outage is over when nothing has failed or waited for this long, because nothing is left to probe with.
 const EXPIRY: Duration = Duration::from_secs(70);
+/// How often a pause is logged while it lasts.
+const REPORT_INTERVAL: Duration = Duration::from_secs(60);
 /// The most messages and groups whose failures are remembered. Forgetting them only delays a dead letter or a probe.
 const MAX_REMEMBERED: usize = 10_000;
 
@@ -53,6 +56,8 @@ pub(crate) struct Subject {
     /// The group or conversation that waits together with it.
     pub(crate) unit: Uuid,
     pub(crate) ticket: Ticket,
+    /// Whether it counts towards the failures in a row.
+    pub(crate) is_new_evidence: bool,
 }
 
 /// What a paused consumer probes with.
@@ -70,18 +75,19 @@ pub(crate) struct Outage {
     /// Both circuits open and close together, and only their pauses differ.
     failed_probes: Circuit,
     untried_probes: Circuit,
-    /// The messages that have failed since the last success, up to the threshold.
-    failing: Vec<MessageKey>,
-    /// Those of them that have left the queue since.
-    disposed: Vec<MessageKey>,
+    /// The messages that have failed since the last success, are still there, and were not found to be at fault.
+    unexplained: HashSet<MessageKey>,
     /// When the pause began or its patience was last restarted.
     waiting_since: Option<Instant>,
-    /// The last failure and its time, if the dependency was blamed for it.
-    last_outage: Option<(String, Instant)>,
+    /// The last failure, if the dependency was blamed for it.
+    last_outage: Option<String>,
+    /// When the last failure was, or when the last of the failed messages is due again.
+    quiet_from: Option<Instant>,
+    reported: Option<Instant>,
     latest: Ticket,
     suspects: HashMap<MessageKey, Suspect>,
-    /// The number of the last failed attempt of each group.
-    failed_units: HashMap<Uuid, u64>,
+    /// The number and the message of the last failed attempt of each group.
+    failed_units: HashMap<Uuid, (u64, MessageKey)>,
 }
 
 /// A message that has failed in a way that looks like an outage.
@@ -97,10 +103,11 @@ impl Default for Outage {
         Self {
             failed_probes: Circuit::new(FAILING_MESSAGES, FAILED_PAUSES),
             untried_probes: Circuit::new(FAILING_MESSAGES, UNTRIED_PAUSES),
-            failing: Vec::new(),
-            disposed: Vec::new(),
+            unexplained: HashSet::default(),
             waiting_since: None,
             last_outage: None,
+            quiet_from: None,
+            reported: None,
             latest: Ticket::default(),
             suspects: HashMap::default(),
             failed_units: HashMap::default(),
@@ -131,7 +138,8 @@ impl Outage {
         };
         let waits = matches!(kind, FailureKind::RetryAfter(_));
         let is_outage = self.is_paused() || (waits && matches!(attempt.presumption, Presumption::Outage(_)));
-        self.last_outage = is_outage.then(|| (attempt.reason.clone(), now));
+        self.last_outage = is_outage.then(|| attempt.reason.clone());
+        self.quiet_from = self.quiet_from.max(Some(now));
         let health = match self.waiting_since {
             None => Health::Working,
             Some(since) if now - since >= patience => Health::Overdue,
@@ -140,16 +148,21 @@ impl Outage {
         (kind, health)
     }
 
-    fn count_failure(&mut self, Subject { message, unit, ticket }: Subject, now: Instant) {
+    fn count_failure(&mut self, Subject { message, unit, ticket, is_new_evidence }: Subject, now: Instant) {
         if self.failed_units.len() >= MAX_REMEMBERED {
             self.failed_units.clear();
         }
-        self.disposed.retain(|key| *key != message);
-        let is_untried = self.failed_units.insert(unit, ticket.number).is_none();
+        let is_untried = self.failed_units.insert(unit, (ticket.number, message)).is_none();
         if self.is_paused() {
             if is_untried { &mut self.untried_probes } else { &mut self.failed_probes }.failed(now);
-        } else if !self.failing.contains(&message) {
-            self.failing.push(message);
+            return;
+        }
+        if !self.suspects.get(&message).is_some_and(|it| it.was_blamed)
+            && self.unexplained.len() < MAX_REMEMBERED
+        {
+            self.unexplained.insert(message);
+        }
+        if is_new_evidence {
             self.untried_probes.failed(now);
             self.waiting_since = self.failed_probes.failed(now).then_some(now);
         }
@@ -161,13 +174,13 @@ impl Outage {
         if self.suspects.len() >= MAX_REMEMBERED {
             self.suspects.clear();
         }
-        let was_blamed =
-            |key| self.disposed.contains(key) || self.suspects.get(key).is_some_and(|it| it.was_blamed);
         let has_evidence = self.suspects.get(&message).is_some_and(|it| ticket.success_before > it.since);
-        let is_to_blame = !self.is_paused() && (has_evidence || self.failing.iter().all(was_blamed));
-        let suspect = Suspect { since: self.latest.number, was_blamed: is_to_blame };
+        let is_to_blame = !self.is_paused() && (has_evidence || self.unexplained.is_empty());
+        if is_to_blame {
+            self.unexplained.remove(&message);
+        }
         if is_to_blame || !self.suspects.contains_key(&message) {
-            self.suspects.insert(message, suspect);
+            self.suspects.insert(message, Suspect { since: self.latest.number, was_blamed: is_to_blame });
         }
         is_to_blame
     }
@@ -193,9 +206,7 @@ impl Outage {
         for (message, unit) in messages {
             self.failed_units.remove(&unit);
             self.suspects.remove(&message);
-            if self.failing.contains(&message) && !self.disposed.contains(&message) {
-                self.disposed.push(message);
-            }
+            self.unexplained.remove(&message);
         }
     }
 
@@ -204,15 +215,22 @@ impl Outage {
         self.waiting_since = self.waiting_since.map(|_| now);
     }
 
+    /// Keeps a pause from expiring before a failed message is due again. Its retry is no new evidence, so it would
+    /// not pause the consumer again, and would count as an attempt.
+    pub(crate) fn expect_retry(&mut self, delay: Duration, now: Instant) {
+        if self.is_paused() {
+            self.quiet_from = self.quiet_from.max(Some(now + delay.min(LONGEST_DEFERRAL)));
+        }
+    }
+
     /// Ends an outage in which nothing has been left to probe with. Returns whether that ends a pause.
     pub(crate) fn expire(&mut self, now: Instant) -> bool {
-        self.last_outage.as_ref().is_some_and(|(_, at)| now >= *at + EXPIRY) && self.resume()
+        self.last_outage.is_some() && self.quiet_from.is_some_and(|at| now >= at + EXPIRY) && self.resume()
     }
 
     fn resume(&mut self) -> bool {
-        self.failing.clear();
-        self.disposed.clear();
-        (self.waiting_since, self.last_outage) = (None, None);
+        self.unexplained.clear();
+        (self.waiting_since, self.last_outage, self.quiet_from, self.reported) = (None, None, None, None);
         self.untried_probes.succeeded();
         self.failed_probes.succeeded()
     }
@@ -246,7 +264,25 @@ impl Outage {
 
     /// A number that grows with the time of a group's last failure, if it has one.
     pub(crate) fn last_failure_of(&self, unit: Uuid) -> Option<u64> {
-        self.failed_units.get(&unit).copied()
+        self.failed_units.get(&unit).map(|(number, _)| *number)
+    }
+
+    /// Learns that `first` is now the first sequence number of a group. Returns its failed message, if that is still
+    /// there. Otherwise an operator or another replica has taken it, and the group is untried again.
+    pub(crate) fn check_failed(&mut self, unit: Uuid, first: i64) -> Option<MessageKey> {
+        let (_, message @ (_, sequence)) = *self.failed_units.get(&unit)?;
+        if (0..first).contains(&sequence) {
+            self.failed_units.remove(&unit);
+            return None;
+        }
+        Some(message)
+    }
+
+    /// Whether the consumer is paused and has not said so lately.
+    pub(crate) fn is_report_due(&mut self, now: Instant) -> bool {
+        let is_due = self.is_paused() && self.reported.is_none_or(|at| now - at >= REPORT_INTERVAL);
+        self.reported = if is_due { Some(now) } else { self.reported };
+        is_due
     }
 
     pub(crate) fn is_paused(&self) -> bool {
@@ -256,7 +292,7 @@ impl Outage {
     /// The last failure, if the dependency is blamed for it.
     #[cfg(any(feature = "activator", test))]
     pub(crate) fn reason(&self) -> Option<&str> {
-        self.last_outage.as_ref().map(|(reason, _)| reason.as_str())
+        self.last_outage.as_deref()
     }
 }
 
@@ -273,9 +309,16 @@ mod tests {
         presumption: Presumption,
         now: Instant,
     ) -> (FailureKind, Health) {
-        let (unit, ticket) = (Uuid::from_u128(number), outage.begin());
+        let subject = begin(outage, number);
         let attempt = FailedAttempt { presumption, ..FailedAttempt::new(FailureKind::Error, "it failed") };
-        outage.failed(Subject { message: (unit.into(), 0), unit, ticket }, &attempt, PATIENCE, now)
+        outage.failed(subject, &attempt, PATIENCE, now)
+    }
+
+    /// Begins an attempt of the only message of a group.
+    fn begin(outage: &mut Outage, number: u128) -> Subject {
+        let unit = Uuid::from_u128(number);
+        let is_new_evidence = outage.last_failure_of(unit).is_none();
+        Subject { message: (unit.into(), 0), unit, ticket: outage.begin(), is_new_evidence }
     }
 
     fn fail(outage: &mut Outage, number: u128, now: Instant) -> Health {
@@ -320,7 +363,31 @@ mod tests {
     #[test]
     fn counting_stops_when_other_messages_fail_too() {
         assert_eq!(blamed(NOT_FOUND, "AxABABABA"), "A");
-        assert_eq!(blamed(NOT_FOUND, "ABCDEFxABCDEFABCDEF"), "ABCD");
+        assert_eq!(blamed(NOT_FOUND, "ABxABCDEFGAB"), "AB");
+    }
+
+    #[test]
+    fn retries_are_no_new_evidence_of_an_outage() {
+        assert_eq!(blamed(Presumption::None, "AxBxCxDxExFxABCDEFABCDEF"), "ABCDEF".repeat(3));
+        assert_eq!(blamed(NOT_FOUND, "ABCDEFxABCDEFABCDEF"), "ABCDEF".repeat(2));
+    }
+
+    #[test]
+    fn a_pause_does_not_expire_while_a_failed_message_waits_for_its_next_attempt() {
+        let now = Instant::now();
+        let mut outage = paused(now);
+        outage.expect_retry(PATIENCE, now);
+        assert!(!outage.expire(now + PATIENCE) && outage.expire(now + PATIENCE + EXPIRY));
+    }
+
+    #[test]
+    fn a_group_is_untried_again_when_its_failed_message_has_been_taken() {
+        let (mut outage, unit) = (paused(Instant::now()), Uuid::from_u128(5));
+        assert_eq!(
+            (outage.check_failed(unit, 0), outage.probe_of(unit)),
+            (Some((unit.into(), 0)), Probe::Failed)
+        );
+        assert!(outage.check_failed(unit, 1).is_none() && outage.probe_of(unit) != Probe::Failed);
     }
 
     #[test]
@@ -337,23 +404,22 @@ mod tests {
         let earlier = outage.begin();
         fail_as(&mut outage, 1, NOT_FOUND, now);
         outage.succeeded(earlier);
-        let (unit, ticket) = (Uuid::from_u128(1), outage.begin());
+        let subject = begin(&mut outage, 1);
         succeed(&mut outage);
         let attempt =
             FailedAttempt { presumption: NOT_FOUND, ..FailedAttempt::new(FailureKind::TimedOut, "hung") };
-        let (kind, _) =
-            outage.failed(Subject { message: (unit.into(), 0), unit, ticket }, &attempt, PATIENCE, now);
+        let (kind, _) = outage.failed(subject, &attempt, PATIENCE, now);
         assert_eq!((kind, outage.reason()), (FailureKind::RetryAfter(Duration::ZERO), Some("hung")));
     }
 
     #[test]
     fn a_success_during_a_slow_attempt_is_not_later_than_its_failure() {
         let (mut outage, now) = (Outage::default(), Instant::now());
-        let (unit, ticket) = (Uuid::from_u128(1), outage.begin());
+        let subject = begin(&mut outage, 1);
         succeed(&mut outage);
         let attempt =
             FailedAttempt { presumption: NOT_FOUND, ..FailedAttempt::new(FailureKind::Error, "502") };
-        outage.failed(Subject { message: (unit.into(), 0), unit, ticket }, &attempt, PATIENCE, now);
+        outage.failed(subject, &attempt, PATIENCE, now);
         assert_eq!(fail_as(&mut outage, 1, NOT_FOUND, now).0, FailureKind::RetryAfter(Duration::ZERO));
     }
 

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use super::deferrals::LONGEST_DEFERRAL;
 use crate::client::values::Backoff;
 
 /// What to do with a message that has failed too often.
@@ -80,6 +81,7 @@ pub struct PoisonPolicy {
     action: PoisonAction,
     ledger: bool,
     retries: Option<RetrySchedule>,
+    retry_delay: Duration,
     outage_patience: Duration,
 }
 
@@ -92,22 +94,55 @@ const MAX_ATTEMPTS: u32 = 3;
 impl PoisonPolicy {
     /// Tries a message `max_attempts` times, between 1 and 3, before `action`. Other numbers are brought into
     /// that range: where a handler's error dooms the transaction an attempt is a rollback, and the server
-    /// counts those.
+    /// counts those. A larger number logs a warning; use [`with_retries`](Self::with_retries) for more attempts.
     #[must_use]
     pub fn new(max_attempts: u32, action: PoisonAction) -> Self {
+        if max_attempts > MAX_ATTEMPTS {
+            tracing::warn!(
+                "PoisonPolicy::new lowers {max_attempts} attempts to {MAX_ATTEMPTS}, because more rollbacks could \
+                 disable the queue; use `with_retries` for further attempts"
+            );
+        }
         Self::without_limit(max_attempts.min(MAX_ATTEMPTS), action)
     }
 
     /// For handlers that cannot use the transaction, so that their failures are never rollbacks.
     pub(crate) fn without_limit(max_attempts: u32, action: PoisonAction) -> Self {
         let max_attempts = max_attempts.max(1);
-        Self { max_attempts, action, ledger: false, retries: None, outage_patience: OUTAGE_PATIENCE }
+        Self {
+            max_attempts,
+            action,
+            ledger: false,
+            retries: None,
+            retry_delay: Duration::ZERO,
+            outage_patience: OUTAGE_PATIENCE,
+        }
+    }
+
+    /// Waits this long, at most a day, between the attempts of a message. Default: no delay.
+    ///
+    /// The attempts then outlast a short outage. The message stays in its queue and holds up its conversation group
+    /// meanwhile, while other groups go on. Another replica may try it earlier, but a failure within the delay counts
+    /// no attempt.
+    ///
+    /// # Examples
+    /// ```
+    /// use std::time::Duration;
+    /// use ssbroker::client::PoisonPolicy;
+    ///
+    /// // Three attempts, which take ten seconds in all.
+    /// let policy = PoisonPolicy::default().with_retry_delay(Duration::from_secs(5));
+    /// ```
+    #[must_use]
+    pub fn with_retry_delay(mut self, delay: Duration) -> Self {
+        self.retry_delay = delay.min(LONGEST_DEFERRAL);
+        self
     }
 
     /// How long a paused worker probes before it suspects the message instead of an outage. Default: 5 minutes.
     ///
     /// When five different messages fail in a row, a worker pauses and probes without counting attempts. A
-    /// long run of poison messages in one conversation looks the same, so after each period without a success
+    /// long run of poison messages looks the same, so after each period without a success
     /// one message that keeps failing is dead-lettered. `Duration::MAX` waits indefinitely.
     #[must_use]
     pub fn with_outage_patience(mut self, patience: Duration) -> Self {
@@ -153,6 +188,10 @@ impl PoisonPolicy {
     #[must_use]
     pub fn retries(&self) -> Option<RetrySchedule> {
         self.retries
+    }
+
+    pub(crate) fn retry_delay(&self) -> Duration {
+        self.retry_delay
     }
 
     pub(crate) fn outage_patience(&self) -> Duration {

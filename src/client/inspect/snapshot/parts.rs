@@ -189,6 +189,8 @@ parts! {
         reason: String,
         /// The later messages of its conversation that are waiting.
         behind: i64,
+        /// How many such messages its queue has. A snapshot holds the first ten.
+        total: i64,
     }
 
     /// A session that waits for a lock, blocks another session, or has old uncommitted changes.

@@ -145,7 +145,7 @@ impl<'a> Taking<'a> {
         let may_be_blocked =
             |id| has_rows("attempts") && seen.contents.iter().any(|it| it.queue == id && it.ready > 0);
         let selects = seen.queues.iter().filter(|queue| may_be_blocked(queue.id)).map(|queue| {
-            (format!("failed messages in {}", queue.quoted()), texts::blockers(queue.id, &queue.quoted()))
+            (format!("failed messages in {}", queue.quoted()), texts::blockers(queue.id, &queue.quoted(), 10))
         });
         self.united("blockers", selects.collect()).await
     }

@@ -127,7 +127,7 @@ fn snapshot_texts() -> Vec<String> {
             snapshot::services_in(5, "a ]database"),
             snapshot::contents(5, queue),
             snapshot::backlogs(queue),
-            snapshot::blockers(5, queue),
+            snapshot::blockers(5, queue, 10),
             snapshot::sessions(Some("a ]database")).text().to_owned(),
             snapshot::queue_sessions("a ]database").text().to_owned(),
             snapshot::conversation_backlog(queue, handle).text().to_owned(),

@@ -189,6 +189,7 @@ impl<H: LongHandler> Consumer for Completion<'_, H> {
             return Ok(());
         }
         let span = telemetry::handle_span(&delivery.scope.queue, delivery.message);
+        let _running = self.control.handlers.begin(delivery.message);
         call_handler(None, self.handler.complete(output, delivery).instrument(span)).await
     }
 }

@@ -28,7 +28,7 @@ use crate::client::values::{Backoff, Message, QueueName};
 use items::work_off_items;
 use storing::Storer;
 
-/// The pauses after failures where the policy has no schedule.
+/// The pauses after failures where the policy has no delay.
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
 /// Treats messages in two steps: long work without a transaction, then a short one.
@@ -124,8 +124,8 @@ impl<H: LongHandler> LongWorker<H> {
     }
 
     /// What happens to messages whose work fails. Default: three attempts, then the dead-letter queue. Every
-    /// attempt counts, those of dead processes included. Later attempts follow the policy's schedule, or else
-    /// exponential backoff from one second; the item keeps its position in its conversation group meanwhile.
+    /// attempt counts, those of dead processes included. Later attempts follow the policy's delay and schedule,
+    /// or else exponential backoff from one second; the item keeps its position in its conversation group meanwhile.
     pub fn poison(mut self, policy: PoisonPolicy) -> Self {
         self.settings.poison = policy;
         self
@@ -196,11 +196,10 @@ impl<H: LongHandler> LongWorker<H> {
         settings.check()?;
         let mut needed_tables = vec!["work_items", "dead_letters"];
         needed_tables.extend(settings.remembers_handled.map(|_| "handled_messages"));
-        let for_engine = EngineSettings {
-            retry_delay: RetryDelay::Growing(PAUSES),
-            stores_messages: true,
-            ..settings.for_engine(queue?)
-        };
+        let mut for_engine = EngineSettings { stores_messages: true, ..settings.for_engine(queue?) };
+        if settings.poison.retry_delay().is_zero() {
+            for_engine.retry_delay = RetryDelay::Growing(PAUSES);
+        }
         let worker = Arc::new(Running { sessions, settings, control, for_engine, needed_tables });
         let (mut tasks, handler) = (Tasks::default(), Arc::new(handler));
         tasks.readers.spawn(read_queue(Arc::clone(&worker), Storer(Arc::clone(&worker))));
@@ -208,6 +207,7 @@ impl<H: LongHandler> LongWorker<H> {
             tasks.helpers.spawn(work_off_items(Arc::clone(&worker), Arc::clone(&handler), lease));
         }
         tasks.cleanups.spawn(Arc::clone(&worker).clean_up());
+        tasks.cleanups.spawn(Arc::clone(&worker).report_hanging_handlers());
         supervise(tasks, &worker.control, settings.shutdown_budget, shutdown).await
     }
 }

@@ -7,6 +7,10 @@
 //! 2. No handler that has succeeded runs again, unless a connection was lost.
 //! 3. Each good message is handled in the order of its dialog. Unless it is behind trouble in that dialog, it is handled
 //!    within [`PROMPTLY`].
+//!
+//! The dialogs here are small and the sender's own. `pools.rs` has large backlogs on the 16 dialogs of a default sender.
+
+mod pools;
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -326,7 +330,17 @@ async fn play(seed: u64, server: Embedded) -> Vec<String> {
     found
 }
 
-fn simulate(seeds: std::ops::Range<u64>) {
+fn describe(seed: u64) -> String {
+    let Plan { replicas, readers, work, event, .. } = Plan::from_seed(seed);
+    format!("{replicas} x {readers} readers, {work:?}, {event:?}")
+}
+
+/// Plays each seed on virtual time. `play` returns the violations, and `describe` the plan of a seed that has any.
+fn simulate(
+    seeds: std::ops::Range<u64>,
+    play: impl AsyncFn(u64, Embedded) -> Vec<String>,
+    describe: fn(u64) -> String,
+) {
     let (selection, start) = (Selection::from_environment(seeds), std::time::Instant::now());
     let (mut played, mut failed) = (0, Vec::new());
     while let Some(seed) = selection.seed(played, start.elapsed()) {
@@ -335,8 +349,7 @@ fn simulate(seeds: std::ops::Range<u64>) {
             matches!(selection, Selection::One(_)).then(|| tracing::subscriber::set_default(log.finish()));
         let violations = on_virtual_time(seed, async |server| play(seed, server).await);
         if !violations.is_empty() {
-            let Plan { replicas, readers, work, event, .. } = Plan::from_seed(seed);
-            println!("seed {seed}, {replicas} x {readers} readers, {work:?}, {event:?}: {violations:?}");
+            println!("seed {seed}, {}: {violations:?}", describe(seed));
             failed.push(seed);
         }
         played += 1;
@@ -347,11 +360,11 @@ fn simulate(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn the_trouble_of_one_message_does_not_spread() {
-    simulate(0..15);
+    simulate(0..15, play, describe);
 }
 
 #[test]
 #[ignore = "slow"]
 fn further_seeds_spread_no_trouble() {
-    simulate(15..60);
+    simulate(15..60, play, describe);
 }

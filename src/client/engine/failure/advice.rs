@@ -1,0 +1,24 @@
+//! What a paused consumer says about its state. The worker's log, the activator's status and `doctor` share the words.
+
+use crate::client::values::counted;
+
+/// What is known when failed messages are at the head of so many conversations. With 0, their number is unknown.
+pub(crate) fn describe_pause(blocked: usize) -> String {
+    let cause = "either a dependency has failed or these messages are bad";
+    match blocked {
+        0 => cause.to_owned(),
+        _ => format!("failed messages block {}, and {cause}", counted(blocked, "conversation")),
+    }
+}
+
+/// The way out for a consumer that does not need the order of its messages.
+pub(crate) const WITHOUT_ORDER: &str = "if their order does not matter, a retry schedule (`PoisonPolicy::with_retries` \
+                                        or `http.retry_schedule`) lets later messages overtake failed ones";
+
+/// Both ways out of a pause that bad messages have caused. `queue` is a word for the shell.
+pub(crate) fn ways_out(queue: &str) -> String {
+    format!(
+        "if the messages are bad, `ssbroker dlq add {queue} --failing --yes` moves them to the dead letters; \
+         {WITHOUT_ORDER}"
+    )
+}

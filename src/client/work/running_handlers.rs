@@ -1,0 +1,69 @@
+//! The handlers that are running, so that a worker notices one that hangs.
+//!
+//! The handler's own task is not involved, because a handler that blocks its thread would stop a timer there.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use crate::client::runtime::Instant;
+use crate::client::values::{Message, MessageKey};
+
+/// A handler counts as hanging after this time.
+const HANGING_AFTER: Duration = Duration::from_secs(600);
+
+/// Each call by its start and its message, the oldest first, and whether it has been reported.
+#[derive(Debug, Default)]
+pub(super) struct RunningHandlers(Mutex<BTreeMap<Call, bool>>);
+
+type Call = (Instant, MessageKey);
+
+/// A handler counts as running until this is dropped.
+pub(super) struct RunningHandler<'a>(&'a RunningHandlers, Call);
+
+impl RunningHandlers {
+    pub(super) fn begin(&self, message: &Message) -> RunningHandler<'_> {
+        let call = (Instant::now(), message.key());
+        self.calls().insert(call, false);
+        RunningHandler(self, call)
+    }
+
+    pub(super) fn any_hangs(&self) -> bool {
+        self.calls().keys().next().is_some_and(|(begun, _)| begun.elapsed() >= HANGING_AFTER)
+    }
+
+    /// Logs each handler that hangs, once. This never returns.
+    pub(super) async fn report(&self, queue: &str) {
+        loop {
+            match self.take_hanging(Instant::now()) {
+                Ok((conversation, sequence)) => tracing::warn!(
+                    queue, %conversation, sequence,
+                    "a handler has been running for ten minutes, and keeps its transaction open and its conversation \
+                     group waiting; set `handler_timeout` to cancel such handlers, or use a long worker for long work"
+                ),
+                Err(next_check) => tokio::time::sleep_until(next_check).await,
+            }
+        }
+    }
+
+    /// The message of a hanging handler that has not been reported, or else the earliest time at which there can be one.
+    fn take_hanging(&self, now: Instant) -> Result<MessageKey, Instant> {
+        match self.calls().iter_mut().find(|(_, is_reported)| !**is_reported) {
+            Some(((begun, message), is_reported)) if now >= *begun + HANGING_AFTER => {
+                *is_reported = true;
+                Ok(*message)
+            }
+            oldest => Err(oldest.map_or(now, |((begun, _), _)| *begun) + HANGING_AFTER),
+        }
+    }
+
+    fn calls(&self) -> MutexGuard<'_, BTreeMap<Call, bool>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for RunningHandler<'_> {
+    fn drop(&mut self) {
+        self.0.calls().remove(&self.1);
+    }
+}
