@@ -49,10 +49,10 @@ pub(crate) use delivery::MessageScope;
 pub(crate) use effects::Effects;
 #[cfg(feature = "activator")]
 pub(crate) use failure::{Blocker, Presumption, ways_out};
-pub(crate) use failure::{
-    Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, WITHOUT_ORDER, call_handler, describe_pause,
-};
+pub(crate) use failure::{Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, call_handler};
 pub use failure::{DeadLetterCause, HandlerContext, HandlerError, PoisonAction, PoisonPolicy, RetrySchedule};
+#[cfg(feature = "json")]
+pub(crate) use failure::{WITHOUT_ORDER, describe_pause};
 pub use health::WorkerHealth;
 pub(crate) use lifecycle::{ErrorRun, Exit, Reaction};
 pub(crate) use reader::Reader;

@@ -249,7 +249,7 @@ async fn send_backlog(plan: Plan, broker: &Broker) {
     } else {
         let sender = broker.sender("web", "orders");
         for number in 0..plan.count {
-            let keyed = if plan.has_keys { sender.key(&(number % 97).to_string()) } else { sender.clone() };
+            let keyed = if plan.has_keys { sender.key(number % 97) } else { sender.clone() };
             keyed.send("DEFAULT", ssbroker::Body::utf8(number.to_string())).await.unwrap();
         }
     }

@@ -203,8 +203,7 @@ impl FeedTotals {
                     .to_owned(),
             };
         }
-        let queue = QueueName::in_schema(&*on.schema, &*on.queue)
-            .map_or("QUEUE".to_owned(), |it| shell_word(it.to_string()));
+        let queue = QueueName::in_schema(&*on.schema, &*on.queue).map_or("QUEUE".to_owned(), shell_word);
         let (state, handler) = match is_http {
             true => (format!("messages for the endpoint of {app} wait"), "endpoint"),
             false => {

@@ -18,7 +18,9 @@ mod outage;
 mod policy;
 mod tables;
 
-pub(crate) use advice::{WITHOUT_ORDER, describe_pause, ways_out};
+#[cfg(feature = "json")]
+pub(crate) use advice::WITHOUT_ORDER;
+pub(crate) use advice::{describe_pause, ways_out};
 #[cfg(feature = "activator")]
 pub(crate) use attempt::Presumption;
 pub(super) use attempt::is_transient;
