@@ -6,7 +6,7 @@
 
 use crate::activator::launch::Target;
 use crate::activator::notification::Notice;
-use crate::activator::supervisor::Event;
+use crate::activator::supervisor::{AnyEvent, Event};
 use std::error::Error;
 use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -46,7 +46,7 @@ impl EventSender {
     /// # Errors
     /// [`NotHandled`]. Dropping the future leaves it unknown whether the notification is acted on.
     pub async fn notified(&self, listener: usize, notice: Notice) -> Result<(), NotHandled> {
-        self.send(Event::Notified { listener, notice }, Until::Done).await?.await
+        self.act(Event::Notified { listener, notice }).await
     }
 
     /// Reports messages that wait in a queue without a reader, whatever notifications said; otherwise like
@@ -55,7 +55,7 @@ impl EventSender {
     /// # Errors
     /// [`NotHandled`].
     pub async fn reconcile(&self, listener: usize, target: Target) -> Result<(), NotHandled> {
-        self.send(Event::Reconcile { listener, target }, Until::Done).await?.await
+        self.act(Event::Reconcile { listener, target }).await
     }
 
     /// Hands in an event. The future that is answered waits for it to be acted on; events are taken in the
@@ -66,8 +66,15 @@ impl EventSender {
         until: Until,
     ) -> Result<impl Future<Output = Result<(), NotHandled>> + use<>, NotHandled> {
         let (receipt, given) = Receipt::new(until);
-        self.inputs.send(Input { event, receipt }).await.map_err(|_gone| NotHandled)?;
+        self.inputs.send(Input { event: event.into(), receipt }).await.map_err(|_gone| NotHandled)?;
         Ok(async move { given.await.map_err(|_refused| NotHandled) })
+    }
+
+    /// Hands in an event, and waits until everything that it leads to is done.
+    pub(crate) async fn act(&self, event: impl Into<AnyEvent>) -> Result<(), NotHandled> {
+        let (receipt, given) = Receipt::new(Until::Done);
+        self.report(event, receipt).await;
+        given.await.map_err(|_refused| NotHandled)
     }
 
     /// Whether the loop takes an event and acts on it. Time passing is an event that does no harm at any
@@ -80,9 +87,9 @@ impl EventSender {
     }
 
     /// Reports what became of an earlier event, whose receipt is passed on.
-    pub(crate) async fn report(&self, event: Event, receipt: Receipt) {
+    pub(crate) async fn report(&self, event: impl Into<AnyEvent>, receipt: Receipt) {
         // A loop that has ended has no use for reports; the journal tells its successor.
-        let _ = self.inputs.send(Input { event, receipt }).await;
+        let _ = self.inputs.send(Input { event: event.into(), receipt }).await;
     }
 }
 
@@ -99,13 +106,13 @@ pub(crate) enum Until {
 /// One event on its way to the loop.
 #[derive(Debug)]
 pub(crate) struct Input {
-    pub(crate) event: Event,
+    pub(crate) event: AnyEvent,
     pub(crate) receipt: Receipt,
 }
 
 impl From<Event> for Input {
     fn from(event: Event) -> Self {
-        Self { event, receipt: Receipt::none() }
+        Self { event: event.into(), receipt: Receipt::none() }
     }
 }
 

@@ -136,6 +136,7 @@ const ABSENCES: &[Absence] = &[
     Absence {
         below: &[
             "src/activator/feed/body.rs",
+            "src/activator/feed/breakdown.rs",
             "src/activator/feed/protocol.rs",
             "src/activator/feed/exchange",
             "src/activator/http/media_type.rs",

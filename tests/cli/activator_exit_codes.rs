@@ -92,7 +92,9 @@ async fn a_state_folder_that_the_system_refuses_exits_4() {
 async fn a_signal_while_a_command_waits_for_an_answer_exits_5() {
     let folder = TempDir::new().unwrap();
     let socket = UnixListener::bind(folder.path().join("activator.sock")).unwrap();
-    for arguments in [&["status"][..], &["kick", "orders"], &["pause"], &["resume"], &["reload"]] {
+    for arguments in
+        [&["status"][..], &["kick", "orders"], &["pause"], &["resume"], &["restart"], &["reload"]]
+    {
         let command = activator(&[arguments, &["--state", folder.path().to_str().unwrap()]].concat());
         let code = interrupted(command, async { socket.accept().await.unwrap().0 }).await;
         assert_eq!(code, Some(5), "{arguments:?}");
@@ -111,8 +113,8 @@ async fn usage_and_input_exit_2_and_a_wrong_file_exits_1_whatever_is_asked() {
     let folder = TempDir::new().unwrap();
     let wrong = folder.path().join("wrong.toml");
     std::fs::write(&wrong, "[state]\nfolder = \"x\"\n").unwrap();
-    let commands: [&[&str]; 6] =
-        [&["run"], &["status"], &["kick", "x"], &["pause"], &["resume"], &["reload"]];
+    let commands: [&[&str]; 7] =
+        [&["run"], &["status"], &["kick", "x"], &["pause"], &["resume"], &["restart"], &["reload"]];
     for command in commands {
         for (file, expected) in [("/no/such/file.toml", 2), (wrong.to_str().unwrap(), 1)] {
             let (code, said) = ended(activator(&[command, &["--config", file]].concat())).await;
@@ -130,7 +132,7 @@ async fn usage_and_input_exit_2_and_a_wrong_file_exits_1_whatever_is_asked() {
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_daemon_every_question_exits_3() {
     let folder = TempDir::new().unwrap();
-    for command in [&["status"][..], &["kick", "x"], &["pause"], &["resume"], &["reload"]] {
+    for command in [&["status"][..], &["kick", "x"], &["pause"], &["resume"], &["restart"], &["reload"]] {
         let command = [command, &["--state", folder.path().to_str().unwrap()]].concat();
         let (code, said) = ended(activator(&command)).await;
         assert!(code == Some(3) && said.contains("no activator answers"), "{code:?}\n{said}");

@@ -77,6 +77,7 @@ const ADMINISTRATION: &[&str] = &[
     "activator kick",
     "activator pause",
     "activator resume",
+    "activator restart",
     "activator reload",
 ];
 
@@ -163,7 +164,7 @@ async fn the_examples_for_administrators_run() {
     let configuration = format!(
         "[state]\ndir = 'state'\n[[notification]]\nname = '//shop/notifications'\nconnection = '{connection}'\n\
          [[app]]\nname = 'orders'\non = {{ database = 'Sales', schema = 'dbo', queue = 'OrderQueue' }}\n\
-         command = 'true'\n"
+         kind = 'feed'\ncommand = 'true'\n"
     );
     std::fs::write(folder.path().join("activator.toml"), configuration).unwrap();
     std::fs::write(folder.path().join("shop.sql"), SHOP).unwrap();

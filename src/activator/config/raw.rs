@@ -267,6 +267,8 @@ pub(crate) struct RawFeed {
     pub(crate) file_above: Option<Located<u64>>,
     /// Time without a message.
     pub(crate) idle: Option<Located<Duration>>,
+    /// Messages after which a handler is replaced; 0 means never.
+    pub(crate) restart_after: Option<Located<u32>>,
     /// Encoding of the bodies.
     pub(crate) encoding: Option<Located<BodyEncoding>>,
 }

@@ -23,7 +23,7 @@ use crate::activator::state::journal::Entry;
 use crate::activator::state::journal_writer::JournalWriter;
 use crate::activator::state::pauses::Pauses;
 use crate::activator::state::run_table::RunTable;
-use crate::activator::supervisor::{Action, Event, LaunchOrder, Record, Supervisor};
+use crate::activator::supervisor::{Action, AnyEvent, Event, LaunchOrder, Record, Supervisor};
 use crate::activator::text::errors;
 use crate::activator::text::moments::rfc3339;
 use crate::activator::watch::listener::Listeners;
@@ -86,7 +86,7 @@ impl EventLoop {
                 Some(input) => input,
                 None => self.next(&mut shutdown).await,
             };
-            if input.event == Event::ShutdownRequested {
+            if input.event == Event::ShutdownRequested.into() {
                 milestones.tell(Milestone::Stopping);
             }
             self.take_in(input).await;
@@ -175,8 +175,12 @@ impl EventLoop {
     }
 
     pub(super) async fn take_in(&mut self, Input { event, receipt }: Input) {
-        let report = self.take_report(&event);
-        let mut actions = self.supervisor.handle(event, Instant::now());
+        let (report, mut actions) = match event {
+            AnyEvent::General(event) => {
+                (self.take_report(&event), self.supervisor.handle(event, Instant::now()))
+            }
+            AnyEvent::Feed(event) => (None, self.supervisor.handle_feed_event(event, Instant::now())),
+        };
         // Before the journal forgets a launch: whenever the daemon dies, one of the two knows of it.
         actions.iter().for_each(|action| self.note_run(action));
         let all_kept = self.journal_report(report, &mut actions);
@@ -220,6 +224,8 @@ impl EventLoop {
                 let server = self.board.server_of(*listener);
                 self.reenabling.told(&server, &Target::from(notice), Instant::now());
             }
+            // Only the check for hangs sends this while the feed of the process is running.
+            Event::Unfit { launch, reason } => self.children.note_hang(*launch, reason),
             Event::Paused { app } => self.keep_pause(app, true),
             Event::Resumed { app } => {
                 self.keep_pause(app, false);
@@ -350,7 +356,7 @@ impl EventLoop {
         self.launcher.give_up(order.launch);
         let image = children::image_of(&order.app.command);
         let event = Event::LaunchFailed { launch: order.launch, reason, image };
-        self.due.push_back(Input { event, receipt });
+        self.due.push_back(Input { event: event.into(), receipt });
     }
 
     fn log(&self, record: &Record) {

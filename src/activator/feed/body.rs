@@ -1,6 +1,8 @@
 //! Message bodies as the feed protocol and the command line write them: as text where the client library reads
 //! text, and otherwise as base64. Pure.
 
+use std::path::Path;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde::{Deserialize, Serialize};
@@ -70,14 +72,22 @@ impl<'a> Content<'a> {
     }
 
     /// The same, unless the body is in this file.
-    pub(super) fn into_fields_with(self, file: Option<FedBody>) -> BodyFields {
+    pub(super) fn into_fields_with(self, file: Option<&Path>) -> BodyFields {
         let inline = || match self.text() {
             Some(Text { text, charset, has_mark }) => {
                 FedBody::Text { text: text.into_owned(), encoding: charset, bom: has_mark }
             }
             None => FedBody::Base64 { base64: STANDARD.encode(self.bytes) },
         };
-        let body = file.or_else(|| (!self.bytes.is_empty()).then(inline));
+        let in_file = |path: &Path| {
+            let text = self.text();
+            FedBody::File {
+                file: path.display().to_string(),
+                encoding: text.as_ref().map(|text| text.charset),
+                bom: text.is_some_and(|text| text.has_mark),
+            }
+        };
+        let body = file.map(in_file).or_else(|| (!self.bytes.is_empty()).then(inline));
         BodyFields { headers: self.headers.map(EnvelopeHeaders::new), body }
     }
 
@@ -114,7 +124,7 @@ pub(crate) struct BodyFields {
 /// A body on its way to the handler.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[serde(untagged)]
-pub(super) enum FedBody {
+enum FedBody {
     Text {
         /// The text, without a byte order mark.
         text: String,
@@ -130,6 +140,12 @@ pub(super) enum FedBody {
     File {
         /// The absolute path.
         file: String,
+        /// The encoding of the file, if it holds text.
+        #[serde(skip_serializing_if = "Option::is_none")]
+        encoding: Option<Charset>,
+        /// Whether the file begins with a byte order mark.
+        #[serde(skip_serializing_if = "std::ops::Not::not")]
+        bom: bool,
     },
 }
 

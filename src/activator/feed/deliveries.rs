@@ -80,6 +80,14 @@ impl Deliveries {
         (attempt, log.note(message.key()))
     }
 
+    /// Takes back the last [`begin`](Self::begin) of a message that its handler has not read.
+    pub(super) fn cancel(&self, message: &Message) -> io::Result<()> {
+        let mut log = self.lock();
+        let Some(delivery) = log.open.get_mut(&message.key()) else { return Ok(()) };
+        delivery.attempt = delivery.attempt.saturating_sub(1);
+        log.note(message.key())
+    }
+
     /// Notes that a message has failed.
     pub(super) fn fail(&self, message: &Message) -> io::Result<()> {
         let mut log = self.lock();

@@ -1,23 +1,25 @@
 //! One feed at work: a consumer of the delivery engine that talks to its handler over pipes.
 
 use super::body::Content;
+use super::breakdown::Breakdown;
 use super::exchange::{Decided, Exchange, Step, Verdict};
 use super::handler::Handler;
 use super::handler_log::HandlerLog;
 use super::protocol::{self, Fed, HandlerLine, Hello};
-use super::{Assignment, FeedResources, log_broker_error};
+use super::{Assignment, FeedResources, Signals, log_broker_error};
 use crate::activator::text::lines::readable;
 use crate::client::Message;
 use crate::client::engine::{Consumer, DeliveryRef, Effects, Engine, FailedAttempt, FailureKind, Outcome};
 use std::sync::Arc;
 use std::time::{Duration, Instant};
-use tokio_util::sync::CancellationToken;
 
 /// How long the first message waits for the handler to read the greeting, and how often that is checked.
 const STARTUP: Duration = Duration::from_secs(30);
 const STARTUP_POLL: Duration = Duration::from_millis(2);
 /// How long a handler that has closed its input may take to send its decision.
 const AFTER_CLOSED_INPUT: Duration = Duration::from_secs(5);
+/// How long the last lines of a handler are read after its input was closed.
+const AFTER_LAST_MESSAGE: Duration = Duration::from_secs(1);
 /// The longest reason that is reported, in bytes. It can contain the handler's own words.
 const LONGEST_REASON: usize = 1_000;
 
@@ -29,9 +31,11 @@ pub(super) struct Feeder {
     handler: Handler,
     exchange: Exchange,
     handler_log: HandlerLog,
-    stop: CancellationToken,
+    signals: Signals,
+    /// How many messages the handler has read.
+    messages_read: u64,
     /// Why the handler can take no more messages, if it cannot.
-    broken: Option<String>,
+    broken: Option<Breakdown>,
 }
 
 impl Feeder {
@@ -40,15 +44,41 @@ impl Feeder {
         shared: Arc<FeedResources>,
         engine: Arc<Engine>,
         handler: Handler,
-        stop: CancellationToken,
+        signals: Signals,
     ) -> Self {
         let (exchange, handler_log) = (Exchange::new(assignment.settings.encoding.into()), HandlerLog::new());
-        Self { assignment, shared, engine, handler, exchange, handler_log, stop, broken: None }
+        Self {
+            assignment,
+            shared,
+            engine,
+            handler,
+            exchange,
+            handler_log,
+            signals,
+            messages_read: 0,
+            broken: None,
+        }
     }
 
     /// Why the handler can take no more messages, if it cannot.
-    pub(super) fn take_broken(&mut self) -> Option<String> {
+    pub(super) fn take_broken(&mut self) -> Option<Breakdown> {
         self.broken.take()
+    }
+
+    pub(super) fn has_read_a_message(&self) -> bool {
+        self.messages_read > 0
+    }
+
+    /// Whether the handler has had the messages that `feed.restart_after` allows.
+    pub(super) fn is_used_up(&self) -> bool {
+        self.assignment.settings.restart_after.is_some_and(|limit| self.messages_read >= u64::from(limit))
+    }
+
+    /// Closes the handler's input and reads its remaining lines, because an `end` can follow the last decision.
+    pub(super) async fn dismiss(&mut self) {
+        self.handler.input.close();
+        // The handler has decided all its messages, so nothing that it does now is a failure.
+        let _ = tokio::time::timeout(AFTER_LAST_MESSAGE, self.listen()).await;
     }
 
     /// Closes the handler's input.
@@ -59,7 +89,7 @@ impl Feeder {
 
     /// Waits until the handler has read the greeting. A buffered read would otherwise take the first message
     /// along with it, and a handler that fails while it starts would be charged for that message.
-    pub(super) async fn greet(&mut self) -> Result<(), String> {
+    pub(super) async fn greet(&mut self) -> Result<(), Breakdown> {
         let Assignment { app, database, queue, launch, timeout, .. } = &self.assignment;
         let hello = protocol::line(&Hello::new(app, database, queue, *launch));
         let deadline = Instant::now() + timeout.map_or(STARTUP, |timeout| timeout.min(STARTUP));
@@ -74,7 +104,7 @@ impl Feeder {
 
     /// Reads what the handler says while no message is in flight. Returns only if the handler is broken, with the
     /// reason. Cancelling is safe.
-    pub(super) async fn listen(&mut self) -> String {
+    pub(super) async fn listen(&mut self) -> Breakdown {
         loop {
             let line = self.handler.hear().await;
             if let Err(reason) = self.hear(line) {
@@ -83,9 +113,10 @@ impl Feeder {
         }
     }
 
-    fn hear(&mut self, line: Result<Vec<u8>, String>) -> Result<(), String> {
+    fn hear(&mut self, line: Result<Vec<u8>, Breakdown>) -> Result<(), Breakdown> {
         let Self { assignment, engine, exchange, handler_log, .. } = self;
-        understand(&line?, exchange, handler_log, assignment, engine).map(drop)
+        understand(&line?, exchange, handler_log, assignment, engine)?;
+        Ok(())
     }
 
     /// Hands one message over and waits for the decision. Sets `broken` if the handler can take no more.
@@ -96,44 +127,52 @@ impl Feeder {
         let spooled = match self.shared.spool.put(&self.assignment, id, content.bytes()) {
             Ok(spooled) => spooled,
             Err(error) => {
-                return Err(
-                    self.not_read(format!("cannot write a message body to a file for the handler: {error}"))
-                );
+                let reason = format!("cannot write a message body to a file for the handler: {error}");
+                self.broken = Some(reason.clone().into());
+                return Err(FailedAttempt::new(FailureKind::NotNow, reason));
             }
         };
         let attempt = self.shared.begin_attempt(delivery);
-        let body = content.into_fields_with(spooled.body());
+        let body = content.into_fields_with(spooled.path());
         let line = protocol::line(&Fed::new(id, message, attempt, body));
         let (limit, begun, mut decided) = (self.assignment.timeout, Instant::now(), None);
         self.assignment.progress.hand_over();
         let talked =
             tokio::time::timeout(limit.unwrap_or(Duration::MAX), self.talk(&line, &mut decided)).await;
-        let problem = talked
-            .unwrap_or_else(|_| Err(format!("it did not answer within {:?}", limit.unwrap_or_default())));
+        let problem = talked.unwrap_or_else(|_| {
+            Err(format!("it did not answer within {:?}", limit.unwrap_or_default()).into())
+        });
         self.assignment.progress.take_back();
         self.assignment.progress.handler_took(begun.elapsed());
         self.broken = problem.err();
-        let reason =
-            || self.broken.clone().unwrap_or_else(|| "it did not answer done, retry or dead".to_owned());
-        match decided {
-            // A decision holds whatever happens to the handler afterwards.
-            Some(decided) => Ok(decided),
-            None if self.handler.input.has_begun_reading() => {
-                Err(FailedAttempt::new(FailureKind::Error, reason()))
+        if decided.is_none() && !self.handler.input.has_begun_reading() {
+            // A handler that is still running may yet read the line.
+            if matches!(self.broken, Some(Breakdown::Exited(_))) {
+                self.shared.cancel_attempt(message);
             }
-            None => Err(self.not_read(reason())),
+            return Err(FailedAttempt::new(FailureKind::NotNow, "the handler has not read the message"));
+        }
+        self.messages_read += 1;
+        // A decision holds whatever happens to the handler afterwards.
+        decided.ok_or_else(|| self.failure_without_decision())
+    }
+
+    /// Decides whether a message that the handler has read and not decided is charged an attempt.
+    fn failure_without_decision(&self) -> FailedAttempt {
+        match (&self.broken, self.signals.hang.get()) {
+            (Some(Breakdown::Exited(_)), Some(hang)) => FailedAttempt::new(FailureKind::Error, hang),
+            (Some(Breakdown::Exited(_)), None) if self.signals.stop.is_cancelled() => {
+                FailedAttempt::new(FailureKind::NotNow, "the activator has stopped the handler")
+            }
+            (Some(breakdown), _) => FailedAttempt::new(FailureKind::Error, breakdown.reason()),
+            (None, _) => {
+                FailedAttempt::new(FailureKind::Error, "it did not answer done, retry, fail or dead")
+            }
         }
     }
 
-    /// The handler is ended, and the message is not to blame.
-    fn not_read(&mut self, reason: String) -> FailedAttempt {
-        let attempt = FailedAttempt::new(FailureKind::NotNow, &reason);
-        self.broken = Some(reason);
-        attempt
-    }
-
     /// Writes a line and reads answers, both at once, until the line is written and its message is decided.
-    async fn talk(&mut self, line: &[u8], decided: &mut Option<Decided>) -> Result<(), String> {
+    async fn talk(&mut self, line: &[u8], decided: &mut Option<Decided>) -> Result<(), Breakdown> {
         let Self { assignment, engine, handler: Handler { input, lines }, exchange, handler_log, .. } = self;
         let mut write = std::pin::pin!(input.write(line));
         let mut written = None;
@@ -153,7 +192,7 @@ impl Feeder {
                 () = &mut patience, if matches!(written, Some(Err(_))) => break,
             }
         }
-        written.unwrap_or(Ok(()))
+        Ok(written.unwrap_or(Ok(()))?)
     }
 
     fn is_for_handler(&self, message: &Message) -> bool {
@@ -163,7 +202,7 @@ impl Feeder {
 
 impl Consumer for Feeder {
     fn is_stopping(&self) -> bool {
-        self.stop.is_cancelled() || self.broken.is_some()
+        self.signals.stop.is_cancelled() || self.broken.is_some() || self.is_used_up()
     }
 
     fn recorded_failures(&self, message: &Message) -> u32 {
@@ -187,6 +226,7 @@ impl Consumer for Feeder {
                 FailureKind::RetryAfter(delay),
                 "the handler asked for a later attempt",
             )),
+            Verdict::Fail(reason) => Err(FailedAttempt::new(FailureKind::Error, reason)),
             Verdict::Dead(reason) => {
                 Err(FailedAttempt { keeps_replies: true, ..FailedAttempt::new(FailureKind::Refused, reason) })
             }

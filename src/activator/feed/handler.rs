@@ -1,13 +1,13 @@
 //! The two pipes to a handler, as whole lines. Knows nothing of what they mean.
 
+use super::breakdown::{Breakdown, Exit};
 use crate::activator::platform;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::process::{ChildStdin, ChildStdout};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
-use tokio_util::sync::CancellationToken;
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SetOnce, mpsc};
 
 /// Longest line of a handler, in bytes. So many bytes wait to be understood, too, before the handler is held
 /// up.
@@ -17,6 +17,8 @@ const WAITING: usize = 64;
 
 /// How long the output of a handler that has exited is still read, if another process keeps it open.
 const AFTER_EXIT: Duration = Duration::from_millis(250);
+/// How long the exit status of a handler is waited for after the end of its output.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A handler at the other end of two pipes. Dropping it ends its input.
 #[derive(Debug)]
@@ -28,7 +30,8 @@ pub(super) struct Handler {
 /// The standard input of a handler.
 #[derive(Debug)]
 pub(super) struct Input {
-    pipe: ChildStdin,
+    /// `None` after [`Input::close`].
+    pipe: Option<ChildStdin>,
     /// How many bytes of the last line were written.
     written: u64,
 }
@@ -38,38 +41,44 @@ impl Input {
     pub(super) async fn write(&mut self, mut line: &[u8]) -> Result<(), String> {
         let failed = |error: io::Error| format!("it does not read its standard input: {error}");
         self.written = 0;
+        let pipe = self.pipe.as_mut().ok_or_else(|| failed(io::ErrorKind::BrokenPipe.into()))?;
         while !line.is_empty() {
-            self.written += self.pipe.write_buf(&mut line).await.map_err(failed)? as u64;
+            self.written += pipe.write_buf(&mut line).await.map_err(failed)? as u64;
         }
-        self.pipe.flush().await.map_err(failed)
+        pipe.flush().await.map_err(failed)
+    }
+
+    /// Asks the handler to exit.
+    pub(super) fn close(&mut self) {
+        self.pipe = None;
     }
 
     /// Whether the handler has read any of the last line. Where the system cannot tell, it has read what was
     /// written.
     pub(super) fn has_begun_reading(&self) -> bool {
-        self.written > platform::unread_input(&self.pipe).unwrap_or(0)
+        self.written > self.pipe.as_ref().and_then(platform::unread_input).unwrap_or(0)
     }
 }
 
 impl Handler {
-    pub(super) fn new(input: ChildStdin, output: ChildStdout, exited: CancellationToken) -> Self {
-        Self { input: Input { pipe: input, written: 0 }, lines: Lines::of(output, exited) }
+    pub(super) fn new(input: ChildStdin, output: ChildStdout, exit: Arc<SetOnce<Exit>>) -> Self {
+        Self { input: Input { pipe: Some(input), written: 0 }, lines: Lines::of(output, exit) }
     }
 
     /// The next line. Dropping the future loses none.
-    pub(super) async fn hear(&mut self) -> Result<Vec<u8>, String> {
+    pub(super) async fn hear(&mut self) -> Result<Vec<u8>, Breakdown> {
         self.lines.next().await
     }
 
     /// A line that is there already.
-    pub(super) fn heard_already(&mut self) -> Option<Result<Vec<u8>, String>> {
+    pub(super) fn heard_already(&mut self) -> Option<Result<Vec<u8>, Breakdown>> {
         self.lines.0.try_recv().ok().map(|line| line.map(|waiting| waiting.line))
     }
 }
 
 /// Lines of a handler, or why there are no more.
 #[derive(Debug)]
-pub(super) struct Lines(mpsc::Receiver<Result<Waiting, String>>);
+pub(super) struct Lines(mpsc::Receiver<Result<Waiting, Breakdown>>);
 
 /// A line that waits to be understood, and its share of the bytes that may wait.
 #[derive(Debug)]
@@ -79,42 +88,45 @@ struct Waiting {
 }
 
 impl Lines {
-    fn of(output: impl AsyncRead + Unpin + Send + 'static, exited: CancellationToken) -> Self {
+    fn of(output: impl AsyncRead + Unpin + Send + 'static, exit: Arc<SetOnce<Exit>>) -> Self {
         let (sender, lines) = mpsc::channel(WAITING);
-        tokio::spawn(read_lines(output, sender, exited));
+        tokio::spawn(read_lines(output, sender, exit));
         Self(lines)
     }
 
     /// The next one; the end of the handler's output is a reason why there is none. Dropping the future loses
     /// none.
-    pub(super) async fn next(&mut self) -> Result<Vec<u8>, String> {
-        let closed = || Err("it closed its standard output".to_owned());
-        self.0.recv().await.unwrap_or_else(closed).map(|waiting| waiting.line)
+    pub(super) async fn next(&mut self) -> Result<Vec<u8>, Breakdown> {
+        self.0.recv().await.unwrap_or_else(|| Err(closed())).map(|waiting| waiting.line)
     }
+}
+
+fn closed() -> Breakdown {
+    Breakdown::Other("it closed its standard output".to_owned())
 }
 
 async fn read_lines(
     output: impl AsyncRead + Unpin + Send + 'static,
-    lines: mpsc::Sender<Result<Waiting, String>>,
-    exited: CancellationToken,
+    lines: mpsc::Sender<Result<Waiting, Breakdown>>,
+    exit: Arc<SetOnce<Exit>>,
 ) {
     let mut output = BufReader::new(output);
     let room = Arc::new(Semaphore::new(LONGEST as usize));
-    let mut is_gone = std::pin::pin!(async {
-        exited.cancelled().await;
+    let mut gone = std::pin::pin!(async {
+        let exit = exit.wait().await;
         tokio::time::sleep(AFTER_EXIT).await;
+        Breakdown::Exited(exit.clone())
     });
     loop {
         let line = tokio::select! {
             biased;
-            line = read_line(&mut output) => line,
-            () = &mut is_gone => Some(Err("it has exited".to_owned())),
+            line = read_line(&mut output, &exit) => line,
+            breakdown = &mut gone => Err(breakdown),
         };
-        let Some(line) = line else { return };
         let waiting = match line.map(without_mark) {
             Ok(line) if line.trim_ascii().is_empty() => continue,
             Ok(line) => Ok(wait_for_room(&room, line).await),
-            Err(reason) => Err(reason),
+            Err(breakdown) => Err(breakdown),
         };
         let is_last = waiting.is_err();
         if lines.send(waiting).await.is_err() || is_last {
@@ -123,21 +135,33 @@ async fn read_lines(
     }
 }
 
-/// `None` at the end of the output.
-async fn read_line(output: &mut (impl AsyncBufRead + Unpin)) -> Option<Result<Vec<u8>, String>> {
+async fn read_line(
+    output: &mut (impl AsyncBufRead + Unpin),
+    exit: &SetOnce<Exit>,
+) -> Result<Vec<u8>, Breakdown> {
     let mut line = Vec::new();
     let read = output.take(u64::from(LONGEST)).read_until(b'\n', &mut line).await;
     match read {
-        Ok(0) => None,
         Ok(_) if line.ends_with(b"\n") => {
             line.pop();
-            Some(Ok(line))
+            Ok(line)
         }
         Ok(read) if read == LONGEST as usize => {
-            Some(Err(format!("it wrote a line longer than {LONGEST} bytes")))
+            Err(format!("it wrote a line longer than {LONGEST} bytes").into())
         }
-        Ok(_) => Some(Err("its last line does not end with a line break".to_owned())),
-        Err(error) => Some(Err(format!("its standard output cannot be read: {error}"))),
+        Ok(read) => Err(why_output_ended(exit, read > 0).await),
+        Err(error) => Err(format!("its standard output cannot be read: {error}").into()),
+    }
+}
+
+/// The output usually ends because the process does, and its exit status arrives a moment later. A crash also
+/// explains an unfinished line.
+async fn why_output_ended(exit: &SetOnce<Exit>, is_within_line: bool) -> Breakdown {
+    let exited = tokio::time::timeout(EXIT_TIMEOUT, exit.wait()).await.ok().cloned().map(Breakdown::Exited);
+    match exited {
+        Some(exited) if !(is_within_line && exited.is_clean_exit()) => exited,
+        _ if is_within_line => Breakdown::Other("its last line does not end with a line break".to_owned()),
+        _ => closed(),
     }
 }
 
@@ -158,21 +182,22 @@ async fn wait_for_room(room: &Arc<Semaphore>, line: Vec<u8>) -> Waiting {
 #[cfg(test)]
 mod tests {
     use super::{LONGEST, Lines};
+    use std::sync::Arc;
     use std::time::Duration;
     use tokio::io::AsyncWriteExt;
 
-    #[tokio::test]
+    #[tokio::test(start_paused = true)]
     async fn blank_lines_and_a_byte_order_mark_are_ignored() {
         let output = &b"\xef\xbb\xbf{}\n\n \r\n[]\n\n"[..];
-        let mut lines = Lines::of(output, tokio_util::sync::CancellationToken::new());
+        let mut lines = Lines::of(output, Arc::default());
         assert_eq!((lines.next().await.unwrap(), lines.next().await.unwrap()), (b"{}".into(), b"[]".into()));
-        assert!(lines.next().await.unwrap_err().contains("closed its standard output"));
+        assert!(lines.next().await.unwrap_err().reason().contains("closed its standard output"));
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_handler_that_says_more_than_is_understood_is_held_up() {
         let (mut handler, ours) = tokio::io::duplex(4 * 1024);
-        let mut lines = Lines::of(ours, tokio_util::sync::CancellationToken::new());
+        let mut lines = Lines::of(ours, Arc::default());
         let line = vec![b'x'; LONGEST as usize / 4];
         let length = line.len();
         let says = tokio::spawn(async move {
@@ -188,6 +213,6 @@ mod tests {
         for _ in 0..9 {
             assert_eq!(lines.next().await.unwrap().len(), length);
         }
-        assert!(lines.next().await.unwrap_err().contains("closed its standard output"));
+        assert!(lines.next().await.unwrap_err().reason().contains("closed its standard output"));
     }
 }

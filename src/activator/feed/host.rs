@@ -1,5 +1,6 @@
 //! One feed as the host of the engine's loop: it connects, greets the handler, and ends when either of them fails.
 
+use super::breakdown::Breakdown;
 use super::feeder::Feeder;
 use super::handler::Handler;
 use super::{Assignment, Ending, FINISHING, FeedResources, Signals, UNREACHABLE, engine_settings};
@@ -10,7 +11,6 @@ use crate::client::{Batch, Broker, Error, ErrorKind, QueueName, Result, as_in_ca
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::process::{ChildStdin, ChildStdout};
-use tokio_util::sync::CancellationToken;
 
 /// A handler is kept at least so long without a message, so that the first RECEIVE can return.
 const SHORTEST_IDLE: Duration = Duration::from_secs(1);
@@ -18,13 +18,17 @@ const SHORTEST_IDLE: Duration = Duration::from_secs(1);
 struct Feed {
     assignment: Assignment,
     shared: Arc<FeedResources>,
-    stop: CancellationToken,
+    signals: Signals,
     /// The handler's pipes, until there is an engine to feed it from.
     handler: Option<Handler>,
     feeder: Option<Feeder>,
     is_greeted: bool,
+    /// Whether a RECEIVE has returned, with or without messages.
+    has_received: bool,
+    /// Whether the handler has had the messages that `feed.restart_after` allows.
+    is_used_up: bool,
     /// Why the feed cannot go on, if it cannot.
-    broken: Option<String>,
+    broken: Option<Breakdown>,
 }
 
 /// Feeds one handler until there is nothing to do, the feed is stopped, or something is broken.
@@ -32,26 +36,46 @@ pub(super) async fn run(
     assignment: Assignment,
     shared: Arc<FeedResources>,
     (input, output): (ChildStdin, ChildStdout),
-    Signals { stop, exited }: Signals,
+    signals: Signals,
 ) -> Ending {
-    let handler = Some(Handler::new(input, output, exited));
+    let handler = Some(Handler::new(input, output, Arc::clone(&signals.exit)));
+    let stop = signals.stop.clone();
     let mut feed = Feed {
         assignment,
         shared,
-        stop: stop.clone(),
+        signals,
         handler,
         feeder: None,
         is_greeted: false,
+        has_received: false,
+        is_used_up: false,
         broken: None,
     };
     // An error that ends the loop has set `broken`.
     let _ = Engine::run(&mut feed, &stop).await;
-    feed.broken.map_or(Ending::Finished, Ending::Broken)
+    feed.ending()
+}
+
+impl Feed {
+    fn ending(self) -> Ending {
+        let found_no_message = self.has_received && self.assignment.progress.handed_over() == 0;
+        match self.broken {
+            None => Ending::Finished { needs_successor: self.is_used_up },
+            Some(exit) if exit.is_clean_exit() && self.signals.working.is_cancelled() => {
+                Ending::Finished { needs_successor: true }
+            }
+            // A handler may have an idle timeout of its own. One that exits instead of reading has failed.
+            Some(exit) if exit.is_clean_exit() && found_no_message => {
+                Ending::Finished { needs_successor: false }
+            }
+            Some(breakdown) => Ending::Broken(breakdown.to_string()),
+        }
+    }
 }
 
 impl Host for Feed {
     async fn open(&mut self) -> Result<Reader> {
-        let Self { assignment, shared, stop, .. } = self;
+        let Self { assignment, shared, signals, .. } = self;
         let sessions = Broker::with_options(assignment.options.clone()).await?.sessions().clone();
         let queue = QueueName::in_schema(&*assignment.schema, &*assignment.queue)?;
         let settings =
@@ -64,7 +88,7 @@ impl Host for Feed {
         assignment.progress.attach_engine(&engine);
         if let Some(handler) = self.handler.take() {
             self.feeder =
-                Some(Feeder::new(assignment.clone(), Arc::clone(shared), engine, handler, stop.clone()));
+                Some(Feeder::new(assignment.clone(), Arc::clone(shared), engine, handler, signals.clone()));
         }
         Ok(reader)
     }
@@ -89,14 +113,27 @@ impl Host for Feed {
     }
 
     fn is_done(&self) -> bool {
-        self.broken.is_some()
+        self.broken.is_some() || self.is_used_up
     }
 
     async fn process(&mut self, reader: &mut Reader, batch: Batch) -> Result<()> {
         let Some(feeder) = &mut self.feeder else { return batch.give_back().await };
+        self.assignment.progress.begin_batch();
         let processed = reader.process(batch, feeder).await;
-        self.broken = feeder.take_broken();
+        self.assignment.progress.end_batch();
+        (self.broken, self.is_used_up) = (feeder.take_broken(), feeder.is_used_up());
+        // After an error nothing is recorded against the message, so only the launch backoff slows a repetition.
+        if processed.is_ok() && feeder.has_read_a_message() {
+            self.signals.working.cancel();
+        }
+        if self.broken.is_none() && (self.is_used_up || self.signals.stop.is_cancelled()) {
+            feeder.dismiss().await;
+        }
         processed
+    }
+
+    fn recovered(&mut self, _errors: ErrorRun) {
+        self.has_received = true;
     }
 
     async fn is_drained(&mut self, reader: &mut Reader) -> Result<bool> {
@@ -113,12 +150,12 @@ impl Host for Feed {
         match (may_pass, self.feeder.is_some()) {
             _ if error.kind() == ErrorKind::Handler => {
                 self.assignment.progress.set_blocked(Some(reason.clone()));
-                self.broken = Some(reason);
+                self.broken = Some(reason.into());
             }
             _ if self.broken.is_some() => {}
-            (false, false) => self.broken = Some(format!("cannot receive messages for it: {reason}")),
+            (false, false) => self.broken = Some(format!("cannot receive messages for it: {reason}").into()),
             (false, true) => {
-                self.broken = Some(format!("its messages cannot be received or committed: {reason}"))
+                self.broken = Some(format!("its messages cannot be received or committed: {reason}").into())
             }
             (true, false) if earlier.count > 0 => {}
             (true, false) => {

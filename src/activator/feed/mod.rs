@@ -11,6 +11,7 @@
 //! A feed starts and ends no process. It reports when a handler is to be ended.
 
 mod body;
+mod breakdown;
 mod deliveries;
 mod envelope_headers;
 mod exchange;
@@ -27,6 +28,7 @@ mod spool;
 
 // The form of messages is that of the command line, too.
 pub(crate) use body::{AnsweredBody, BodyFields, Content, Decoding};
+pub(crate) use breakdown::Exit;
 pub(crate) use envelope_headers::HeaderValues;
 pub(crate) use header::{Header, rfc3339};
 pub(super) use records::log_broker_error;
@@ -41,9 +43,10 @@ use deliveries::Deliveries;
 use spool::Spool;
 use std::collections::HashMap;
 use std::path::Path;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::Duration;
 use tokio::process::{ChildStdin, ChildStdout};
+use tokio::sync::SetOnce;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
@@ -120,20 +123,27 @@ pub(crate) struct Assignment {
 /// How a feed came to its end.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// There was nothing to feed any more, or it was asked to stop; the handler is asked to finish by the end
-    /// of its input.
-    Finished,
+    /// The feed was idle or was stopped, the handler has reached `feed.restart_after`, or it has exited with 0.
+    /// The end of its input asks it to exit.
+    Finished {
+        /// Whether it may have left messages, for which the server sends no further notification.
+        needs_successor: bool,
+    },
     /// The handler, or the server, does not do its part.
     Broken(String),
 }
 
-/// What happens to a feed from outside.
+/// Connects a feed with the task that waits for its process.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Signals {
-    /// The feed is to stop after the message in flight.
+    /// The feed is to stop after the message in flight. If the handler dies from now on, that costs no attempt.
     pub(crate) stop: CancellationToken,
+    /// Why the handler is stopped, if `hang.end` stops it. Like a timeout, that does cost an attempt.
+    pub(crate) hang: Arc<OnceLock<String>>,
     /// The handler process has exited. A process that it started may still hold its pipes open.
-    pub(crate) exited: CancellationToken,
+    pub(crate) exit: Arc<SetOnce<Exit>>,
+    /// The feed cancels this when the handler has read a message and the result is committed.
+    pub(crate) working: CancellationToken,
 }
 
 /// Feeds one handler until there is nothing to do, it is asked to stop, or something is broken. The message
@@ -152,7 +162,7 @@ pub(crate) async fn feed(
 
 fn ending_of(ended: Result<Ending, JoinError>) -> Ending {
     match ended {
-        Ok(Ending::Finished) => Ending::Finished,
+        Ok(finished @ Ending::Finished { .. }) => finished,
         // It may hold words of the handler, or what the server made of them.
         Ok(Ending::Broken(reason)) => Ending::Broken(readable(reason.as_bytes())),
         Err(failed) => Ending::Broken(format!("its feed failed: {failed}")),

@@ -101,6 +101,8 @@ pub(super) enum Instruction {
     Done,
     /// It is to come again after this time.
     Retry(Duration),
+    /// This attempt has failed, for this reason.
+    Fail(String),
     /// It can never be handled, for this reason.
     Dead(String),
 }
@@ -122,6 +124,7 @@ struct Raw {
     id: Option<u64>,
     done: Option<bool>,
     retry: Option<String>,
+    fail: Option<String>,
     dead: Option<String>,
     reply: Option<RawReply>,
     end: Option<bool>,
@@ -174,10 +177,11 @@ impl Raw {
 
     /// Whether any field is there that only an answer to a message has, whatever it says.
     fn is_about_a_message(&self) -> bool {
-        let Self { id, done, retry, dead, reply, end, end_error, log: _, level: _ } = self;
+        let Self { id, done, retry, fail, dead, reply, end, end_error, log: _, level: _ } = self;
         id.is_some()
             || done.is_some()
             || retry.is_some()
+            || fail.is_some()
             || dead.is_some()
             || reply.is_some()
             || end.is_some()
@@ -209,11 +213,12 @@ impl Raw {
         if let Some(delay) = self.retry {
             instructions.push(Instruction::Retry(parse_duration(&delay)?));
         }
+        instructions.extend(self.fail.map(Instruction::Fail));
         instructions.extend(self.dead.map(Instruction::Dead));
         match instructions.len() - before {
             0 | 1 if !instructions.is_empty() => Ok(instructions),
             0 => Err("an answer needs at least one instruction".to_owned()),
-            _ => Err("an answer may have only one of done, retry and dead".to_owned()),
+            _ => Err("an answer may have only one of done, retry, fail and dead".to_owned()),
         }
     }
 }
@@ -302,6 +307,7 @@ mod tests {
         assert_eq!(about(r#"{"id":4,"done":true}"#), [Instruction::Done]);
         assert_eq!(about(r#"{"id":4,"retry":"30s"}"#), [Instruction::Retry(Duration::from_secs(30))]);
         assert_eq!(about(r#"{"id":4,"dead":"no such order"}"#), [Instruction::Dead("no such order".into())]);
+        assert_eq!(about(r#"{"id":4,"fail":"no route"}"#), [Instruction::Fail("no route".into())]);
         assert_eq!(about(r#"{"id":4,"end":true}"#), [Instruction::End]);
         let error = Instruction::EndWithError { code: 7, text: "no".into() };
         assert_eq!(about(r#"{"id":4,"end_error":{"code":7,"text":"no"}}"#), [error]);
@@ -337,7 +343,9 @@ mod tests {
             (r#"{"done":true}"#, "needs the id"),
             (r#"{"id":1}"#, "at least one instruction"),
             (r#"{"id":1,"done":false}"#, "has no meaning"),
-            (r#"{"id":1,"done":true,"retry":"1s"}"#, "only one of done, retry and dead"),
+            (r#"{"id":1,"done":true,"retry":"1s"}"#, "only one of done, retry, fail and dead"),
+            (r#"{"id":1,"fail":"x","dead":"y"}"#, "only one of done, retry, fail and dead"),
+            (r#"{"log":"x","fail":"y"}"#, "cannot have a message id"),
             (r#"{"id":1,"retry":"soon"}"#, "not a duration"),
             (r#"{"id":1,"end_error":{"code":0,"text":""}}"#, "positive"),
             (r#"{"id":1,"log":"x"}"#, "cannot have a message id"),

@@ -17,6 +17,13 @@ impl FeedResources {
         attempt
     }
 
+    /// Records that the handler has not read a message, so its next delivery has the same attempt number.
+    pub(super) fn cancel_attempt(&self, message: &Message) {
+        if let Err(error) = self.deliveries.cancel(message) {
+            tracing::warn!(target: "activator", "cannot write the deliveries file: {error}");
+        }
+    }
+
     /// How many attempts of a message have failed on this machine.
     pub(crate) fn failures(&self, message: &Message) -> u32 {
         self.deliveries.failures(message)

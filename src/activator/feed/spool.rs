@@ -1,7 +1,6 @@
 //! Bodies that are too large for a line: a file for each, until its message is answered.
 
 use super::Assignment;
-use super::body::FedBody;
 use crate::activator::platform;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Write};
@@ -50,9 +49,9 @@ impl Spool {
 }
 
 impl Spooled {
-    /// The body as the protocol names it; `None` if it goes into the line.
-    pub(super) fn body(&self) -> Option<FedBody> {
-        self.0.as_ref().map(|path| FedBody::File { file: path.display().to_string() })
+    /// The file; `None` if the body goes into the line.
+    pub(super) fn path(&self) -> Option<&Path> {
+        self.0.as_deref()
     }
 }
 

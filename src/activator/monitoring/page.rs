@@ -140,10 +140,11 @@ fn processes(apps: &[AppStatus]) -> Markup {
                 td { (app.name) }
                 td { (moment(&child.since)) }
                 td { (child.received.map_or_else(|| "–".to_owned(), |count| count.to_string())) }
+                td { (child.activity().unwrap_or_else(|| "–".to_owned())) }
             }
         })
     });
-    table("Processes", &["process", "application", "since", "messages delivered"], rows)
+    table("Processes", &["process", "application", "since", "messages delivered", "state"], rows)
 }
 
 fn services(listeners: &[ListenerStatus]) -> Markup {

@@ -4,6 +4,11 @@
 //! of one queue does so only if it leaves no application that works: replacing the activator would not fix it.
 
 use super::status::{ListenerState, PairRole, PairStatus, Status};
+use std::time::Duration;
+
+/// A paused feed stays ready for this long after its last success. Failures that occur at random pause a feed now and
+/// then, until its next probe succeeds.
+pub(super) const RECENT_SUCCESS: Duration = Duration::from_secs(15);
 
 /// Warnings that an application's handlers do not work on this machine.
 pub(super) const OF_HANDLERS: [&str; 3] = ["cannot-launch", "crash-loop", "given-up"];
@@ -52,6 +57,8 @@ pub(crate) struct Facts {
     pub(crate) enabled: Vec<String>,
     /// The applications whose queue polling has found on no server.
     pub(crate) without_queue: Vec<String>,
+    /// The applications of kind `feed` that have handled a message within [`RECENT_SUCCESS`].
+    pub(crate) working_feeds: Vec<String>,
     /// What would block a standby after a takeover; `None` until it has checked.
     pub(crate) standby_problems: Option<Vec<Problem>>,
 }
@@ -97,6 +104,8 @@ fn of_active(status: &Status, facts: &Facts) -> (Vec<String>, Vec<Problem>) {
     for app in status.apps.iter().filter(|app| facts.enabled.contains(&app.name)) {
         let problem = |id: &str, text| Problem { subject: app.name.clone(), id: id.to_owned(), text };
         let blocking = app.warnings.iter().filter(|one| OF_QUEUE.contains(&one.id.as_str()));
+        let blocking =
+            blocking.filter(|one| one.id != "consumer-paused" || !facts.working_feeds.contains(&app.name));
         problems.extend(blocking.map(|one| problem(&one.id, one.text.clone())));
         if facts.without_queue.contains(&app.name) {
             problems
@@ -104,4 +113,21 @@ fn of_active(status: &Status, facts: &Facts) -> (Vec<String>, Vec<Problem>) {
         }
     }
     (not_listening.collect(), problems)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Facts, Status, judge};
+
+    #[test]
+    fn a_paused_feed_is_ready_only_if_it_has_recently_handled_a_message() {
+        let status = r#"{"version":"1","started":"noon","listeners":[],"apps":[{"name":"mails","kind":"feed",
+            "queue":"Shop.dbo.Mails","running":1,"min":1,"max":1,"pending":false,"paused":false,"children":[],
+            "notifications":1,"launches":1,
+            "warnings":[{"id":"consumer-paused","since":"noon","text":"it has paused","cure":""}]}]}"#;
+        let status: Status = serde_json::from_str(status).unwrap();
+        let facts = Facts { enabled: vec!["mails".to_owned()], ..Facts::default() };
+        assert_eq!(judge(&status, &facts), Err(vec!["mails: it has paused".to_owned()]));
+        assert!(judge(&status, &Facts { working_feeds: facts.enabled.clone(), ..facts }).is_ok());
+    }
 }

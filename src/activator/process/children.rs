@@ -3,12 +3,13 @@
 //! Meanwhile it follows the process's output, and runs the feed of a feed-mode handler. The event loop makes the
 //! decisions and writes the journal when the report arrives.
 
-use crate::activator::feed::{self, Ending};
+use crate::activator::feed::{self, Exit};
 use crate::activator::inbox::{EventSender, Receipt};
 use crate::activator::launch::{ImageStamp, LaunchId, Outcome, Process};
 use crate::activator::monitoring::status::Board;
 use crate::activator::platform;
-use crate::activator::process::launcher::{Feed, Started};
+use crate::activator::process::feeding::{FeedControl, Feeding};
+use crate::activator::process::launcher::Started;
 use crate::activator::process::output::{Runs, Tail};
 use crate::activator::supervisor::{Event, LaunchOrder};
 use crate::activator::tasks::blocking::blocking;
@@ -19,16 +20,13 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::oneshot;
-use tokio::task::{JoinHandle, JoinSet};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
-use tokio_util::sync::CancellationToken;
 
 /// How long what a handler leaves running in its session may take to end when asked.
 const LEFTOVERS_PATIENCE: Duration = Duration::from_secs(2);
 /// How often it is looked at meanwhile.
 const LEFTOVERS_LOOK: Duration = Duration::from_millis(50);
-/// How long a feed may take to settle what it has when its handler has ended.
-const FEED_PATIENCE: Duration = Duration::from_secs(30);
 
 /// The processes that run or are being started. Dropping it leaves them alone.
 #[derive(Debug)]
@@ -49,14 +47,6 @@ struct TrackedChild {
     feed: Option<FeedControl>,
 }
 
-/// Connects a feed with the code that ends its process.
-#[derive(Debug, Clone)]
-struct FeedControl {
-    signals: feed::Signals,
-    /// Cancelled when the feed has come to its end and the input of the process with it.
-    over: CancellationToken,
-}
-
 impl Children {
     pub(crate) fn new(
         runs: Arc<Runs>,
@@ -70,9 +60,7 @@ impl Children {
     /// Waits for a process that was started; the receipt goes with the report on its start.
     pub(crate) fn watch(&mut self, order: &LaunchOrder, mut started: Started, receipt: Receipt) {
         let feed = started.take_feed();
-        let control = feed
-            .as_ref()
-            .map(|_| FeedControl { signals: feed::Signals::default(), over: CancellationToken::new() });
+        let control = feed.as_ref().map(|_| FeedControl::default());
         if let Some((assignment, _)) = &feed {
             self.board.follow(&order.app.name, started.launch(), Arc::clone(&assignment.progress));
         }
@@ -83,10 +71,14 @@ impl Children {
         );
         let mut watcher = self.watcher(&order.app.name, started.launch(), process);
         watcher.program.clone_from(&order.app.command);
-        watcher.grace = order.app.stop_grace;
-        let fed =
-            feed.zip(control).map(|(feed, control)| Fed { feed, control, shared: Arc::clone(&self.feeds) });
-        self.tasks.spawn(watcher.clone().guard(watcher.started(started, receipt, fed)));
+        let feeding = feed.zip(control).map(|(feed, control)| Feeding {
+            feed,
+            control,
+            shared: Arc::clone(&self.feeds),
+            grace: order.app.stop_grace,
+            reports: self.reports.clone(),
+        });
+        self.tasks.spawn(watcher.clone().guard(watcher.started(started, receipt, feeding)));
     }
 
     /// Waits for a process that an earlier daemon started.
@@ -119,10 +111,20 @@ impl Children {
         }
     }
 
+    /// Tells the feed of a process, if it has one, that the process is about to be stopped because it hangs.
+    pub(crate) fn note_hang(&self, launch: LaunchId, reason: &str) {
+        if let Some(control) = self.processes.get(&launch).and_then(|child| child.feed.as_ref()) {
+            control.signals.hang.get_or_init(|| reason.to_owned());
+        }
+    }
+
     /// Kills a process and everything it has started. Looking for that takes a while, so it is done on
     /// another thread.
     pub(crate) fn kill(&self, launch: LaunchId) {
-        let Some(TrackedChild { app, process, .. }) = self.processes.get(&launch) else { return };
+        let Some(TrackedChild { app, process, feed }) = self.processes.get(&launch) else { return };
+        if let Some(control) = feed {
+            control.signals.stop.cancel();
+        }
         let (app, process) = (app.clone(), process.clone());
         tokio::task::spawn_blocking(move || {
             if let Err(error) = platform::kill_tree(&process, launch) {
@@ -153,7 +155,6 @@ impl Children {
             launch,
             process,
             program: PathBuf::new(),
-            grace: Duration::ZERO,
             runs: Arc::clone(&self.runs),
             reports: self.reports.clone(),
             board: self.board.clone(),
@@ -168,13 +169,6 @@ fn tell_not_signalled(app: &str, launch: LaunchId, pid: u32, error: &std::io::Er
     );
 }
 
-/// A feed that is to be run.
-struct Fed {
-    feed: Feed,
-    control: FeedControl,
-    shared: Arc<feed::FeedResources>,
-}
-
 /// What the task of one process knows.
 #[derive(Clone)]
 struct Watcher {
@@ -183,8 +177,6 @@ struct Watcher {
     process: Process,
     /// Unknown for a process of an earlier daemon.
     program: PathBuf,
-    /// How long a handler may take to finish after the end of its input.
-    grace: Duration,
     runs: Arc<Runs>,
     reports: EventSender,
     board: Board,
@@ -206,7 +198,7 @@ impl Watcher {
         self.reports.report(ended, Receipt::none()).await;
     }
 
-    async fn started(self, mut started: Started, receipt: Receipt, fed: Option<Fed>) {
+    async fn started(self, mut started: Started, receipt: Receipt, feeding: Option<Feeding>) {
         let launch = self.launch;
         match started.handed_over().await {
             Ok(()) => self.reports.report(Event::Launched { launch, pid: self.process.pid }, receipt).await,
@@ -217,14 +209,13 @@ impl Watcher {
                 return;
             }
         }
-        let feed = fed.map(|fed| (fed.control.signals.exited.clone(), tokio::spawn(self.serve(fed))));
+        let feed = feeding.map(Feeding::start);
         let tail = self.runs.follow(&self.app, launch, self.process.pid);
-        let (outcome, tail) = self.follow_until(started.ended(), tail).await;
-        if let Some((exited, feed)) = feed {
-            exited.cancel();
-            wait_for_feed(&self.app, feed).await;
+        let exit = self.follow_until(started.ended(), tail).await;
+        if let Some(feed) = feed {
+            feed.finish(&self.app, exit.clone()).await;
         }
-        self.exited(outcome, tail).await;
+        self.exited(exit).await;
     }
 
     async fn adopted(self) {
@@ -233,40 +224,19 @@ impl Watcher {
             platform::ended(&self.process).await;
             Outcome::Unknown
         };
-        let (outcome, tail) = self.follow_until(ended, tail).await;
-        self.exited(outcome, tail).await;
-    }
-
-    /// Feeds the process; says so if it does not do its part.
-    fn serve(
-        &self,
-        Fed { feed: (assignment, pipes), control, shared }: Fed,
-    ) -> impl Future<Output = ()> + use<> {
-        let (launch, grace, process) = (self.launch, self.grace, self.process.clone());
-        let reports = self.reports.clone();
-        async move {
-            let ending = feed::feed(assignment, shared, pipes, control.signals.clone()).await;
-            control.over.cancel();
-            let reason = match ending {
-                Ending::Broken(reason) => reason,
-                Ending::Finished => match tokio::time::timeout(grace, platform::ended(&process)).await {
-                    Ok(()) => return,
-                    Err(_elapsed) => format!("it did not exit within {grace:?} after its input was closed"),
-                },
-            };
-            reports.report(Event::Unfit { launch, reason }, Receipt::none()).await;
-        }
+        let exit = self.follow_until(ended, tail).await;
+        self.exited(exit).await;
     }
 
     /// Follows the output until the process exits. It does not wait for the end of the files, because a child of the
     /// process may keep them open.
-    async fn follow_until(&self, ended: impl Future<Output = Outcome>, mut tail: Tail) -> (Outcome, Tail) {
+    async fn follow_until(&self, ended: impl Future<Output = Outcome>, mut tail: Tail) -> Exit {
         let mut ended = std::pin::pin!(ended);
         let mut next_look = Instant::now();
         loop {
             tokio::select! {
                 biased;
-                outcome = &mut ended => return (outcome, tail),
+                outcome = &mut ended => return Exit { outcome, stderr: blocking(move || tail.finish()).await },
                 () = sleep_until(next_look) => {}
             }
             if tail.is_quiet() {
@@ -287,14 +257,11 @@ impl Watcher {
     }
 
     /// Reports the end first, so that its slot is free whatever the process leaves behind.
-    async fn exited(self, outcome: Outcome, tail: Tail) {
+    async fn exited(self, Exit { outcome, stderr }: Exit) {
         let (runs, launch, process) = (Arc::clone(&self.runs), self.launch, self.process.clone());
-        let (last_lines, finished, leftovers) = blocking(move || {
-            let last_lines = tail.finish();
-            (last_lines, runs.finish(launch), platform::leftovers(&process, launch))
-        })
-        .await;
-        self.tell_end(outcome, &last_lines, finished);
+        let (finished, leftovers) =
+            blocking(move || (runs.finish(launch), platform::leftovers(&process, launch))).await;
+        self.tell_end(outcome, &stderr, finished);
         self.reports.report(Event::Exited { launch, outcome }, Receipt::none()).await;
         if !leftovers.is_empty() {
             self.end_leftovers(&leftovers).await;
@@ -357,15 +324,6 @@ pub(crate) fn image_of(program: &Path) -> Option<ImageStamp> {
     platform::image_stamp(program)
 }
 
-/// Waits for the feed of an exited handler to return its messages to the queue. A feed that cannot is dropped, which
-/// closes its connection.
-async fn wait_for_feed(app: &str, mut feed: JoinHandle<()>) {
-    if tokio::time::timeout(FEED_PATIENCE, &mut feed).await.is_err() {
-        tracing::warn!(target: "activator", app, "a feed of {app} did not stop and is abandoned");
-        feed.abort();
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::Children;
@@ -396,6 +354,6 @@ mod tests {
         child.kill().await.unwrap();
         watch.await.unwrap();
         let mut inbox = inbox;
-        assert_eq!(inbox.next().await.event, Event::Exited { launch, outcome: Outcome::Unknown });
+        assert_eq!(inbox.next().await.event, Event::Exited { launch, outcome: Outcome::Unknown }.into());
     }
 }

@@ -5,6 +5,7 @@
 
 pub(crate) mod accounts;
 pub(crate) mod children;
+mod feeding;
 pub(crate) mod launcher;
 pub(crate) mod output;
 pub(crate) mod programs;

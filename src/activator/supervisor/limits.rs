@@ -21,8 +21,10 @@ pub(super) struct Ended {
     /// Position of its application.
     pub(super) app: usize,
     pub(super) ending: Option<EndReason>,
-    /// Its failure starts no pause, because the next process gets another connection string.
-    pub(super) has_old_connection: bool,
+    /// Its failure starts no pause: either the next process gets another connection string, or the failure belongs to
+    /// a message.
+    pub(super) is_excused: bool,
+    pub(super) needs_successor: bool,
     /// How long it ran; `None` for one of an earlier daemon.
     pub(super) lasted: Option<Duration>,
     pub(super) outcome: Outcome,
@@ -72,12 +74,12 @@ impl Supervisor {
     pub(super) fn judge_exit(&mut self, ended: &Ended, now: Instant, out: &mut Vec<Action>) {
         let state = &mut self.apps[ended.app];
         let has_failed = has_failed(ended.ending, ended.outcome, state.app.kind == Kind::Resident);
-        if has_failed && !ended.has_old_connection {
+        if has_failed && !ended.is_excused {
             self.count_failure(ended, now, out);
         } else if !has_failed && ended.outcome == Outcome::Code(0) {
             state.policy.ended_well();
         }
-        if has_failed || ended.outcome == Outcome::Unknown {
+        if has_failed || ended.needs_successor || ended.outcome == Outcome::Unknown {
             self.keep_notice(ended.app, out);
         }
     }
@@ -131,7 +133,8 @@ impl Supervisor {
     pub(super) fn unfit(&mut self, id: LaunchId, reason: String, now: Instant, out: &mut Vec<Action>) {
         let Some(launch) = self.launches.get_mut(&id) else { return };
         let Phase::Running { pid, .. } = launch.phase else { return };
-        launch.ending = Some(EndReason::Unfit);
+        // A handler that was asked to exit and does not is stopped, but it has not failed to start.
+        launch.ending.get_or_insert(EndReason::Unfit);
         let app = self.apps[launch.app].app.name.clone();
         out.push(Action::Log(Record::Process(ProcessRecord::Unfit { launch: id, app, pid, reason })));
         self.terminate(id, now, out);

@@ -3,10 +3,12 @@
 //! It keeps no clock, starts no process and talks to no server: time comes in with each event, launch ids
 //! from the source it was given, and everything to be done goes out as [`Action`]s. So every schedule can be
 //! tested without waiting. Counting is left to [`slots`], finding the application to `routing`, the stop to
-//! `stopping`, what people ask for to `operator`, what an earlier daemon left to `takeover`.
+//! `stopping`, what people ask for to `operator`, what an earlier daemon left to `takeover`, and the rules for
+//! feed-mode handlers to `feeds`.
 
 mod event;
 mod exit_policy;
+mod feeds;
 mod limits;
 mod log_text;
 mod masking;
@@ -23,6 +25,7 @@ mod stopping;
 mod takeover;
 
 pub use event::{Action, Event, LaunchOrder};
+pub(crate) use feeds::{AnyEvent, FeedEvent};
 pub use operator::{AppCount, OperatorRecord};
 pub use process_record::ProcessRecord;
 pub use record::Record;
@@ -246,6 +249,8 @@ impl Supervisor {
                 ending: None,
                 is_fed: state.app.kind.feed().is_some(),
                 has_old_connection: false,
+                has_read_a_message: false,
+                needs_successor: false,
             };
             self.launches.insert(launch, started);
             out.push(Action::Launch(order));
@@ -295,7 +300,10 @@ impl Supervisor {
             self.terminate(id, now, out);
         } else if self.is_retired(id) {
             self.end_retired(id, now, out);
-        } else if self.apps[index].paused || self.launches[&id].has_old_connection {
+        } else if self.apps[index].paused
+            || self.launches[&id].has_old_connection
+            || self.launches[&id].needs_successor
+        {
             self.stop_feed(id, out);
         }
     }
@@ -352,8 +360,9 @@ impl Supervisor {
             running: state.slots.occupied(),
         }));
         if self.stage == Stage::Running {
-            let Launch { app, ending, has_old_connection, .. } = launch;
-            let ended = Ended { launch: id, app, ending, has_old_connection, lasted, outcome };
+            let Launch { app, ending, needs_successor, .. } = launch;
+            let is_excused = launch.has_old_connection || launch.has_read_a_message;
+            let ended = Ended { launch: id, app, ending, is_excused, needs_successor, lasted, outcome };
             self.judge_exit(&ended, now, out);
             self.act_on_pending(launch.app, now, out);
             self.keep_alive(launch.app, now, out);

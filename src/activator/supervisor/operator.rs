@@ -7,8 +7,7 @@
 use super::Supervisor;
 use super::event::Action;
 use super::record::Record;
-use super::state::{EndReason, Phase};
-use crate::activator::launch::{LaunchId, Source, Target};
+use crate::activator::launch::{Source, Target};
 use std::fmt;
 use std::time::Instant;
 
@@ -121,20 +120,6 @@ impl Supervisor {
                 }
             }
         }
-    }
-
-    /// Has a feed commit its message in flight and take no more. No kill is scheduled, because a pause lets a
-    /// long message finish; a handler that then ignores the end of its input is reported as unfit.
-    pub(super) fn stop_feed(&mut self, id: LaunchId, out: &mut Vec<Action>) {
-        let Some(launch) = self.launches.get_mut(&id) else { return };
-        let (Phase::Running { pid, .. }, true, None) = (launch.phase, launch.is_fed, launch.ending) else {
-            return;
-        };
-        launch.ending = Some(EndReason::Asked);
-        let index = launch.app;
-        out.push(Action::Terminate { launch: id, pid });
-        // The server sends no notification for the messages that the feed leaves.
-        self.keep_notice(index, out);
     }
 
     pub(super) fn resumed(&mut self, app: &str, now: Instant, out: &mut Vec<Action>) {

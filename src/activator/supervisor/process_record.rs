@@ -79,7 +79,7 @@ pub enum ProcessRecord {
         /// The application.
         app: String,
     },
-    /// Processes of a resident application are missing and are started.
+    /// Processes are started because a resident application lacks them, or for the backlog of a feed.
     KeepingAlive {
         /// The application.
         app: String,

@@ -40,6 +40,7 @@ impl Supervisor {
     }
 
     fn act_on_change(&mut self, change: Change, now: Instant, out: &mut Vec<Action>) {
+        let outdated = change.app().filter(|_| change.replaces_feeds()).and_then(|app| self.named(app));
         match change {
             Change::ServiceStarted { listener, .. } | Change::ServiceRebound { listener, .. } => {
                 if self.stage == Stage::Running {
@@ -71,6 +72,9 @@ impl Supervisor {
             // What looks at the queues takes it over by itself.
             Change::AppReenabling { .. } | Change::AppHang { .. } | Change::NeedsRestart { .. } => {}
         }
+        if let Some(index) = outdated {
+            self.replace_feeds(index, out);
+        }
     }
 
     /// Failures with the old connection string, such as an expired password, say nothing about the new one. So
@@ -82,6 +86,7 @@ impl Supervisor {
             if let Some(launch) = self.launches.get_mut(&id).filter(|launch| uses_it(&self.apps[launch.app]))
             {
                 launch.has_old_connection = true;
+                launch.needs_successor |= launch.is_fed;
                 self.stop_feed(id, out);
             }
         }
@@ -129,16 +134,10 @@ impl Supervisor {
         }
     }
 
-    /// An application that now has kind `http` needs no notification, and its earlier feeds stop.
+    /// An application that now has kind `http` needs no notification.
     fn hand_over_to_http(&mut self, app: &str, out: &mut Vec<Action>) {
-        let Some(index) = self.named(app).filter(|index| self.apps[*index].app.kind.http().is_some()) else {
-            return;
-        };
-        self.forget_notifications(app, out);
-        for id in self.ids_of_launches() {
-            if self.launches[&id].app == index {
-                self.stop_feed(id, out);
-            }
+        if self.named(app).is_some_and(|index| self.apps[index].app.kind.http().is_some()) {
+            self.forget_notifications(app, out);
         }
     }
 

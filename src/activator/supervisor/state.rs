@@ -44,6 +44,10 @@ pub(super) struct Launch {
     pub(super) is_fed: bool,
     /// Whether a reload has replaced the connection string that it was launched with.
     pub(super) has_old_connection: bool,
+    /// Whether its feed has reported that it has read a message.
+    pub(super) has_read_a_message: bool,
+    /// Whether another handler is to start when this one has exited, even if it has not failed.
+    pub(super) needs_successor: bool,
 }
 
 /// Why a process was asked to end.

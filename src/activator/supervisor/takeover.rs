@@ -38,6 +38,8 @@ impl Supervisor {
             ending: None,
             is_fed: false,
             has_old_connection: false,
+            has_read_a_message: false,
+            needs_successor: false,
         };
         self.launches.insert(launch, adopted);
         if self.stage == Stage::StandingBy {

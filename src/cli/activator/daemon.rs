@@ -1,4 +1,4 @@
-//! `activator status`, `kick`, `pause`, `resume` and `reload`: what a running daemon is asked over its
+//! `activator status`, `kick`, `pause`, `resume`, `restart` and `reload`: what a running daemon is asked over its
 //! socket.
 
 use super::super::block_on_until_interrupted;
@@ -86,6 +86,10 @@ pub(super) fn pause(arguments: OptionalAppArguments) -> Result<ExitStatus, CliEr
 
 pub(super) fn resume(arguments: OptionalAppArguments) -> Result<ExitStatus, CliError> {
     answer(&arguments.daemon, Request::Resume { app: arguments.app }, false)
+}
+
+pub(super) fn restart(arguments: OptionalAppArguments) -> Result<ExitStatus, CliError> {
+    answer(&arguments.daemon, Request::Restart { app: arguments.app }, false)
 }
 
 pub(super) fn reload(arguments: &ReloadArguments) -> Result<ExitStatus, CliError> {

@@ -45,6 +45,10 @@ pub(super) enum Command {
     /// endpoint's Retry-After
     #[command(after_help = "Example:\n  ssbroker activator resume orders --config activator.toml")]
     Resume(daemon::OptionalAppArguments),
+    /// Replace the feed-mode handlers of one application or all, each after its message in flight, so that new handler
+    /// code takes effect
+    #[command(after_help = "Example:\n  ssbroker activator restart orders --config activator.toml")]
+    Restart(daemon::OptionalAppArguments),
     /// Reload the configuration
     #[command(after_help = "Example:\n  ssbroker activator reload --config activator.toml")]
     Reload(daemon::ReloadArguments),
@@ -65,6 +69,7 @@ pub(super) fn run(command: Command, environment: &Environment) -> Result<ExitSta
         Command::Kick(arguments) => daemon::kick(arguments),
         Command::Pause(arguments) => daemon::pause(arguments),
         Command::Resume(arguments) => daemon::resume(arguments),
+        Command::Restart(arguments) => daemon::restart(arguments),
         Command::Reload(arguments) => daemon::reload(&arguments),
         Command::Convert(arguments) => convert::run(&arguments),
         Command::Service(command) => service::run(command, environment),

@@ -28,7 +28,7 @@ pub(super) fn status(status: &Status) -> String {
         vec![["notification service", "server", "state", "since", "last event"].map(str::to_owned)];
     listeners.extend(status.listeners.iter().map(listener_row));
     write!(text, "\n{}", table(&listeners)).expect("writing to a string does not fail");
-    let mut processes = vec![["process", "application", "since", "fed"].map(str::to_owned)];
+    let mut processes = vec![["process", "application", "since", "fed", "state"].map(str::to_owned)];
     processes.extend(status.apps.iter().flat_map(process_rows));
     if processes.len() > 1 {
         write!(text, "\n{}", table(&processes)).expect("writing to a string does not fail");
@@ -113,10 +113,11 @@ fn app_row(app: &AppStatus) -> [String; 8] {
     ]
 }
 
-fn process_rows(app: &AppStatus) -> impl Iterator<Item = [String; 4]> {
+fn process_rows(app: &AppStatus) -> impl Iterator<Item = [String; 5]> {
     app.children.iter().map(|child| {
         let fed = child.received.map_or_else(|| "-".to_owned(), |count| count.to_string());
-        [child.pid.to_string(), app.name.clone(), child.since.clone(), fed]
+        let state = child.activity().unwrap_or_else(|| "-".to_owned());
+        [child.pid.to_string(), app.name.clone(), child.since.clone(), fed, state]
     })
 }
 

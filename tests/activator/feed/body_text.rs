@@ -12,7 +12,7 @@ sys.stdin.buffer.readline()
 sys.stdout.buffer.write(b"\xef\xbb\xbf")
 for line in sys.stdin.buffer:
     m = json.loads(line)
-    if "file" in m["body"]: m["body"] = {"file": open(m["body"]["file"]).read()}
+    if "file" in m["body"]: m["body"]["file"] = open(m["body"]["file"]).read()
     with open(sys.argv[2], "a") as log: print(json.dumps(m), file=log)
     answer = {"id": m["id"], "reply": {"type": sys.argv[1], "body": {"text": "\xf6"}}, "done": True}
     sys.stdout.buffer.write(json.dumps(answer).encode() + b"\r\n\r\n\n")
@@ -44,7 +44,7 @@ async fn text_is_detected_and_envelopes_are_unpacked() {
     assert_eq!(fed[0]["body"], json!({"text": "Привет", "encoding": "utf-16"}));
     assert_eq!(fed[1]["body"], json!({"text": "Müller", "encoding": "windows-1252"}));
     assert_eq!(fed[2]["body"], json!({"text": "{}", "encoding": "utf-8"}));
-    assert_eq!(fed[3]["body"], json!({"file": large}));
+    assert_eq!(fed[3]["body"], json!({"file": large, "encoding": "utf-8"}));
     let tenants: Vec<_> = fed.iter().map(|line| line["headers"]["tenant"].as_str()).collect();
     assert_eq!(tenants, [None, None, Some("7"), Some("7")]);
     assert_eq!(replies, [&b"\xf6\0"[..], b"\xf6", b"\xc3\xb6", b"\xc3\xb6"]);

@@ -52,7 +52,7 @@ async fn a_handler_that_dies_is_charged_although_its_child_keeps_the_pipe_open()
     let dies = handler("import subprocess; subprocess.Popen(['sleep', '60']); os._exit(1)");
     let daemon = stage.python(&dies, &format!("{QUICK}\nfeed = {{ attempts = 1 }}"));
     stage.until(DEAD_LETTERS, 1).await;
-    assert!(stage.dead_letters().await[0].2.contains("has exited"));
+    assert!(stage.dead_letters().await[0].2.contains("ended with exit code 1"));
     daemon.stop().await;
 }
 

@@ -62,8 +62,28 @@ async fn a_handler_that_dies_with_a_message_gets_it_again_and_then_it_is_dead() 
     let (stage, records) = feed("os._exit(9)", "feed = { retry = \"10ms\", attempts = 2 }").await;
     assert_eq!(fed(&stage), ["one 1", "bad 1", "bad 2", "two 1"], "those before it are not fed again");
     let [(text, 2, reason)] = &stage.dead_letters().await[..] else { panic!() };
-    assert!(text == "bad" && reason.contains("closed its standard output"), "{reason}");
+    assert!(text == "bad" && reason == "the handler ended with exit code 9", "{reason}");
     assert_eq!(unfit(&records).len(), 2);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_dead_letter_of_a_crash_has_the_exit_status_and_the_end_of_stderr() {
+    let (stage, _) = feed("raise KeyError('vat_rate')", "feed = { attempts = 1 }").await;
+    let reason = stage.dead_letters().await.remove(0).2;
+    assert!(reason.starts_with("the handler ended with exit code 1: KeyError: 'vat_rate'\n"), "{reason}");
+    assert!(reason.contains("Traceback"), "{reason}");
+    let (stage, _) = feed("os.kill(os.getpid(), 9)", "feed = { attempts = 1 }").await;
+    assert_eq!(stage.dead_letters().await[0].2, "the handler ended with signal 9");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn fail_counts_an_attempt_discards_the_replies_and_keeps_the_process() {
+    let fails =
+        "say(id=i, reply={'type': reply, 'body': {'text': 'half'}}); say(id=i, fail='no such customer')";
+    let (stage, records) = feed(fails, "feed = { retry = \"10ms\" }").await;
+    assert_eq!(fed(&stage), ["one 1", "bad 1", "bad 2", "bad 3", "two 1"]);
+    assert_eq!(stage.dead_letters().await, [("bad".to_owned(), 3, "no such customer".to_owned())]);
+    assert_eq!(crate::activator::daemon::pids(&records).len(), 1);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -2,7 +2,10 @@
 //! fail.
 
 mod answers;
+mod backlog;
 mod body_text;
+mod crashes;
+mod deployments;
 mod engine;
 mod faults;
 mod pausing;

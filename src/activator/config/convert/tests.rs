@@ -65,6 +65,7 @@ fn every_key_of_the_native_format_survives_being_written_again() {
     assert!(
         [
             "file_above = \"1MiB\"",
+            "restart_after = 0",
             "encoding = \"utf-16\"",
             "umask = \"027\"",
             "reenable = { after = \"30s\", at_most = 3 }"

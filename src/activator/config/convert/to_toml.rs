@@ -191,6 +191,7 @@ fn feed(raw: &RawFeed) -> Keys {
     keys.extend(boolean("system", raw.system.as_ref()));
     keys.extend(raw.file_above.as_ref().map(|size| ("file_above", quoted(&write_size(size.value)))));
     keys.extend(raw.idle.as_ref().map(|idle| ("idle", quoted(&write_duration(idle.value)))));
+    keys.extend(raw.restart_after.as_ref().map(|count| ("restart_after", count.value.to_string())));
     keys.extend(raw.encoding.as_ref().map(|encoding| ("encoding", quoted(encoding.value.name()))));
     keys
 }

@@ -103,6 +103,18 @@ pub enum Change {
 }
 
 impl Change {
+    /// Whether running feed-mode handlers have to be replaced. A busy one never exits, so it would keep its old
+    /// settings for ever.
+    pub(crate) fn replaces_feeds(&self) -> bool {
+        match self {
+            Self::AppRebound { .. } => true,
+            Self::AppChanged { keys, .. } => {
+                keys.iter().any(|key| !["strict_server", "stop_grace", "backoff", "rate"].contains(key))
+            }
+            _ => false,
+        }
+    }
+
     /// The application it is about.
     #[must_use]
     pub fn app(&self) -> Option<&str> {

@@ -34,10 +34,13 @@ pub struct FeedSettings {
     /// How long a handler is kept without a message before its input is closed; zero closes it as soon as the
     /// queue is empty. Default 10 s.
     pub idle: Duration,
+    /// A handler is replaced after it has read this many messages, which limits the effect of a leak. Default `None`:
+    /// never.
+    pub restart_after: Option<u32>,
     /// The encoding of all bodies. Default `None`: it is detected for each body.
     pub encoding: Option<BodyEncoding>,
     /// The endpoint that gets the messages in place of a process, for `kind = "http"`. The other settings then
-    /// come from `[app.http]`, which has other defaults and lacks `system`, `file_above` and `idle`.
+    /// come from `[app.http]`, which has other defaults and lacks `system`, `file_above`, `idle` and `restart_after`.
     pub http: Option<Box<HttpSettings>>,
 }
 
@@ -93,6 +96,7 @@ impl Default for FeedSettings {
             system: false,
             file_above: 1024 * 1024,
             idle: Duration::from_secs(10),
+            restart_after: None,
             encoding: None,
             http: None,
         }

@@ -42,6 +42,11 @@ impl Kind {
         self.feed()?.http.as_deref()
     }
 
+    /// Whether this is kind `feed`, as opposed to kind `http`, which has the same settings but no process.
+    pub(crate) fn has_feed_handlers(&self) -> bool {
+        self.feed().is_some() && self.http().is_none()
+    }
+
     /// The settings of an application for which the activator receives: one of kind `feed` or `http`.
     #[must_use]
     pub fn feed(&self) -> Option<&FeedSettings> {

@@ -63,6 +63,7 @@ fn feed(mut table: Table<'_>, report: &mut Report) -> Located<RawFeed> {
         system: table.boolean(report, "system"),
         file_above: table.parsed(report, "file_above", parse_size),
         idle: table.parsed(report, "idle", parse_duration),
+        restart_after: table.number(report, "restart_after", 0, 1_000_000_000),
         ..delivery(&mut table, report)
     };
     table.finish(report);

@@ -173,6 +173,7 @@ pub(super) fn feed_settings(raw: RawFeed, default: FeedSettings) -> FeedSettings
         system: raw.system.map_or(default.system, |system| system.value),
         file_above: raw.file_above.map_or(default.file_above, |size| size.value),
         idle: raw.idle.map_or(default.idle, |idle| idle.value),
+        restart_after: raw.restart_after.map(|count| count.value).filter(|count| *count > 0),
         encoding: raw.encoding.map(|encoding| encoding.value),
         http: default.http,
     }

@@ -30,6 +30,7 @@ pub(super) struct Decided {
 pub(super) enum Verdict {
     Done,
     Retry(Duration),
+    Fail(String),
     Dead(String),
 }
 
@@ -136,6 +137,7 @@ impl Exchange {
             let verdict = match instruction {
                 Instruction::Done => Verdict::Done,
                 Instruction::Dead(reason) => Verdict::Dead(reason),
+                Instruction::Fail(reason) => Verdict::Fail(reason),
                 Instruction::Retry(delay) => Verdict::Retry(delay),
                 Instruction::Reply { message_type, body } => {
                     let body =
@@ -157,7 +159,7 @@ impl Exchange {
                     continue;
                 }
             };
-            if !matches!(verdict, Verdict::Retry(_)) {
+            if !matches!(verdict, Verdict::Retry(_) | Verdict::Fail(_)) {
                 self.batch.insert(message.id, (message.position, message.conversation));
             }
             return Ok(Step::Decided(Decided { verdict, replies: message.replies, end: message.end }));

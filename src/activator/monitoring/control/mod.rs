@@ -1,4 +1,4 @@
-//! The local socket through which people ask a running daemon: status, history, kick, pause, resume, reload.
+//! The local socket through which people ask a running daemon: status, history, kick, pause, resume, restart, reload.
 //!
 //! `activator.sock` in the state folder, for the daemon's own user and root. One JSON object on a line goes
 //! in, one comes out; both carry the version of the protocol. A client that says nothing, says nonsense or

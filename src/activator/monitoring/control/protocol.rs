@@ -42,6 +42,11 @@ pub enum Request {
     },
     /// Read the configuration again.
     Reload,
+    /// Replace the feed-mode handlers of an application, or of all, each after its message in flight.
+    Restart {
+        /// Name of the application; all of kind `feed` without one.
+        app: Option<String>,
+    },
 }
 
 /// What comes back.

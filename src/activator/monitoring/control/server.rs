@@ -3,12 +3,13 @@
 use super::protocol::{Answer, Request, Versioned, read_request};
 use super::reload_handle::{ReloadHandle, Reloaded};
 use super::socket_path;
-use crate::activator::inbox::{EventSender, Until};
+use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::status::{Board, Looks, PairRole, PairStatus};
 use crate::activator::platform::{Caller, ControlChannel};
 use crate::activator::state::history::History;
-use crate::activator::supervisor::Event;
+use crate::activator::supervisor::{AnyEvent, Event, FeedEvent};
 use crate::activator::text::nearest::nearest;
+use crate::client::counted;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -108,6 +109,7 @@ impl ControlServer {
             Request::Pause { app } => self.each(app, |app| Event::Paused { app }, "paused").await,
             Request::Resume { app } => self.each(app, |app| Event::Resumed { app }, "resumed").await,
             Request::Reload => self.reload().await,
+            Request::Restart { app } => self.restart(app).await,
         };
         outcome.unwrap_or_else(Answer::Error)
     }
@@ -157,6 +159,38 @@ impl ControlServer {
         Ok(Answer::Done(format!("{word}: {}", apps.join(", "))))
     }
 
+    async fn restart(&self, app: Option<String>) -> Result<Answer, String> {
+        let feeds = self.board.feed_names();
+        let apps = match app {
+            Some(app) if feeds.contains(&app) => vec![app],
+            Some(app) => {
+                self.known(&app)?;
+                return Err(format!(
+                    "{app} does not have kind = \"feed\"; restart replaces only feed-mode handlers"
+                ));
+            }
+            None if feeds.is_empty() => {
+                return Err(
+                    "no application has kind = \"feed\"; restart replaces only feed-mode handlers".to_owned()
+                );
+            }
+            None => feeds,
+        };
+        let mut lines = Vec::new();
+        for app in apps {
+            let line = match self.board.handlers(&app).running {
+                0 => format!("{app}: no handler is running; the next one starts with the current program"),
+                running => {
+                    format!("{app}: replacing {} after any message in flight", counted(running, "handler"))
+                }
+            };
+            tracing::info!(target: "activator", app, "restart of {line}");
+            self.act(FeedEvent::Restart { app }).await?;
+            lines.push(line);
+        }
+        Ok(Answer::Done(lines.join("\n")))
+    }
+
     async fn reload(&self) -> Result<Answer, String> {
         match self.reload.reload().await {
             Reloaded::Unchanged => Ok(Answer::Done("the configuration is unchanged".to_owned())),
@@ -166,9 +200,8 @@ impl ControlServer {
     }
 
     /// Hands an event to the loop and waits until it is acted on.
-    async fn act(&self, event: Event) -> Result<(), String> {
-        let acted = async { self.events.send(event, Until::Done).await?.await };
-        acted.await.map_err(|error| error.to_string())
+    async fn act(&self, event: impl Into<AnyEvent>) -> Result<(), String> {
+        self.events.act(event).await.map_err(|error| error.to_string())
     }
 
     fn known(&self, app: &str) -> Result<(), String> {

@@ -7,13 +7,30 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
+/// A feed that has waited this long for a batch has capacity to spare. Shorter waits also occur under a backlog.
+const SPARE_AFTER: Duration = Duration::from_millis(100);
+
 /// The progress of one feed.
 #[derive(Debug, Default)]
 pub(crate) struct FeedProgress {
     handed_over: AtomicU64,
-    waits_since: Mutex<Option<Instant>>,
+    activity: Mutex<Activity>,
     /// Set by the board before the feed starts.
     owner: OnceLock<Owner>,
+}
+
+#[derive(Debug, Default)]
+struct Activity {
+    is_in_batch: bool,
+    last_batch_ended: Option<Instant>,
+    message: Option<MessageInFlight>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct MessageInFlight {
+    handed_over: Instant,
+    /// When the handler last wrote a line.
+    heard: Instant,
 }
 
 /// The application that a feed reports to.
@@ -107,22 +124,38 @@ impl FeedProgress {
         self.owner.get_or_init(|| owner);
     }
 
+    pub(crate) fn begin_batch(&self) {
+        self.lock().is_in_batch = true;
+    }
+
+    pub(crate) fn end_batch(&self) {
+        let mut activity = self.lock();
+        (activity.is_in_batch, activity.last_batch_ended) = (false, Some(Instant::now()));
+    }
+
+    /// Whether the feed is working through batches, as opposed to starting up or waiting for messages.
+    pub(super) fn is_occupied(&self) -> bool {
+        let activity = self.lock();
+        activity.is_in_batch || activity.last_batch_ended.is_some_and(|ended| ended.elapsed() < SPARE_AFTER)
+    }
+
     /// A message is in the hands of the process from now on.
     pub(crate) fn hand_over(&self) {
         self.handed_over.fetch_add(1, Ordering::Relaxed);
-        *self.lock() = Some(Instant::now());
+        let now = Instant::now();
+        self.lock().message = Some(MessageInFlight { handed_over: now, heard: now });
     }
 
     /// The process has said something; the message stays in its hands.
     pub(crate) fn heard(&self) {
-        if let Some(since) = &mut *self.lock() {
-            *since = Instant::now();
+        if let Some(message) = &mut self.lock().message {
+            message.heard = Instant::now();
         }
     }
 
     /// No message is in its hands any more.
     pub(crate) fn take_back(&self) {
-        *self.lock() = None;
+        self.lock().message = None;
     }
 
     /// How many messages were handed over.
@@ -132,10 +165,15 @@ impl FeedProgress {
 
     /// Since when the process has said nothing about the message in its hands, if there is one.
     pub(crate) fn waits_since(&self) -> Option<Instant> {
-        *self.lock()
+        self.lock().message.map(|message| message.heard)
     }
 
-    fn lock(&self) -> MutexGuard<'_, Option<Instant>> {
-        self.waits_since.lock().unwrap_or_else(PoisonError::into_inner)
+    /// How long the process has had its message in flight, if it has one.
+    pub(super) fn busy_for(&self) -> Option<Duration> {
+        self.lock().message.map(|message| message.handed_over.elapsed())
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Activity> {
+        self.activity.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

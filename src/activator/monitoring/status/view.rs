@@ -164,8 +164,19 @@ pub struct ChildStatus {
     pub since: String,
     /// Messages handed to it by its feed; `None` for handlers that receive by themselves.
     pub received: Option<u64>,
+    /// For how many seconds a feed-mode handler has been working on its current message; `None` if it has none.
+    #[serde(default)]
+    pub busy_seconds: Option<u64>,
     /// Kind of handler.
     pub kind: String,
+}
+
+impl ChildStatus {
+    /// A table cell that says whether the process is busy. That is unknown if it receives by itself.
+    pub(crate) fn activity(&self) -> Option<String> {
+        let busy = self.busy_seconds.map(|seconds| format!("busy for {seconds} s"));
+        busy.or_else(|| self.received.map(|_| "idle".to_owned()))
+    }
 }
 
 /// How the last process of an application ended.

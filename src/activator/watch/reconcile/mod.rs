@@ -9,7 +9,7 @@
 //!   depth, age, monitor and event notifications of each queue. The pure [`findings`] turn them into warnings.
 //! - the tables of dead letters and retries, every five seconds and with each full look ([`stored`]).
 //! - the depth and age of all queues, every five seconds ([`depths`]).
-//! - the backlog of a busy queue without a working event notification, every second ([`scaling`]).
+//! - the backlog of a busy feed, and of a busy queue without a working event notification, every second ([`scaling`]).
 //! - the end of a process wakes it at once.
 //!
 //! With fewer permissions it does less, and reports once what is missing. A failed scan starts and ends nothing, and

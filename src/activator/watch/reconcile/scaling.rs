@@ -1,18 +1,25 @@
-//! Adds handlers up to `max` for a queue whose event notification is missing or broken.
+//! Adds handlers up to `max` when polling finds a backlog.
 //!
-//! The server asks for another reader with a notification while the running ones fall behind. Without
-//! notifications, polling has to see the backlog.
+//! The server asks for one more reader every five seconds while the running ones fall behind. Handlers that receive
+//! by themselves follow those notifications, unless the event notification is missing or broken. The activator knows
+//! whether its feed-mode handlers are busy, so it doubles their number as long as they all are and messages wait.
 
 use super::watched::Watched;
 use super::{Parts, SWEEP};
 use crate::activator::config::Kind;
+use crate::activator::inbox::Receipt;
+use crate::activator::monitoring::status::Handlers;
 use crate::activator::monitoring::status::warnings::Found;
+use crate::activator::supervisor::FeedEvent;
 use crate::activator::tasks::beat;
 use crate::client::{self, Broker};
 use std::time::{Duration, Instant};
 
 /// Another handler is started each time that every poll has found a ready message for this long.
 const BEHIND: Duration = Duration::from_secs(2);
+/// A feed is checked this often for [`GROWING`] after its number of handlers has changed.
+const WHILE_GROWING: Duration = Duration::from_millis(200);
+const GROWING: Duration = Duration::from_secs(2);
 /// The findings that mean that no notification will come.
 const UNNOTIFIED: [&str; 5] = [
     "notification-missing",
@@ -27,6 +34,8 @@ const UNNOTIFIED: [&str; 5] = [
 pub(super) struct Scaling {
     is_unnotified: bool,
     behind_since: Option<Instant>,
+    /// The number of feed-mode handlers, and when it was first seen.
+    handlers: Option<(u32, Instant)>,
 }
 
 impl Scaling {
@@ -40,11 +49,21 @@ impl Scaling {
         self.behind_since = is_ready.then(|| self.behind_since.unwrap_or(now));
         self.behind_since.take_if(|since| now >= *since + BEHIND).is_some()
     }
+
+    /// Records how many feed-mode handlers are running, and returns when to check them again.
+    fn next_feed_check(&mut self, running: u32, now: Instant) -> Instant {
+        self.handlers.take_if(|(before, _)| *before != running);
+        let (_, since) = *self.handlers.get_or_insert((running, now));
+        if now < since + GROWING { now + WHILE_GROWING } else { beat::after(now, SWEEP) }
+    }
 }
 
 impl Watched {
     /// Polls the queue if it has handlers and room for more. Returns when to do that again.
     pub(super) async fn scale(&mut self, broker: &Broker, parts: &Parts) -> client::Result<Option<Instant>> {
+        if self.app.kind.has_feed_handlers() {
+            return self.scale_feed(broker, parts).await;
+        }
         let handlers = parts.board.handlers(&self.app.name);
         let has_room = (1..self.app.max).contains(&handlers.running) && !handlers.pending && !handlers.paused;
         if !self.scaling.is_unnotified || !has_room || !self.is_readable() || self.app.kind == Kind::Resident
@@ -56,6 +75,21 @@ impl Watched {
             self.ask_for_another(parts).await;
         }
         Ok(Some(beat::after(Instant::now(), SWEEP)))
+    }
+
+    /// A handler that waits shows that the ready messages are locked or deferred, so another one would not help.
+    async fn scale_feed(&mut self, broker: &Broker, parts: &Parts) -> client::Result<Option<Instant>> {
+        let Handlers { running, paused, .. } = parts.board.handlers(&self.app.name);
+        let next = self.scaling.next_feed_check(running, Instant::now());
+        let can_grow = (1..self.app.max).contains(&running) && !paused && self.is_readable();
+        let Some(target) = self.target.clone().filter(|_| can_grow) else { return Ok(None) };
+        if parts.board.are_all_feeds_occupied(&self.app.name)
+            && broker.has_ready_messages(&self.location).await?
+        {
+            let backlog = FeedEvent::Backlog { listener: parts.index, target, wanted: 2 * running };
+            parts.events.report(backlog, Receipt::none()).await;
+        }
+        Ok(Some(next))
     }
 }
 

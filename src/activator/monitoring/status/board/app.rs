@@ -193,7 +193,14 @@ impl AppBoard {
         let kind = self.app.kind.name().to_owned();
         let since = rfc3339(now);
         self.wrote.insert(launch, Instant::now());
-        self.children.push(ChildStatus { launch_id: launch, pid, since, received: None, kind });
+        self.children.push(ChildStatus {
+            launch_id: launch,
+            pid,
+            since,
+            received: None,
+            busy_seconds: None,
+            kind,
+        });
     }
 
     /// A process has ended.
@@ -250,7 +257,13 @@ impl AppBoard {
 
     fn counted(&self, child: &ChildStatus) -> ChildStatus {
         let feed = self.feeds.get(&child.launch_id);
-        ChildStatus { received: feed.map(|feed| feed.handed_over()), ..child.clone() }
+        let busy_seconds = feed.and_then(|feed| feed.busy_for()).map(|time| time.as_secs());
+        ChildStatus { received: feed.map(|feed| feed.handed_over()), busy_seconds, ..child.clone() }
+    }
+
+    /// Whether every process has a feed that is working through batches.
+    pub(super) fn are_all_feeds_occupied(&self) -> bool {
+        self.feeds.values().filter(|feed| feed.is_occupied()).count() >= self.handlers.running as usize
     }
 
     /// Finds what is wrong with its processes. All of it stands in the log already.

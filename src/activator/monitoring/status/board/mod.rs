@@ -133,6 +133,18 @@ impl Board {
         self.lock().app(app).is_some_and(|board| board.app.kind.http().is_some())
     }
 
+    /// The names of the applications of kind `feed`.
+    pub(crate) fn feed_names(&self) -> Vec<String> {
+        let state = self.lock();
+        let feeds = state.apps.iter().filter(|board| board.app.kind.has_feed_handlers());
+        feeds.map(|board| board.app.name.clone()).collect()
+    }
+
+    /// Whether no feed-mode handler of an application is starting up or waiting for messages.
+    pub(crate) fn are_all_feeds_occupied(&self, app: &str) -> bool {
+        self.lock().app(app).is_some_and(|board| board.are_all_feeds_occupied())
+    }
+
     /// A process has just written something.
     pub(crate) fn wrote(&self, app: &str, launch: LaunchId) {
         self.lock().with(app, |board| board.wrote(launch, Instant::now()));

@@ -1,7 +1,7 @@
 //! What the activator has found out about itself: its configuration, its programs and, on a standby, its servers.
 
 use super::Board;
-use crate::activator::monitoring::readiness::{Facts, Problem};
+use crate::activator::monitoring::readiness::{Facts, Problem, RECENT_SUCCESS};
 use crate::activator::monitoring::status::warnings::Found;
 use std::time::SystemTime;
 
@@ -30,7 +30,12 @@ impl Board {
         let without_queue = enabled().filter(|board| {
             !board.places.is_empty() && board.places.values().all(|place| place.target.is_none())
         });
+        let working_feeds = enabled().filter(|board| {
+            let since_success = board.totals().last_success.and_then(|at| at.elapsed().ok());
+            board.app.kind.has_feed_handlers() && since_success.is_some_and(|time| time < RECENT_SUCCESS)
+        });
         Facts {
+            working_feeds: working_feeds.map(|board| board.app.name.clone()).collect(),
             enabled: enabled().map(|board| board.app.name.clone()).collect(),
             without_queue: without_queue.map(|board| board.app.name.clone()).collect(),
             standby_problems: state.standby_problems.clone(),

@@ -1,0 +1,98 @@
+//! Why a handler can take no more messages, and how that is worded in a dead letter. Pure.
+
+use crate::activator::launch::Outcome;
+use std::fmt;
+
+/// The most bytes of stderr in a reason. Together with the first line they fit the column of 2,000 characters.
+const MAX_STDERR: usize = 1_500;
+/// The most characters of stderr in the first line of a reason.
+const MAX_SUMMARY: usize = 300;
+
+/// How a handler process has ended.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct Exit {
+    pub(crate) outcome: Outcome,
+    /// Its last lines on stderr.
+    pub(crate) stderr: String,
+}
+
+/// Why a feed cannot continue.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Breakdown {
+    Exited(Exit),
+    /// A timeout, a protocol error or an error of the server. The process may still be running.
+    Other(String),
+}
+
+impl Breakdown {
+    pub(super) fn is_clean_exit(&self) -> bool {
+        matches!(self, Self::Exited(Exit { outcome: Outcome::Code(0), .. }))
+    }
+
+    /// The reason for the failure of the message in flight. `dlq list` shows only the first line, so that line
+    /// repeats the last line of stderr, which usually names the exception.
+    pub(super) fn reason(&self) -> String {
+        let Self::Exited(Exit { outcome, stderr }) = self else { return self.to_string() };
+        let mut reason = format!("the handler ended with {outcome}");
+        let Some(last_line) = stderr.lines().last() else { return reason };
+        let summary: String = last_line.trim().chars().take(MAX_SUMMARY).collect();
+        reason += &format!(": {summary}");
+        if summary != stderr.trim() {
+            reason += &format!("\nits last lines on stderr:\n{}", end_of(stderr));
+        }
+        reason
+    }
+}
+
+/// The last whole lines that fit into [`MAX_STDERR`] bytes, or the end of a last line that does not.
+fn end_of(text: &str) -> &str {
+    let end =
+        (text.len().saturating_sub(MAX_STDERR)..).find_map(|start| text.get(start..)).unwrap_or_default();
+    match end.split_once('\n') {
+        Some((_cut, whole)) if end.len() < text.len() => whole,
+        _ => end,
+    }
+}
+
+impl From<String> for Breakdown {
+    fn from(reason: String) -> Self {
+        Self::Other(reason)
+    }
+}
+
+/// The short form, for the log, which has the handler's stderr already.
+impl fmt::Display for Breakdown {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Exited(exit) => write!(f, "it has ended with {}", exit.outcome),
+            Self::Other(reason) => f.write_str(reason),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Breakdown, Exit, Outcome};
+
+    fn reason(outcome: Outcome, stderr: &str) -> String {
+        Breakdown::Exited(Exit { outcome, stderr: stderr.to_owned() }).reason()
+    }
+
+    #[test]
+    fn the_first_line_has_the_exit_status_and_the_last_line_of_stderr() {
+        assert_eq!(reason(Outcome::Signal(9), ""), "the handler ended with signal 9");
+        assert_eq!(reason(Outcome::Code(2), "no route"), "the handler ended with exit code 2: no route");
+        assert_eq!(
+            reason(Outcome::Code(1), "Traceback\nKeyError: 'vat'"),
+            "the handler ended with exit code 1: KeyError: 'vat'\nits last lines on stderr:\nTraceback\nKeyError: 'vat'"
+        );
+    }
+
+    #[test]
+    fn long_output_keeps_its_end_and_fits_the_column() {
+        for stderr in ["größer\n".repeat(500) + "the end", "😀".repeat(1_000) + "the end"] {
+            let reason = reason(Outcome::Code(1), &stderr);
+            assert!(reason.ends_with("the end") && reason.encode_utf16().count() <= 2_000, "{reason}");
+        }
+    }
+}

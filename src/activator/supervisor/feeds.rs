@@ -1,0 +1,129 @@
+//! The rules for feed-mode handlers: when they are replaced, and how many a backlog starts.
+//!
+//! Part of the supervisor's machine, and as pure as the rest of it. A crash belongs either to a message or to the
+//! program. Once a handler has read a message, the delivery engine counts its failures and the launch backoff does not.
+
+use super::event::{Action, Event};
+use super::process_record::ProcessRecord;
+use super::record::Record;
+use super::state::{EndReason, Phase};
+use super::{Stage, Supervisor};
+use crate::activator::launch::{LaunchId, Source, Target};
+use std::time::Instant;
+
+/// An event about feed-mode handlers. These are no variants of [`Event`], because programs match that exhaustively.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum FeedEvent {
+    /// A handler has read its first message, and the result is committed.
+    Working { launch: LaunchId },
+    /// A feed has ended in order, so its handler has not failed however it exits.
+    Finished { launch: LaunchId, needs_successor: bool },
+    /// Messages wait although all handlers are busy, and there should be `wanted` handlers.
+    Backlog { listener: usize, target: Target, wanted: u32 },
+    /// `activator restart`.
+    Restart { app: String },
+}
+
+/// Any event that the supervisor handles.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum AnyEvent {
+    General(Event),
+    Feed(FeedEvent),
+}
+
+impl From<Event> for AnyEvent {
+    fn from(event: Event) -> Self {
+        Self::General(event)
+    }
+}
+
+impl From<FeedEvent> for AnyEvent {
+    fn from(event: FeedEvent) -> Self {
+        Self::Feed(event)
+    }
+}
+
+impl Supervisor {
+    /// The same as [`handle`](Self::handle), for the events about feeds.
+    pub(crate) fn handle_feed_event(&mut self, event: FeedEvent, now: Instant) -> Vec<Action> {
+        let mut actions = Vec::new();
+        match event {
+            FeedEvent::Working { launch } => {
+                if let Some(launch) = self.launches.get_mut(&launch) {
+                    launch.has_read_a_message = true;
+                    self.apps[launch.app].policy.ended_well();
+                }
+            }
+            FeedEvent::Finished { launch, needs_successor } => {
+                if let Some(launch) = self.launches.get_mut(&launch) {
+                    launch.ending.get_or_insert(EndReason::Asked);
+                    launch.needs_successor |= needs_successor;
+                }
+            }
+            FeedEvent::Backlog { listener, target, wanted } => {
+                self.grow(Source { listener, target }, wanted, now, &mut actions);
+            }
+            FeedEvent::Restart { app } => self.restart(&app, now, &mut actions),
+        }
+        actions
+    }
+
+    fn grow(&mut self, source: Source, wanted: u32, now: Instant, out: &mut Vec<Action>) {
+        let Some(index) = self.route(&source.target, out) else { return };
+        let state = &mut self.apps[index];
+        if self.stage != Stage::Running || !state.is_launchable() || state.policy.allowance(now).is_err() {
+            return;
+        }
+        let (app, wanted) = (state.app.name.clone(), wanted.min(state.slots.max()));
+        let permits = state.slots.fill(wanted);
+        if permits.is_empty() {
+            return;
+        }
+        state.last = Some(source);
+        let permits = self.within_rate(index, permits, now);
+        let starting = u32::try_from(permits.len()).unwrap_or(u32::MAX);
+        out.push(Action::Log(Record::Process(ProcessRecord::KeepingAlive { app, starting, wanted })));
+        self.launch(index, permits, now, out);
+        self.journal_pending(index, out);
+    }
+
+    /// The failures of the old code say nothing about the new code, so they are forgotten.
+    fn restart(&mut self, app: &str, now: Instant, out: &mut Vec<Action>) {
+        let Some(index) = self.named(app) else { return };
+        self.apps[index].policy.forgive();
+        self.replace_feeds(index, out);
+        if self.apps[index].slots.occupied() == 0 {
+            self.act_on_pending(index, now, out);
+        }
+    }
+
+    /// Has each feed-mode handler of an application finish its message, and starts another when it has exited.
+    pub(super) fn replace_feeds(&mut self, index: usize, out: &mut Vec<Action>) {
+        for id in self.ids_of_launches() {
+            if let Some(launch) =
+                self.launches.get_mut(&id).filter(|launch| launch.app == index && launch.is_fed)
+            {
+                launch.needs_successor = true;
+                self.stop_feed(id, out);
+            }
+        }
+    }
+
+    /// Has a feed commit its message in flight and take no more. No kill is scheduled, because a pause lets a
+    /// long message finish; a handler that then ignores the end of its input is reported as unfit.
+    pub(super) fn stop_feed(&mut self, id: LaunchId, out: &mut Vec<Action>) {
+        let Some(launch) = self.launches.get_mut(&id) else { return };
+        let (Phase::Running { pid, .. }, true, None) = (launch.phase, launch.is_fed, launch.ending) else {
+            return;
+        };
+        launch.ending = Some(EndReason::Asked);
+        let index = launch.app;
+        out.push(Action::Terminate { launch: id, pid });
+        // The server sends no notification for the messages that the feed leaves.
+        self.keep_notice(index, out);
+    }
+}
+
+#[cfg(test)]
+#[path = "feed_tests.rs"]
+mod tests;
