@@ -3,29 +3,66 @@
 // usage: node handler.mjs [REPLY_TYPE]
 //
 // It logs each message. With a message type as its argument, it also replies.
-import { createInterface } from 'node:readline';
+import { readFile } from 'node:fs/promises';
 
 const [replyType] = process.argv.slice(2);
 
-// Writes a line to the activator. Nothing else may be written to stdout; use console.error instead.
-const say = (object) => process.stdout.write(`${JSON.stringify(object)}\n`);
+// Only the protocol uses the real stdout. From here on, console.log and process.stdout write to stderr, and so to the
+// activator's log. Load modules that print with `await import()` below these lines, and do not let a child process
+// inherit stdin or stdout.
+const write = process.stdout.write.bind(process.stdout);
+const answer = (object) => new Promise((written) => write(`${JSON.stringify(object)}\n`, written));
+process.stdout.write = process.stderr.write.bind(process.stderr);
 
-// Does the work and returns the reply. An exception ends the process, and the message comes again.
-async function handle(text) {
-  say({ log: `a receipt for ${text}` });
+// Does the work and returns the reply, if there is one. After an exception, the message is tried again.
+//
+// A message can arrive more than once, always with the same `conversation` and `sequence`. Use both as an
+// idempotency key. `message` also has `id`, `attempt`, `type` and the other fields of the feed protocol.
+async function handle(text, message) {
+  console.log(`a receipt for ${text.slice(0, 100)} (message ${message.id}, attempt ${message.attempt})`);
   return text.toUpperCase();
 }
 
-// Each line after the greeting is a message. The activator closes stdin when the handler is to exit.
-for await (const line of createInterface({ input: process.stdin })) {
-  const { hello, id, body } = JSON.parse(line);
-  if (hello !== undefined) {
-    if (hello !== 1) throw new Error(`feed protocol ${hello} is not supported`);
-  } else if (body?.text === undefined) {
-    say({ id, dead: 'an order has to be text' });
-  } else {
-    const text = await handle(body.text);
-    if (replyType) say({ id, reply: { type: replyType, body: { text } } });
-    say({ id, done: true });
+// Returns the text of a body, or undefined if it is binary. A large body arrives as a file.
+async function textOf(body) {
+  if (body === null) return '';
+  if (!body.file || !body.encoding) return body.text;
+  // Without `stream`, some versions of Node.js read windows-1252 as ISO-8859-1.
+  return new TextDecoder(body.encoding).decode(await readFile(body.file), { stream: true });
+}
+
+async function decide(message) {
+  try {
+    const text = await textOf(message.body);
+    if (text === undefined) return { dead: 'an order has to be text' };
+    const reply = await handle(text, message);
+    if (replyType && reply != null) return { reply: { type: replyType, body: { text: reply } }, done: true };
+    return { done: true };
+  } catch (error) {
+    console.error(error);
+    // The round trip through UTF-8 repairs a character that was cut in half.
+    return { fail: Buffer.from(String(error).slice(0, 2000)).toString() };
   }
 }
+
+// Some versions of node:readline also split at U+2028, which a message can contain.
+async function* lines(input) {
+  let rest = '';
+  for await (const chunk of input.setEncoding('utf8')) {
+    const parts = (rest + chunk).split('\n');
+    rest = parts.pop();
+    yield* parts;
+  }
+}
+
+// Each line after the greeting is a message. The activator closes stdin when the handler is to exit.
+for await (const line of lines(process.stdin)) {
+  const message = JSON.parse(line);
+  if (message.hello === undefined) {
+    await answer({ id: message.id, ...(await decide(message)) });
+  } else if (message.hello !== 1) {
+    throw new Error(`feed protocol ${message.hello} is not supported`);
+  }
+}
+// An open connection pool or timer would keep the process alive.
+process.stderr.write('', () => process.exit(0));

@@ -3,28 +3,82 @@
 #
 # usage: handler.sh [REPLY_TYPE]
 #
-# It logs each message. With a message type as its argument, it also sends the body back as a reply.
+# It logs each message. With a message type as its argument, it also sends the text back as a reply.
 reply_type=${1-}
 
-read -r hello
-case $hello in
-    '{"hello":1,'*) ;;
-    *) echo "unknown protocol: $hello" >&2; exit 1 ;;
-esac
+# The protocol gets the descriptors 3 and 4. Whatever a command prints goes to stderr, and so to the activator's log.
+exec 3<&0 4>&1 </dev/null >&2
 
-# Each line is a message, with "id" as its first field and "body" as its last. The activator closes stdin when the
-# handler is to exit.
-while IFS= read -r message; do
-    id=${message#'{"id":'}
-    id=${id%%,*}
-    body=${message##*',"body":'}
-    body=${body%'}'}
+# Does the work. $1 is the text, and $2 the whole message as JSON; $id and $attempt are two of its fields. It runs
+# with `set -e`: after a command has failed, the message is tried again.
+#
+# A message can arrive more than once, always with the same "conversation" and "sequence". Use both as an
+# idempotency key.
+handle() {
+    echo "a receipt for message $id, attempt $attempt"
+    reply "$1"
+}
 
-    # Do the work here; `jq -r .text` reads the text of $body. Other programs must not use this stdin or stdout.
-    printf '{"log":"a receipt for message %s"}\n' "$id"
+reply() {
+    [ -n "$reply_type" ] || return 0
+    printf '{"id":%s,"reply":{"type":"%s","body":{"text":"%s"}}}\n' "$id" "$reply_type" "$(to_json "$1")" >&4
+}
 
-    if [ -n "$reply_type" ]; then
-        printf '{"id":%s,"reply":{"type":"%s","body":%s}}\n' "$id" "$reply_type" "$body"
-    fi
-    printf '{"id":%s,"done":true}\n' "$id"
+# These sed scripts convert control characters to JSON, and from JSON to the escapes of `printf %b`.
+escapes=$(awk 'BEGIN { for (c = 1; c < 32; c++) if (c != 10) printf "s/%c/\\\\u%04x/g\n", c, c }')
+unescapes=$(awk 'BEGIN { for (c = 0; c < 32; c++) printf "s/\\\\u%04x/\\\\0%03o/g\n", c, c }')
+
+to_json() {
+    printf '%s\n' "$1" | LC_ALL=C sed -e 's/[\\"]/\\&/g' -e "$escapes" -e '$!s/$/\\n/' | tr -d '\n'
+}
+
+# Prints the string that a field of the body has. The body is the last field of a message.
+field() {
+    printf '%b' "$(printf '%s\n' "$message" | LC_ALL=C sed -n -e 's/.*,"body"://' -e 's/\\\\/\\0134/g; s/\\"/\\0042/g' \
+        -e "$unescapes" -e "s/.*[{,]\"$1\":\"\([^\"]*\)\".*/\1/p")"
+}
+
+# Prints the text of the body. A large body arrives as a file, which may begin with a byte order mark.
+text() {
+    file=$(field file) encoding=$(field encoding | tr '[:lower:]' '[:upper:]')
+    [ -n "$file" ] || { field text; return; }
+    case $message in
+        *'"utf-8","bom":true}}') start=4 ;;
+        *'"bom":true}}') start=3 ;;
+        *) start=1 ;;
+    esac
+    [ "$encoding" != UTF-16 ] || encoding=UTF-16LE
+    [ -r "$file" ] || { echo "cannot read $file" >&2; return 1; }
+    tail -c "+$start" "$file" | iconv -f "$encoding" -t UTF-8
+}
+
+run() (
+    set -e
+    # The dot protects line breaks at the end of the text.
+    text=$(text && echo .)
+    handle "${text%.}" "$message" 3<&-
+)
+
+decide() {
+    case $message in
+        *',"body":null}') ;;
+        *) [ -n "$(field encoding)" ] || { echo '"dead":"an order has to be text"'; return; } ;;
+    esac
+    # The first line is the exit status, and the second one is the last line of stderr.
+    result=$({ { run 2>&1 >&5 5>&- 6>&-; echo "$?" >&6; } | tee -a /dev/stderr | tail -n 1; } 5>&2 6>&1)
+    status=${result%%[!0-9]*}
+    [ "$status" != 0 ] || { echo '"done":true'; return; }
+    error=$(printf '%s\n' "$result" | sed 1d | cut -b 1-1000 | iconv -c -f UTF-8 -t UTF-8 2>/dev/null)
+    printf '"fail":"exit status %s%s"\n' "$status" "$(to_json "${error:+: $error}")"
+}
+
+# Each line after the greeting is a message. The activator closes stdin when the handler is to exit.
+while IFS= read -r message <&3; do
+    case $message in
+        '{"hello":1,'*) continue ;;
+        '{"hello":'*) echo "unknown protocol: $message"; exit 1 ;;
+    esac
+    id=${message#'{"id":'} attempt=${message#*',"attempt":'}
+    id=${id%%,*} attempt=${attempt%%,*}
+    printf '{"id":%s,%s}\n' "$id" "$(decide)" >&4
 done

@@ -73,7 +73,7 @@ impl Newcomer {
         (programs, 1 + lines.len())
     }
 
-    fn other(&self, line: &str) -> Command {
+    pub(super) fn other(&self, line: &str) -> Command {
         let mut command = Command::new("sh");
         command.args(["-c", &format!("exec {line}")]).current_dir(self.folder.path()).kill_on_drop(true);
         command

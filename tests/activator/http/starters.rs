@@ -4,12 +4,15 @@ use std::fs;
 use std::process::Stdio;
 use std::time::{SystemTime, UNIX_EPOCH};
 
+use ssbroker::activator::launch::Outcome;
+use ssbroker::client::Body;
 use tokio::process::Child;
 
 use super::init::Newcomer;
-use super::stage::stop;
+use super::stage::{stop, succeed};
 use crate::activator::endpoint::ReservedPort;
 use crate::activator::site::until;
+use crate::support::until_number;
 
 fn is_installed(program: &str) -> bool {
     let status = std::process::Command::new(program).arg("--version").stdout(Stdio::null()).status();
@@ -37,6 +40,73 @@ async fn feed_handler(language: &str, reply: &str) {
     let mut programs = first_message(&user, &format!("--language {language} --reply --login ea")).await;
     expect_reply(&user, reply).await;
     stop(programs.pop().unwrap()).await;
+}
+
+/// Edits the generated handler as its user would, and puts a print, an exception and 5 MB through it. `work` is added
+/// after the line `head`. It prints, fails for the text "bad", and else replies with the length of the text.
+async fn edited_handler(language: &str, (file, head): (&str, &str), work: &str) {
+    let user = Newcomer::new().await;
+    let printed = user.run(&format!("activator init orders --language {language} --reply")).await;
+    user.run("setup run setup.sql").await;
+    let replace = |file: &str, old: &str, new: &str| {
+        let text = fs::read_to_string(user.folder.path().join(file)).unwrap();
+        assert!(text.contains(old), "{text}");
+        fs::write(user.folder.path().join(file), text.replacen(old, new, 1)).unwrap();
+    };
+    replace(file, head, &format!("{head}\n{work}\n"));
+    replace("activator.toml", "notify_sender = true", "retry = \"10ms\"");
+    if let Some(build) = printed.lines().find(|line| line.starts_with("  dotnet build")) {
+        succeed(&mut user.other(build)).await;
+    }
+    let activator = user.start_activator();
+    let (dialog, large) =
+        (user.owner.dialog("//orders/client", "//orders/service"), "Köln\"\n".repeat(450_000));
+    let dialog = dialog.begin().await.unwrap();
+    for body in [Body::utf16("bad"), Body::utf16("Köln"), Body::utf16(&large)] {
+        dialog.send("DEFAULT", body).await.unwrap();
+    }
+    until_number(&user.owner, "SELECT COUNT(*) AS n FROM dbo.orders_replies", |count| count == 2).await;
+    let replies = "SELECT CAST(message_body AS nvarchar(max)) FROM dbo.orders_replies ORDER BY queuing_order";
+    let replies = user.owner.batch(replies).await.unwrap().into_rows();
+    // The lengths are in bytes of UTF-8, followed by the attempt.
+    assert_eq!(Vec::from_iter(replies.iter().map(|row| row.get::<String>(0).unwrap())), ["5 1", "3150000 1"]);
+    let letters = user.run("dlq list").await;
+    assert!(letters.contains("no such customer"), "{letters}");
+    let state = user.folder.path().join("state");
+    let crashed = until(&state, "orders", |app| {
+        Some(app.last_exit.clone().filter(|it| it.outcome != Outcome::Code(0)))
+    });
+    assert_eq!(crashed.await, None);
+    stop(activator).await;
+}
+
+#[tokio::test]
+async fn the_python_handler_takes_a_print_an_exception_and_a_large_body() {
+    let work = r#"    print("working"); os.system("echo a child; cat")
+    if text == "bad": raise KeyError("no such customer")
+    return f"{len(text.encode())} {message['attempt']}""#;
+    if is_installed("python3") {
+        edited_handler("python", ("orders-handler.py", "message: dict[str, Any]) -> str | None:"), work)
+            .await;
+    }
+}
+
+#[tokio::test]
+async fn the_node_handler_takes_a_print_an_exception_and_a_large_body() {
+    let work = "console.log('working'); process.stdout.write('more'); setInterval(() => {}, 1000);
+        if (text === 'bad') throw new Error('no such customer');
+        return `${Buffer.byteLength(text)} ${message.attempt}`;";
+    if is_installed("node") {
+        edited_handler("node", ("orders-handler.mjs", "function handle(text, message) {"), work).await;
+    }
+}
+
+#[tokio::test]
+async fn the_shell_handler_takes_a_print_an_exception_and_a_large_body() {
+    let work = r#"echo working; cat
+        [ "$1" != bad ] || sh -c 'echo "no such customer" >&2; exit 3'
+        reply "$(($(printf %s "$1" | wc -c))) $attempt"; return"#;
+    edited_handler("shell", ("orders-handler.sh", "handle() {"), work).await;
 }
 
 async fn receiver(language: &str) {
@@ -84,6 +154,11 @@ async fn shell_handles_the_first_message() {
 async fn csharp_handles_the_first_message() {
     feed_handler("csharp", "KÖLN").await;
     receiver("csharp").await;
+    let work = r#"Console.WriteLine("working");
+        if (text == "bad") throw new KeyNotFoundException("no such customer");
+        if (text != "") return $"{Encoding.UTF8.GetByteCount(text)} {message["attempt"]}";"#;
+    edited_handler("csharp", ("orders-handler/Handler.cs", "Handle(string text, JsonNode message)\n{"), work)
+        .await;
 }
 
 #[tokio::test]
