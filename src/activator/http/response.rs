@@ -62,7 +62,8 @@ impl Response {
         let Some(declared) = self.content_type.as_deref().map(MediaType::parse) else {
             return Some(Charset::Utf8.read(&self.body)?.text.into_owned());
         };
-        let text = declared.is_textual().then(|| declared.decode(&self.body))?;
+        let is_text = declared.is_textual() || declared.charset().is_some();
+        let text = is_text.then(|| declared.decode(&self.body))?;
         let log = |reason: String| {
             let reason = readable(reason.as_bytes());
             tracing::warn!(target: "activator", "a response is not text in its charset, so its reply has the same bytes: {reason}");

@@ -51,6 +51,8 @@ async fn a_reply_is_read_in_the_charset_of_its_response() {
         ("application/json; charset=utf-16", b"\xfe\xff\0[\0]".to_vec(), Body::utf16("[]")),
         ("application/xml", latin1(&xml("ISO-8859-1")), Body::utf16(&xml("utf-16"))),
         ("text/xml; charset=utf-8", xml("utf-8").into_bytes(), Body::utf16(&xml("utf-16"))),
+        ("application/yaml; charset=utf-8", "city: Köln".into(), Body::utf16("city: Köln")),
+        ("application/yaml", "city: Köln".into(), Body::utf8("city: Köln")),
         ("text/plain; charset=unheard-of", b"abc".to_vec(), Body::utf8("abc")),
         ("text/plain; charset=utf-8", latin1("Köln"), Body::bytes(latin1("Köln"))),
     ];
@@ -60,8 +62,8 @@ async fn a_reply_is_read_in_the_charset_of_its_response() {
         Answer::status(200).header("content-type", content_type).body(body.clone())
     });
     let daemon = stage.daemon(&endpoint.url(), "http.reply = \"DEFAULT\"");
-    stage.send(&["which city?"; 7]).await;
-    stage.until_rows("dbo.Replies", 7).await;
+    stage.send(&["which city?"; 9]).await;
+    stage.until_rows("dbo.Replies", 9).await;
     let replies = stage.site.run("SELECT message_body FROM dbo.Replies ORDER BY queuing_order").await;
     for (row, (content_type, _, expected)) in replies.into_rows().iter().zip(cases) {
         assert_eq!(row.get::<Vec<u8>>(0).unwrap(), expected.into_bytes(), "{content_type}");
