@@ -75,6 +75,8 @@ pub use daemon::{Activator, ActivatorError};
 pub(crate) use feed::{AnsweredBody, BodyFields, Content, Decoding, Header, HeaderValues, rfc3339};
 pub use inbox::{EventSender, NotHandled};
 pub use monitoring::control::{ReloadHandle, Reloaded};
+#[cfg(feature = "cli")]
+pub(crate) use monitoring::log_lines::DROPPED_LOG_LINES;
 #[cfg(feature = "console")]
 pub(crate) use monitoring::page::{STYLE, all_warnings, moment, warning};
 pub use monitoring::{control, status};

@@ -207,7 +207,8 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         Command::Activator(command) => activator::run(command, environment),
         #[cfg(feature = "scaler")]
         Command::Scaler(arguments) => {
-            log_all();
+            // Without a log the scaler still works.
+            let _log = crate::logging::start_in_background(&LogSettings::default());
             block_on(scaler::run(arguments, environment))
         }
         Command::Doctor(arguments) => block_on_until_interrupted(doctor::run(&arguments, environment)),
@@ -257,13 +258,6 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         Command::GuardHandlers(arguments) => Ok(activator::guard(&arguments)),
         Command::KeepOutput(arguments) => Ok(activator::keep_output(&arguments)),
     }
-}
-
-/// A service says how it does.
-#[cfg(feature = "scaler")]
-fn log_all() {
-    // Only a log file can fail, and this has none.
-    let _ = crate::logging::start(&LogSettings::default());
 }
 
 /// Commands that people watch log to standard error, warnings only.

@@ -62,3 +62,5 @@ mod standing_warnings;
 mod stopping;
 #[cfg(unix)]
 mod stored_messages;
+#[cfg(unix)]
+mod stuck_log;

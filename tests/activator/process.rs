@@ -1,11 +1,11 @@
 //! `ssbroker activator run` as a process, with its files in a temporary folder and its pages on a free port.
 
-use super::daemon::program;
+use super::daemon::{program, signal};
 use super::operation::get;
 use super::site::config_text;
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Child, Command};
+use std::process::{Child, Command, Stdio};
 use tempfile::TempDir;
 
 /// A feed-mode handler that finishes every message. In the configuration, `%%` stands for one percent sign.
@@ -46,9 +46,22 @@ impl Process {
 
     pub(super) fn start(&mut self) {
         let log = fs::File::options().create(true).append(true).open(self.file("log")).unwrap();
+        self.start_with_stderr(log.into());
+    }
+
+    pub(super) fn start_with_stderr(&mut self, stderr: Stdio) {
         let mut command = Command::new(program());
         command.args(["activator", "run", "--config"]).arg(self.file("activator.toml"));
-        self.child = Some(command.current_dir(self.state()).stderr(log).spawn().unwrap());
+        self.child = Some(command.current_dir(self.state()).stderr(stderr).spawn().unwrap());
+    }
+
+    /// Sends SIGTERM, and waits for a successful exit.
+    pub(super) async fn terminate(&mut self) {
+        let child = self.child.as_mut().unwrap();
+        signal(&child.id().to_string(), "TERM");
+        let status =
+            crate::support::eventually(|| std::future::ready(child.try_wait().unwrap().ok_or("it runs")));
+        assert!(status.await.success());
     }
 
     pub(super) fn kill(&mut self) {

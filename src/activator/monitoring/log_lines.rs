@@ -6,7 +6,11 @@ use crate::activator::config::LogLevel;
 use crate::activator::launch::LaunchId;
 use crate::activator::state::journal::Entry;
 use crate::activator::supervisor::{OperatorRecord, Record};
+use std::sync::atomic::AtomicU64;
 use tracing::field::display;
+
+/// How many log lines this process has dropped or failed to write. The program's logging counts them for the metrics.
+pub(crate) static DROPPED_LOG_LINES: AtomicU64 = AtomicU64::new(0);
 
 /// Writes one record.
 pub(crate) fn write(record: &Record) {

@@ -56,13 +56,14 @@ fn media_range(entry: &str) -> Option<(String, u32)> {
 type Labels = Vec<(&'static str, String)>;
 
 /// The text for these counts: `unmatched` notifications no application was for, `unreadable` ones that were
-/// none.
+/// none, and `dropped_log_lines`.
 pub(crate) fn exposition(
     form: Form,
     status: &Status,
     apps: &[AppCounts],
     unmatched: u64,
     unreadable: u64,
+    dropped_log_lines: u64,
 ) -> String {
     let mut families = Families { registry: Registry::with_prefix("ssbroker_activator") };
     families.gauge(
@@ -87,6 +88,11 @@ pub(crate) fn exposition(
         "notifications_unreadable",
         "Messages that were not event notifications",
         [(Vec::new(), unreadable)],
+    );
+    families.counter(
+        "log_lines_dropped",
+        "Log lines that were lost because the log could not be written fast enough, or at all",
+        [(Vec::new(), dropped_log_lines)],
     );
     let mut page = String::new();
     match form {

@@ -5,6 +5,7 @@
 //! that reaches the address can read the names of applications and queues, but no message data.
 
 use crate::activator::inbox::EventSender;
+use crate::activator::monitoring::log_lines::DROPPED_LOG_LINES;
 use crate::activator::monitoring::metrics::{self, Form};
 use crate::activator::monitoring::page as status_page;
 use crate::activator::monitoring::readiness;
@@ -21,6 +22,7 @@ use hyper::{Method, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use std::convert::Infallible;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Semaphore;
@@ -115,7 +117,8 @@ impl Web {
         let accept = request.headers().get_all(ACCEPT).iter().filter_map(|value| value.to_str().ok());
         let form = Form::wanted(&accept.collect::<Vec<_>>().join(","));
         let (apps, unmatched, unreadable) = self.board.counts();
-        let text = metrics::exposition(form, &self.board.status(), &apps, unmatched, unreadable);
+        let dropped = DROPPED_LOG_LINES.load(Ordering::Relaxed);
+        let text = metrics::exposition(form, &self.board.status(), &apps, unmatched, unreadable, dropped);
         let mut page = page(StatusCode::OK, text);
         let headers = page.headers_mut();
         headers.insert(CONTENT_TYPE, HeaderValue::from_static(form.content_type()));

@@ -13,7 +13,6 @@ impl Record {
     pub fn level(&self) -> LogLevel {
         match self {
             Self::Notified { .. }
-            | Self::AtMax { .. }
             | Self::Disabled { .. }
             | Self::Launched { .. }
             | Self::Adopted { .. }
@@ -25,7 +24,8 @@ impl Record {
             Self::Reconfigured { change: Change::NeedsRestart { .. } } => LogLevel::Warn,
             Self::Reconfigured { .. } => LogLevel::Info,
             Self::Process(record) => record.level(),
-            Self::LaunchFailed { repeated: true, .. } => LogLevel::Debug,
+            // A busy queue notifies all the time. The status shows that a notification waits.
+            Self::AtMax { .. } | Self::LaunchFailed { repeated: true, .. } => LogLevel::Debug,
             Self::Exited { outcome: Outcome::Code(0), .. } | Self::Exited { asked: true, .. } => {
                 LogLevel::Info
             }

@@ -28,7 +28,7 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
     let Some(loaded) = configuration::load(&arguments.config, reading, environment)? else {
         return Ok(ExitStatus::NotWell);
     };
-    crate::logging::start(&log_settings(&loaded.config, arguments.is_service)?)
+    let _log = crate::logging::start_in_background(&log_settings(&loaded.config, arguments.is_service)?)
         .map_err(|error| CliError::usage("cannot open the log file").because(error).or_refused())?;
     block_on(async move {
         let mut signals = StopSignals::listen()?;

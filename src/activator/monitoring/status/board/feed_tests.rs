@@ -63,7 +63,7 @@ fn totals_add_up_over_processes_and_reloads() {
         board.configure(&config(&APPS), &["x".to_owned()]);
     }
     for form in [Form::Prometheus, Form::OpenMetrics] {
-        let page = exposition(form, &board.status(), &board.counts().0, 0, 0);
+        let page = exposition(form, &board.status(), &board.counts().0, 0, 0, 0);
         for sample in [
             "messages_handled_total{app=\"app0\"} 10",
             "messages_retried_total{app=\"app0\"} 2",

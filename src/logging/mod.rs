@@ -1,8 +1,11 @@
 //! Sets up logging for the program: where lines go, in which form, from which level on. A library never calls
 //! this.
 
+mod background;
+
 use std::io::{self, Write};
 use std::sync::Mutex;
+use std::sync::atomic::Ordering;
 
 use tracing::{Level, Metadata};
 use tracing_appender::rolling::{InitError, RollingFileAppender, Rotation};
@@ -15,18 +18,37 @@ use tracing_subscriber::layer::{Layer, SubscriberExt};
 use tracing_subscriber::registry::LookupSpan;
 use tracing_subscriber::util::SubscriberInitExt;
 
+use crate::activator::DROPPED_LOG_LINES;
 use crate::activator::config::{LogFormat, LogLevel, LogRotation, LogSettings};
 use crate::activator::platform::{self, Severity};
 use crate::printable;
+use background::FlushGuard;
 
 /// Logs as `settings` say, for the rest of the process. Lines carry RFC 3339 times in UTC.
 ///
 /// # Errors
 /// When the log file's folder cannot be made or written.
 pub fn start(settings: &LogSettings) -> Result<(), InitError> {
+    install(settings, open(settings)?);
+    Ok(())
+}
+
+/// The same for a service, whose work must not wait for the log. Keep the guard until the process exits.
+pub(crate) fn start_in_background(settings: &LogSettings) -> io::Result<FlushGuard> {
+    let (queue, guard) = background::spawn(open(settings).map_err(io_error)?)?;
+    install(settings, queue);
+    Ok(guard)
+}
+
+/// Keeps the kind of the cause, which decides the exit code.
+fn io_error(error: InitError) -> io::Error {
+    let cause = std::error::Error::source(&error).and_then(|cause| cause.downcast_ref::<io::Error>());
+    io::Error::new(cause.map_or(io::ErrorKind::Other, io::Error::kind), error)
+}
+
+fn open(settings: &LogSettings) -> Result<WholeLines<Box<dyn Write + Send>>, InitError> {
     let Some(file) = &settings.file else {
-        install(settings, io::stderr());
-        return Ok(());
+        return Ok(WholeLines::new(Box::new(io::stderr()), settings.format));
     };
     let folder = file.parent().unwrap_or_else(|| std::path::Path::new("/"));
     let name = file.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
@@ -35,8 +57,7 @@ pub fn start(settings: &LogSettings) -> Result<(), InitError> {
         .max_log_files(settings.keep as usize)
         .filename_prefix(name)
         .build(folder)?;
-    install(settings, appender);
-    Ok(())
+    Ok(WholeLines::new(Box::new(appender), settings.format))
 }
 
 /// A second call has no effect: the first one decides for the process.
@@ -44,10 +65,9 @@ pub fn start(settings: &LogSettings) -> Result<(), InitError> {
 /// A line that cannot be written is counted, and reported when writing works again. Complaining on a stderr that is
 /// also broken would panic in the task that was logging.
 fn install(settings: &LogSettings, output: impl Write + Send + 'static) {
-    let writer = Mutex::new(WholeLines { output, format: settings.format, lost: 0, is_torn: false });
     let lines = tracing_subscriber::fmt()
         .with_env_filter(filter(settings.level))
-        .with_writer(writer)
+        .with_writer(Mutex::new(output))
         .log_internal_errors(false)
         .with_ansi(false)
         .with_target(false);
@@ -130,6 +150,19 @@ struct WholeLines<W> {
 }
 
 impl<W: Write> WholeLines<W> {
+    fn new(output: W, format: LogFormat) -> Self {
+        Self { output, format, lost: 0, is_torn: false }
+    }
+
+    /// Writes one event as one line, with control characters escaped. An error is only counted.
+    fn write_event(&mut self, line: &[u8]) {
+        let event = String::from_utf8_lossy(line.strip_suffix(b"\n").unwrap_or(line));
+        if self.put_line(format!("{}\n", printable::line(&event)).as_bytes()).is_err() {
+            self.lost += 1;
+            DROPPED_LOG_LINES.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
     /// Writes all of it, or as much as goes.
     fn put(&mut self, text: &[u8]) -> io::Result<()> {
         let mut rest = text;
@@ -174,13 +207,9 @@ impl<W: Write> WholeLines<W> {
 }
 
 impl<W: Write> Write for WholeLines<W> {
-    /// Takes one event and writes it as one line, with control characters escaped. There is nobody to whom an
-    /// error would be of use.
+    /// Takes one whole event.
     fn write(&mut self, line: &[u8]) -> io::Result<usize> {
-        let event = String::from_utf8_lossy(line.strip_suffix(b"\n").unwrap_or(line));
-        if self.put_line(format!("{}\n", printable::line(&event)).as_bytes()).is_err() {
-            self.lost += 1;
-        }
+        self.write_event(line);
         Ok(line.len())
     }
 
@@ -218,7 +247,7 @@ mod tests {
 
     #[test]
     fn an_event_stays_one_line_without_control_characters() {
-        let mut log = WholeLines { output: Vec::new(), format: LogFormat::Text, lost: 0, is_torn: false };
+        let mut log = WholeLines::new(Vec::new(), LogFormat::Text);
         log.write_all("WARN failed reason=\u{1b}[2J\u{202e}\nERROR forged\n".as_bytes()).unwrap();
         assert_eq!(log.output, b"WARN failed reason=\\u001b[2J\\u202e\\nERROR forged\n");
     }
@@ -233,7 +262,7 @@ mod tests {
             ),
         ] {
             let output = Disk { written: Vec::new(), room: 10 };
-            let mut log = WholeLines { output, format, lost: 0, is_torn: false };
+            let mut log = WholeLines::new(output, format);
             for line in ["one\n", "two and more\n", "three\n", "four\n"] {
                 log.write_all(line.as_bytes()).unwrap();
             }
