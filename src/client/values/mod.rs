@@ -16,7 +16,6 @@ mod lease;
 mod message;
 mod names;
 mod object_settings;
-#[cfg(feature = "json")]
 mod plural;
 mod pool_group;
 mod queue_location;
@@ -47,7 +46,6 @@ pub(crate) use names::quote;
 pub use names::{ContractName, MessageTypeName, QueueName, ServiceName};
 pub(crate) use object_settings::QueueStatus;
 pub use object_settings::{QueueSettings, RouteSettings, SentBy, Validation};
-#[cfg(feature = "json")]
 pub(crate) use plural::counted;
 pub(crate) use pool_group::PoolGroup;
 pub use queue_location::QueueLocation;
