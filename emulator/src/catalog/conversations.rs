@@ -36,6 +36,8 @@ pub(crate) struct Page {
     pub(crate) by_handle: bool,
     /// Sorted endpoints begin after this handle.
     pub(crate) after: Option<Uuid>,
+    /// The only `conversation_id` of endpoints, or the only id of groups, that is wanted.
+    pub(crate) id: Option<Uuid>,
     /// How many rows are on earlier pages.
     pub(crate) skip: usize,
     /// How many are on earlier pages and on this one.
@@ -46,7 +48,7 @@ pub(crate) struct Page {
 type LazyRows = Box<dyn ExactSizeIterator<Item = Vec<Value>>>;
 
 impl Page {
-    const ALL: Page = Page { by_handle: false, after: None, skip: 0, limit: usize::MAX };
+    const ALL: Page = Page { by_handle: false, after: None, id: None, skip: 0, limit: usize::MAX };
 
     /// The rows of this page. Members of db_owner see the transmission queue, everybody else an empty view: that
     /// is built into the real one.
@@ -56,13 +58,22 @@ impl Page {
             BrokerRows::Endpoints(database, Some(handle)) => {
                 self.cut(endpoints.get(handle).into_iter().filter(|it| it.database == database), endpoint_row)
             }
+            BrokerRows::Endpoints(database, None) if self.id.is_some() && !self.by_handle => {
+                let sides = [true, false].into_iter().filter_map(|side| endpoints.side(self.id?, side));
+                self.cut(sides.filter(|it| it.database == database), endpoint_row)
+            }
             BrokerRows::Endpoints(database, None) if self.by_handle => {
                 self.cut(endpoints.after(self.after).filter(|it| it.database == database), endpoint_row)
             }
             BrokerRows::Endpoints(database, None) => self.cut(endpoints.of_database(database), endpoint_row),
             BrokerRows::Groups(database) => {
                 let row = |it: &Group| vec![it.id.into(), it.service.0.into(), bit(it.is_system)];
-                self.cut(groups.values().filter(|it| it.database == database), row)
+                match self.id {
+                    Some(id) => {
+                        self.cut(groups.get(&id).into_iter().filter(|it| it.database == database), row)
+                    }
+                    None => self.cut(groups.values().filter(|it| it.database == database), row),
+                }
             }
             BrokerRows::Transmission(database, Some(handle)) if tx.is_db_owner(database) => self
                 .cut(transmission.of_handle(handle).filter(|it| it.database == database), transmission_row),

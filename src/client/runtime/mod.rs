@@ -10,5 +10,5 @@ mod simulation;
 
 pub(crate) use clock::{Instant, system_time};
 pub(crate) use hashing::{HashMap, HashSet};
-pub(crate) use random::{random_fraction, random_uuid};
+pub(crate) use random::{random_below, random_fraction, random_uuid};
 pub use simulation::Simulation;

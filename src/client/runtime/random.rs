@@ -18,3 +18,9 @@ pub(crate) fn random_fraction() -> f64 {
     // The version bits are at the low end of the high half; the upper 32 are all random.
     (high >> 32) as f64 / f64::from(u32::MAX)
 }
+
+/// A random number below `limit`, or 0 if that is 0.
+pub(crate) fn random_below(limit: usize) -> usize {
+    // The version and variant bits are in the middle of the identifier.
+    (random_uuid().as_u128() as u32) as usize % limit.max(1)
+}

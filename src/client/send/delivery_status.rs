@@ -61,6 +61,11 @@ pub(crate) async fn undelivered(
     read_status(session, &statements::undelivered(conversation)).await
 }
 
+/// How many of the messages that were sent on a dialog have not reached its target, if the catalog shows that.
+pub(crate) async fn not_arrived(session: &mut Session, dialog: ConversationHandle) -> Result<Option<u64>> {
+    session.execute(&statements::slots::not_arrived(dialog)).await?.first_row().map_or(Ok(None), read_pending)
+}
+
 /// Runs a statement that returns the status of a conversation.
 pub(crate) async fn read_status(session: &mut Session, statement: &Statement<'_>) -> Result<DeliveryStatus> {
     let results = session.execute(statement).await?;

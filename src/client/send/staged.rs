@@ -60,9 +60,14 @@ fn by_dialog<'s>(staged: &[&'s Staged]) -> BTreeMap<LockOrder, (&'s Staged, Vec<
     let ordered: Vec<_> =
         now.map(|(index, each)| (each.pool.lock_order(&each.destination), index, each)).collect();
     let keyed = ordered.iter().filter(|(.., each)| each.destination.order_key().is_some());
-    let mut dialogs: BTreeMap<_, _> = keyed.map(|(order, _, each)| (*order, (*each, Vec::new()))).collect();
+    let mut dialogs: BTreeMap<_, _> =
+        keyed.map(|(order, _, each)| (order.clone(), (*each, Vec::new()))).collect();
     for (order, index, each) in ordered {
-        let order = dialogs.keys().copied().find(|other| order.can_use(*other)).unwrap_or(order);
+        let order = if each.destination.order_key().is_some() {
+            order
+        } else {
+            dialogs.keys().find(|other| order.can_use(other)).cloned().unwrap_or(order)
+        };
         dialogs.entry(order).or_insert((each, Vec::new())).1.push(index);
     }
     dialogs

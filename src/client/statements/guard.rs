@@ -179,10 +179,6 @@ fn check_and_end(queue: &str, rule: &EndRule, count_pending: &str) -> String {
 fn count_pending(rule: &EndRule) -> String {
     let still_delivered = match rule {
         EndRule::Requested => "IF @state IN ('SO', 'CO') SET @pending = 0;",
-        // The status can be empty although messages are pending, but ending an active conversation deletes none.
-        EndRule::IfDelivered => {
-            "IF @pending IS NULL AND @state IN ('SO', 'CO') AND GET_TRANSMISSION_STATUS(@handle) = N'' SET @pending = 0;"
-        }
         _ => "",
     };
     format!(

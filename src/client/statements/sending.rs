@@ -35,7 +35,10 @@ pub(crate) enum Relation {
     Group(Uuid),
     /// The group of this slot of a pool: parameter `@related`. If it has a dialog, that is used instead of a new one.
     /// A dialog that has ended or failed counts too, unless `skips_finished` is set.
-    Slot { group: Uuid, skips_finished: bool },
+    ///
+    /// A group belongs to one service. If that of another destination with the same hash has it, the dialog is begun in
+    /// `overflow` instead: parameter `@overflow`.
+    Slot { group: Uuid, overflow: Uuid, skips_finished: bool },
 }
 
 impl DialogSpec {
@@ -90,6 +93,9 @@ pub(super) fn bind_dialog<'a>(mut statement: Statement<'a>, spec: &'a DialogSpec
     if let Relation::Conversation(id) | Relation::Group(id) | Relation::Slot { group: id, .. } = spec.relation
     {
         statement = statement.bind("@related", "uniqueidentifier", Argument::Value(SqlValue::Uuid(id)));
+    }
+    if let Relation::Slot { overflow, .. } = spec.relation {
+        statement = statement.bind("@overflow", "uniqueidentifier", Argument::Value(overflow.into()));
     }
     statement
 }

@@ -12,7 +12,7 @@ use uuid::Uuid;
 use crate::engine::instance::locks::{LockDuration, LockMode, Resource};
 use crate::engine::instance::tx::{Op, Tx};
 use crate::engine::state::State;
-use crate::engine::state::definitions::{Effect, Endpoint, Group, TransmissionRow};
+use crate::engine::state::definitions::{Effect, Endpoint, Group, PendingSend, TransmissionRow};
 use crate::engine::state::ids::{DatabaseId, QueueKey, TxnId};
 use crate::engine::state::undo::{Mark, Undo};
 use crate::engine::tables::rows::ReadHint;
@@ -76,6 +76,18 @@ impl Tx<'_> {
         hint: ReadHint,
         read: impl FnOnce(&mut Tx<'_>) -> Op<T>,
     ) -> Op<T> {
+        self.read_conversation(rows, None, hint, read)
+    }
+
+    /// Like [`read_broker`](Self::read_broker). If `read` looks only at the endpoints of one conversation, what this
+    /// transaction has sent on others or has ended is not applied first.
+    pub(crate) fn read_conversation<T>(
+        &mut self,
+        rows: BrokerRows,
+        conversation: Option<Uuid>,
+        hint: ReadHint,
+        read: impl FnOnce(&mut Tx<'_>) -> Op<T>,
+    ) -> Op<T> {
         let others = match hint {
             ReadHint::NoLock => Others::AsTheyAre,
             ReadHint::ReadPast => Others::Skipped,
@@ -85,7 +97,21 @@ impl Tx<'_> {
                 Others::AsTheyAre
             }
         };
-        let effects = self.transaction.log.effects().to_vec();
+        let endpoints = &self.state().endpoints;
+        let sides =
+            conversation.map(|id| [true, false].map(|side| endpoints.side(id, side).map(|it| it.handle)));
+        let is_relevant = |effect: &&Effect| match (effect, sides) {
+            (
+                Effect::Send(PendingSend { handle, .. })
+                | Effect::DropPending(handle)
+                | Effect::Settle(handle),
+                Some(sides),
+            ) => sides.contains(&Some(*handle)),
+            (Effect::Received(..), Some(_)) => false,
+            _ => true,
+        };
+        let effects: Vec<Effect> =
+            self.transaction.log.effects().iter().filter(is_relevant).cloned().collect();
         if effects.is_empty() && others == Others::AsTheyAre {
             return read(self);
         }

@@ -4,6 +4,8 @@
 //! wants more. A transaction that has sent or ended something reads in one piece, because the engine applies
 //! its effects again for each read, with new identifiers.
 
+use uuid::Uuid;
+
 use super::queue::{KnownNames, listed, queue_row};
 use super::rows::{Reading, RowOrder, Sink, feed};
 use crate::catalog::{Page, View};
@@ -14,7 +16,11 @@ use crate::value::Value;
 
 /// Position of `conversation_handle` in `sys.conversation_endpoints` and `sys.transmission_queue`.
 pub(super) const VIEW_HANDLE: usize = 0;
-/// Its position in a queue.
+/// Position of `conversation_id` in `sys.conversation_endpoints`.
+const ENDPOINT_CONVERSATION: usize = 1;
+/// Position of `conversation_group_id` in `sys.conversation_groups`.
+const GROUP_ID: usize = 0;
+/// Position of `conversation_handle` in a queue.
 pub(super) const QUEUE_HANDLE: usize = 4;
 /// How many rows are read in all after the first, second and third attempt to satisfy a query.
 const READ_SIZES: [usize; 3] = [16, 4096, usize::MAX];
@@ -84,10 +90,28 @@ pub(super) fn view_rows(
         Some(Value::Uuid(handle)) => Some(handle),
         _ => None,
     };
-    let mut page = Page { by_handle: reading.order == RowOrder::ByHandle, after, skip: 0, limit: 0 };
+    let id = match rows {
+        BrokerRows::Endpoints(_, None) => reading.value_of(ENDPOINT_CONVERSATION, CompareOp::Equal, ctx)?,
+        BrokerRows::Groups(_) => reading.value_of(GROUP_ID, CompareOp::Equal, ctx)?,
+        _ => None,
+    };
+    let id = match id {
+        Some(Value::Uuid(id)) => Some(id),
+        // Nothing equals NULL.
+        Some(Value::Null) => Some(Uuid::nil()),
+        _ => None,
+    };
+    let conversation = match rows {
+        BrokerRows::Endpoints(_, Some(handle)) => {
+            ctx.tx.state().endpoints.get(handle).map(|it| it.conversation_id)
+        }
+        BrokerRows::Endpoints(_, None) => id,
+        _ => None,
+    };
+    let mut page = Page { by_handle: reading.order == RowOrder::ByHandle, after, id, skip: 0, limit: 0 };
     for limit in READ_SIZES.into_iter().skip(if ctx.tx.has_effects() { READ_SIZES.len() - 1 } else { 0 }) {
         page = Page { skip: page.limit, limit, ..page };
-        let found = ctx.tx.read_broker(rows, hint, |tx| Ok(page.rows(tx, rows)))?;
+        let found = ctx.tx.read_conversation(rows, conversation, hint, |tx| Ok(page.rows(tx, rows)))?;
         let is_last = page.skip + found.len() < limit;
         if !feed(found, ctx, sink)? {
             return Ok(false);

@@ -13,7 +13,7 @@ use super::waiting_calls::{Call, WaitingCalls};
 use super::{PoolState, held, shared_request};
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::HashMap;
+use crate::client::runtime::{HashMap, Instant, random_below};
 use crate::client::values::OutgoingMessage;
 
 /// The largest body that shares a request.
@@ -51,6 +51,8 @@ pub(super) struct Caller {
     /// A copy of its message, if that may share a request.
     pub(super) message: Option<OutgoingMessage>,
     pub(super) answer: oneshot::Sender<Result<Admission>>,
+    /// When its `place_timeout` is over.
+    pub(super) deadline: Instant,
     _room: OwnedSemaphorePermit,
 }
 
@@ -104,7 +106,8 @@ impl PoolState {
         let (answer, mut admission) = oneshot::channel();
         let mut timeout = std::pin::pin!(tokio::time::sleep(self.options.place_timeout));
         // Tokio's cooperative scheduling could otherwise let a later call of the same task go first.
-        let enqueue = tokio::task::unconstrained(self.enqueue(queue, slot, message, answer));
+        let enqueue =
+            tokio::task::unconstrained(self.enqueue(queue, (slot, timeout.deadline()), message, answer));
         let ticket = tokio::select! {
             biased;
             ticket = enqueue => ticket?,
@@ -124,7 +127,7 @@ impl PoolState {
     async fn enqueue<'q>(
         self: &Arc<Self>,
         queue: &'q Arc<CallQueue>,
-        slot: Option<usize>,
+        (slot, deadline): (Option<usize>, Instant),
         message: Option<&OutgoingMessage>,
         answer: oneshot::Sender<Result<Admission>>,
     ) -> Result<Ticket<'q>> {
@@ -132,7 +135,7 @@ impl PoolState {
         let charge = (shared_bytes.unwrap_or(0) + BYTES_FOR_EACH_CALL) as u32;
         let _entrance = queue.entrance.lock().await;
         let room = Arc::clone(&queue.room).acquire_many_owned(charge).await.map_err(|_| task_stopped())?;
-        let caller = Caller { message: message.cloned(), answer, _room: room };
+        let caller = Caller { message: message.cloned(), answer, deadline, _room: room };
         let (number, had_task) = {
             let mut state = queue.state();
             (
@@ -150,6 +153,21 @@ impl PoolState {
 }
 
 impl CallQueues {
+    /// Removes the queue of a route, unless a call is using it. Returns whether it is gone.
+    pub(super) fn forget(&self, route: &Route) -> bool {
+        let mut queues = held(&self.0);
+        let is_unused = queues.get(route).is_none_or(|queue| Arc::strong_count(queue) == 1);
+        if is_unused {
+            queues.remove(route);
+        }
+        is_unused
+    }
+
+    #[cfg(test)]
+    pub(super) fn entries(&self) -> usize {
+        held(&self.0).len()
+    }
+
     fn of(&self, route: &Route, width: usize) -> Arc<CallQueue> {
         let mut queues = held(&self.0);
         if let Some(queue) = queues.get(route) {
@@ -157,7 +175,10 @@ impl CallQueues {
         }
         let queue = Arc::new(CallQueue {
             route: route.clone(),
-            state: Mutex::new(QueueState { calls: WaitingCalls::new(width), has_task: false }),
+            state: Mutex::new(QueueState {
+                calls: WaitingCalls::new(width, random_below(width)),
+                has_task: false,
+            }),
             entrance: tokio::sync::Mutex::new(()),
             room: Arc::new(Semaphore::new(MOST_WAITING_BYTES)),
             changed: Notify::new(),

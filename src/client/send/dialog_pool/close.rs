@@ -3,6 +3,7 @@
 //! It works in rounds. Each round ends or retires the dialogs that allow it, repairs the failed ones and counts
 //! the messages that are still pending. The rounds stop when waiting cannot help or the time is up.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::destination::Route;
@@ -10,13 +11,13 @@ use super::known_dialogs::{SetAside, Standing};
 use super::leftovers::Ends;
 use super::place_dialog::PlaceInUse;
 use super::slot::Slot;
-use super::undelivered::Undelivered;
+use super::undelivered::{SEE_PENDING, Undelivered};
 use super::{PENDING_CHECKS, PoolState, groups, held, places, within};
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::runtime::{HashMap, Instant};
-use crate::client::send::delivery_status;
+use crate::client::send::{DeliveryStatus, delivery_status};
 use crate::client::statements::{DialogSpec, slots};
 use crate::client::values::ConversationHandle;
 
@@ -112,6 +113,7 @@ impl PoolState {
             let has_successors = std::mem::take(&mut progress.has_successors);
             let time_left = timeout.saturating_sub(started.elapsed());
             if !(left.may_arrive() || has_successors) || time_left.is_zero() {
+                left.forgotten = self.unconfirmed_routes(selection);
                 return left.into_result(timeout);
             }
             tokio::time::sleep(PENDING_CHECKS.longest(checks).min(time_left)).await;
@@ -119,14 +121,32 @@ impl PoolState {
         }
     }
 
+    /// How many forgotten routes may have pending messages that this call has not checked. A call for all routes
+    /// reports each once.
+    fn unconfirmed_routes(&self, selection: Selection<'_>) -> u64 {
+        match selection {
+            Selection::All => std::mem::take(&mut held(&self.routes).unconfirmed),
+            Selection::Route(_) if !self.options.shares_slots() => held(&self.routes).unconfirmed,
+            Selection::Route(_) | Selection::Idle(_) => 0,
+        }
+    }
+
     /// A pool that closes stops counting as running first, so that the last of several ends the dialogs.
     async fn close_leftovers(&self, only: Option<&Route>, goal: Goal) -> Result<()> {
-        let routes = held(&self.routes).clone();
-        for (route, destination) in routes.iter().filter(|(route, _)| only.is_none_or(|only| only == *route))
-        {
+        if !self.options.shares_slots() {
+            return Ok(());
+        }
+        // This pool may have sent on any slot of the route before it forgot the route.
+        if let Some(route) = only.filter(|_| held(&self.routes).has_forgotten()) {
+            self.start_using(route, &self.sessions).await?;
+            (0..self.options.slots()).for_each(|slot| _ = self.adopt_listed(route, slot));
+        }
+        let routes = held(&self.routes).select(only);
+        for (route, destination) in &routes {
             let mut ends = Ends::None;
             if goal == Goal::End {
-                self.presence.leave(*destination).await;
+                held(&self.routes).deactivate(route);
+                self.leave_if_inactive(*destination).await;
                 ends = if self.presence.is_alone(*destination).await? { Ends::All } else { Ends::Owned };
             }
             self.clean_up(&mut *self.sessions.get().await?, route, ends).await;
@@ -199,7 +219,8 @@ impl PoolState {
             return Ok(left);
         }
         let mut remaining = in_slots.to_vec();
-        let aside = without_delivered(&mut *self.sessions.get().await?, aside).await?;
+        let (aside, unseen) = without_delivered(&mut *self.sessions.get().await?, aside).await?;
+        remaining.extend(unseen);
         for SetAside { dialog, spec, standing, .. } in aside {
             let may_end = standing == Standing::Spare && self.may_end(&spec, progress).await?;
             let mut session = self.sessions.get().await?;
@@ -221,13 +242,40 @@ impl PoolState {
         let mut session = self.sessions.get().await?;
         for dialog in remaining {
             let is_stuck = self.dialogs().aside(dialog).is_some_and(|it| it.standing == Standing::Stuck);
-            let status = delivery_status::undelivered(&mut session, dialog).await?;
+            let status = self.read_delivery(&mut session, dialog).await?;
             if progress.goal == Goal::Deliver && status.pending == Some(0) {
                 progress.delivered.push(dialog);
             }
             left.add(status, is_stuck);
         }
         Ok(left)
+    }
+
+    /// The status of a dialog. If the login cannot see pending messages, a target in this database still shows how
+    /// many have arrived.
+    async fn read_delivery(
+        &self,
+        session: &mut Session,
+        dialog: ConversationHandle,
+    ) -> Result<DeliveryStatus> {
+        let mut status = delivery_status::undelivered(session, dialog).await?;
+        if status.pending.is_some() {
+            return Ok(status);
+        }
+        if !self.has_warned_of_pending.swap(true, Ordering::Relaxed) {
+            tracing::warn!(
+                "this login cannot see pending messages, so flush and close cannot confirm delivery to another database, \
+                 and close leaves the dialogs open; {SEE_PENDING}"
+            );
+        }
+        // Whoever has ended our side has dealt with its pending messages.
+        let is_ended = match status.state {
+            None => self.prechecks.sees_dialogs(),
+            Some(state) => matches!(state.code(), "DO" | "CD"),
+        };
+        status.pending =
+            if is_ended { Some(0) } else { delivery_status::not_arrived(session, dialog).await? };
+        Ok(status)
     }
 
     fn selected_aside(&self, selection: Selection<'_>, progress: &Progress) -> Vec<SetAside> {
@@ -237,18 +285,22 @@ impl PoolState {
     }
 }
 
-/// Leaves out the retiring dialogs, which can be thousands, unless a message is known to be pending on one.
-async fn without_delivered(session: &mut Session, mut aside: Vec<SetAside>) -> Result<Vec<SetAside>> {
+/// Leaves out the retiring dialogs, which can be thousands, unless a message is known to be pending on one. Returns
+/// them separately if this login cannot know.
+async fn without_delivered(
+    session: &mut Session,
+    mut aside: Vec<SetAside>,
+) -> Result<(Vec<SetAside>, Vec<ConversationHandle>)> {
     let is_retiring = |each: &SetAside| each.standing == Standing::Retiring;
     let retiring: Vec<_> = aside.iter().filter(|each| is_retiring(each)).map(|each| each.dialog).collect();
-    let pending = match delivery_status::count_pending(session, &retiring).await {
-        Err(error) if error.kind() == ErrorKind::PendingUnknown => 0,
-        pending => pending?,
+    let (pending, unseen) = match delivery_status::count_pending(session, &retiring).await {
+        Err(error) if error.kind() == ErrorKind::PendingUnknown => (0, retiring),
+        pending => (pending?, Vec::new()),
     };
     if pending == 0 {
         aside.retain(|each| !is_retiring(each));
     }
-    Ok(aside)
+    Ok((aside, unseen))
 }
 
 impl PlaceInUse<'_> {

@@ -28,9 +28,10 @@ pub(super) struct Route {
     broker_instance: Option<String>,
 }
 
-/// Every send looks its route up several times, and the target alone tells most routes apart.
+/// Every send looks its route up several times, and the services alone tell most routes apart.
 impl Hash for Route {
     fn hash<H: Hasher>(&self, state: &mut H) {
+        state.write(self.from.as_str().as_bytes());
         state.write(self.to.as_str().as_bytes());
     }
 }
@@ -120,11 +121,22 @@ impl Route {
         stable_hash([self.from.as_str(), self.to.as_str(), contract, instance]).cast_signed()
     }
 
-    /// Like [`number`](Self::number), and the same for routes that share their dialogs.
-    pub(super) fn lock_number(&self) -> i64 {
-        let contract = self.contract.clone().filter(|contract| contract.as_str() != "DEFAULT");
-        let broker_instance = self.broker_instance.as_deref().map(str::to_ascii_uppercase);
-        Self { contract, broker_instance, ..self.clone() }.number()
+    /// The route of dialogs that are begun like this.
+    pub(super) fn of(spec: &DialogSpec) -> Self {
+        let DialogSpec { from, to, contract, broker_instance, .. } = spec.clone();
+        Self { from, to, contract, broker_instance }
+    }
+
+    /// The names, written so that they are equal exactly for routes that share their dialogs.
+    pub(super) fn identity(&self) -> [String; 4] {
+        let contract = self.contract.as_ref().map(ContractName::as_str).filter(|name| *name != "DEFAULT");
+        let instance = self.broker_instance.as_deref().unwrap_or("").to_ascii_uppercase();
+        [
+            self.from.as_str().to_owned(),
+            self.to.as_str().to_owned(),
+            contract.unwrap_or("").to_owned(),
+            instance,
+        ]
     }
 
     /// Whether a route with this number, that leads where these dialogs go, names no broker instance.
@@ -167,7 +179,11 @@ pub struct PoolOptions {
     pub(super) shared: Option<String>,
     pub(super) place_timeout: Duration,
     pub(super) close_timeout: Duration,
+    pub(super) max_destinations: usize,
 }
+
+/// How many destinations a pool remembers. It forgets those that it has not used for the longest time.
+pub(crate) const MAX_DESTINATIONS: usize = 4_096;
 
 /// How long a call waits for its place, if not set.
 pub(crate) const DEFAULT_PLACE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -191,6 +207,7 @@ impl Default for PoolOptions {
             shared: None,
             place_timeout: DEFAULT_PLACE_TIMEOUT,
             close_timeout: DEFAULT_CLOSE_TIMEOUT,
+            max_destinations: MAX_DESTINATIONS,
         }
     }
 }

@@ -2,6 +2,8 @@
 //!
 //! A dialog belongs to its destination and slot, not to a process. The id of its group is derived from both, so every
 //! process finds the same dialog for a key. These ids are stored on servers, so the hashes here must not change.
+//!
+//! Two destinations can have the same hash. So a group only says where to look, and never where a dialog leads.
 
 use super::destination::{PoolOptions, Route};
 use super::slot::stable_hash;
@@ -33,7 +35,7 @@ impl PoolOptions {
         // The endpoint shows the id of a broker instance even if the destination named none.
         for broker_instance in [spec.broker_instance.clone(), None, Some("CURRENT DATABASE".to_owned())] {
             let spec = DialogSpec { broker_instance, ..spec.clone() };
-            if group.destination == slots_of(&spec).destination {
+            if slot_groups(&spec).iter().any(|slots| slots.destination == group.destination) {
                 return in_slot(spec, group.slot);
             } else if group.destination == owned_groups_of(&spec).destination {
                 return DialogSpec { relation: Relation::Group(group.id().as_uuid()), ..spec };
@@ -45,19 +47,41 @@ impl PoolOptions {
 
 /// The group of slot 0 of these dialogs.
 pub(super) fn slots_of(spec: &DialogSpec) -> PoolGroup {
+    slot_groups(spec)[0]
+}
+
+/// The same, and the overflow group that takes its place while it belongs to another service.
+pub(super) fn slot_groups(spec: &DialogSpec) -> [PoolGroup; 2] {
     let instance = spec.broker_instance.as_deref().unwrap_or("").to_ascii_uppercase();
-    first_group(spec, &instance, "slots")
+    let hash = hash_of(spec, &instance, "slots");
+    [first_group(hash), first_group(hash >> 32)]
 }
 
 /// A group with the destination under which the pools of earlier versions owned such dialogs.
 pub(super) fn owned_groups_of(spec: &DialogSpec) -> PoolGroup {
-    first_group(spec, spec.broker_instance.as_deref().unwrap_or(""), "")
+    first_group(hash_of(spec, spec.broker_instance.as_deref().unwrap_or(""), ""))
+}
+
+/// The index of the slot in which dialogs are begun like this.
+pub(super) fn slot_index(spec: &DialogSpec) -> Option<usize> {
+    let Relation::Slot { group, .. } = spec.relation else { return None };
+    PoolGroup::of(group.into()).map(|group| usize::from(group.slot))
+}
+
+/// Whether a dialog that was begun like `begun` can be used where one is to be begun like `wanted`.
+pub(super) fn can_stand_in(begun: &DialogSpec, wanted: &DialogSpec) -> bool {
+    match is_of_slot(wanted) {
+        true => {
+            begun.relation == wanted.relation && Route::of(begun).identity() == Route::of(wanted).identity()
+        }
+        false => begun == wanted,
+    }
 }
 
 /// The spec for BEGIN DIALOG. A dialog that belongs to no slot gets a group of its own, which is marked as a pool's.
 pub(super) fn to_begin(spec: &DialogSpec, skips_finished: bool) -> DialogSpec {
     let relation = match spec.relation {
-        Relation::Slot { group, .. } => Relation::Slot { group, skips_finished },
+        Relation::Slot { group, overflow, .. } => Relation::Slot { group, overflow, skips_finished },
         Relation::None => Relation::Group(GroupMark::PoolDialog.new_group().as_uuid()),
         other => other,
     };
@@ -70,25 +94,19 @@ pub(super) fn is_of_slot(spec: &DialogSpec) -> bool {
 }
 
 fn in_slot(spec: DialogSpec, slot: u16) -> DialogSpec {
-    let group = PoolGroup { slot, ..slots_of(&spec) }.id().as_uuid();
-    DialogSpec { relation: Relation::Slot { group, skips_finished: false }, ..spec }
+    let [group, overflow] = slot_groups(&spec).map(|first| PoolGroup { slot, ..first }.id().as_uuid());
+    DialogSpec { relation: Relation::Slot { group, overflow, skips_finished: false }, ..spec }
 }
 
-fn first_group(spec: &DialogSpec, instance: &str, kind: &str) -> PoolGroup {
+fn first_group(hash: u64) -> PoolGroup {
+    PoolGroup { destination: hash as u32, owner: 0, slot: 0 }
+}
+
+fn hash_of(spec: &DialogSpec, instance: &str, kind: &str) -> u64 {
     let contract = spec.contract.as_ref().map_or("DEFAULT", ContractName::as_str);
     let encryption = if spec.encryption { "encrypted" } else { "" };
     let lifetime = spec.lifetime_seconds.unwrap_or(0).to_string();
-    let hash = stable_hash([
-        spec.from.as_str(),
-        spec.to.as_str(),
-        contract,
-        instance,
-        encryption,
-        &lifetime,
-        "",
-        kind,
-    ]);
-    PoolGroup { destination: hash as u32, owner: 0, slot: 0 }
+    stable_hash([spec.from.as_str(), spec.to.as_str(), contract, instance, encryption, &lifetime, "", kind])
 }
 
 #[cfg(test)]

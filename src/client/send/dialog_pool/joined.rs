@@ -11,8 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::place_dialog::PlaceInUse;
-use super::slot::Slot;
-use super::{BorrowedPlace, Destination, DialogPool, MOST_ATTEMPTS, groups, places};
+use super::slot::{Slot, stable_hash};
+use super::{BorrowedPlace, Destination, DialogPool, MOST_ATTEMPTS, groups};
 use crate::client::connect::{PooledSession, Session, instance_of};
 use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::conversation::{self, MOST_BYTES};
@@ -54,20 +54,22 @@ impl TransactionSession for PooledSession {
 
 /// Identifies a dialog. The transactions of all processes lock their dialogs in this order, so they cannot deadlock
 /// on them.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LockOrder {
+    /// The hash of the names. Processes of all versions sort by this, then by the options and the slot.
     route: i64,
     /// Tells pools with different options apart.
     options: u32,
     /// `None` stands for any slot.
     slot: Option<usize>,
     pool: usize,
+    names: [String; 4],
 }
 
 impl LockOrder {
     /// Whether a message without a key, which has this order, can use the dialog of `other`.
-    pub(crate) fn can_use(self, other: Self) -> bool {
-        self == Self { slot: None, ..other }
+    pub(crate) fn can_use(&self, other: &Self) -> bool {
+        self.slot.is_none() && (self.pool, &self.names) == (other.pool, &other.names)
     }
 }
 
@@ -95,11 +97,13 @@ impl From<Error> for NotSent {
 impl DialogPool {
     pub(crate) fn lock_order(&self, destination: &Destination) -> LockOrder {
         let (shared, route) = (&self.shared, &destination.route);
+        let names = route.identity();
         LockOrder {
-            route: route.lock_number(),
+            route: stable_hash(names.iter().map(String::as_str)).cast_signed(),
             options: groups::slots_of(&route.spec(&shared.options)).destination,
             slot: destination.order_key().map(|key| shared.places.slot_of(key)),
             pool: Arc::as_ptr(shared).addr(),
+            names,
         }
     }
 
@@ -113,6 +117,7 @@ impl DialogPool {
         locked: &[ConversationHandle],
     ) -> Result<DialogHold, NotSent> {
         let shared = &self.shared;
+        shared.start_using(&destination.route, &shared.sessions.beside_transactions()).await?;
         if let Some(name) = &shared.options.shared {
             let sent = shared.send_shared_in(name, transaction.session(), destination, messages).await?;
             all_sent(sent.outcomes, sent.rolled_back, 0)?;
@@ -121,7 +126,6 @@ impl DialogPool {
         if !shared.options.shares_slots() {
             return self.send_on_borrowed(transaction.session(), destination, messages, locked).await;
         }
-        shared.start_using(&destination.route, &shared.sessions.beside_transactions()).await?;
         let mut slots = shared.places.candidates(destination);
         let last = slots.pop().unwrap_or_default();
         let tries = slots.into_iter().map(|slot| (slot, LockWait::Commit));
@@ -146,9 +150,7 @@ impl DialogPool {
     ) -> Result<DialogHold, NotSent> {
         let (shared, route) = (&self.shared, &destination.route);
         let spec = shared.options.slot_spec(route, index);
-        let (place, mut known) = shared.places.dialogs_in(route, index);
-        known.extend(shared.dialogs().spare(&spec));
-        let known = known.into_iter().find(|dialog| shared.dialogs().is_open(*dialog));
+        let known = shared.known_dialog(route, index);
         let mut slot =
             known.map_or_else(Slot::default, |dialog| Slot::restored(dialog, Instant::now(), 0, 0));
         if known.is_none() {
@@ -164,8 +166,7 @@ impl DialogPool {
         let dialog = in_use.dialog();
         if let Some(dialog) = dialog {
             shared.keep_spare(dialog, &spec);
-            // A slot that is in use is not idle, which is all that its counts are needed for here.
-            places::try_lease(&place).into_iter().for_each(|mut leased| leased.sent(0, 0, Instant::now()));
+            shared.places.note_use(route, index, dialog);
         }
         let sent = sent?;
         all_sent(sent.outcomes, sent.rolled_back, 0)?;
@@ -241,9 +242,11 @@ impl DialogPool {
     ) -> Option<ConversationHandle> {
         let shared = &self.shared;
         let slots = (!locked.is_empty()).then(|| shared.places.candidates(destination))?;
-        let mut dialogs =
-            slots.into_iter().flat_map(|slot| shared.places.dialogs_in(&destination.route, slot).1);
-        dialogs.find(|dialog| locked.contains(dialog) && shared.dialogs().is_open(*dialog))
+        let is_usable = |dialog: &ConversationHandle| {
+            slots.iter().any(|slot| shared.places.is_in(&destination.route, *slot, *dialog))
+                && shared.dialogs().is_open(*dialog)
+        };
+        locked.iter().copied().find(is_usable)
     }
 
     /// Waits for the slot, and has the pool begin a dialog there or replace the `dead` one.

@@ -4,7 +4,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::groups::is_of_slot;
+use super::groups::can_stand_in;
 use crate::client::runtime::{HashMap, HashSet, Instant};
 use crate::client::statements::DialogSpec;
 use crate::client::telemetry::{self, DialogEvent};
@@ -114,12 +114,18 @@ impl KnownDialogs {
 
     /// A request has found this open dialog in the group of its slot, and has used it.
     pub(super) fn found(&mut self, dialog: ConversationHandle) {
-        self.forget(dialog);
-        self.counts.adopted += u64::from(self.open.insert(dialog));
+        self.take_over(dialog);
         self.reused();
     }
 
-    /// Remembers a dialog that is in no slot, unless too many are remembered already.
+    /// This open dialog of a slot is about to be used here.
+    pub(super) fn take_over(&mut self, dialog: ConversationHandle) {
+        self.forget(dialog);
+        self.counts.adopted += u64::from(self.open.insert(dialog));
+    }
+
+    /// Remembers a dialog that is in no slot, unless too many are remembered already. Spare dialogs are limited by the
+    /// number of destinations instead.
     pub(super) fn set_aside(
         &mut self,
         dialog: ConversationHandle,
@@ -127,7 +133,8 @@ impl KnownDialogs {
         standing: Standing,
         since: Instant,
     ) {
-        if self.aside.len() < MOST_RETIRING + MOST_OTHERS || self.aside.contains_key(&dialog) {
+        let has_room = standing == Standing::Spare || self.aside.len() < MOST_RETIRING + MOST_OTHERS;
+        if has_room || self.aside.contains_key(&dialog) {
             self.aside.insert(dialog, SetAside { dialog, spec: spec.clone(), standing, since });
         }
     }
@@ -144,13 +151,14 @@ impl KnownDialogs {
 
     /// A spare dialog that was begun like this.
     pub(super) fn spare(&self, spec: &DialogSpec) -> Option<ConversationHandle> {
-        let is_alike = |other: &DialogSpec| {
-            if is_of_slot(spec) { other.relation == spec.relation } else { other == spec }
-        };
-        self.aside
-            .values()
-            .find(|each| each.standing == Standing::Spare && is_alike(&each.spec))
-            .map(|it| it.dialog)
+        let is_usable = |each: &&SetAside| each.standing == Standing::Spare && can_stand_in(&each.spec, spec);
+        self.aside.values().find(is_usable).map(|it| it.dialog)
+    }
+
+    /// Stops tracking a dialog of a destination that the pool forgets. The dialog stays open.
+    pub(super) fn release(&mut self, dialog: ConversationHandle) {
+        self.forget(dialog);
+        self.open.remove(&dialog);
     }
 
     /// Stops tracking a dialog that was set aside.

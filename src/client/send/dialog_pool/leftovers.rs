@@ -1,8 +1,8 @@
 //! The dialogs to a pool's destinations that other processes have left: those of slots that this pool has not used, and
-//! those that a pool of an earlier version owned.
+//! those that a pool of an earlier version owned. One scan of the catalog before the first send finds them all.
 //!
-//! Failed ones are repaired before the first send, so that their pending messages do not wait for their slot to be
-//! used. Open ones are ended only by `close`, because the target may still reply on them.
+//! Failed ones are repaired at once, so that their pending messages do not wait for their slot to be used. An open one
+//! is used when its slot needs a dialog. Only `close` ends it, because the target may still reply on it.
 
 use super::destination::Route;
 use super::slot::Slot;
@@ -24,57 +24,104 @@ pub(super) enum Ends {
     All,
 }
 
+/// A dialog that this pool does not know.
+struct Leftover {
+    dialog: ConversationHandle,
+    /// How its successor is begun.
+    spec: DialogSpec,
+    state: ConversationState,
+    /// The index of its slot, if it is the dialog of one.
+    slot: Option<usize>,
+}
+
 impl PoolState {
-    /// Call it before a send. It does something only for a route that is new, or was closed.
+    /// Call it before a send. It asks the server only for a route that is new, or was closed.
     ///
     /// # Errors
     /// Only those of getting a connection from `sessions`.
     pub(super) async fn start_using(&self, route: &Route, sessions: &SessionPool) -> Result<()> {
-        if !self.options.shares_slots() {
-            return Ok(());
-        }
-        let known = held(&self.routes).get(route).copied();
-        if let Some(destination) = known {
-            self.presence.join(destination).await;
-            return Ok(());
-        }
-        Box::pin(self.start_new_route(route, sessions)).await
-    }
-
-    async fn start_new_route(&self, route: &Route, sessions: &SessionPool) -> Result<()> {
-        let mut session = sessions.get().await?;
-        let destination = groups::slots_of(&route.spec(&self.options)).destination;
-        let is_first = held(&self.routes).insert(route.clone(), destination).is_none();
-        self.presence.join(destination).await;
-        if is_first {
-            self.clean_up(&mut session, route, Ends::None).await;
+        let known = held(&self.routes).reuse(route);
+        match known {
+            Some(destination) if self.options.shares_slots() => self.presence.join(destination).await,
+            Some(_) => {}
+            None => Box::pin(self.start_new_route(route, sessions)).await?,
         }
         Ok(())
     }
 
+    async fn start_new_route(&self, route: &Route, sessions: &SessionPool) -> Result<()> {
+        let destination = groups::slots_of(&route.spec(&self.options)).destination;
+        if self.options.shares_slots() {
+            let mut session = sessions.get().await?;
+            let scanned = held(&self.routes).add(route, destination);
+            self.presence.join(destination).await;
+            // Concurrent calls wait for the scan, which saves one of their own, but not for the repairs.
+            let mut leftovers = Ok(Vec::new());
+            scanned.get_or_init(async || leftovers = self.scan(&mut session, route, Ends::None).await).await;
+            self.clean_up_found(&mut session, leftovers).await;
+        } else {
+            let _ = held(&self.routes).add(route, destination).set(());
+        }
+        if self.has_too_many_routes() {
+            self.forget_unused_routes(&mut *sessions.get().await?).await;
+        }
+        Ok(())
+    }
+
+    /// Stops showing other processes that this pool sends to a destination, unless one with the same hash is in use.
+    pub(super) async fn leave_if_inactive(&self, destination: u32) {
+        if !held(&self.routes).is_active(destination) {
+            self.presence.leave(destination).await;
+        }
+    }
+
+    /// Makes the dialog that the scan has found for a slot a spare one of this pool, if there is one.
+    pub(super) fn adopt_listed(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
+        let dialog = self.places.take_listed(route, slot).filter(|dialog| !self.dialogs().knows(*dialog))?;
+        self.dialogs().take_over(dialog);
+        self.keep_spare(dialog, &self.options.slot_spec(route, slot));
+        Some(dialog)
+    }
+
     /// Repairs the finished dialogs that this pool does not know, and ends open ones whose messages are delivered.
-    /// Sending works without this, so a failure is only logged.
     pub(super) async fn clean_up(&self, session: &mut Session, route: &Route, ends: Ends) {
-        if let Err(error) = self.try_clean_up(session, route, ends).await {
+        let leftovers = self.scan(session, route, ends).await;
+        self.clean_up_found(session, leftovers).await;
+    }
+
+    /// Sending works without this, so a failure is only logged.
+    async fn clean_up_found(&self, session: &mut Session, leftovers: Result<Vec<Leftover>>) {
+        if let Err(error) = async { self.repair_or_end(session, leftovers?).await }.await {
             tracing::warn!(%error, "dialogs that other processes have left could not be repaired or ended");
         }
     }
 
-    async fn try_clean_up(&self, session: &mut Session, route: &Route, ends: Ends) -> Result<()> {
-        let mut leftovers = self.find_leftovers(session, route).await?;
-        leftovers.retain(|(_, spec, is_finished)| {
-            *is_finished || ends == Ends::All || (ends == Ends::Owned && !groups::is_of_slot(spec))
-        });
+    /// Records the open dialogs of the slots, and returns the dialogs that are to be repaired or ended.
+    async fn scan(&self, session: &mut Session, route: &Route, ends: Ends) -> Result<Vec<Leftover>> {
+        let needs_work = |it: &Leftover| {
+            it.state.is_finished()
+                || ends == Ends::All
+                || (ends == Ends::Owned && !groups::is_of_slot(&it.spec))
+        };
+        let (work, open): (Vec<_>, Vec<_>) =
+            self.find_leftovers(session, route).await?.into_iter().partition(needs_work);
+        // A dialog on which nothing was sent yet may belong to a transaction that is about to roll it back.
+        let used = open.iter().filter(|it| it.state == ConversationState::Conversing);
+        self.places.set_listed(route, &used.filter_map(|it| Some((it.slot?, it.dialog))).collect::<Vec<_>>());
+        Ok(work)
+    }
+
+    async fn repair_or_end(&self, session: &mut Session, leftovers: Vec<Leftover>) -> Result<()> {
         if leftovers.is_empty() {
             return Ok(());
         }
         // The caller may be a handler that has locked one of their groups.
         session.mark_altered();
         session.batch(slots::SHORT_LOCK_TIMEOUT).await?;
-        for (dialog, spec, is_finished) in leftovers.into_iter().take(MAX_CLEANED) {
+        for Leftover { dialog, spec, state, .. } in leftovers.into_iter().take(MAX_CLEANED) {
             let mut slot = Slot::default();
             let mut in_use = self.place_in_use(session, &mut slot, &spec);
-            match is_finished {
+            match state.is_finished() {
                 true => in_use.replace(dialog).await?,
                 false => _ = in_use.end_if_delivered(dialog).await?,
             }
@@ -85,24 +132,26 @@ impl PoolState {
         Ok(())
     }
 
-    /// Each dialog with the spec of its successor, and whether it has ended or failed.
-    async fn find_leftovers(
-        &self,
-        session: &mut Session,
-        route: &Route,
-    ) -> Result<Vec<(ConversationHandle, DialogSpec, bool)>> {
+    async fn find_leftovers(&self, session: &mut Session, route: &Route) -> Result<Vec<Leftover>> {
         let spec = route.spec(&self.options);
-        let listing = slots::dialogs_to(&spec.to, groups::slots_of(&spec), groups::owned_groups_of(&spec));
+        let listing = slots::dialogs_to(&spec, groups::slot_groups(&spec), groups::owned_groups_of(&spec));
+        let listed = session.execute(&listing).await;
+        if listed.is_err() && session.is_clean() {
+            session.rollback_if_open().await?;
+        }
         let mut leftovers = Vec::new();
-        for row in session.execute(&listing).await?.into_rows() {
+        for row in listed?.into_rows() {
             let dialog = row.get("conversation_handle")?;
             if !self.dialogs().knows(dialog) {
-                let successor = self.options.successor_spec(spec.clone(), row.get("conversation_group_id")?);
-                leftovers.push((
+                let spec = self.options.successor_spec(spec.clone(), row.get("conversation_group_id")?);
+                let is_in_slot = row.get::<i32>("is_in_slot")? == 1;
+                let slot = groups::slot_index(&spec).filter(|_| is_in_slot);
+                leftovers.push(Leftover {
                     dialog,
-                    successor,
-                    ConversationState::read(&row.get::<String>("state")?)?.is_finished(),
-                ));
+                    spec,
+                    state: ConversationState::read(&row.get::<String>("state")?)?,
+                    slot,
+                });
             }
         }
         Ok(leftovers)

@@ -12,12 +12,15 @@
 //!
 //! `close.rs` ends dialogs once their messages are delivered, unless another process uses them (`presence.rs`).
 //! `leftovers.rs` repairs and ends those that other processes have left. Both end a dialog only through the guard.
+//! `forget.rs` limits how many destinations the pool remembers.
 
 mod borrowed_place;
+mod cache;
 mod call_queue;
 mod cause;
 mod close;
 mod destination;
+mod forget;
 mod groups;
 mod joined;
 mod known_dialogs;
@@ -34,10 +37,12 @@ mod shared_request;
 mod shared_table;
 mod slot;
 mod undelivered;
+mod used_routes;
 mod waiting_calls;
 
 use std::any::Any;
 use std::fmt;
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -47,7 +52,7 @@ use super::delivery_status;
 use crate::client::connect::SessionPool;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::{HashMap, HashSet, Instant};
+use crate::client::runtime::{HashMap, Instant};
 use crate::client::statements::DialogSpec;
 use crate::client::values::{
     Backoff, ConversationHandle, MessageTypeName, OutgoingMessage, QueueName, ServiceName,
@@ -62,6 +67,7 @@ pub use known_dialogs::PoolStats;
 pub use on_error::Repair;
 pub(crate) use send::MOST_ATTEMPTS;
 
+use cache::Cache;
 use call_queue::{Admission, CallQueues};
 use close::{Goal, Selection};
 use destination::Route;
@@ -69,6 +75,7 @@ use known_dialogs::{KnownDialogs, Standing};
 use places::{Leased, Places};
 use presence::Presence;
 use rate_limit::TokenBucket;
+use used_routes::UsedRoutes;
 
 /// How often draining and closing check whether something is still pending: first, and at most.
 const PENDING_CHECKS: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500));
@@ -87,6 +94,8 @@ pub(crate) type Attachment = Arc<dyn Any + Send + Sync>;
 /// of its own. A pool with an [end-of-stream](PoolOptions::end_of_stream) message has dialogs of its own instead:
 /// give them a [lifetime](PoolOptions::lifetime) to bound what a crash leaves behind.
 ///
+/// A pool remembers the 4,096 destinations that it has used last. The dialogs to the others stay open for the next send.
+///
 /// A pool does not read replies; see [`Sender`](crate::client::Sender#replies-and-errors).
 #[derive(Clone)]
 pub struct DialogPool {
@@ -100,18 +109,20 @@ struct PoolState {
     places: Places,
     call_queues: CallQueues,
     presence: Presence,
-    /// The routes that were sent to, each with the destination of its slots' groups.
-    routes: Mutex<HashMap<Route, u32>>,
+    routes: Mutex<UsedRoutes>,
+    /// Held by the call that forgets unused routes.
+    forgetting: tokio::sync::Mutex<()>,
     dialogs: Mutex<KnownDialogs>,
     ended: Notify,
     bucket: Option<Mutex<TokenBucket>>,
-    queues: Mutex<HashMap<ServiceName, QueueName>>,
-    /// Routes whose places in the table are known to exist.
-    tabled: Mutex<HashSet<i64>>,
+    queues: Mutex<Cache<ServiceName, QueueName>>,
+    /// Routes whose places in the table are known to exist, each with its number there.
+    tabled: Mutex<Cache<Route, i64>>,
     /// The dialog that each place of the table had when this process claimed it last, by route and place.
     claimed: Mutex<HashMap<(i64, i32), ConversationHandle>>,
     attachment: Attachment,
     prechecks: precheck::Prechecks,
+    has_warned_of_pending: AtomicBool,
 }
 
 impl DialogPool {
@@ -132,6 +143,7 @@ impl DialogPool {
             sessions,
             end_of_stream: options.end_of_stream.clone().map(empty),
             routes: Mutex::default(),
+            forgetting: tokio::sync::Mutex::default(),
             places: Places::new(options.slots()),
             call_queues: CallQueues::default(),
             bucket: options.rate.map(|rate| Mutex::new(TokenBucket::new(rate, Instant::now()))),
@@ -143,6 +155,7 @@ impl DialogPool {
             claimed: Mutex::default(),
             attachment,
             prechecks: precheck::Prechecks::default(),
+            has_warned_of_pending: AtomicBool::new(false),
         };
         Self { shared: Arc::new(shared) }
     }
@@ -284,7 +297,8 @@ impl DialogPool {
     ///
     /// It repairs failed dialogs as [`send`](Self::send) does, and waits up to [`PoolOptions::close_timeout`]
     /// (default 5 seconds) for messages in the transmission queue. A dialog with pending messages or unread
-    /// replies stays open; unread replies are no error. Dialogs to the same destinations that a stopped
+    /// replies stays open, and so does every dialog if this login cannot see pending messages; unread replies are no error.
+    /// Dialogs to the same destinations that a stopped
     /// program left open are closed too.
     ///
     /// The pool may be used afterwards. Dialogs stay open while another running pool sends to their destination,
@@ -294,7 +308,8 @@ impl DialogPool {
     /// # Errors
     /// With the number of messages: [`Transient`](ErrorKind::Transient) if some are still pending, which the
     /// server keeps trying to deliver; [`MessageRefused`](ErrorKind::MessageRefused) if some were moved to
-    /// `ssbroker.unsent` or stay on a failed dialog. [`Timeout`](ErrorKind::Timeout) if the server has not answered two
+    /// `ssbroker.unsent` or stay on a failed dialog. [`PendingUnknown`](ErrorKind::PendingUnknown) if this login
+    /// cannot see pending messages and the target is in another database. [`Timeout`](ErrorKind::Timeout) if the server has not answered two
     /// seconds after `close_timeout`. Otherwise as [`send`](Self::send). The dialogs that were
     /// not closed stay in the pool, so it can be called again. Dropping the future does the same.
     pub async fn close(&self) -> Result<()> {
@@ -372,9 +387,20 @@ impl PoolState {
 
     /// Notes where the dialog of a place is used.
     fn remember(&self, leased: &Leased, spec: &DialogSpec) {
-        if let Some((dialog, ..)) = leased.dialog() {
-            self.places.remember(dialog, leased, spec);
+        if let Some((dialog, ..)) = leased.dialog()
+            && self.places.remember(dialog, leased, spec)
+            && let Some(slot) = groups::slot_index(spec)
+        {
+            self.places.set_latest(&Route::of(spec), slot, dialog);
         }
+    }
+
+    /// The open dialog of a slot, if the pool knows it without taking the slot.
+    fn known_dialog(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
+        let is_open = |dialog: &ConversationHandle| self.dialogs().is_open(*dialog);
+        let spare = || self.dialogs().spare(&self.options.slot_spec(route, slot));
+        let known = self.places.latest(route, slot).filter(is_open).or_else(|| spare().filter(is_open));
+        known.or_else(|| self.adopt_listed(route, slot))
     }
 
     /// Notes an open dialog that its slot will take when it needs one, unless it is in that slot already.

@@ -3,11 +3,12 @@
 //!
 //! `slot.rs` decides which of these it is, `replace.rs` learns why a dialog is over.
 
-use super::PoolState;
+use super::destination::Route;
 use super::known_dialogs::Standing;
 use super::replace::{EndedDialog, Replaced};
 use super::send::{MOST_ATTEMPTS, pause};
 use super::slot::{Decision, Slot};
+use super::{PoolState, groups};
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::error::{Error, ErrorKind, Result};
@@ -69,7 +70,8 @@ impl PlaceInUse<'_> {
             return Ok(None);
         }
         let spare = self.shared.dialogs().spare(self.spec);
-        let Some(spare) = spare else { return Ok(None) };
+        let listed = || self.shared.adopt_listed(&Route::of(self.spec), groups::slot_index(self.spec)?);
+        let Some(spare) = spare.or_else(listed) else { return Ok(None) };
         self.check_enabled().await?;
         self.shared.dialogs().forget(spare);
         self.slot.begun(spare, Instant::now());
@@ -231,6 +233,7 @@ impl PoolState {
     /// Records a dialog that a request has begun or found.
     pub(super) fn note_open(&self, dialog: ConversationHandle, origin: Option<Origin>) {
         if origin == Some(Origin::Hidden) {
+            self.prechecks.note_hidden_dialog();
             tracing::warn!(
                 %dialog,
                 "this login cannot see its dialogs in sys.conversation_endpoints, so a key keeps its order only within \

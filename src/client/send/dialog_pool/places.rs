@@ -13,7 +13,7 @@ use tokio::sync::{Mutex as Lease, OwnedMutexGuard};
 use super::destination::{Destination, Route};
 use super::held;
 use super::slot::{Slot, place_of_key};
-use crate::client::runtime::{HashMap, Instant};
+use crate::client::runtime::{HashMap, Instant, random_below};
 use crate::client::statements::DialogSpec;
 use crate::client::values::ConversationHandle;
 
@@ -54,6 +54,16 @@ pub(super) struct Places {
 struct RoutePlaces {
     slots: Vec<LeasedSlot>,
     turn: AtomicUsize,
+    /// What is known about each slot's dialog without taking the slot.
+    dialogs: Mutex<Vec<SlotDialogs>>,
+}
+
+#[derive(Clone, Copy, Debug, Default)]
+struct SlotDialogs {
+    /// The dialog that this pool has used last.
+    latest: Option<ConversationHandle>,
+    /// The open dialog that a scan of the catalog has found, until this pool uses it.
+    listed: Option<ConversationHandle>,
 }
 
 impl Places {
@@ -125,9 +135,9 @@ impl Places {
             .collect()
     }
 
-    /// Remembers where a dialog is used.
-    pub(super) fn remember(&self, dialog: ConversationHandle, leased: &Leased, spec: &DialogSpec) {
-        held(&self.by_dialog).insert(dialog, (Arc::clone(&leased.place), spec.clone()));
+    /// Remembers where a dialog is used. Returns whether that is new.
+    pub(super) fn remember(&self, dialog: ConversationHandle, leased: &Leased, spec: &DialogSpec) -> bool {
+        held(&self.by_dialog).insert(dialog, (Arc::clone(&leased.place), spec.clone())).is_none()
     }
 
     /// The index of a key's slot.
@@ -135,13 +145,64 @@ impl Places {
         place_of_key(key, self.width)
     }
 
-    /// A slot and the dialogs that are remembered in it, whether or not it is on loan.
-    pub(super) fn dialogs_in(&self, route: &Route, slot: usize) -> (LeasedSlot, Vec<ConversationHandle>) {
-        let slot = Arc::clone(&self.of_route(route).slots[slot]);
-        let by_dialog = held(&self.by_dialog);
-        let in_slot = by_dialog.iter().filter(|(_, (place, _))| Arc::ptr_eq(place, &slot));
-        let dialogs = in_slot.map(|(dialog, _)| *dialog).collect();
-        (slot, dialogs)
+    /// Records that a transaction has used the dialog of a slot without taking the slot, which is then not idle.
+    pub(super) fn note_use(&self, route: &Route, slot: usize, dialog: ConversationHandle) {
+        let places = self.of_route(route);
+        held(&places.dialogs)[slot].latest = Some(dialog);
+        try_lease(&places.slots[slot]).into_iter().for_each(|mut leased| leased.sent(0, 0, Instant::now()));
+    }
+
+    /// Records the dialog that a slot of a known route has now.
+    pub(super) fn set_latest(&self, route: &Route, slot: usize, dialog: ConversationHandle) {
+        self.change_slot(route, slot, |dialogs| dialogs.latest = Some(dialog));
+    }
+
+    /// The dialog that was used last in a slot, whether or not the slot is on loan.
+    pub(super) fn latest(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
+        self.change_slot(route, slot, |dialogs| dialogs.latest).flatten()
+    }
+
+    /// Records what a scan has found, by slot. Of several dialogs for one slot, the first counts.
+    pub(super) fn set_listed(&self, route: &Route, listed: &[(usize, ConversationHandle)]) {
+        let places = self.of_route(route);
+        for (index, slot) in held(&places.dialogs).iter_mut().enumerate() {
+            slot.listed = listed.iter().find(|(slot, _)| *slot == index).map(|(_, dialog)| *dialog);
+        }
+    }
+
+    pub(super) fn take_listed(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
+        self.change_slot(route, slot, |dialogs| dialogs.listed.take()).flatten()
+    }
+
+    fn change_slot<T>(
+        &self,
+        route: &Route,
+        slot: usize,
+        change: impl FnOnce(&mut SlotDialogs) -> T,
+    ) -> Option<T> {
+        let places = Arc::clone(held(&self.routes).get(route)?);
+        held(&places.dialogs).get_mut(slot).map(change)
+    }
+
+    /// Whether a dialog is remembered in this slot, whether or not the slot is on loan.
+    pub(super) fn is_in(&self, route: &Route, slot: usize, dialog: ConversationHandle) -> bool {
+        let places = self.of_route(route);
+        held(&self.by_dialog).get(&dialog).is_some_and(|(place, _)| Arc::ptr_eq(place, &places.slots[slot]))
+    }
+
+    /// Removes the slots of a route, unless a call is waiting for one. Returns whether they are gone.
+    pub(super) fn forget_route(&self, route: &Route) -> bool {
+        let mut routes = held(&self.routes);
+        let is_unused = routes.get(route).is_none_or(|places| Arc::strong_count(places) == 1);
+        if is_unused {
+            routes.remove(route);
+        }
+        is_unused
+    }
+
+    #[cfg(test)]
+    pub(super) fn entries(&self) -> usize {
+        held(&self.routes).len() + held(&self.by_dialog).len()
     }
 
     /// Whether a dialog is remembered in a slot.
@@ -190,7 +251,10 @@ impl Places {
             return Arc::clone(places);
         }
         let slots = (0..self.width).map(|_| Arc::default()).collect();
-        let places = Arc::new(RoutePlaces { slots, turn: AtomicUsize::new(0) });
+        // Otherwise short-lived programs would all send their messages without a key on the same dialog.
+        let turn = AtomicUsize::new(random_below(self.width));
+        let dialogs = Mutex::new(vec![SlotDialogs::default(); self.width]);
+        let places = Arc::new(RoutePlaces { slots, turn, dialogs });
         routes.insert(route.clone(), Arc::clone(&places));
         places
     }

@@ -6,12 +6,12 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use super::cache::Cache;
 use super::destination::Route;
 use super::{Destination, DialogPool, PoolState, held};
 use crate::client::connect::Session;
 use crate::client::conversation::{self, validation};
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::HashSet;
 use crate::client::statements::precheck;
 use crate::client::values::{MessageTypeName, OutgoingMessage};
 
@@ -19,7 +19,7 @@ use crate::client::values::{MessageTypeName, OutgoingMessage};
 #[derive(Default)]
 pub(super) struct Prechecks {
     /// The message types that each route accepts.
-    accepted: Mutex<HashSet<(Route, MessageTypeName)>>,
+    accepted: Mutex<Cache<Route, Vec<MessageTypeName>>>,
     hides_dialogs: AtomicBool,
 }
 
@@ -28,6 +28,21 @@ impl Prechecks {
     pub(super) fn sees_dialogs(&self) -> bool {
         !self.hides_dialogs.load(Ordering::Relaxed)
     }
+
+    pub(super) fn note_hidden_dialog(&self) {
+        self.hides_dialogs.store(true, Ordering::Relaxed);
+    }
+
+    fn accepts(&self, route: &Route, message_type: &MessageTypeName) -> bool {
+        held(&self.accepted).get(route).is_some_and(|types| types.contains(message_type))
+    }
+
+    fn note_accepted(&self, route: &Route, message_type: &MessageTypeName) {
+        let mut accepted = held(&self.accepted);
+        let others = accepted.get(route).into_iter().flatten().filter(|other| *other != message_type);
+        let types = others.chain([message_type]).cloned().collect();
+        accepted.insert(route.clone(), types);
+    }
 }
 
 impl DialogPool {
@@ -35,11 +50,10 @@ impl DialogPool {
     pub(crate) async fn precheck(&self, destination: &Destination, message: &OutgoingMessage) -> Result<()> {
         let (shared, route) = (&self.shared, &destination.route);
         conversation::check_body_sizes(shared.sessions.options().max_body, [message])?;
-        let (key, sessions) =
-            ((route.clone(), message.message_type.clone()), shared.sessions.beside_transactions());
-        if !held(&shared.prechecks.accepted).contains(&key) {
-            shared.check_type(&mut *sessions.get().await?, route, &message.message_type).await?;
-            held(&shared.prechecks.accepted).insert(key);
+        let (message_type, sessions) = (&message.message_type, shared.sessions.beside_transactions());
+        if !shared.prechecks.accepts(route, message_type) {
+            shared.check_type(&mut *sessions.get().await?, route, message_type).await?;
+            shared.prechecks.note_accepted(route, message_type);
         }
         if !validation::is_known_to_pass(sessions.validations(), &[message]) {
             validation::require_valid(&mut *sessions.get().await?, &[message]).await?;
@@ -63,7 +77,7 @@ impl PoolState {
             session.rollback_if_open().await?;
         }
         if tried?.first_row().is_some_and(|row| row.get::<i32>("is_visible").is_ok_and(|count| count == 0)) {
-            self.prechecks.hides_dialogs.store(true, Ordering::Relaxed);
+            self.prechecks.note_hidden_dialog();
         }
         if let Some(name) = &self.options.shared {
             self.prepare_shared(name, session, route).await?;

@@ -65,6 +65,11 @@ impl Presence {
         answer.unwrap_or_else(|_stopped| Err(Error::new(ErrorKind::Closed, "the broker was closed")))
     }
 
+    #[cfg(test)]
+    pub(super) fn entries(&self) -> usize {
+        held(&self.wanted).len()
+    }
+
     fn ask<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> oneshot::Receiver<T> {
         let mut task = held(&self.task);
         task.take_if(|(commands, _)| commands.is_closed());

@@ -143,7 +143,10 @@ impl QueueTask {
 
     fn put_back(&self, number: u64, call: Call<Caller>) {
         let mut state = self.queue.state();
-        if !call.caller.answer.is_closed() {
+        // Its caller stops watching the time once that is over while the call is in a request.
+        if call.caller.deadline <= Instant::now() {
+            fail([call], &self.pool.exhausted(&self.queue.route));
+        } else if !call.caller.answer.is_closed() {
             state.calls.put_back(number, call);
         }
     }

@@ -15,7 +15,7 @@ use super::{PoolState, held};
 use crate::client::connect::Session;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::{Instant, random_fraction};
+use crate::client::runtime::{Instant, random_below};
 use crate::client::statements::{self, DialogSpec, PlaceKey, Scope};
 use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
 
@@ -38,6 +38,7 @@ impl PoolState {
     ) -> Result<Vec<SendOutcome>> {
         let key = PlaceKey { pool: pool.to_owned(), route: destination.route.number() };
         let spec = destination.route.spec(&self.options);
+        self.start_using(&destination.route, &self.sessions).await?;
         let mut session = self.sessions.get().await?;
         self.make_places(&mut session, &key, &spec).await?;
         let mut attempt = 0;
@@ -170,7 +171,7 @@ impl PoolState {
                 if let Some(row) = free.first_row() {
                     return read_place(row);
                 }
-                (random_fraction() * width as f64) as usize % width
+                random_below(width)
             }
         };
         let place = i32::try_from(wanted).unwrap_or(i32::MAX);
@@ -179,7 +180,9 @@ impl PoolState {
     }
 
     async fn make_places(&self, session: &mut Session, key: &PlaceKey, spec: &DialogSpec) -> Result<()> {
-        if held(&self.tabled).contains(&key.route) {
+        // The statement checks that the rows of this number belong to the route, so the number is not the key here.
+        let route = Route::of(spec);
+        if held(&self.tabled).get(&route) == Some(&key.route) {
             return Ok(());
         }
         let made = session.execute(&statements::make_places(key, spec, self.options.slots())).await;
@@ -192,7 +195,7 @@ impl PoolState {
             Ordering::Greater => return Err(too_narrow(key, places, self.options.slots())),
             Ordering::Equal => {}
         }
-        held(&self.tabled).insert(key.route);
+        held(&self.tabled).insert(route, key.route);
         Ok(())
     }
 }

@@ -5,6 +5,10 @@ use std::time::Duration;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::send::DeliveryStatus;
 
+/// How a login gets to see pending messages.
+pub(super) const SEE_PENDING: &str = "run sql/07-sending.sql, and GRANT EXECUTE ON ssbroker.count_pending to its user or \
+     add that user to the role ssbroker_sender";
+
 /// Counts of messages that were not delivered.
 #[derive(Debug, Default)]
 pub(super) struct Undelivered {
@@ -12,6 +16,10 @@ pub(super) struct Undelivered {
     waiting: u64,
     /// Dialogs with waiting messages that this login cannot count.
     hidden: u64,
+    /// Dialogs of which this login cannot see whether anything waits.
+    unknown: u64,
+    /// Destinations that the pool has forgotten before their messages were known to be delivered.
+    pub(super) forgotten: u64,
     /// In the transmission queue on failed dialogs, with no table to keep them.
     stuck: u64,
     /// Moved to `ssbroker.unsent`.
@@ -27,7 +35,8 @@ impl Undelivered {
             Some(pending) if is_stuck => self.stuck += pending,
             Some(pending @ 1..) => self.waiting += pending,
             None if !is_stuck && !status.reason.is_empty() => self.hidden += 1,
-            _ => return,
+            None => return self.unknown += 1,
+            Some(0) => return,
         }
         self.reason = status.reason;
     }
@@ -57,9 +66,26 @@ impl Undelivered {
         let parts: Vec<String> =
             parts.into_iter().filter(|(count, _)| *count > 0).map(|(_, text)| text).collect();
         if parts.is_empty() {
-            return Ok(());
+            return unconfirmed(self.unknown, self.forgotten);
         }
         let kind = if unsent + stuck > 0 { ErrorKind::MessageRefused } else { ErrorKind::Transient };
         Err(Error::new(kind, format!("not every message was delivered: {}", parts.join("; "))))
     }
+}
+
+/// No message is known to be undelivered. That is a success only if none can be pending unseen.
+fn unconfirmed(dialogs: u64, destinations: u64) -> Result<()> {
+    let why = match (dialogs, destinations) {
+        (0, 0) => return Ok(()),
+        (0, _) => format!(
+            "the pool has forgotten {destinations} unused destinations whose messages may be pending; see `ssbroker doctor`"
+        ),
+        _ => {
+            format!("this login cannot see whether messages of {dialogs} dialogs are pending; {SEE_PENDING}")
+        }
+    };
+    Err(Error::new(
+        ErrorKind::PendingUnknown,
+        format!("no message is lost, but delivery is not confirmed: {why}"),
+    ))
 }

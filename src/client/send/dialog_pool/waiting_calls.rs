@@ -63,14 +63,14 @@ enum Choice {
 }
 
 impl<T> WaitingCalls<T> {
-    pub(super) fn new(width: usize) -> Self {
+    pub(super) fn new(width: usize, first_slot: usize) -> Self {
         Self {
             calls: BTreeMap::new(),
             last_number: 0,
             turns: vec![0; width],
             all_turns: 0,
             is_opening: vec![false; width],
-            next_slot: 0,
+            next_slot: first_slot,
         }
     }
 
@@ -230,16 +230,16 @@ impl Plan {
     /// Slots without a dialog come first, so that a burst reaches them all. A slot that another caller uses is waited
     /// for only if no other can be used.
     fn any_slot(&mut self) -> Option<usize> {
-        if let Some(slot) = self.slots.iter().position(|slot| *slot == Some(SlotState::NeedsDialog)) {
+        let (width, first) = (self.slots.len(), self.next_slot);
+        let mut in_turn = (0..width).map(|step| (first + step) % width);
+        if let Some(slot) = in_turn.clone().find(|slot| self.slots[*slot] == Some(SlotState::NeedsDialog)) {
             return Some(slot);
         }
-        let width = self.slots.len();
-        let slot =
-            (0..width).map(|step| (self.next_slot + step) % width).find(|slot| match self.slots[*slot] {
-                Some(SlotState::Ready(_)) => self.shares[*slot] < self.fair_share,
-                Some(SlotState::Taken) => !self.has_ready_slot,
-                Some(SlotState::NeedsDialog) | None => false,
-            })?;
+        let slot = in_turn.find(|slot| match self.slots[*slot] {
+            Some(SlotState::Ready(_)) => self.shares[*slot] < self.fair_share,
+            Some(SlotState::Taken) => !self.has_ready_slot,
+            Some(SlotState::NeedsDialog) | None => false,
+        })?;
         self.next_slot = slot + 1;
         Some(slot)
     }
@@ -253,7 +253,7 @@ mod tests {
 
     /// Calls whose callers are 0, 1, 2 and so on.
     fn waiting(width: usize, calls: &[(Option<usize>, Option<usize>)]) -> WaitingCalls<usize> {
-        let mut waiting = WaitingCalls::new(width);
+        let mut waiting = WaitingCalls::new(width, 0);
         for (caller, (slot, shared_bytes)) in calls.iter().copied().enumerate() {
             waiting.push(Call { slot, shared_bytes, caller });
         }

@@ -1,0 +1,43 @@
+//! A map of limited size for answers that can be asked for again. Pure.
+
+use std::hash::Hash;
+
+use super::destination::MAX_DESTINATIONS;
+use crate::client::runtime::HashMap;
+
+/// When it is full, a new entry replaces any other.
+#[derive(Debug)]
+pub(super) struct Cache<K, V>(HashMap<K, V>);
+
+impl<K, V> Default for Cache<K, V> {
+    fn default() -> Self {
+        Self(HashMap::default())
+    }
+}
+
+impl<K: Clone + Eq + Hash, V> Cache<K, V> {
+    pub(super) fn get(&self, key: &K) -> Option<&V> {
+        self.0.get(key)
+    }
+
+    pub(super) fn insert(&mut self, key: K, value: V) {
+        let is_full = self.0.len() >= MAX_DESTINATIONS && !self.0.contains_key(&key);
+        if let Some(other) = self.0.keys().next().filter(|_| is_full).cloned() {
+            self.0.remove(&other);
+        }
+        self.0.insert(key, value);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_cache_keeps_the_new_entry() {
+        let mut cache = Cache::default();
+        (0..2 * MAX_DESTINATIONS).for_each(|key| cache.insert(key, key));
+        assert_eq!(cache.0.len(), MAX_DESTINATIONS);
+        assert!(cache.get(&(2 * MAX_DESTINATIONS - 1)).is_some());
+    }
+}

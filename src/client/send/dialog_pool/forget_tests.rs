@@ -1,0 +1,91 @@
+use std::ops::Range;
+use std::time::Duration;
+
+use ssbroker_emulator::Emulator;
+
+use super::super::{DialogPool, PoolOptions, held};
+use crate::client::{Broker, ErrorKind, Table};
+
+const LIMIT: usize = 6;
+const TENANTS: usize = 30;
+
+async fn database_with_tenants() -> (Emulator, Broker) {
+    let emulator = Emulator::start().await.unwrap();
+    let broker = Broker::connect(&emulator.connection_string("msdb")).await.unwrap();
+    let tenants: String =
+        (0..TENANTS).map(|n| format!("CREATE SERVICE t{n} ON QUEUE inbox ([DEFAULT]);")).collect();
+    let objects = "CREATE QUEUE inbox; CREATE QUEUE replies; CREATE SERVICE web ON QUEUE replies;";
+    broker.batch(&format!("{objects} {tenants}")).await.unwrap();
+    broker.ensure_tables(&[Table::SharedPool]).await.unwrap().into_result().unwrap();
+    (emulator, broker)
+}
+
+fn small(broker: &Broker, options: PoolOptions) -> DialogPool {
+    broker.dialog_pool(PoolOptions { max_destinations: LIMIT, ..options }).unwrap()
+}
+
+/// Sends to each tenant by itself and in a transaction.
+async fn send_in_turn(broker: &Broker, pool: &DialogPool, tenants: Range<usize>) {
+    for tenant in tenants {
+        let sender = pool.sender("web", format!("t{tenant}"));
+        sender.key(1).send("DEFAULT", "alone").await.unwrap();
+        let mut tx = broker.begin().await.unwrap();
+        tx.send(&sender.key(1), "DEFAULT", "in a transaction").await.unwrap();
+        tx.commit().await.unwrap();
+    }
+}
+
+/// The entries in the maps that grow with the destinations.
+fn entries(pool: &DialogPool) -> [usize; 6] {
+    let state = &pool.shared;
+    let (routes, claimed) = (held(&state.routes).len(), held(&state.claimed).len());
+    let open = pool.stats().open as usize;
+    [routes, claimed, open, state.places.entries(), state.call_queues.entries(), state.presence.entries()]
+}
+
+async fn count(broker: &Broker, from: &str) -> i32 {
+    let counted = broker.execute(&format!("SELECT COUNT(*) FROM {from}"), &[]).await.unwrap();
+    counted.first_row().unwrap().get(0).unwrap()
+}
+
+#[tokio::test]
+async fn every_kind_of_pool_stops_growing() {
+    let retiring = PoolOptions::default().try_end_of_stream("DEFAULT").unwrap();
+    for options in [PoolOptions::default(), retiring, PoolOptions::default().shared("tenants")] {
+        let (_emulator, broker) = database_with_tenants().await;
+        let pool = small(&broker, options);
+        send_in_turn(&broker, &pool, 0..10).await;
+        let early = entries(&pool);
+        send_in_turn(&broker, &pool, 10..TENANTS).await;
+        assert_eq!((entries(&pool), early[0]), (early, LIMIT));
+        let retired = if pool.shared.end_of_stream.is_some() { TENANTS - LIMIT } else { 0 };
+        assert_eq!(pool.stats().retired, retired as u64);
+        pool.flush().await.unwrap();
+    }
+}
+
+#[tokio::test]
+async fn a_forgotten_destination_keeps_its_dialog_and_can_be_closed() {
+    let (_emulator, broker) = database_with_tenants().await;
+    let pool = small(&broker, PoolOptions::default());
+    for _ in 0..2 {
+        send_in_turn(&broker, &pool, 0..10).await;
+    }
+    let open = "sys.conversation_endpoints WHERE is_initiator = 1 AND state = 'CO'";
+    assert_eq!((count(&broker, "inbox").await, count(&broker, open).await), (40, 10));
+    pool.sender("web", "t0").close().await.unwrap();
+    assert_eq!(count(&broker, open).await, 9);
+}
+
+#[tokio::test]
+async fn flush_does_not_report_delivery_for_a_forgotten_destination_with_pending_messages() {
+    let (_emulator, broker) = database_with_tenants().await;
+    let pool = small(&broker, PoolOptions::default().close_timeout(Duration::ZERO));
+    let nowhere = pool.sender("web", "nowhere");
+    nowhere.send("DEFAULT", "pending").await.unwrap();
+    send_in_turn(&broker, &pool, 0..10).await;
+    let error = pool.flush().await.unwrap_err();
+    assert!(error.kind() == ErrorKind::PendingUnknown && error.to_string().contains("forgotten"), "{error}");
+    pool.sender("web", "t0").flush().await.unwrap();
+    assert_eq!(nowhere.flush().await.unwrap_err().kind(), ErrorKind::Transient);
+}
