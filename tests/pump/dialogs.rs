@@ -79,9 +79,11 @@ async fn only_a_message_that_cannot_be_delivered_becomes_unsent() {
         .await;
     let malformed = stage.broker.batch(&send("<a", ", @contract = N'c', @type = N'm'")).await.unwrap_err();
     assert!(malformed.server().unwrap().message.contains("requires well-formed XML"), "{malformed:?}");
-    // A cast to `xml` accepts two root elements, so only the target rejects this one.
-    let calls = ["<a/><a/>", "<b/>", "<c/>"]
-        .map(|text| send(text, &format!("{KEY}, @contract = N'c', @type = N'm'")));
+    // The first body is checked against an earlier validation, so only the target rejects it.
+    stage.sql("ALTER MESSAGE TYPE m VALIDATION = NONE;").await;
+    let mut calls =
+        ["<a><a>", "<b/>", "<c/>"].map(|text| send(text, &format!("{KEY}, @contract = N'c', @type = N'm'")));
+    calls[0] += "ALTER MESSAGE TYPE m VALIDATION = WELL_FORMED_XML;";
     let orphan = "EXEC ssbroker.send N'gone', N'orders', N'orphan', @key = N'k'; DROP SERVICE gone;";
     stage.sql(&format!("BEGIN TRANSACTION; {} {orphan} COMMIT;", calls.concat())).await;
     assert_eq!(stage.receive("dbo.Inbox", 2).await, ["<b/>", "<c/>"]);
@@ -91,7 +93,7 @@ async fn only_a_message_that_cannot_be_delivered_becomes_unsent() {
         .await;
     let unsent: Vec<(String, i32)> =
         unsent.iter().map(|row| (row.get(0).unwrap(), row.get(1).unwrap())).collect();
-    assert_eq!(unsent, [("<a/><a/>".to_owned(), -9615), ("orphan".to_owned(), 208)]);
+    assert_eq!(unsent, [("<a><a>".to_owned(), -9615), ("orphan".to_owned(), 208)]);
 }
 
 #[tokio::test(start_paused = true)]

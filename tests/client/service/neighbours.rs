@@ -131,7 +131,7 @@ async fn a_malformed_body_fails_only_its_own_call() {
         "<a>",
         "<a>Tom & Jerry</a>",
         "<a></b>",
-        "plain",
+        "<a/><b>",
         "<a b=1/>",
         "<p:a/>",
         "<a>\u{1}</a>",

@@ -45,7 +45,7 @@ async fn a_rejected_message_is_an_error_at_once_and_its_row_cannot_commit() {
         (shop.sender("web", "orders"), "DEFAULT", "x", "does not accept the contract DEFAULT"),
         (checked.clone(), "end", "x", "an empty body"),
         (checked.clone(), "xml", "<a>", "well-formed XML"),
-        (checked.clone(), "xml", "{\"a\": 1}", "well-formed XML"),
+        (checked.clone(), "xml", "Tom & Jerry", "well-formed XML"),
     ];
     for (sender, message_type, body, expected) in cases {
         let mut tx = shop.begin().await.unwrap();

@@ -7,7 +7,7 @@ use bytes::Bytes;
 
 use crate::engine::state::definitions::Validation;
 use crate::value::Timestamp;
-use crate::xml::{Schemas, check_document, encoding::characters};
+use crate::xml::{Schemas, Whitespace, check_document, encoding::characters, parse};
 
 /// Message type and contract names the broker itself uses. `http`, never `https` (spec 0.1).
 pub(crate) mod names {
@@ -204,8 +204,12 @@ pub(crate) fn validate_by(schemas: &Schemas, body: &[u8]) -> Result<(), BodyProb
     checked.map_err(|fault| BodyProblem::Xml(fault.message))
 }
 
+/// Assumed: a body may be a fragment, as a value of the type `xml` may.
 fn well_formed(body: &[u8]) -> Result<(), String> {
-    let checked = characters(body).and_then(|text| check_document(text.trim_start_matches('\u{FEFF}')));
+    let checked = characters(body).and_then(|text| {
+        check_document(text.trim_start_matches('\u{FEFF}'))
+            .or_else(|fault| parse(&text, Whitespace::Drop).map(drop).map_err(|_as_fragment| fault))
+    });
     checked.map_err(|fault| fault.message)
 }
 
@@ -292,9 +296,14 @@ mod tests {
     }
 
     #[test]
+    fn a_fragment_is_accepted() {
+        assert!(is_xml(b"<a/><b/>") && is_xml(b"<a/>text") && is_xml(b"text"));
+    }
+
+    #[test]
     fn what_is_no_xml_is_refused() {
         for body in
-            [&b"<a>"[..], b"plain", b"<a>\xE4</a>", b"<?xml version=\"1.0\" encoding=\"nosuch\"?><a/>"]
+            [&b"<a>"[..], b"<a/><b>", b"<a>\xE4</a>", b"<?xml version=\"1.0\" encoding=\"nosuch\"?><a/>"]
         {
             assert!(matches!(validate(&Validation::WellFormedXml, Some(body)), Err(BodyProblem::Xml(_))));
         }

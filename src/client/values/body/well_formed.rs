@@ -1,4 +1,6 @@
-//! Whether text is a well-formed XML 1.0 document with namespaces. Pure.
+//! Whether text is well-formed XML 1.0 with namespaces. Pure.
+//!
+//! As in a value of SQL Server's type `xml`, the top level may have any number of elements, and text.
 //!
 //! It builds no tree and does not recurse, so a large or deeply nested body costs little. A document with a
 //! DOCTYPE can define entities of its own, and is not judged.
@@ -14,7 +16,7 @@ pub(super) fn first_problem(document: &str) -> Option<String> {
     }
     let document = document.strip_prefix('\u{feff}').unwrap_or(document);
     let mut scanner =
-        Scanner { rest: document, open: Vec::new(), prefixes: vec!["xml", "xmlns"], has_root: false };
+        Scanner { rest: document, open: Vec::new(), prefixes: vec!["xml", "xmlns"], has_element: false };
     let problem = scanner.document().err()?;
     let at = document[..document.len() - scanner.rest.len()].chars().count();
     Some(format!("{problem} at character {at}"))
@@ -25,7 +27,7 @@ struct Scanner<'t> {
     /// The open elements, each with the number of prefixes that were declared outside it.
     open: Vec<(&'t str, usize)>,
     prefixes: Vec<&'t str>,
-    has_root: bool,
+    has_element: bool,
 }
 
 impl<'t> Scanner<'t> {
@@ -34,13 +36,12 @@ impl<'t> Scanner<'t> {
             self.until("?>")?;
         }
         while !self.rest.is_empty() {
-            if self.rest.starts_with("<!DOCTYPE") && !self.has_root {
+            if self.rest.starts_with("<!DOCTYPE") && !self.has_element {
                 return Ok(());
             }
             self.item()?;
         }
-        require(self.open.is_empty(), "an element is not closed")?;
-        require(self.has_root, "there is no root element")
+        require(self.open.is_empty(), "an element is not closed")
     }
 
     fn item(&mut self) -> Checked {
@@ -50,7 +51,7 @@ impl<'t> Scanner<'t> {
         } else if self.skip("<?") {
             require(!self.name()?.eq_ignore_ascii_case("xml"), "the XML declaration is not at the start")?;
             self.until("?>").map(drop)
-        } else if !self.open.is_empty() && self.skip("<![CDATA[") {
+        } else if self.skip("<![CDATA[") {
             self.until("]]>").map(drop)
         } else if self.skip("</") {
             self.end_tag()
@@ -58,10 +59,6 @@ impl<'t> Scanner<'t> {
             self.start_tag()
         } else {
             let (text, rest) = self.rest.split_at(self.rest.find('<').unwrap_or(self.rest.len()));
-            require(
-                !self.open.is_empty() || text.chars().all(is_blank),
-                "there is text outside the root element",
-            )?;
             require(!text.contains("]]>"), "text contains \"]]>\"")?;
             check_references(text)?;
             self.rest = rest;
@@ -70,8 +67,7 @@ impl<'t> Scanner<'t> {
     }
 
     fn start_tag(&mut self) -> Checked {
-        require(!self.has_root || !self.open.is_empty(), "there is a second root element")?;
-        self.has_root = true;
+        self.has_element = true;
         let (name, outer_prefixes) = (self.name()?, self.prefixes.len());
         let mut attributes = Vec::new();
         while self.blanks() && !self.rest.starts_with(['/', '>']) {
@@ -194,6 +190,8 @@ mod tests {
             "<größe-1.a><![CDATA[<&#1;]]]]></größe-1.a>",
             "<?xml-stylesheet href='a'?><a>]]</a>",
             "<!DOCTYPE a [<!ENTITY e 'x'>]><a>&e;</a>",
+            "<a/><b/>text<![CDATA[]]>",
+            "text",
             &deep,
         ] {
             assert_eq!(first_problem(document), None, "{document}");
@@ -203,10 +201,6 @@ mod tests {
     #[test]
     fn each_problem_is_named() {
         for (document, problem) in [
-            (" ", "no root element"),
-            ("{}", "outside the root"),
-            ("<a/>x", "outside the root"),
-            ("<a/><b/>", "second root"),
             ("<a>", "not closed at character 3"),
             ("<a", "not closed"),
             ("<a b='1'c='2'/>", "not closed"),
@@ -214,7 +208,6 @@ mod tests {
             ("</a>", "does not match"),
             ("<1/>", "name"),
             ("<a>1 < 2</a>", "name"),
-            ("<![CDATA[]]><a/>", "name"),
             ("<a b/>", "no value"),
             ("<a b=1/>", "no quotes"),
             ("<a b='<'/>", "contains \"<\""),
