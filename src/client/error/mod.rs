@@ -3,6 +3,7 @@
 //! Callers match on [`ErrorKind`] or ask the questions they really have (`is_retryable`, `dialog_is_over`,
 //! ...). The driver's errors are translated in `session`; nothing here names the driver.
 
+mod denied;
 mod failover;
 mod kind;
 mod missing_table;
@@ -243,7 +244,7 @@ impl fmt::Display for Error {
         if !text.is_empty() {
             write!(f, "{text}: ")?;
         }
-        if let Some(explanation) = missing_table::explain(server) {
+        if let Some(explanation) = missing_table::explain(server).or_else(|| denied::explain(server)) {
             return f.write_str(&explanation);
         }
         match server_codes::lookup(server.number) {
