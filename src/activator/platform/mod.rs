@@ -26,7 +26,7 @@ pub(crate) use system::{
     find_launched, for_own_user, give_to, helper_report, host_name, identify, image_stamp, inherits_orphans,
     is_running, kill_tree, leftovers, lock, make_passable_folder, make_private, make_private_folder,
     no_input, open_without_waiting, output_pipe, own_account, own_environment, own_program, program_files,
-    reap, reap_children, spawn, sync_folder, tell, unbuffered_output, unfit_program, unread_input,
+    reap, reap_children, spawn, sync_folder, tell, unbuffered_output, unfit_program, unlock, unread_input,
     unsafe_reason, variable, watchdog,
 };
 

@@ -42,13 +42,19 @@ pub(crate) fn sync_folder(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
 
-/// Locks a file for as long as it is open; answers whether nobody else has it.
+/// Locks a file until [`unlock`] or the end of the process. Returns false if another process has locked it.
 pub(crate) fn lock(file: &File) -> io::Result<bool> {
     match flock(file, FlockOperation::NonBlockingLockExclusive) {
         Ok(()) => Ok(true),
         Err(rustix::io::Errno::WOULDBLOCK) => Ok(false),
         Err(error) => Err(error.into()),
     }
+}
+
+/// Releases the lock of a file or a named pipe. Closing it is not enough: a child that another thread is just starting
+/// has a copy of the descriptor, which holds the lock until its exec.
+pub(crate) fn unlock(file: &File) -> io::Result<()> {
+    Ok(flock(file, FlockOperation::Unlock)?)
 }
 
 /// Gives a file to a user and a group.

@@ -27,7 +27,7 @@ pub(crate) fn wait_until_readable(pipe: &File) -> io::Result<()> {
     Ok(())
 }
 
-/// Blocks until this process has the pipe's exclusive lock, which it holds until it closes the pipe.
+/// Blocks until this process has the pipe's exclusive lock, which it holds until it unlocks the pipe or exits.
 pub(crate) fn wait_for_lock(pipe: &File) -> io::Result<()> {
     Ok(retry_on_intr(|| flock(pipe, FlockOperation::LockExclusive))?)
 }

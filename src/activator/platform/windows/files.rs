@@ -49,9 +49,14 @@ pub(crate) fn sync_folder(_dir: &Path) -> io::Result<()> {
     Ok(())
 }
 
-/// Locks a file for as long as it is open; answers whether nobody else has it.
+/// Locks a file until [`unlock`] or the end of the process. Returns false if another process has locked it.
 pub(crate) fn lock(file: &File) -> io::Result<bool> {
     system_calls::lock(file)
+}
+
+/// Releases the lock of a file. After closing the file, the system may take its time to do that.
+pub(crate) fn unlock(file: &File) -> io::Result<()> {
+    system_calls::unlock(file)
 }
 
 /// Always fails: handlers run only under the daemon's account.

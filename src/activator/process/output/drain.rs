@@ -53,6 +53,11 @@ impl Drain {
     /// Copies until every writer has closed the pipe. It first waits until no other process drains the pipe.
     pub(super) fn run(&self) -> io::Result<()> {
         platform::wait_for_lock(&self.pipe)?;
+        let copied = self.copy_to_end();
+        copied.and(platform::unlock(&self.pipe))
+    }
+
+    fn copy_to_end(&self) -> io::Result<()> {
         loop {
             let copied = self.copy(&mut self.lock())?;
             if copied == Copied::End {

@@ -47,7 +47,18 @@ pub struct Journal {
     compact_at: u64,
     state: State,
     /// Held for its lock only.
-    _lock: File,
+    _lock: FolderLock,
+}
+
+/// The lock of a state folder, which is released when this is dropped.
+#[derive(Debug)]
+struct FolderLock(File);
+
+impl Drop for FolderLock {
+    fn drop(&mut self) {
+        // If this fails, closing the file releases the lock a moment later.
+        let _ = platform::unlock(&self.0);
+    }
 }
 
 /// Why the journal cannot be kept.
@@ -186,13 +197,13 @@ impl Journal {
     }
 }
 
-fn lock(dir: &Path) -> Result<File, JournalError> {
+fn lock(dir: &Path) -> Result<FolderLock, JournalError> {
     let path = dir.join(LOCK_NAME);
     let open =
         platform::for_own_user(OpenOptions::new().write(true).create(true).truncate(false)).open(&path);
     let file = open.map_err(failed("open the lock", &path))?;
     match platform::lock(&file).map_err(failed("lock", &path))? {
-        true => Ok(file),
+        true => Ok(FolderLock(file)),
         false => Err(JournalError::InUse(dir.to_owned())),
     }
 }

@@ -246,3 +246,13 @@ fn a_folder_that_cannot_be_made_is_named() {
     let error = Journal::open(&dir.path().join("file/state")).unwrap_err();
     assert!(error.to_string().starts_with("cannot create the state folder "));
 }
+
+/// A child that another thread is starting has such a copy until its exec.
+#[test]
+fn a_dropped_journal_is_unlocked_although_its_descriptor_has_a_copy() {
+    let dir = tempfile::tempdir().unwrap();
+    let (journal, _) = Journal::open(dir.path()).unwrap();
+    let _inherited = journal._lock.0.try_clone().unwrap();
+    drop(journal);
+    Journal::open(dir.path()).unwrap();
+}

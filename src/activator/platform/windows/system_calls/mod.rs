@@ -32,7 +32,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use windows_sys::Win32::Foundation::{ERROR_LOCK_VIOLATION, HANDLE, INVALID_HANDLE_VALUE};
 use windows_sys::Win32::Storage::FileSystem::{
-    LOCKFILE_EXCLUSIVE_LOCK, LOCKFILE_FAIL_IMMEDIATELY, LockFileEx,
+    LOCKFILE_EXCLUSIVE_LOCK, LOCKFILE_FAIL_IMMEDIATELY, LockFileEx, UnlockFile,
 };
 use windows_sys::Win32::System::IO::OVERLAPPED;
 use windows_sys::Win32::System::SystemInformation::{
@@ -73,6 +73,12 @@ pub(super) fn lock(file: &File) -> io::Result<bool> {
         Err(error) if error.raw_os_error() == Some(ERROR_LOCK_VIOLATION.cast_signed()) => Ok(false),
         outcome => outcome.map(|()| true),
     }
+}
+
+/// Releases the lock that [`lock`] has taken.
+pub(super) fn unlock(file: &File) -> io::Result<()> {
+    // SAFETY: the handle is open.
+    check(unsafe { UnlockFile(file.as_raw_handle(), 0, 0, 1, 0) })
 }
 
 /// The folder of the system's own programs.
