@@ -2,7 +2,8 @@
 -- the right to see what is still on its way.
 --
 -- Run it in the database of the sending service, as a member of db_owner. A sender then needs INSERT on ssbroker.unsent,
--- SELECT, INSERT and DELETE on ssbroker.sent_messages, and EXECUTE on the two procedures if it is no member of db_owner.
+-- SELECT, INSERT and DELETE on ssbroker.sent_messages, and EXECUTE on count_pending and pending_messages if it is no member of
+-- db_owner. A consumer outside db_owner needs EXECUTE on is_shared_dialog.
 -- Plain sending does without all of it.
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
@@ -63,4 +64,18 @@ SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.count_pending', N'P') IS NULL THEN N'
 EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, @pending bigint OUTPUT
     WITH EXECUTE AS ''ssbroker_pump'' AS -- ssbroker schema version 002' + @check + N'
     SELECT @pending = COUNT_BIG(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle;');
+GO
+-- Tells a consumer whether many senders share the dialog of a conversation, so that no handler ends it: that of a pool's slot, whose
+-- group has the mark of a pool and the id of this broker, or one of the pump. It shows nothing else of the initiator.
+DECLARE @verb nvarchar(6) = CASE WHEN OBJECT_ID(N'ssbroker.is_shared_dialog', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
+EXEC (@verb + N' PROCEDURE [ssbroker].[is_shared_dialog] @handle uniqueidentifier, @is_shared bit OUTPUT
+    WITH EXECUTE AS ''ssbroker_pump'' AS
+    DECLARE @conversation uniqueidentifier, @initiator uniqueidentifier, @group nchar(36), @owner nchar(8);
+    SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    SELECT @initiator = conversation_handle, @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_id = @conversation AND is_initiator = 1;
+    SELECT @owner = LEFT(CONVERT(nchar(36), service_broker_guid), 8) FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID();
+    SET @is_shared = CASE WHEN @group LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%'' THEN 1 ELSE 0 END;
+    IF OBJECT_ID(N''ssbroker_internal.dialogs'', N''U'') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator) SET @is_shared = 1;');
 GO

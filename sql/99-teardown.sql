@@ -56,7 +56,7 @@ IF EXISTS (SELECT 1 FROM sys.service_message_types WHERE name = N'//ssbroker/End
     DROP MESSAGE TYPE [//ssbroker/EndOfStream];
 DROP TRIGGER IF EXISTS [ssbroker].[delayed_messages_wake_pump];
 DROP PROCEDURE IF EXISTS [ssbroker].[send], [ssbroker].[wake_pump], [ssbroker].[resume_watches], [ssbroker].[pump_state],
-    [ssbroker].[watch_states], [ssbroker].[pending_messages], [ssbroker].[count_pending];
+    [ssbroker].[watch_states], [ssbroker].[pending_messages], [ssbroker].[count_pending], [ssbroker].[is_shared_dialog];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[dead_letters_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[retries_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[work_items_by_queue];

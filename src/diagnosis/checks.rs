@@ -671,6 +671,13 @@ pub const CHECKS: &[Check] = &[
         conversations::never_ended,
     ),
     check(
+        "slot-has-two-dialogs",
+        Warning,
+        "A slot of a dialog pool has more than one open dialog",
+        "techcommunity.microsoft.com Previously committed rows might be missed if NOLOCK hint is used",
+        conversations::doubled_slots,
+    ),
+    check(
         "conversations-half-closed",
         Warning,
         "Only the peer has ended many conversations",

@@ -105,6 +105,21 @@ pub(super) fn half_closed(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
+/// A pool begins a second dialog in a slot if it cannot see the first, or if its scan has missed that.
+pub(super) fn doubled_slots(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in facts.conversations("CO").filter(|it| it.is_initiator && it.extra_in_slots > 0) {
+        found.add(
+            facts.subject_of(it),
+            format!(
+                "the slots of this destination have {} too many, so the messages of a key can lose their order",
+                counted(it.extra_in_slots, "open dialog")
+            ),
+            "sys.conversation_endpoints has several open initiators in the conversation group of one slot",
+            end_safely(facts, it, "conversing", "Stop the senders, and let the target handle its backlog."),
+        );
+    }
+}
+
 /// The conversations of event notifications have checks of their own.
 pub(super) fn in_error(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.conversations("ER").filter(|it| !facts.is_for_events(it)) {

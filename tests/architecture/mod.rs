@@ -171,6 +171,7 @@ const ABSENCES: &[Absence] = &[
             "src/client/values/backoff.rs",
             "src/client/send/dialog_pool/slot.rs",
             "src/client/send/dialog_pool/cause.rs",
+            "src/client/send/dialog_pool/cache.rs",
             "src/client/send/dialog_pool/rate_limit.rs",
             "src/client/send/dialog_pool/undelivered.rs",
             "src/client/request/outcome.rs",

@@ -223,7 +223,7 @@ async fn a_hundred_restarts_without_close_reuse_the_same_dialogs() {
         stage.dropped_pools_are_gone().await;
     }
     let groups = "SELECT COUNT(DISTINCT conversation_group_id) FROM sys.conversation_endpoints";
-    assert_eq!((stage.number(OPEN_DIALOGS).await, stage.number(groups).await), (4, 8));
+    assert_eq!((stage.number(OPEN_DIALOGS).await, stage.number(groups).await), (16, 32));
     assert_eq!(stage.objects.waiting().await.len(), 400);
 }
 
@@ -254,13 +254,13 @@ async fn a_new_pool_repairs_abandoned_dialogs_and_closes_the_surplus() {
     stage.dropped_pools_are_gone().await;
     let pool = stage.pool(impatient());
     stage.send_through(&pool, 1).await;
-    assert_eq!((pool.stats().adopted, pool.stats().resent, pool.stats().failed), (0, 100, 2));
+    assert_eq!((pool.stats().resent, pool.stats().failed), (100, 2));
     pool.close().await.unwrap();
     assert_eq!((stage.objects.waiting().await.len(), stage.number(OPEN_DIALOGS).await), (103, 0));
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_ordinary_login_reuses_and_closes_dialogs_and_deletes_nothing_it_cannot_see() {
+async fn an_ordinary_login_reuses_dialogs_and_deletes_nothing_it_cannot_see() {
     let stage = Stage::start().await;
     let broker = ordinary_login(&stage, "").await;
     stage.send_through(&broker.dialog_pool(impatient()).unwrap(), 1).await;
@@ -268,7 +268,7 @@ async fn an_ordinary_login_reuses_and_closes_dialogs_and_deletes_nothing_it_cann
     let pool = broker.dialog_pool(impatient()).unwrap();
     stage.send_through(&pool, 1).await;
     pool.close().await.unwrap();
-    assert_eq!((pool.stats().adopted, stage.number(OPEN_DIALOGS).await), (1, 0));
+    assert_eq!((pool.stats().adopted, stage.number(OPEN_DIALOGS).await), (1, 1));
     stage.target_takes_messages(false).await;
     stage.send_through(&pool, 5).await;
     assert_eq!(pool.close().await.unwrap_err().kind(), ErrorKind::Transient);
@@ -283,7 +283,9 @@ async fn a_login_without_view_definition_closes_its_dialog_once_the_replies_are_
     for grant in ["", "GRANT RECEIVE ON another TO plain;"] {
         let stage = Stage::start().await;
         stage.run("CREATE QUEUE another").await;
-        let broker = ordinary_login(&stage, &format!("REVOKE VIEW DEFINITION TO plain; {grant}")).await;
+        let counting = "GRANT EXECUTE ON ssbroker.count_pending TO plain";
+        let broker =
+            ordinary_login(&stage, &format!("REVOKE VIEW DEFINITION TO plain; {counting}; {grant}")).await;
         let pool = broker.dialog_pool(impatient()).unwrap();
         stage.send_through(&pool, 1).await;
         stage.reply(2).await;

@@ -90,8 +90,8 @@ async fn a_faulty_name_is_reported_where_something_is_done_and_named() {
 #[tokio::test(start_paused = true)]
 async fn without_tables_a_message_that_fails_three_times_ends_its_conversation_with_the_reason() {
     let (_embedded, broker) = shop().await;
-    let orders = broker.sender("//shop/web", "//shop/orders").contract("//shop/order");
-    orders.send("//shop/new-order", b"one unicorn").await.unwrap();
+    let dialog = broker.dialog("//shop/web", "//shop/orders").contract("//shop/order").begin().await.unwrap();
+    dialog.send("//shop/new-order", b"one unicorn").await.unwrap();
     let attempts = Arc::new(Mutex::new(Vec::new()));
     let noted = Arc::clone(&attempts);
     let worker = broker.worker("dbo.OrderQueue", move |delivery: Delivery| {

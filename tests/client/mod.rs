@@ -42,6 +42,7 @@ mod sending;
 mod sending_cases;
 mod service;
 pub(crate) mod several_addresses;
+mod shared_dialogs;
 mod shared_pools;
 mod shared_replies;
 mod soaking;

@@ -4,7 +4,8 @@
 //! with `producers`, `consumers` and `faults` in a `world` of its own, and then lets healthy workers drain the queues.
 //! `checks` compares the `ledger` of sent messages with a `census` of where they are.
 //!
-//! `isolation` has scenarios of its own for the second invariant, that one message's trouble does not spread.
+//! `isolation` has scenarios of its own for the second invariant, that one message's trouble does not spread. `sharing` has
+//! scenarios for the third, that the users of a shared dialog cannot harm each other.
 //!
 //! In virtual time, a seed replays the same run: the same bytes cross the link at the same times. The run on real
 //! threads adds feeds, HTTP delivery and the command line. There the seed fixes only the scenario, so a race may need
@@ -31,6 +32,7 @@ mod run;
 mod runtime;
 mod scenario;
 mod seeds;
+mod sharing;
 mod world;
 
 use std::ops::Range;

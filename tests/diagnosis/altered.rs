@@ -186,6 +186,10 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
         let many = json!({ "service": 65537, "contract": 65536, "state": "CD", "far_service": "//web", "count": 2_000, "kept_for_good": 2_000 });
         push(it, "conversations", many);
     }),
+    ("slot-has-two-dialogs", |it| {
+        let two = json!({ "service": 65537, "contract": 65536, "is_initiator": true, "state": "CO", "far_service": "//web", "count": 2, "extra_in_slots": 1 });
+        push(it, "conversations", two);
+    }),
     ("conversations-old", |it| {
         let many = json!({ "service": 65537, "contract": 65536, "state": "CO", "far_service": "//web", "count": 200, "days": 90 });
         push(it, "conversations", many);

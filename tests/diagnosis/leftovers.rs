@@ -84,3 +84,21 @@ async fn dead_letters_and_overdue_retries_are_reported_for_their_queue() {
     assert!(findings.iter().all(|it| it.seen.contains(" 1 failed message")), "{findings:#?}");
     assert_eq!(judge(&snapshot, &Focus::queue("Web")).findings, []);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_slot_with_two_open_dialogs_is_reported() {
+    let street = Street::open().await;
+    let shop = street.shop("CREATE SERVICE plain ON QUEUE dbo.Orders ([DEFAULT])").await;
+    for key in 0..40 {
+        shop.sender("//web", "plain").key(key).send("DEFAULT", "order").await.unwrap();
+    }
+    assert_eq!(problems(&shop).await, []);
+    let second = "DECLARE @h uniqueidentifier, @group uniqueidentifier = (SELECT TOP (1) conversation_group_id FROM \
+                  sys.conversation_endpoints WHERE is_initiator = 1 AND far_service = 'plain'); BEGIN DIALOG @h FROM \
+                  SERVICE [//web] TO SERVICE 'plain' WITH RELATED_CONVERSATION_GROUP = @group, ENCRYPTION = OFF; SEND \
+                  ON CONVERSATION @h";
+    shop.batch(second).await.unwrap();
+    let found = problems(&shop).await;
+    assert_eq!(ids(&found), ["slot-has-two-dialogs"], "{found:#?}");
+    assert!(found[0].seen.contains("1 open dialog too many"), "{found:?}");
+}

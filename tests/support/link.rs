@@ -68,6 +68,8 @@ struct State {
     delays: RangeInclusive<u64>,
     random: fastrand::Rng,
     planned_cut: Option<(Vec<u8>, Loss)>,
+    /// So many further requests are delivered before the link is held.
+    until_hold: Option<usize>,
     recording: Option<(Instant, Vec<Transfer>)>,
 }
 
@@ -96,6 +98,7 @@ impl Link {
             delays: delay..=delay,
             random: fastrand::Rng::with_seed(0),
             planned_cut: None,
+            until_hold: None,
             recording: None,
         });
         let network = Arc::new(Network { server: emulator.acceptor(), state, restored: Notify::new() });
@@ -144,6 +147,16 @@ impl Link {
         self.network.state().is_holding = true;
     }
 
+    /// Delivers this many requests, at least one, and then holds the link. The server executes the last one, but its
+    /// client does not get the response, as if that client had frozen.
+    pub(crate) fn hold_after(&self, requests: usize) {
+        self.network.state().until_hold = Some(requests);
+    }
+
+    pub(crate) fn is_holding(&self) -> bool {
+        self.network.state().is_holding
+    }
+
     /// Holds the open connections for ever, as a firewall does that has forgotten them. New connections work.
     pub(crate) fn abandon(&self) {
         let mut state = self.network.state();
@@ -153,7 +166,7 @@ impl Link {
     /// Ends [`cut`](Self::cut) and [`hold`](Self::hold), and delivers the bytes that were held.
     pub(crate) fn restore(&self) {
         let mut state = self.network.state();
-        (state.is_down, state.is_holding) = (false, false);
+        (state.is_down, state.is_holding, state.until_hold) = (false, false, None);
         self.network.restored.notify_waiters();
     }
 
@@ -176,6 +189,11 @@ impl State {
     fn go_down(&mut self) {
         self.is_down = true;
         std::mem::take(&mut self.open).cancel();
+    }
+
+    fn count_request(&mut self) {
+        self.until_hold = self.until_hold.map(|left| left.saturating_sub(1));
+        self.is_holding |= self.until_hold.take_if(|left| *left == 0).is_some();
     }
 
     /// Returns the delay of a request, and the planned loss if the request triggers it.
@@ -246,6 +264,7 @@ impl Connection {
                 None => tokio::time::sleep(delay).await,
             }
             self.deliver(&buffer[..length], true, &mut server).await?;
+            self.network.state().count_request();
         }
     }
 

@@ -5,6 +5,7 @@
 //! connection strings lead to it in memory. Otherwise it uses the machine's clock and TCP.
 
 mod link;
+mod log;
 mod named_server;
 mod time;
 #[cfg(unix)]
@@ -19,6 +20,7 @@ use ssbroker_emulator::value::Timestamp;
 use ssbroker_emulator::{Clock, Emulator, EmulatorBuilder, ManualClock};
 
 pub(crate) use link::{Link, Loss, Transfer};
+pub(crate) use log::Log;
 pub(crate) use named_server::{NamedServer, OwnDatabase};
 pub(crate) use time::{in_real_time, is_paused};
 #[cfg(unix)]
@@ -64,7 +66,11 @@ impl Embedded {
     pub(crate) async fn create_database(&self, name: &str) -> Broker {
         let connect =
             async |database| Broker::connect(&self.emulator.connection_string(database)).await.unwrap();
-        connect("master").await.batch(&format!("CREATE DATABASE [{name}]")).await.unwrap();
+        connect("master")
+            .await
+            .batch(&format!("CREATE DATABASE [{}]", name.replace(']', "]]")))
+            .await
+            .unwrap();
         connect(name).await
     }
 

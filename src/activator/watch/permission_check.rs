@@ -13,13 +13,14 @@ type Need = (&'static str, &'static [&'static str]);
 
 const READ_AND_WRITE: &[&str] = &["SELECT", "INSERT", "UPDATE", "DELETE"];
 /// A feed uses each of these objects if it exists.
-const OF_FEEDS: [Need; 6] = [
+const OF_FEEDS: [Need; 7] = [
     ("attempts", READ_AND_WRITE),
     ("dead_letters", READ_AND_WRITE),
     ("retries", READ_AND_WRITE),
     ("unsent", &["INSERT"]),
     ("count_pending", &["EXECUTE"]),
     ("pending_messages", &["EXECUTE"]),
+    ("is_shared_dialog", &["EXECUTE"]),
 ];
 /// Without these, the activator can neither resume a watch after NEW_BROKER nor report that it is stale.
 const OF_WATCHES: [Need; 2] = [("resume_watches", &["EXECUTE"]), ("watch_states", &["EXECUTE"])];

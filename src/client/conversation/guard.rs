@@ -5,12 +5,14 @@
 //! login has no permission to see counts as not empty.
 //!
 //! The check is exact once the peer has ended the conversation or it has failed. While it is active, a
-//! message can still arrive between the check and the end.
+//! message can still arrive between the check and the end. So a consumer does not end an active dialog that
+//! other senders share.
 
 use super::pending;
 use crate::client::connect::{Response, Session};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements;
+use crate::client::statements::guard::EndOptions;
 pub(crate) use crate::client::statements::guard::EndRule;
 use crate::client::values::{ConversationHandle, QueueName, Row};
 
@@ -37,15 +39,18 @@ pub(crate) struct EndReport {
     pub(crate) dead_letters: u64,
     /// Pending messages that were moved to `ssbroker.unsent`.
     pub(crate) unsent: u64,
+    /// Whether it stays open because other senders share it. The ending is `Active` then.
+    pub(crate) is_shared: bool,
 }
 
 impl From<Ending> for EndReport {
     fn from(ending: Ending) -> Self {
-        Self { ending, dead_letters: 0, unsent: 0 }
+        Self { ending, dead_letters: 0, unsent: 0, is_shared: false }
     }
 }
 
 /// Ends our side of a conversation in the open transaction, if `rule` allows it and no message is deleted.
+/// A dialog that other senders share stays open.
 /// `queue` must be the queue of the conversation. It takes one request unless messages are pending.
 pub(crate) async fn end(
     session: &mut Session,
@@ -53,8 +58,9 @@ pub(crate) async fn end(
     conversation: ConversationHandle,
     rule: &EndRule,
 ) -> Result<EndReport> {
+    let options = EndOptions { spares_shared: true, ..EndOptions::default() };
     let ending = async {
-        let report = attempt(session, queue, conversation, rule, false).await?;
+        let report = attempt_with(session, queue, conversation, rule, options).await?;
         if report.ending != Ending::Pending {
             return Ok(report);
         }
@@ -74,7 +80,8 @@ pub(crate) async fn end(
     ending.await.map_err(|error: Error| error.during(format_args!("ending {conversation}")))
 }
 
-/// Like [`end`], but leaves pending messages to the caller. `pending_are_kept` says that the caller has sent
+/// Like [`end`], but ends a shared dialog too, and leaves pending messages to the caller.
+/// `pending_are_kept` says that the caller has sent
 /// them again or copied them in the open transaction.
 pub(crate) async fn attempt(
     session: &mut Session,
@@ -83,41 +90,53 @@ pub(crate) async fn attempt(
     rule: &EndRule,
     pending_are_kept: bool,
 ) -> Result<EndReport> {
-    let statement = statements::guard::end_guarded(queue, conversation, rule, pending_are_kept);
+    attempt_with(session, queue, conversation, rule, EndOptions { pending_are_kept, ..EndOptions::default() })
+        .await
+}
+
+async fn attempt_with(
+    session: &mut Session,
+    queue: &QueueName,
+    conversation: ConversationHandle,
+    rule: &EndRule,
+    options: EndOptions,
+) -> Result<EndReport> {
+    let statement = statements::guard::end_guarded(queue, conversation, rule, options);
     let results = session.execute(&statement).await?;
     let row = results.first_row().ok_or_else(|| {
         Error::new(ErrorKind::Protocol, "the server did not say whether the conversation was ended")
     })?;
-    Ok(EndReport { dead_letters: row.get::<i64>("dead_letters")?.unsigned_abs(), ..ending_in(row)?.into() })
+    Ok(EndReport { dead_letters: row.get::<i64>("dead_letters")?.unsigned_abs(), ..report_in(row)? })
 }
 
 /// Like [`attempt`] for many conversations in one request, under the rule `Requested` or `PeerEnded`. A conversation
-/// also stays open while a message of it is in `waiting_table`. Returns the result for each.
+/// also stays open if other senders share it, or while a message of it is in `waiting_table`.
+/// Returns the result for each.
 pub(crate) async fn attempt_each(
     session: &mut Session,
     (queue, waiting_table): (&QueueName, Option<&'static str>),
     conversations: &[ConversationHandle],
     rule: &EndRule,
-) -> Result<Vec<Ending>> {
+) -> Result<Vec<EndReport>> {
     let statement = statements::guard::end_each_guarded(queue, conversations, rule, waiting_table);
     let results = session.execute_directly(&statement).await.and_then(Response::into_results);
     let results = results
         .map_err(|error| error.during(format_args!("ending {} conversations", conversations.len())))?;
-    let mut endings = vec![Ending::Ended; conversations.len()];
+    let mut endings = vec![Ending::Ended.into(); conversations.len()];
     for row in results.into_rows() {
         let position = row.get::<i32>("position")?.unsigned_abs() as usize;
         let unknown =
             || Error::new(ErrorKind::Protocol, "the server reports on a conversation that was not named");
-        *endings.get_mut(position).ok_or_else(unknown)? = ending_in(&row)?;
+        *endings.get_mut(position).ok_or_else(unknown)? = report_in(&row)?;
     }
     Ok(endings)
 }
 
-fn ending_in(row: &Row) -> Result<Ending> {
+fn report_in(row: &Row) -> Result<EndReport> {
     Ok(match row.get::<String>("outcome")?.as_str() {
-        "ended" => Ending::Ended,
-        "unread" => Ending::Unread,
-        "pending" => Ending::Pending,
-        _ => Ending::Active,
+        "ended" => Ending::Ended.into(),
+        "unread" => Ending::Unread.into(),
+        "pending" => Ending::Pending.into(),
+        outcome => EndReport { is_shared: outcome == "shared", ..Ending::Active.into() },
     })
 }

@@ -9,6 +9,7 @@ pub(crate) mod guard;
 pub(crate) mod hidden_queue;
 pub(crate) mod outcome;
 pub(crate) mod pending;
+mod send_and_commit;
 mod send_each;
 pub(crate) mod trace_carrier;
 pub(crate) mod validation;
@@ -18,6 +19,7 @@ use tracing::Instrument as _;
 pub use guard::Ending;
 use outcome::SendAnswer;
 pub use outcome::SendOutcome;
+pub(crate) use send_and_commit::{CommitAttempt, send_and_commit};
 pub(crate) use send_each::{
     MOST_SHARED_BYTES, MOST_SHARED_MESSAGES, how_many_fit, let_callers_return, send_each,
 };

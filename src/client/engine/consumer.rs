@@ -6,7 +6,6 @@ use super::delivery::DeliveryRef;
 use super::effects::Effects;
 use super::failure::FailedAttempt;
 use super::shared::guarded_end;
-use crate::client::conversation::Ending;
 use crate::client::conversation::guard::{EndReport, EndRule};
 use crate::client::error::Result;
 use crate::client::receive::Batch;
@@ -78,14 +77,14 @@ pub(crate) struct EndRequest<'a> {
     pub(super) queue: &'a QueueName,
     pub(super) waiting_table: Option<&'static str>,
     /// The result, if the engine has already tried together with other conversations.
-    pub(super) result: Option<Ending>,
+    pub(super) result: Option<EndReport>,
 }
 
 impl EndRequest<'_> {
     /// Ends the conversation unless that would delete a message.
     pub(crate) async fn run(&mut self) -> Result<EndReport> {
-        if let Some(ending) = self.result {
-            return Ok(ending.into());
+        if let Some(report) = self.result {
+            return Ok(report);
         }
         let (queue, rule) = (self.queue.clone(), self.rule.clone());
         let (conversation, table) = (self.conversation, self.waiting_table);

@@ -189,6 +189,8 @@ impl DeliveryRef<'_> {
     /// Ends our side of the message's conversation at the commit. If further messages of the conversation are
     /// waiting, they are handled first and the conversation is ended after the last one.
     ///
+    /// The dialogs of a [`Sender`] and of `ssbroker.send` are shared with other senders. On those, this does nothing.
+    ///
     /// # Errors
     /// None at present, because the server is asked only at the commit. Cancelling is safe.
     pub async fn end(&mut self) -> Result<()> {
@@ -202,6 +204,9 @@ impl DeliveryRef<'_> {
     ///
     /// Ending with an error deletes pending messages. So after a reply, the conversation is ended in a second
     /// transaction, once that reply is delivered.
+    ///
+    /// The dialogs of a [`Sender`] and of `ssbroker.send` are shared with other senders. On those, this acts as
+    /// `HandlerError::refuse`: the handler's work is undone, and only this message is dead-lettered.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::ErrorKind::Config) for a code below 1 or a description of more than 3,000

@@ -60,6 +60,7 @@ pub(super) struct Endings {
     waiting: HashMap<ConversationHandle, Waiting>,
     /// No check is due before this time.
     earliest: Option<Instant>,
+    has_met_shared: bool,
 }
 
 #[derive(Debug)]
@@ -114,6 +115,11 @@ impl Endings {
             _ => {}
         }
         false
+    }
+
+    /// Records that a shared dialog was not ended. Returns true the first time.
+    pub(super) fn note_shared(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_met_shared, true)
     }
 
     pub(super) fn remove(&mut self, conversation: ConversationHandle) {

@@ -76,6 +76,8 @@ pub struct Batch {
     orders: mpsc::Sender<Order>,
     transaction: Transaction,
     pub(super) afterwards: Afterwards,
+    /// The outcome of a commit that a statement has made, if one has.
+    early_commit: Option<Result<()>>,
 }
 
 impl Batch {
@@ -84,7 +86,11 @@ impl Batch {
         let Received { messages, earlier, .. } = received;
         let (transaction, afterwards) = (Transaction::new(&orders), Afterwards::default());
         let queue = spec.queue.quoted();
-        (Self { spec: Box::new(spec), queue, messages, earlier, orders, transaction, afterwards }, receiver)
+        let spec = Box::new(spec);
+        (
+            Self { spec, queue, messages, earlier, orders, transaction, afterwards, early_commit: None },
+            receiver,
+        )
     }
 
     /// The messages, in the order in which the server gave them.
@@ -297,11 +303,8 @@ impl Batch {
     /// [`ErrorKind::CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the response was lost: it
     /// may have happened. Otherwise nothing happened and the messages are back. Cancelling does not stop the
     /// commit.
-    pub async fn commit(mut self) -> Result<()> {
-        let afterwards = std::mem::take(&mut self.afterwards);
-        self.decide(|answer| Order::Commit { outcome: BatchOutcome::Committed, answer }).await??;
-        afterwards.run();
-        Ok(())
+    pub async fn commit(self) -> Result<()> {
+        self.commit_by(|answer| Order::Commit { outcome: BatchOutcome::Committed, answer }).await
     }
 
     /// Commits and takes the next messages in the same round trip, without waiting for any; `None` when
@@ -372,11 +375,29 @@ impl Batch {
 
     /// Like [`commit_and_next`](Batch::commit_and_next), with other limits or another selection.
     pub(crate) async fn commit_and_take(mut self, next: NextBatch) -> Result<Option<Batch>> {
-        let afterwards = std::mem::take(&mut self.afterwards);
         let spent = self.take_messages();
-        let next = self.decide(|answer| Order::CommitAndNext { next, spent, answer }).await??;
+        self.commit_by(|answer| Order::CommitAndNext { next, spent, answer }).await
+    }
+
+    /// Records that a statement has committed the transaction and has begun an empty one, or that the outcome of that
+    /// is unknown. The batch must still be committed, which then returns this outcome.
+    pub(crate) fn note_early_commit(&mut self, outcome: Result<()>) {
+        self.early_commit = Some(outcome);
+    }
+
+    async fn commit_by<T: Default>(
+        mut self,
+        order: impl FnOnce(oneshot::Sender<Result<T>>) -> Order,
+    ) -> Result<T> {
+        let afterwards = std::mem::take(&mut self.afterwards);
+        let is_committed = self.early_commit.take().transpose()?.is_some();
+        let value = match self.decide(order).await.and_then(|outcome| outcome) {
+            // Only the empty transaction is lost. The next RECEIVE notices a lost connection.
+            Err(_) if is_committed => T::default(),
+            outcome => outcome?,
+        };
         afterwards.run();
-        Ok(next)
+        Ok(value)
     }
 
     /// Undoes everything done in the transaction since the messages were received, or since the last

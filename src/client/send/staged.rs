@@ -1,11 +1,14 @@
-//! Messages that a transaction has accepted, and sending them just before its commit.
+//! Messages that a transaction has accepted, and sending them at its commit.
 //!
 //! A SEND locks its dialog until the commit. Sending last keeps that time short, and lets every transaction take
 //! its dialogs in the same order, whatever the order of its keys.
 
 use std::collections::BTreeMap;
 
-use super::dialog_pool::{Destination, DialogHold, DialogPool, LockOrder, NotSent, TransactionSession};
+use super::dialog_pool::{
+    Destination, DialogHold, DialogPool, LockOrder, NotSent, SlotMessages, TransactionSession, commit_with,
+};
+use crate::client::conversation::MOST_BYTES;
 use crate::client::error::Result;
 use crate::client::statements::Due;
 use crate::client::values::{ConversationHandle, OutgoingMessage};
@@ -26,21 +29,49 @@ impl Staged {
     }
 }
 
-/// Sends all messages in the open transaction, with one request for up to 100 on each dialog.
-/// `locked` lists the pooled dialogs that the transaction has locked already.
+/// What has become of the transaction in which messages were sent.
+pub(crate) enum Sent {
+    /// It is committed, and its connection has a new, empty transaction.
+    Committed,
+    /// It is open, and has sent on these dialogs.
+    Open(Vec<DialogHold>),
+}
+
+/// Whether [`send_staged`] tries to commit with these messages. The transaction must then have no other work left.
+pub(crate) fn go_with_commit<'s>(staged: impl Iterator<Item = &'s Staged> + Clone) -> bool {
+    let mut now = staged.filter(|each| each.due.is_none());
+    now.clone().next().is_some()
+        && now.clone().map(Staged::body_len).sum::<usize>() <= MOST_BYTES
+        && now.all(|each| each.pool.sends_with_commit())
+}
+
+/// Sends all messages in the open transaction. If they [go with the commit](go_with_commit), it normally commits in the
+/// same request. Otherwise it takes one request for up to 100 messages on each dialog. `locked` lists the pooled
+/// dialogs that the transaction has locked already.
 pub(crate) async fn send_staged(
     transaction: &mut impl TransactionSession,
     staged: &[&Staged],
     locked: &[ConversationHandle],
-) -> Result<Vec<DialogHold>, NotSent> {
+) -> Result<Sent, NotSent> {
     for (index, each) in staged.iter().enumerate() {
         if let Some(due) = each.due {
             let kept = each.pool.keep_in(transaction.session(), &each.destination, due, &each.message).await;
             kept.map_err(|error| NotSent { index, error })?;
         }
     }
+    let dialogs = by_dialog(staged);
+    if go_with_commit(staged.iter().copied()) {
+        let mut parts = Vec::new();
+        for (first, indexes) in dialogs.values() {
+            let messages = indexes.iter().map(|index| (*index, &staged[*index].message)).collect();
+            parts.push(SlotMessages::new(&first.pool, &first.destination, messages));
+        }
+        if Box::pin(commit_with(transaction, parts, !locked.is_empty())).await? {
+            return Ok(Sent::Committed);
+        }
+    }
     let (mut holds, mut locked) = (Vec::new(), locked.to_vec());
-    for (Staged { pool, destination, .. }, indexes) in by_dialog(staged).into_values() {
+    for (Staged { pool, destination, .. }, indexes) in dialogs.into_values() {
         let messages: Vec<&OutgoingMessage> = indexes.iter().map(|index| &staged[*index].message).collect();
         let sent = Box::pin(pool.send_joined(transaction, destination, &messages, &locked)).await;
         let hold = sent.map_err(|NotSent { index, error }| NotSent {
@@ -50,7 +81,7 @@ pub(crate) async fn send_staged(
         locked.extend(hold.sent_without_slot());
         holds.push(hold);
     }
-    Ok(holds)
+    Ok(Sent::Open(holds))
 }
 
 /// The positions of the messages for each dialog, with a message that has its destination. Messages without a key use

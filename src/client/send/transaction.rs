@@ -4,7 +4,7 @@ use std::fmt;
 
 use super::dialog_pool::{DialogHold, MOST_ATTEMPTS};
 use super::sender::Sender;
-use super::staged::{Staged, send_staged};
+use super::staged::{Sent, Staged, send_staged};
 use crate::client::connect::{PooledSession, Session, SessionPool};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::statements::{self, Statement};
@@ -110,7 +110,7 @@ impl Transaction {
         Ok(())
     }
 
-    /// Sends the messages and commits.
+    /// Sends the messages and commits, normally in one request.
     ///
     /// # Errors
     /// [`ErrorKind::CommitUnknown`] if the response was lost. Then either everything or nothing was committed.
@@ -139,9 +139,14 @@ impl Transaction {
         let staged = std::mem::take(&mut self.staged);
         let staged: Vec<&Staged> = staged.iter().collect();
         let session = self.session();
-        let holds = send_staged(session, &staged, &[]).await.map_err(|not_sent| not_sent.error)?;
-        session.commit().await?;
-        holds.into_iter().for_each(DialogHold::committed);
+        match send_staged(session, &staged, &[]).await.map_err(|not_sent| not_sent.error)? {
+            // This only ends the empty transaction that follows the commit.
+            Sent::Committed => roll_back(session).await,
+            Sent::Open(holds) => {
+                session.commit().await?;
+                holds.into_iter().for_each(DialogHold::committed);
+            }
+        }
         Ok(())
     }
 

@@ -183,7 +183,7 @@ pub(crate) enum LockWait {
 }
 
 impl LockWait {
-    fn setting(self) -> &'static str {
+    pub(super) fn setting(self) -> &'static str {
         match self {
             Self::Commit => "SET LOCK_TIMEOUT 20; ",
             Self::SeveralCommits => "SET LOCK_TIMEOUT 100; ",

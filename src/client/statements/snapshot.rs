@@ -179,10 +179,12 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
          is_initiator, RTRIM(c.state) AS state, c.far_service AS far_service, c.far_broker_instance AS far_broker, \
          COUNT(*) AS count, CAST(MIN(CAST(c.conversation_handle AS nvarchar(36))) AS nvarchar(36)) AS \
          example, SUM(CASE WHEN c.send_sequence = 1 THEN 1 ELSE 0 END) AS sent_once, SUM(CASE WHEN \
-         c.security_timestamp = '19000101' THEN 1 ELSE 0 END) AS kept_for_good, DATEDIFF(day, MIN(CASE WHEN \
+         c.security_timestamp = '19000101' THEN 1 ELSE 0 END) AS kept_for_good, COUNT(*) - COUNT(DISTINCT CASE \
+         WHEN CONVERT(nchar(36), c.conversation_group_id) LIKE N'55B0C0DE-0004-%' THEN c.conversation_group_id ELSE \
+         c.conversation_handle END) AS extra_in_slots, DATEDIFF(day, MIN(CASE WHEN \
          c.lifetime > DATEADD(year, 60, GETUTCDATE()) THEN DATEADD(second, -2147483647, c.lifetime) END), \
          GETUTCDATE()) AS days FROM (SELECT TOP (10000) service_id, service_contract_id, is_initiator, state, \
-         far_service, far_broker_instance, conversation_handle, send_sequence, security_timestamp, lifetime \
+         far_service, far_broker_instance, conversation_handle, conversation_group_id, send_sequence, security_timestamp, lifetime \
          FROM sys.conversation_endpoints WITH (NOLOCK)) AS c GROUP BY c.service_id, c.service_contract_id, \
          c.is_initiator, c.state, c.far_service, c.far_broker_instance;",
     ),

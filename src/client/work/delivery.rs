@@ -188,6 +188,8 @@ impl Delivery {
     /// Ends our side of the message's conversation at the commit. If further messages of the conversation are
     /// waiting, they are handled first and the conversation is ended after the last one.
     ///
+    /// The dialogs of a [`Sender`] and of `ssbroker.send` are shared with other senders. On those, this does nothing.
+    ///
     /// # Errors
     /// [`ErrorKind::Closed`] if the handler has returned. Cancelling is safe.
     ///
@@ -210,6 +212,9 @@ impl Delivery {
     ///
     /// Ending with an error deletes pending messages. So after a reply, the conversation is ended in a second
     /// transaction, once that reply is delivered.
+    ///
+    /// The dialogs of a [`Sender`] and of `ssbroker.send` are shared with other senders. On those, this acts as
+    /// [`HandlerError::refuse`]: the handler's work is undone, and only this message is dead-lettered.
     ///
     /// # Errors
     /// [`ErrorKind::Config`] for a code below 1 or a description of more than 3,000 characters. Cancelling is

@@ -186,8 +186,8 @@ impl<H: Handler> Worker<H> {
     /// dead-lettered.
     ///
     /// In a database without that table ([`Table::DeadLetters`](crate::client::Table::DeadLetters)), a
-    /// conversation that has carried only the failed message is ended with an error. On any other conversation
-    /// the message stays queued and the worker stops with an error.
+    /// conversation that is not shared and has carried only the failed message is ended with an error. On any other
+    /// conversation the message stays queued and the worker stops with an error.
     ///
     /// # Examples
     /// ```no_run

@@ -21,7 +21,7 @@ use ssbroker::client::{Dialog, Table};
 use ssbroker::{Delivery, HandlerResult};
 
 use super::objects::Objects;
-use crate::support::{Backend, Embedded};
+use crate::support::{Backend, Embedded, Log};
 
 const NO_TABLES: &[Table] = &[];
 const DEAD_LETTERS: &[Table] = &[Table::DeadLetters];
@@ -52,40 +52,6 @@ async fn shop_on(backend: Arc<dyn Backend>, tables: &[Table]) -> Objects {
 /// How many requests the emulator has answered.
 fn requests_to(embedded: &Embedded) -> u64 {
     embedded.emulator.server_counters().requests.load(std::sync::atomic::Ordering::Relaxed)
-}
-
-/// The library's log on this thread, for as long as this value lives.
-struct Log(
-    Arc<Mutex<Vec<u8>>>,
-    #[allow(dead_code, reason = "it is only dropped")] tracing::subscriber::DefaultGuard,
-);
-
-struct LogWriter(Arc<Mutex<Vec<u8>>>);
-
-impl Log {
-    fn capture() -> Self {
-        let text = Arc::<Mutex<Vec<u8>>>::default();
-        let shared = Arc::clone(&text);
-        let log =
-            tracing_subscriber::fmt().with_ansi(false).with_writer(move || LogWriter(Arc::clone(&shared)));
-        Self(text, tracing::subscriber::set_default(log.finish()))
-    }
-
-    /// The lines that contain this text.
-    fn lines_with(&self, text: &str) -> Vec<String> {
-        let log = String::from_utf8_lossy(&self.0.lock().unwrap()).into_owned();
-        log.lines().filter(|line| line.contains(text)).map(str::to_owned).collect()
-    }
-}
-
-impl std::io::Write for LogWriter {
-    fn write(&mut self, line: &[u8]) -> std::io::Result<usize> {
-        self.0.lock().unwrap().write(line)
-    }
-
-    fn flush(&mut self) -> std::io::Result<()> {
-        Ok(())
-    }
 }
 
 fn text_of(delivery: &Delivery) -> String {

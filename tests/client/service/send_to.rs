@@ -123,7 +123,7 @@ async fn the_handler_of_a_reply_on_a_dead_dialog_does_not_wait_for_its_own_lock(
 }
 
 #[tokio::test(start_paused = true)]
-async fn ending_with_an_error_does_not_delete_what_the_handler_sent_on_that_dialog() {
+async fn a_reply_that_ends_a_shared_dialog_with_an_error_is_refused_and_sends_nothing() {
     let shop = shop().await;
     let sender = orders(&shop).key("k");
     reply_on_dialog_of(&shop, &sender).await;
@@ -134,5 +134,7 @@ async fn ending_with_an_error_does_not_delete_what_the_handler_sent_on_that_dial
     });
     work(shop.worker("Web", handler), 1).await;
     shop.batch("ALTER QUEUE Incoming WITH STATUS = ON").await.unwrap();
-    assert_eq!(queued(&shop, "Incoming").await, ["pending"]);
+    let letters = shop.dead_letters().list(None, 0, 9).await.unwrap();
+    assert_eq!((queued(&shop, "Incoming").await.len(), letters.len()), (0, 1));
+    assert!(letters[0].reason.contains("enough"), "{letters:?}");
 }

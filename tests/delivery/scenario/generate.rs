@@ -1,7 +1,8 @@
 //! Turns a seed into a scenario. Pure.
 //!
 //! Service Broker itself drops a message that arrives while its target ends the conversation. So a handler ends a
-//! conversation only if it carries a single request, or if the consumers start after the last send.
+//! conversation only if it carries a single request, if the consumers start after the last send, or if it is the
+//! dialog of a pool or of the pump, which the consumer leaves open.
 
 use super::random::Random;
 use super::{
@@ -168,7 +169,7 @@ impl Generator {
             self.scenario.orders[number].reply = Some(action);
             return;
         }
-        let may_end = self.backlog || kind.is_request();
+        let may_end = self.backlog || kind.is_request() || kind.uses_pool();
         let mut actions = vec![Action::Slow, Action::FailOnce];
         if may_end {
             actions.extend([Action::End, Action::End, Action::EndWithError]);

@@ -12,6 +12,7 @@ use crate::client::conversation::guard::{self, EndReport, EndRule};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::runtime::{HashMap, Instant};
+use crate::client::statements::{self, Statement};
 use crate::client::values::ConversationHandle;
 
 /// The code of the error with which a conversation is ended because of a message that cannot be handled.
@@ -75,7 +76,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         &mut self,
         batch: &mut Batch,
         ends: &WantedEnds,
-    ) -> Result<HashMap<ConversationHandle, Ending>> {
+    ) -> Result<HashMap<ConversationHandle, EndReport>> {
         let (settings, repairs) = (&self.engine.settings, self.consumer.repairs_dialogs());
         let mut results = HashMap::default();
         for (rule, table) in [(EndRule::Requested, settings.waiting_table()), (EndRule::PeerEnded, None)] {
@@ -93,9 +94,8 @@ impl<C: Consumer> BatchRun<'_, C> {
                 )
             });
             match endings.await {
-                Ok(endings) => {
-                    results.extend(usual.into_iter().zip(endings).filter(|(_, it)| *it != Ending::Pending))
-                }
+                Ok(endings) => results
+                    .extend(usual.into_iter().zip(endings).filter(|(_, it)| it.ending != Ending::Pending)),
                 // Ending them one by one shows which conversations this login may not end.
                 Err(error) if error.kind() == ErrorKind::PermissionDenied => {}
                 Err(error) => return Err(error),
@@ -130,6 +130,12 @@ impl<C: Consumer> BatchRun<'_, C> {
                 self.engine.defer(&self.messages[0], NOT_NOW);
                 return Ok(Some(Setback::ReturnFrom(0)));
             };
+            if report.is_shared {
+                match self.spare_shared(conversation, &wanted.rule, depends) {
+                    Some(setback) => return Ok(Some(setback)),
+                    None => continue,
+                }
+            }
             if let (Ending::Unread, Some(position), EndRule::WithError { description, .. }) =
                 (report.ending, depends, &wanted.rule)
             {
@@ -142,6 +148,41 @@ impl<C: Consumer> BatchRun<'_, C> {
             self.ended.push(Ended { conversation, report, is_new, after_commit });
         }
         Ok(None)
+    }
+
+    /// Leaves a shared dialog open. Returns a setback if its error was to dispose of the message at `depends`.
+    fn spare_shared(
+        &self,
+        conversation: ConversationHandle,
+        rule: &EndRule,
+        depends: Option<usize>,
+    ) -> Option<Setback> {
+        let is_first = {
+            let endings = &mut self.engine.state().endings;
+            endings.remove(conversation);
+            endings.note_shared()
+        };
+        if is_first {
+            tracing::warn!(
+                queue = &*self.engine.queue, %conversation,
+                "a conversation stays open because other senders share its dialog; on such dialogs `end` does nothing, \
+                 and an end with an error dead-letters only its own message"
+            );
+        }
+        let (EndRule::WithError { code, description }, Some(position)) = (rule, depends) else { return None };
+        match self.leaving().filter(|failure| failure.position == position) {
+            Some(failure) if failure.disposal == Some(Disposal::EndConversation) => Some(Setback::CannotEnd),
+            Some(_) => None,
+            None => Some(Setback::Refused(position, format!("error {code}: {description}"))),
+        }
+    }
+
+    /// Has the failed message dead-lettered, because its conversation cannot be ended.
+    pub(super) async fn dead_letter_instead(&mut self, batch: &mut Batch) -> Result<()> {
+        let tables = batch.run(Statement::look(statements::MESSAGE_TABLES)).await?;
+        let disposal = if self.engine.note_tables(&tables)? { Disposal::DeadLetter } else { Disposal::Stop };
+        self.failure.iter_mut().for_each(|failure| failure.disposal = Some(disposal));
+        Ok(())
     }
 
     /// Takes back what this batch has added to the list of conversations to end.

@@ -1,15 +1,22 @@
 //! Sends the messages that the handlers of a batch gave to `send_to`, in the batch's transaction.
+//! If they can, they go in one request with the commit.
 
 use super::super::consumer::Consumer;
 use super::settle::Setback;
 use super::{BatchRun, NOT_NOW};
-use crate::client::error::Result;
+use crate::client::error::{ErrorKind, Result};
 use crate::client::receive::Batch;
 use crate::client::send::dialog_pool::{DialogHold, NotSent};
-use crate::client::send::staged::{Staged, send_staged};
+use crate::client::send::staged::{Sent, Staged, go_with_commit, send_staged};
 use crate::client::values::GroupMark;
 
 impl<C: Consumer> BatchRun<'_, C> {
+    /// Whether [`forward`](Self::forward) may commit, so that it has to be the last step of settling.
+    pub(super) fn forwards_with_commit(&self) -> bool {
+        let messages = self.effects.forwarded(|it| it.first(self.handled));
+        messages.is_ok_and(|messages| go_with_commit(messages.iter().map(|(_, staged)| &**staged)))
+    }
+
     pub(super) async fn forward(&mut self, batch: &mut Batch) -> Result<Option<Setback>> {
         let (positions, staged): (Vec<_>, Vec<_>) = match self.effects.forwarded(|it| it.first(self.handled))
         {
@@ -30,7 +37,15 @@ impl<C: Consumer> BatchRun<'_, C> {
             })
             .await?;
         Ok(match sent {
-            Ok(holds) => {
+            Ok(Sent::Committed) => {
+                batch.note_early_commit(Ok(()));
+                None
+            }
+            Err(NotSent { error, .. }) if error.kind() == ErrorKind::CommitUnknown => {
+                batch.note_early_commit(Err(error));
+                None
+            }
+            Ok(Sent::Open(holds)) => {
                 self.effects.forwarded(|it| it.note_dialogs(holds.iter().map(DialogHold::dialog)));
                 batch.after_commit(move || holds.into_iter().for_each(DialogHold::committed));
                 None

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::super::consumer::Consumer;
 use super::super::effects::NotApplied;
-use super::super::failure::{Decision, Disposal, Verdict};
+use super::super::failure::{Decision, Disposal, HandlerError, Verdict};
 use super::super::stats::count;
 use super::BatchRun;
 use super::admit::is_from_queue;
@@ -27,6 +27,10 @@ pub(super) enum Setback {
     Rejected(usize, Error),
     /// The message at this position cannot leave the queue without a dead-letter table.
     Blocked(usize, String),
+    /// The handler of the message at this position has asked to end a shared dialog with an error, for this reason.
+    Refused(usize, String),
+    /// The failed message was to end its conversation, but that is a shared dialog.
+    CannotEnd,
 }
 
 impl<C: Consumer> BatchRun<'_, C> {
@@ -44,7 +48,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         Ok(())
     }
 
-    /// Each setback shortens the batch, so this ends.
+    /// Each setback shortens the batch or changes how its last message leaves, so this ends.
     pub(super) async fn settle(&mut self, batch: &mut Batch) -> Result<()> {
         let mut must_undo = self.effects.has_written_from(self.handled);
         while let Some(setback) = self.try_to_settle(batch, must_undo).await? {
@@ -54,8 +58,17 @@ impl<C: Consumer> BatchRun<'_, C> {
                 Setback::ReturnFrom(position) => self.return_from(position),
                 Setback::Rejected(position, error) => self.reply_rejected(batch, position, error).await?,
                 Setback::Blocked(position, reason) => self.block(position, &reason),
+                Setback::Refused(position, reason) => {
+                    self.fail(batch, position, HandlerError::refuse(reason).into()).await?;
+                }
+                Setback::CannotEnd => self.dead_letter_instead(batch).await?,
             }
         }
+        Ok(())
+    }
+
+    /// Brings the counts of attempts up to date.
+    async fn record_attempts(&mut self, batch: &mut Batch) -> Result<()> {
         let returned = self.failure.as_ref().filter(|failure| failure.position >= self.held);
         let mut statements = self.close_ledger();
         statements.extend(returned.into_iter().flat_map(|failure| self.record_return(failure)));
@@ -95,11 +108,16 @@ impl<C: Consumer> BatchRun<'_, C> {
             }
             None => {}
         }
-        if let Some(setback) = self.forward(batch).await? {
+        let forwards_with_commit = self.forwards_with_commit();
+        if !forwards_with_commit && let Some(setback) = self.forward(batch).await? {
             return Ok(Some(setback));
         }
         self.move_failed(batch).await?;
-        self.end_conversations(batch).await
+        if let Some(setback) = self.end_conversations(batch).await? {
+            return Ok(Some(setback));
+        }
+        self.record_attempts(batch).await?;
+        if forwards_with_commit { self.forward(batch).await } else { Ok(None) }
     }
 
     /// The failed message, if it leaves the queue with this batch.

@@ -274,6 +274,8 @@ parts! {
         /// The handle of one of them.
         example: String,
         sent_once: i64,
+        /// How many are in the slot of a pool beside another one of them.
+        extra_in_slots: i64,
         /// How many have no time at which the server forgets them before their lifetime ends.
         kept_for_good: i64,
         /// Age of the oldest, if it was begun without a lifetime of its own.

@@ -268,7 +268,7 @@ impl PoolState {
                  and close leaves the dialogs open; {SEE_PENDING}"
             );
         }
-        // Whoever has ended our side has dealt with its pending messages.
+        // The process that has ended our side has dealt with its pending messages.
         let is_ended = match status.state {
             None => self.prechecks.sees_dialogs(),
             Some(state) => matches!(state.code(), "DO" | "CD"),

@@ -1,3 +1,5 @@
+//! A pool forgets the destinations that it no longer uses.
+
 use std::ops::Range;
 use std::time::Duration;
 
@@ -20,8 +22,9 @@ async fn database_with_tenants() -> (Emulator, Broker) {
     (emulator, broker)
 }
 
-fn small(broker: &Broker, options: PoolOptions) -> DialogPool {
-    broker.dialog_pool(PoolOptions { max_destinations: LIMIT, ..options }).unwrap()
+fn small(broker: &Broker, mut options: PoolOptions) -> DialogPool {
+    options.max_destinations = LIMIT;
+    broker.dialog_pool(options).unwrap()
 }
 
 /// Sends to each tenant by itself and in a transaction.

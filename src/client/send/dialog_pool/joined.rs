@@ -1,4 +1,5 @@
-//! Sending on a pooled dialog in a transaction that the caller has open on another of our connections.
+//! Sending on a pooled dialog in a transaction that the caller has open on another of our connections. This
+//! serves the transactions that `commit.rs` cannot commit in one request.
 //!
 //! The transaction normally takes no slot and no further connection. It finds, begins or repairs the dialog itself and
 //! waits only for the server's lock on it, so the server sees every wait and can resolve a deadlock. If it rolls back,
@@ -27,6 +28,9 @@ const SLOT_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The connection of a transaction that sends.
 pub(crate) trait TransactionSession: Send {
+    /// Whether other calls may be waiting for the connection.
+    const IS_POOLED: bool = false;
+
     fn session(&mut self) -> &mut Session;
 
     /// Called before the transaction waits for a dialog that is locked for a long time.
@@ -42,6 +46,8 @@ impl TransactionSession for Session {
 }
 
 impl TransactionSession for PooledSession {
+    const IS_POOLED: bool = true;
+
     fn session(&mut self) -> &mut Session {
         self
     }
@@ -177,7 +183,7 @@ impl DialogPool {
     }
 
     /// In another database, the transaction would begin a dialog of its own without an error.
-    async fn require_same_database(&self, session: &mut Session) -> Result<()> {
+    pub(super) async fn require_same_database(&self, session: &mut Session) -> Result<()> {
         let sessions = &self.shared.sessions;
         if sessions.has_opened(session) {
             return Ok(());
@@ -317,7 +323,7 @@ fn all_sent(outcomes: Vec<SendOutcome>, rolled_back: bool, offset: usize) -> Res
     Ok(())
 }
 
-fn try_again(why: &str) -> Error {
+pub(super) fn try_again(why: &str) -> Error {
     Error::new(ErrorKind::Transient, format!("{why}; repeat the transaction"))
 }
 

@@ -139,6 +139,15 @@ impl KnownDialogs {
         }
     }
 
+    /// Records that a transaction has sent on a dialog, so that a spare one does not count as idle.
+    pub(super) fn note_use(&mut self, dialog: ConversationHandle, now: Instant) {
+        self.aside
+            .get_mut(&dialog)
+            .filter(|it| it.standing == Standing::Spare)
+            .into_iter()
+            .for_each(|it| it.since = now);
+    }
+
     /// The entry of a dialog that was set aside.
     pub(super) fn aside(&self, dialog: ConversationHandle) -> Option<&SetAside> {
         self.aside.get(&dialog)

@@ -19,6 +19,7 @@ mod cache;
 mod call_queue;
 mod cause;
 mod close;
+mod commit;
 mod destination;
 mod forget;
 mod groups;
@@ -59,6 +60,7 @@ use crate::client::values::{
 };
 
 pub(crate) use borrowed_place::BorrowedPlace;
+pub(crate) use commit::{SlotMessages, commit_with};
 pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_PLACE_TIMEOUT};
 pub use destination::{Destination, PoolOptions};
 pub(crate) use joined::{DialogHold, LockOrder, NotSent, TransactionSession};

@@ -47,7 +47,11 @@ pub(super) fn every_text() -> Vec<String> {
     mixed[0] = &with_body;
     let group = crate::client::values::PoolGroup { destination: 1, owner: 2, slot: 3 };
     let in_slot = |skips_finished| DialogSpec {
-        relation: Relation::Slot { group: group.id().as_uuid(), skips_finished },
+        relation: Relation::Slot {
+            group: group.id().as_uuid(),
+            overflow: group.id().as_uuid(),
+            skips_finished,
+        },
         ..spec()
     };
     let (repairing, skipping) = (in_slot(false), in_slot(true));
@@ -75,7 +79,9 @@ pub(super) fn every_text() -> Vec<String> {
         precheck::validation_of(&with_body.message_type),
         precheck::validated_types(None),
         slots::lock_group_of(handle),
-        slots::dialogs_to(&full.to, group, group),
+        slots::dialogs_to(&plain, [group; 2], group),
+        slots::not_arrived(handle),
+        slots::committing::send_and_commit(&[], None, true),
         slots::join_senders(1),
         slots::leave_senders(1),
         slots::is_only_sender(1),
@@ -395,7 +401,10 @@ fn guard_texts() -> Vec<String> {
     let with_error = guard::EndRule::WithError { code: 1, description: "no".into() };
     let before_error = guard::EndRule::BeforeError { description: "no".into() };
     let rules = [guard::EndRule::IfFinished, guard::EndRule::Requested, with_error, before_error];
-    let text = |rule, kept| guard::end_guarded(&queue, handle, rule, kept).text().to_owned();
+    let text = |rule, on| {
+        let options = guard::EndOptions { pending_are_kept: on, spares_shared: !on };
+        guard::end_guarded(&queue, handle, rule, options).text().to_owned()
+    };
     let each = [None, Some("retries")].map(|table| {
         guard::end_each_guarded(&queue, &[handle], &guard::EndRule::Requested, table).text().to_owned()
     });

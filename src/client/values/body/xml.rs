@@ -61,7 +61,12 @@ impl Body {
             Err(error) => return Some(error.to_string()),
         };
         let is_utf16 = self.0.iter().take(4).any(|byte| *byte == 0);
+        let has_mark = self.0.starts_with(&[0xff, 0xfe]) || self.0.starts_with(&[0xfe, 0xff]);
         match declared_encoding(text.trim_start_matches('\u{feff}')) {
+            // A parser recognises UTF-16 by nothing else.
+            _ if is_utf16 && !has_mark && !text.starts_with('<') => {
+                Some("UTF-16 must begin with a byte order mark or with \"<\"".to_owned())
+            }
             Some(name)
                 if is_utf16 && matches!(Declared::named(name), Ok(Declared::Utf8 | Declared::Bytes(_))) =>
             {
@@ -229,6 +234,7 @@ mod tests {
             Body::utf16(&declared("utf-8", "a")),
             Body::utf8(declared("utf-16", "a")),
             Body::bytes(*b"<a>\xe4</a>"),
+            Body::utf16(" <a/>"),
         ];
         assert!(invalid.iter().all(|body| body.xml_problem().is_some()));
     }

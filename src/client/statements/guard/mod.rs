@@ -1,5 +1,7 @@
 //! END CONVERSATION together with the checks that keep it from deleting messages, as one request.
 
+mod shared_dialogs;
+
 use super::packed::READ_HANDLE;
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, ErrorBody, QueueName, SqlValue};
@@ -24,6 +26,16 @@ pub(crate) enum EndRule {
     WithError { code: i32, description: String },
     /// Does everything that `WithError` does except END CONVERSATION, which follows in another transaction.
     BeforeError { description: String },
+}
+
+/// What the guard does beyond its rule.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) struct EndOptions {
+    /// The caller has copied the pending messages in this transaction.
+    pub(crate) pending_are_kept: bool,
+    /// A handler or a policy asks for the end, which must then not hit the other senders of a shared dialog. No check
+    /// could protect them, because the server also discards a SEND that commits just after the END.
+    pub(crate) spares_shared: bool,
 }
 
 impl EndRule {
@@ -89,22 +101,21 @@ const DECLARE: &str = "SET NOCOUNT ON; DECLARE @outcome varchar(10) = 'active', 
      @pending bigint, @found uniqueidentifier, @moved bigint = 0, @is_finished bit;";
 
 /// Checks and ends a conversation in the open transaction. Returns one row: `outcome` (`ended`, `active`,
-/// `unread` or `pending`) and `dead_letters`, the number of unread messages that were moved.
-///
-/// `pending_are_kept` says that the caller has copied the pending messages in this transaction.
+/// `unread`, `pending` or `shared`) and `dead_letters`, the number of unread messages that were moved.
 pub(crate) fn end_guarded<'a>(
     queue: &QueueName,
     handle: ConversationHandle,
     rule: &'a EndRule,
-    pending_are_kept: bool,
+    EndOptions { pending_are_kept, spares_shared }: EndOptions,
 ) -> Statement<'a> {
     let queue = queue.quoted();
     let read_state = if *rule == EndRule::IfFinished { READ_STATE } else { "" };
     let keeps_pending = pending_are_kept || matches!(rule, EndRule::BeforeError { .. });
     let count_pending = if keeps_pending { "SET @pending = 0;".to_owned() } else { count_pending(rule) };
+    let (declare, unless_shared) = if spares_shared { unless_shared(rule) } else { Default::default() };
     let text = format!(
-        "{DECLARE} SET @state = '{}'; {read_state} SET @is_finished = CASE WHEN @state IN ('DI', 'ER') THEN 1 ELSE \
-         0 END; {} SELECT @outcome AS outcome, @moved AS dead_letters;",
+        "{DECLARE} {declare} SET @state = '{}'; {read_state} SET @is_finished = CASE WHEN @state IN ('DI', 'ER') THEN 1 \
+         ELSE 0 END; {unless_shared} BEGIN {} END; SELECT @outcome AS outcome, @moved AS dead_letters;",
         rule.assumed_state(),
         check_and_end(&queue, rule, &count_pending)
     );
@@ -124,8 +135,8 @@ pub(crate) fn end_guarded<'a>(
     }
 }
 
-/// Does what [`end_guarded`] does for each of these conversations, under the rule `Requested` or `PeerEnded`. A
-/// conversation with a message in `waiting_table` counts as unread. Returns one row for each conversation that stays
+/// Does what [`end_guarded`] does for each of these conversations, under the rule `Requested` or `PeerEnded`. It
+/// spares shared dialogs. A conversation with a message in `waiting_table` counts as unread. Returns one row for each conversation that stays
 /// open: `position` and `outcome`.
 pub(crate) fn end_each_guarded(
     queue: &QueueName,
@@ -139,10 +150,11 @@ pub(crate) fn end_each_guarded(
              @outcome = 'unread'; ELSE"
         )
     });
+    let (declare, unless_shared) = unless_shared(rule);
     let text = format!(
-        "{DECLARE} DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint; {NOTHING_IS_PENDING} \
+        "{DECLARE} {declare} DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint; {NOTHING_IS_PENDING} \
          WHILE @position < @count BEGIN SELECT {READ_HANDLE}, @outcome = 'active', @state = '{}', @sent = NULL, \
-         @pending = @all_pending, @found = NULL; {unless_waiting} BEGIN {} END; IF @outcome <> 'ended' SELECT \
+         @pending = @all_pending, @found = NULL; {unless_shared} {unless_waiting} BEGIN {} END; IF @outcome <> 'ended' SELECT \
          @position AS position, @outcome AS outcome; SET @position += 1; END;",
         rule.assumed_state(),
         check_and_end(
@@ -152,6 +164,20 @@ pub(crate) fn end_each_guarded(
         )
     );
     Statement::new(text).bind_length(handles.len()).bind_handles(handles.iter().copied())
+}
+
+/// The declarations and the statements that skip the next statement for a shared dialog. A plain end may go ahead once
+/// the dialog is over, because nobody can send on it then. An end with an error would still take the unread messages
+/// of other senders.
+fn unless_shared(rule: &EndRule) -> (String, String) {
+    let is_active = match rule {
+        EndRule::Requested => " AND ISNULL(@own_state, 'CO') NOT IN ('DI', 'ER')",
+        EndRule::WithError { .. } | EndRule::BeforeError { .. } => "",
+        _ => return Default::default(),
+    };
+    let check =
+        format!("{} IF @is_shared = 1{is_active} SET @outcome = 'shared'; ELSE", shared_dialogs::check());
+    (shared_dialogs::declarations(), check)
 }
 
 /// Ends `@handle` unless a message would be deleted, and sets `@outcome`. `count_pending` sets `@pending`.

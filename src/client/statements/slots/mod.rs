@@ -1,6 +1,8 @@
 //! The dialog of a slot, which every process finds by its conversation group, and the locks by which senders show
 //! that they are running.
 
+pub(crate) mod committing;
+
 use super::sending::bind_dialog;
 use super::{Argument, DialogSpec, Statement};
 use crate::client::error::server_codes::{GROUP_NOT_USABLE, RELATED_SERVICE_DIFFERS};
@@ -54,7 +56,7 @@ const SAME_DESTINATION: &str = "far_service = @to AND service_id = @own_service 
      @own_contract AND (@far_instance IS NULL OR UPPER(far_broker_instance) = @far_instance)";
 
 /// Sets `@owner` to the part of a slot's group id that stands for this database.
-const READ_OWNER: &str = "DECLARE @owner nchar(8) = (SELECT LEFT(CONVERT(nchar(36), service_broker_guid), 8) FROM \
+pub(super) const READ_OWNER: &str = "DECLARE @owner nchar(8) = (SELECT LEFT(CONVERT(nchar(36), service_broker_guid), 8) FROM \
      sys.databases WITH (NOLOCK) WHERE database_id = DB_ID());";
 
 /// Where that part begins in the text of the id.

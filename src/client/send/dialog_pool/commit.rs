@@ -1,0 +1,190 @@
+//! Committing a transaction together with its messages, in one request.
+//!
+//! The dialogs of slots are shared, so a lock on one must not wait for this client. A dialog that is missing or over is
+//! therefore begun or repaired on another connection, outside the transaction. Whatever does not work that way is left
+//! to `joined.rs`, which sends in the transaction and needs a separate commit.
+
+use std::time::Duration;
+
+use super::joined::{NotSent, TransactionSession, try_again};
+use super::place_dialog::PlaceInUse;
+use super::slot::Slot;
+use super::{Destination, DialogPool};
+use crate::client::connect::Session;
+use crate::client::conversation::{self, CommitAttempt};
+use crate::client::error::{Error, Result};
+use crate::client::runtime::Instant;
+use crate::client::statements::slots::committing::DialogSends;
+use crate::client::statements::{LockWait, slots};
+use crate::client::values::{ConversationHandle, OutgoingMessage};
+
+/// How long a commit waits for a locked dialog before it takes its connection out of the pool.
+const POOLED_WAIT: Duration = Duration::from_millis(100);
+/// How often the dialogs of one commit are repaired.
+const MAX_REPAIRS: u32 = 2;
+
+/// The messages of a transaction for one slot.
+pub(crate) struct SlotMessages<'m> {
+    pool: &'m DialogPool,
+    destination: &'m Destination,
+    /// Each with its index among the messages of the transaction.
+    messages: Vec<(usize, &'m OutgoingMessage)>,
+    /// The slots that they may use. The last one is tried first.
+    slots: Vec<usize>,
+    /// The dialog of that slot, if the server has reported that it is over.
+    dead: Option<ConversationHandle>,
+    is_reused: bool,
+}
+
+impl<'m> SlotMessages<'m> {
+    pub(crate) fn new(
+        pool: &'m DialogPool,
+        destination: &'m Destination,
+        messages: Vec<(usize, &'m OutgoingMessage)>,
+    ) -> Self {
+        let mut slots = pool.shared.places.candidates(destination);
+        slots.reverse();
+        Self { pool, destination, messages, slots, dead: None, is_reused: true }
+    }
+
+    fn slot(&self) -> usize {
+        self.slots.last().copied().unwrap_or_default()
+    }
+
+    fn can_move(&self) -> bool {
+        self.slots.len() > 1
+    }
+
+    /// The dialog to send on, or `None` if it has to be begun or repaired in the transaction.
+    async fn dialog(
+        &mut self,
+        transaction: &mut Session,
+        may_prepare: bool,
+    ) -> Result<Option<ConversationHandle>> {
+        let (shared, route) = (&self.pool.shared, &self.destination.route);
+        shared.start_using(route, &shared.sessions.beside_transactions()).await?;
+        let known = shared.known_dialog(route, self.slot()).filter(|known| Some(*known) != self.dead);
+        if known.is_some() || !may_prepare {
+            return Ok(known);
+        }
+        self.pool.require_same_database(transaction).await?;
+        self.is_reused = false;
+        Ok(self.prepare().await.unwrap_or_else(|error| {
+            tracing::debug!(%error, "a dialog could not be prepared outside its transaction");
+            None
+        }))
+    }
+
+    /// The server cannot see that the transaction waits for this, so every wait for a lock is short.
+    async fn prepare(&mut self) -> Result<Option<ConversationHandle>> {
+        let (shared, dead) = (&self.pool.shared, self.dead.take());
+        let spec = shared.options.slot_spec(&self.destination.route, self.slot());
+        let mut session = shared.sessions.beside_transactions().get().await?;
+        let mut slot = Slot::default();
+        if let Some(dead) = dead {
+            slot.begun(dead, Instant::now());
+            session.mark_altered();
+            session.batch(slots::SHORT_LOCK_TIMEOUT).await?;
+        }
+        let lock_wait = LockWait::SeveralCommits;
+        let mut in_use = PlaceInUse { lock_wait, ..shared.place_in_use(&mut session, &mut slot, &spec) };
+        let prepared = async {
+            if let Some(dead) = dead {
+                in_use.replace(dead).await?;
+            }
+            in_use.make_ready().await
+        };
+        let (prepared, dialog) = (prepared.await, in_use.dialog());
+        dialog.into_iter().for_each(|dialog| shared.keep_spare(dialog, &spec));
+        prepared.map(|()| dialog)
+    }
+
+    fn committed(&self, dialog: ConversationHandle) {
+        let shared = &self.pool.shared;
+        shared.places.note_use(&self.destination.route, self.slot(), dialog);
+        shared.dialogs().note_use(dialog, Instant::now());
+        if self.is_reused {
+            shared.dialogs().reused();
+        }
+    }
+
+    fn not_sent(&self, position: usize, error: Error) -> NotSent {
+        let index = self.messages.get(position).map_or(0, |(index, _)| *index);
+        NotSent { index, error: error.during(format_args!("sending to {}", self.destination.target())) }
+    }
+}
+
+impl DialogPool {
+    /// Whether a transaction can send through this pool in the request of its commit.
+    pub(crate) fn sends_with_commit(&self) -> bool {
+        self.shared.options.shares_slots()
+    }
+}
+
+/// Sends the messages of each slot, in this order of slots, and commits. Returns false if it has done neither, and the
+/// caller has to do both. After true, the connection has a new, empty transaction.
+///
+/// `has_locks` says that the transaction has locked pooled dialogs already, so that another connection might wait for it.
+pub(crate) async fn commit_with<T: TransactionSession>(
+    transaction: &mut T,
+    mut parts: Vec<SlotMessages<'_>>,
+    has_locks: bool,
+) -> Result<bool, NotSent> {
+    // A lock timeout says that nothing was committed, whereas the timeout of the request would leave that unknown.
+    let longest_wait = transaction.session().request_timeout().map(|timeout| timeout / 5 * 4);
+    let (mut waits_long, mut repairs) = (!T::IS_POOLED, 0);
+    loop {
+        let mut dialogs = Vec::new();
+        for part in &mut parts {
+            let dialog = part.dialog(transaction.session(), !has_locks).await;
+            let Some(dialog) = dialog.map_err(|error| part.not_sent(0, error))? else { return Ok(false) };
+            let messages = part.messages.iter().map(|(_, message)| *message).collect();
+            dialogs.push(DialogSends { dialog, messages, can_move: part.can_move() });
+        }
+        let wait = if waits_long { longest_wait } else { Some(POOLED_WAIT) };
+        let sees_dialogs = parts.iter().all(|part| part.pool.shared.prechecks.sees_dialogs());
+        match conversation::send_and_commit(transaction.session(), &dialogs, wait, sees_dialogs).await? {
+            CommitAttempt::Committed => {
+                parts.iter().zip(&dialogs).for_each(|(part, sends)| part.committed(sends.dialog));
+                return Ok(true);
+            }
+            CommitAttempt::Unusable(unusable) if repairs < MAX_REPAIRS => {
+                repairs += 1;
+                for (index, (part, sends)) in parts.iter_mut().zip(&dialogs).enumerate() {
+                    part.dead = unusable.contains(&index).then_some(sends.dialog);
+                }
+            }
+            CommitAttempt::Unusable(_) | CommitAttempt::Impossible => return Ok(false),
+            // The transaction has locked that dialog now, so only the transaction can repair it.
+            CommitAttempt::Rejected(_, error) if error.dialog_is_over() => return Ok(false),
+            CommitAttempt::Rejected(position, error) => match part_at(&mut parts, position) {
+                Some((part, _)) if error.is_lock_timeout() && part.can_move() => _ = part.slots.pop(),
+                Some((part, position)) if error.is_lock_timeout() && !waits_long => {
+                    transaction.prepare_long_wait().map_err(|error| part.not_sent(position, error))?;
+                    waits_long = true;
+                }
+                Some((part, position)) if error.is_lock_timeout() => {
+                    return Err(
+                        part.not_sent(position, try_again("the dialog stayed locked").with_cause(error))
+                    );
+                }
+                Some((part, position)) => return Err(part.not_sent(position, error)),
+                None => return Err(error.into()),
+            },
+        }
+    }
+}
+
+/// The part with the message at this position of the request, and the position within that part.
+fn part_at<'p, 'm>(
+    parts: &'p mut [SlotMessages<'m>],
+    mut position: usize,
+) -> Option<(&'p mut SlotMessages<'m>, usize)> {
+    for part in parts {
+        match position.checked_sub(part.messages.len()) {
+            Some(rest) => position = rest,
+            None => return Some((part, position)),
+        }
+    }
+    None
+}
