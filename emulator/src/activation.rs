@@ -47,7 +47,8 @@ async fn run_in(
         core.task_started(request.task, id);
     });
     session.run_activated();
-    let mut log = Log { procedure: request.procedure.clone(), queue: request.title(), last_error: None };
+    let spid = instance.look(|core| core.session(id).spid);
+    let mut log = Log { instance, spid, request, last_error: None };
     let procedure = ProcedureName::Name(request.procedure.clone());
     session.call(ProcedureCall { procedure, parameters: Vec::new() }, &mut log, stop).await;
     let open = instance.look(|core| core.trancount(id)) > 0;
@@ -87,26 +88,33 @@ fn queue_state(instance: &Instance, queue: QueueKey) -> Option<bool> {
 
 /// Writes what an activated procedure says to the log, as message 9724 does: with `[schema].[procedure]` and
 /// `database.schema.queue` (M114).
-struct Log {
-    procedure: String,
-    queue: String,
+struct Log<'a> {
+    instance: &'a Instance,
+    spid: i16,
+    request: &'a ActivationRequest,
     last_error: Option<SqlError>,
 }
 
-impl Log {
-    fn line(&self, said: &str) -> String {
-        format!("activated procedure '{}' on queue '{}' says: {said}", self.procedure, self.queue)
+impl Log<'_> {
+    /// Adds a line to the error log, and returns it.
+    fn add(&self, said: &str) -> String {
+        let (procedure, queue) = (&self.request.procedure, self.request.title());
+        let line = format!("activated procedure '{procedure}' on queue '{queue}' says: {said}");
+        self.instance.error_log().add(self.instance.clock().now(), self.spid, &line);
+        line
     }
 }
 
-impl ResultSink for Log {
+impl ResultSink for Log<'_> {
     fn emit(&mut self, event: Event) {
         match event {
             Event::Info(notice) => {
-                info!(number = 9724, "{}", self.line(&notice.message));
+                let line = self.add(&notice.message);
+                info!(number = 9724, "{line}");
             }
             Event::Error(error) => {
-                warn!(number = 9724, "{}", self.line(&error.to_string()));
+                let line = self.add(&error.to_string());
+                warn!(number = 9724, "{line}");
                 self.last_error = Some(error);
             }
             _ => {}
@@ -119,18 +127,5 @@ impl ResultSink for Log {
 
     fn flush(&mut self) -> Pin<Box<dyn Future<Output = io::Result<()>> + Send + '_>> {
         Box::pin(async { Ok(()) })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::Log;
-
-    #[test]
-    fn m114_the_log_names_procedure_and_queue() {
-        let log = Log { procedure: "[dbo].[work]".into(), queue: "shop.dbo.orders".into(), last_error: None };
-        let line = log.line("out of stock");
-        assert!(line.contains("'[dbo].[work]'") && line.contains("'shop.dbo.orders'"), "{line}");
-        assert!(line.ends_with("out of stock"), "{line}");
     }
 }

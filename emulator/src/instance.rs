@@ -17,6 +17,7 @@ use tokio_util::sync::{CancellationToken, DropGuard};
 use crate::activation;
 use crate::clock::Clock;
 use crate::engine::{ActivationRequest, Core, CoreOptions, IdSource, SessionId};
+use crate::error_log::ErrorLog;
 use crate::faults::FaultPlan;
 use crate::interpreter::Programs;
 use crate::size_limit::SizeLimit;
@@ -34,6 +35,7 @@ pub struct Instance {
     waiters: Mutex<HashMap<SessionId, Arc<Notify>>>,
     programs: Programs,
     faults: FaultPlan,
+    error_log: ErrorLog,
     /// This instance, for the tasks it starts.
     me: Weak<Instance>,
     runtime: Handle,
@@ -75,6 +77,7 @@ impl Instance {
             waiters: Mutex::default(),
             programs: Programs::new(size_limit),
             faults: FaultPlan::default(),
+            error_log: ErrorLog::default(),
             me: Weak::clone(me),
             runtime: Handle::current(),
             activation: CancellationToken::new(),
@@ -98,6 +101,10 @@ impl Instance {
     /// What goes wrong on purpose.
     pub(crate) fn faults(&self) -> &FaultPlan {
         &self.faults
+    }
+
+    pub(crate) fn error_log(&self) -> &ErrorLog {
+        &self.error_log
     }
 
     /// Saves the state and the planned faults for [`reset`](Instance::reset).

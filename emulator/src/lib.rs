@@ -47,6 +47,7 @@ mod catalog;
 mod cipher;
 mod date_format;
 mod emulator;
+mod error_log;
 mod event_types;
 mod interpreter;
 mod json;

@@ -8,9 +8,6 @@ use crate::value::{Length, SqlType, Value};
 pub(super) const VIEWS: &[View] =
     &[View { schema: "sys", name: "databases", columns: DATABASES, rows: databases }];
 
-/// Compatibility level of SQL Server 2019, whose grammar the parser follows.
-const COMPATIBILITY_LEVEL: u8 = 150;
-
 /// Statistics, page verification and the like are those of a new database.
 const DATABASES: &[ViewColumn] = &[
     required("name", SqlType::SYSNAME),
@@ -119,7 +116,6 @@ fn row(tx: &Tx<'_>, it: &Database) -> Vec<Value> {
         UserAccess::Single => (1, "SINGLE_USER"),
         UserAccess::Restricted => (2, "RESTRICTED_USER"),
     };
-    let level = it.options.get("COMPATIBILITY_LEVEL").and_then(|level| level.parse().ok());
     let snapshots = it.has_option("ALLOW_SNAPSHOT_ISOLATION", "ON");
     let (recovery, recovery_description) = it.recovery_model();
     vec![
@@ -127,7 +123,7 @@ fn row(tx: &Tx<'_>, it: &Database) -> Vec<Value> {
         it.id.0.into(),
         owner.unwrap_or(Value::Null),
         datetime(it.created),
-        Value::TinyInt(level.unwrap_or(COMPATIBILITY_LEVEL)),
+        Value::TinyInt(it.compatibility_level()),
         name(it.collation.name()),
         Value::TinyInt(access),
         name(access_description),

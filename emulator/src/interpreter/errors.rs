@@ -392,6 +392,15 @@ pub(super) fn statement_terminated(line: u32) -> SqlError {
     SqlError::with_severity(3621, 0, "The statement has been terminated.").at_line(line)
 }
 
+/// 8153, a notice: an aggregate has skipped a NULL.
+pub(super) fn null_eliminated() -> SqlError {
+    SqlError::with_severity(
+        8153,
+        0,
+        "Warning: Null value is eliminated by an aggregate or other SET operation.",
+    )
+}
+
 /// 8419, 8422, 8424: END CONVERSATION WITH ERROR lacks its code, its description, or both.
 pub(super) fn error_incomplete(code_missing: bool, description_missing: bool) -> SqlError {
     match (code_missing, description_missing) {

@@ -81,6 +81,9 @@ pub(crate) trait Environment {
         false
     }
 
+    /// Notes that an aggregate has skipped a NULL, which gives warning 8153.
+    fn note_skipped_null(&mut self) {}
+
     /// Notes that the statement reads a table, a queue or a view.
     fn note_table(&mut self) {}
 
@@ -241,6 +244,11 @@ impl<'c, 't> Context<'c, 't> {
             Some((_, Value::Int(options))) => options & bits != 0,
             _ => (ANSI_WARNINGS | ARITHABORT) & bits != 0,
         }
+    }
+
+    /// The compatibility level of the current database.
+    pub(crate) fn compatibility_level(&self) -> u8 {
+        self.tx.state().database(self.tx.database()).map_or(u8::MAX, |it| it.def.compatibility_level())
     }
 
     /// With ANSI_WARNINGS and ARITHABORT both off, overflow and division by zero are NULL.

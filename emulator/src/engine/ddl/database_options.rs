@@ -17,7 +17,7 @@ const MSDB: DatabaseId = DatabaseId(4);
 
 /// Options that would change results, with the values that change nothing.
 const ONLY_WITH: [(&str, &[&str]); 13] = [
-    ("COMPATIBILITY_LEVEL", &["130", "140", "150", "160"]),
+    ("COMPATIBILITY_LEVEL", &["100", "110", "120", "130", "140", "150", "160"]),
     ("DB_CHAINING", &["OFF"]),
     ("DEFAULT_LANGUAGE", &["1033", "ENGLISH", "US_ENGLISH"]),
     ("EMERGENCY", &[]),

@@ -24,6 +24,7 @@ mod application_locks;
 mod binding;
 mod call_escape;
 mod datatype_info;
+mod error_log;
 mod nested;
 mod parameterised;
 mod passing;
@@ -167,6 +168,8 @@ pub(super) enum BuiltIn {
     ResetState,
     /// `sp_emulator_fault`
     PlanFault,
+    /// `sp_readerrorlog`
+    ReadErrorLog,
     /// `sp_rename`
     Rename,
     /// `sp_describe_undeclared_parameters`
@@ -195,6 +198,7 @@ const BUILT_IN: &[(&str, Option<u16>, BuiltIn)] = &[
     ("sp_emulator_save", None, BuiltIn::SaveState),
     ("sp_emulator_reset", None, BuiltIn::ResetState),
     ("sp_emulator_fault", None, BuiltIn::PlanFault),
+    ("sp_readerrorlog", None, BuiltIn::ReadErrorLog),
     ("sp_rename", None, BuiltIn::Rename),
     ("sp_describe_undeclared_parameters", None, BuiltIn::DescribeUndeclaredParameters),
 ];
@@ -292,6 +296,7 @@ pub(super) async fn call(
         BuiltIn::SaveState | BuiltIn::ResetState | BuiltIn::PlanFault => {
             test_control::run(execution, built_in, &arguments)
         }
+        BuiltIn::ReadErrorLog => error_log::read(execution, &arguments).await,
         BuiltIn::Rename => rename::run(execution, &arguments).await,
         BuiltIn::DescribeUndeclaredParameters => {
             Err(SqlError::unsupported("sp_describe_undeclared_parameters").into())

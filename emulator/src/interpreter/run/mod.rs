@@ -102,6 +102,7 @@ async fn branch(
         }
     }
     let holds = execution.operate(frame, |tx, scope| condition(test, scope, tx)).await?;
+    execution.warn_of_skipped_null(frame);
     execution.state.last_error = 0;
     execution.state.row_count = 0;
     Ok(if holds { frame.at + 1 } else { otherwise })
@@ -113,6 +114,7 @@ async fn leave(
     value: Option<&Expr>,
 ) -> Result<usize, Stop> {
     statements::return_status(execution, frame, value).await?;
+    execution.warn_of_skipped_null(frame);
     Ok(frame.program.steps.len())
 }
 
@@ -127,6 +129,7 @@ async fn run_statement(
     let done = run_struck(execution, frame, step, statement).await;
     execution.guarded = guarded;
     let (done, fault_after) = done?;
+    execution.warn_of_skipped_null(frame);
     execution.finish(done).await?;
     execution.follow_up(fault_after).await?;
     Ok(frame.at + 1)
@@ -168,6 +171,7 @@ impl Execution<'_> {
         let mut raised = Raised { error: located(raised.error, frame, step.line), ..raised };
         self.state.last_error = raised.asked_for.unwrap_or(raised.error.number);
         self.state.row_count = 0;
+        self.state.has_skipped_null = false;
         if !self.survives_deadlock(&raised.error, step) {
             self.notice_lost_transaction();
         }
@@ -245,6 +249,13 @@ impl Execution<'_> {
     /// Tells a notice of the statement that `frame` stands at.
     pub(in crate::interpreter) fn inform(&mut self, frame: &Frame, notice: SqlError) {
         self.emit(Event::Info(located(notice, frame, frame.line())));
+    }
+
+    /// Sends warning 8153 after the rows of a statement, if one of its aggregates has skipped a NULL.
+    fn warn_of_skipped_null(&mut self, frame: &Frame) {
+        if std::mem::take(&mut self.state.has_skipped_null) && self.state.options.is_on("ANSI_WARNINGS") {
+            self.inform(frame, errors::null_eliminated());
+        }
     }
 
     fn spid(&self) -> i64 {

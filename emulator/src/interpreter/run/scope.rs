@@ -45,6 +45,7 @@ pub(in crate::interpreter) struct Scope<'s> {
     missing_table: bool,
     /// Whether a statement has named a table, a queue or a view.
     has_table: bool,
+    has_skipped_null: bool,
     /// Variables as they were when the cursor that is being read was declared.
     captured: Option<Captured>,
     cancel: Option<&'s CancellationToken>,
@@ -82,6 +83,7 @@ impl<'s> Scope<'s> {
             compiling: false,
             missing_table: false,
             has_table: false,
+            has_skipped_null: false,
             captured: None,
             cancel: None,
             work: 0,
@@ -123,6 +125,7 @@ impl<'s> Scope<'s> {
         for (slot, value) in self.assigned {
             self.variables.set(slot, value);
         }
+        self.state.has_skipped_null |= self.has_skipped_null;
         if let Some(identity) = self.identity {
             self.state.last_identity = identity;
             self.state.scope_identity = identity;
@@ -206,6 +209,10 @@ impl Environment for Scope<'_> {
 
     fn note_table(&mut self) {
         self.has_table = true;
+    }
+
+    fn note_skipped_null(&mut self) {
+        self.has_skipped_null = true;
     }
 
     fn note_work(&mut self) -> Result<(), SqlError> {

@@ -45,6 +45,8 @@ pub(crate) struct SessionState {
     pub(in crate::interpreter) row_count: i64,
     /// `@@ERROR`
     pub(in crate::interpreter) last_error: i32,
+    /// Whether an aggregate of the running statement has skipped a NULL.
+    pub(in crate::interpreter) has_skipped_null: bool,
     /// `@@IDENTITY`
     pub(in crate::interpreter) last_identity: Option<i64>,
     /// `SCOPE_IDENTITY()` of the running program.
@@ -102,6 +104,7 @@ impl SessionState {
             home,
             row_count: 0,
             last_error: 0,
+            has_skipped_null: false,
             last_identity: None,
             scope_identity: None,
             identity_insert: None,

@@ -110,6 +110,9 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
                 self.without_sequence(|binder| binder.iif(condition, then, otherwise))
             }
             Expr::Cast { operand, data_type, is_try } => self.conversion(operand, data_type, None, *is_try),
+            Expr::Convert { is_try: true, .. } if self.ctx.compatibility_level() < 110 => {
+                Err(errors::unknown_function("TRY_CONVERT").into())
+            }
             Expr::Convert { data_type, operand, style, is_try } => {
                 self.conversion(operand, data_type, style.as_deref(), *is_try)
             }

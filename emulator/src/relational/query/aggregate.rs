@@ -239,6 +239,9 @@ impl<'a> Running<'a> {
             return Ok(());
         };
         let value = value(argument, frame, ctx)?;
+        if value.is_null() && !matches!(self.aggregate.kind, AggregateKind::Join | AggregateKind::Grouping) {
+            ctx.env.note_skipped_null();
+        }
         if value.is_null() || !self.is_new(&value) {
             return Ok(());
         }

@@ -108,6 +108,15 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
             TableSource::Join { kind, left, right, on } => {
                 with_room(|| self.join(*kind, left, right, on.as_deref(), offset))
             }
+            TableSource::Function(function)
+                if ["OPENJSON", "STRING_SPLIT", "GENERATE_SERIES"]
+                    .iter()
+                    .any(|it| function.name.name().is(it))
+                    && function.name.parts.len() == 1
+                    && self.ctx.compatibility_level() < 130 =>
+            {
+                Err(crate::engine::errors::invalid_object(&function.name.to_string()).into())
+            }
             TableSource::Function(function) if function.name.name().is("OPENJSON") => {
                 self.open_json(function)
             }

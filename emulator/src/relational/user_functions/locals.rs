@@ -131,6 +131,10 @@ impl Environment for Locals<'_> {
         self.outer.note_work()
     }
 
+    fn note_skipped_null(&mut self) {
+        self.outer.note_skipped_null();
+    }
+
     fn function_depth(&self) -> usize {
         self.depth
     }

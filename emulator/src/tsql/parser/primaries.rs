@@ -151,7 +151,11 @@ impl Parser<'_> {
                 return fail(ParseError::nested_too_deeply(self.token().line));
             }
             value = if self.take_keyword(Keyword::Collate) {
-                Expr::Collate { operand: Box::new(value), collation: self.ident()? }
+                let collation = self.ident()?;
+                if self.at_keyword(Keyword::Collate) {
+                    return self.unexpected();
+                }
+                Expr::Collate { operand: Box::new(value), collation }
             } else if self.at_word("AT") && self.is_word_ahead(1, "TIME") {
                 self.expect_words(&["AT", "TIME", "ZONE"])?;
                 let zone = self.nested(Cost::One, Self::primary)?;

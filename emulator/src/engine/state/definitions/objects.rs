@@ -83,6 +83,11 @@ impl Database {
         self.has_option("CONTAINMENT", "PARTIAL")
     }
 
+    /// The default is the level of SQL Server 2019, whose grammar the parser follows.
+    pub(crate) fn compatibility_level(&self) -> u8 {
+        self.options.get("COMPATIBILITY_LEVEL").and_then(|level| level.parse().ok()).unwrap_or(150)
+    }
+
     /// The collation of its objects' names. A contained database always ignores their case.
     pub(crate) fn name_collation(&self) -> NamedCollation {
         if self.is_contained() { NamedCollation::DEFAULT } else { self.collation }
