@@ -142,3 +142,26 @@ async fn a_look_leaves_the_lock_time_out_of_the_session_alone() {
     let results = broker.execute("SELECT @@LOCK_TIMEOUT AS patience", &[]).await.unwrap();
     assert_eq!(results.first_row().unwrap().get::<i32>("patience").unwrap(), -1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn inspecting_queues_scans_the_endpoints_once_for_each_notification_service() {
+    let server = Embedded::start().await;
+    let broker = server.create_database("Shop").await;
+    broker
+        .batch(
+            "CREATE QUEUE dbo.Events; CREATE QUEUE dbo.A; CREATE QUEUE dbo.B;
+             CREATE SERVICE events ON QUEUE dbo.Events ([http://schemas.microsoft.com/SQL/Notifications/PostEventNotification]);
+             CREATE EVENT NOTIFICATION a ON QUEUE dbo.A FOR QUEUE_ACTIVATION TO SERVICE 'events', 'current database';
+             CREATE EVENT NOTIFICATION b ON QUEUE dbo.B FOR QUEUE_ACTIVATION TO SERVICE 'events', 'current database';",
+        )
+        .await
+        .unwrap();
+    let count = |text| crate::pump::quiet::count_statements(&server.emulator.faults(), text);
+    // Only the first matching fault counts a statement.
+    let (seeks, scans) = (count("conversation_handle = @known"), count("far_service = @service"));
+    for queue in ["dbo.A", "dbo.B", "dbo.A"] {
+        let state = broker.inspect_queue(&QueueName::new(queue).unwrap()).await.unwrap().unwrap();
+        assert!(state.notifications.known().unwrap()[0].has_conversation);
+    }
+    assert_eq!((seeks.struck(), scans.struck()), (3, 1));
+}

@@ -8,6 +8,7 @@ mod disruptions;
 #[cfg(feature = "entra")]
 mod entra;
 mod instance;
+mod known_conversations;
 mod options;
 mod session;
 mod session_pool;
@@ -16,6 +17,7 @@ mod validations;
 
 pub use instance::BrokerInstance;
 pub(crate) use instance::instance_of;
+pub(crate) use known_conversations::KnownConversations;
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use options::Interface;
 #[cfg(all(feature = "cli", feature = "emulator"))]

@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::disruptions::Disruptions;
+use super::known_conversations::KnownConversations;
 use super::options::BrokerOptions;
 use super::session::{RequestCounter, Session};
 use super::validations::Validations;
@@ -123,6 +124,7 @@ impl SessionPool {
             found_closed: Arc::default(),
             disruptions: Disruptions::default(),
             validations: Validations::default(),
+            known_conversations: KnownConversations::default(),
             closed: CancellationToken::new(),
         };
         Self::with_manager(manager, true)
@@ -195,6 +197,10 @@ impl SessionPool {
 
     pub(crate) fn validations(&self) -> &Validations {
         &self.0.manager.validations
+    }
+
+    pub(crate) fn known_conversations(&self) -> &KnownConversations {
+        &self.0.manager.known_conversations
     }
 
     /// Connects once and keeps the session for the first caller: wrong options fail here, at once.
@@ -308,6 +314,7 @@ pub(crate) struct SessionManager {
     found_closed: Arc<Mutex<Option<Instant>>>,
     disruptions: Disruptions,
     validations: Validations,
+    known_conversations: KnownConversations,
     closed: CancellationToken,
 }
 

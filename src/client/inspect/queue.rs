@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::database::{DatabaseState, has, inspect_database, no_answer};
 use super::visible::{Right, Visible};
-use crate::client::connect::{PooledSession, SessionPool};
+use crate::client::connect::{KnownConversations, PooledSession, SessionPool};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::statements::inspect as texts;
 use crate::client::values::{QueueLocation, QueueName, Results, Row, quote};
@@ -141,7 +141,7 @@ pub(crate) async fn inspect_queue(
         return Ok(Some(QueueState::hidden(database)));
     }
     let mut session = sessions.get().await?;
-    inspect(&mut session, &location, database).await.map(Some)
+    inspect(&mut session, sessions.known_conversations(), &location, database).await.map(Some)
 }
 
 /// See [`Broker::has_ready_messages`](crate::Broker::has_ready_messages).
@@ -208,6 +208,7 @@ impl QueueState {
 
 async fn inspect(
     session: &mut PooledSession,
+    known: &KnownConversations,
     location: &QueueLocation,
     database: DatabaseState,
 ) -> Result<QueueState> {
@@ -225,7 +226,7 @@ async fn inspect(
     };
     state.depth = depth(session, location, details.id, &rights).await?;
     state.monitor = monitor(session, &state.database.database, details.id, &rights).await?;
-    state.notifications = notifications(session, location, details.id, &rights).await?;
+    state.notifications = notifications(session, known, location, details.id, &rights).await?;
     Ok(state)
 }
 
@@ -357,26 +358,46 @@ fn read_monitor(results: &Results) -> Result<Option<Monitor>> {
 /// An empty list is meaningful only if the login can see the notifications.
 async fn notifications(
     session: &mut PooledSession,
+    known: &KnownConversations,
     location: &QueueLocation,
     id: i32,
     rights: &Rights,
 ) -> Result<Visible<Vec<EventNotification>>> {
     let results = session.execute(&texts::event_notifications(location, id)).await?;
-    let found: Vec<EventNotification> =
-        results.into_rows().iter().map(|row| notification(row, rights)).collect::<Result<_>>()?;
+    let mut found: Vec<EventNotification> = Vec::new();
+    for row in results.into_rows() {
+        let service = row.get::<Option<String>>("service")?.unwrap_or_default();
+        let has_conversation = match found.iter().find(|earlier| earlier.service == service) {
+            Some(earlier) => earlier.has_conversation,
+            // A login that does not see the conversations of others cannot say that there is none.
+            None => !rights.sees_definitions || has_conversation(session, known, location, &service).await?,
+        };
+        found.push(notification(&row, service, has_conversation)?);
+    }
     let is_whole = rights.sees_definitions || !found.is_empty();
     let missing = if rights.sees_queue { Right::ViewDatabaseDefinition } else { Right::ViewDefinition };
     Ok(if is_whole { Visible::Known(found) } else { Visible::Hidden(missing) })
 }
 
-fn notification(row: &Row, rights: &Rights) -> Result<EventNotification> {
+async fn has_conversation(
+    session: &mut PooledSession,
+    known: &KnownConversations,
+    location: &QueueLocation,
+    service: &str,
+) -> Result<bool> {
+    let key = (location.prefix(), service.to_owned());
+    let results = session.execute(&texts::open_conversation_to(location, service, known.get(&key))).await?;
+    let handle = results.first_row().ok_or_else(no_answer)?.get::<Option<uuid::Uuid>>("handle")?;
+    Ok(handle.map(|handle| known.insert(key, handle)).is_some())
+}
+
+fn notification(row: &Row, service: String, has_conversation: bool) -> Result<EventNotification> {
     Ok(EventNotification {
         name: row.get("name")?,
         event: row.get::<Option<String>>("event")?.unwrap_or_default(),
-        service: row.get::<Option<String>>("service")?.unwrap_or_default(),
+        service,
         broker_instance: row.get::<Option<String>>("broker_instance")?.unwrap_or_default(),
-        // Who does not see the conversations of others cannot say that there is none.
-        has_conversation: !rights.sees_definitions || has(row, "has_conversation")?,
+        has_conversation,
         held: row.get::<Option<String>>("held")?,
     })
 }

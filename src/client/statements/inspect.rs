@@ -216,19 +216,13 @@ pub(crate) fn monitor(database: &str, queue_id: i32) -> Statement<'_> {
     .bind_int("@queue", queue_id)
 }
 
-/// The event notifications on a queue, one row for each event: whether any conversation that could carry it
-/// is open, and why the oldest notification for its service that waits in the transmission queue has to wait.
-/// Rows there show to db_owner only.
-///
-/// A conversation is judged by the service it goes to: whether the server marks its own with is_system is not
-/// known.
+/// The event notifications on a queue, one row for each event, and why the oldest notification for its service that
+/// waits in the transmission queue has to wait. Rows there show to db_owner only.
 pub(crate) fn event_notifications(location: &QueueLocation, queue_id: i32) -> Statement<'static> {
     let prefix = location.prefix();
     Statement::look_in_english(format!(
         "SELECT n.name AS name, e.type_desc AS event, n.service_name AS service, n.broker_instance AS \
-         broker_instance, CASE WHEN EXISTS (SELECT 1 FROM {prefix}sys.conversation_endpoints AS c WITH \
-         (NOLOCK) WHERE c.far_service = n.service_name AND c.is_initiator = 1 AND c.state IN ('SO', 'CO')) \
-         THEN 1 ELSE 0 END AS has_conversation, (SELECT TOP (1) t.transmission_status FROM \
+         broker_instance, (SELECT TOP (1) t.transmission_status FROM \
          {prefix}sys.transmission_queue AS t WITH (NOLOCK) WHERE t.to_service_name = n.service_name AND \
          t.message_type_name = N'{EVENT_NOTIFICATION}' AND t.transmission_status <> N'' ORDER BY \
          t.enqueue_time) AS held FROM {prefix}sys.event_notifications AS n WITH (NOLOCK) JOIN \
@@ -236,6 +230,29 @@ pub(crate) fn event_notifications(location: &QueueLocation, queue_id: i32) -> St
          n.parent_id = @queue;"
     ))
     .bind_int("@queue", queue_id)
+}
+
+/// One row: `handle` is an open conversation from the queue's database to a service, or NULL. `far_service` has no
+/// index, so the endpoints are scanned only if the conversation `known` is no longer open.
+///
+/// A conversation is judged by the service it goes to: whether the server marks its own with is_system is not
+/// known.
+pub(crate) fn open_conversation_to<'a>(
+    location: &QueueLocation,
+    service: &'a str,
+    known: Option<uuid::Uuid>,
+) -> Statement<'a> {
+    let select = format!(
+        "SELECT TOP (1) @handle = conversation_handle FROM {}sys.conversation_endpoints WITH (NOLOCK) WHERE \
+         far_service = @service AND is_initiator = 1 AND state IN ('SO', 'CO')",
+        location.prefix()
+    );
+    Statement::look(format!(
+        "DECLARE @handle uniqueidentifier; {select} AND conversation_handle = @known; IF @handle IS NULL {select}; \
+         SELECT @handle AS handle;"
+    ))
+    .bind("@service", "nvarchar(256)", Argument::Text(service))
+    .bind("@known", "uniqueidentifier", Argument::Value(known.map_or(SqlValue::Null, SqlValue::Uuid)))
 }
 
 /// One page of conversations, without those of event notifications.

@@ -77,9 +77,15 @@ pub(crate) fn alter_queue(name: &QueueName, settings: &QueueSettings) -> String 
     format!("ALTER QUEUE {} WITH {};", name.quoted(), queue_settings(settings))
 }
 
-/// Switches a queue on, and leaves its other settings alone.
+/// Enables a queue, and leaves its other settings alone. ALTER QUEUE may enable poison handling unless that is stated.
 pub(crate) fn enable_queue(location: &QueueLocation) -> String {
-    format!("ALTER QUEUE {} WITH STATUS = ON;", location.quoted())
+    let enable = format!("ALTER QUEUE {} WITH STATUS = ON", location.quoted());
+    format!(
+        "IF EXISTS (SELECT 1 FROM {}sys.service_queues WHERE object_id = OBJECT_ID({}) AND \
+         is_poison_message_handling_enabled = 0) {enable}, POISON_MESSAGE_HANDLING (STATUS = OFF); ELSE {enable};",
+        location.prefix(),
+        super::quoted_text(&location.quoted())
+    )
 }
 
 /// Creates a service.

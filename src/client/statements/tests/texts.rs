@@ -389,6 +389,7 @@ pub(super) fn inspection_texts() -> Vec<String> {
             inspect::depth(location, 1),
             inspect::depth_by_state(location, 1),
             inspect::event_notifications(location, 1),
+            inspect::open_conversation_to(location, "x", None),
         ] {
             texts.push(statement.text().to_owned());
         }
