@@ -32,6 +32,7 @@ mod readers;
 pub(crate) mod scripts;
 mod send_lines;
 mod setup;
+mod setup_waits;
 mod stored;
 mod terminal_text;
 mod text_files;

@@ -1,13 +1,16 @@
 //! T-SQL scripts as sqlcmd reads them, run batch by batch in one session.
 //!
-//! `sqlcmd` parses a script, `include` finds the files that `:r` names, and this file sends the batches.
+//! `sqlcmd` parses a script, `include` finds the files that `:r` names, and this file sends the batches. `waits` names the
+//! sessions that block them.
 
 mod include;
 mod sqlcmd;
+mod waits;
 
 pub(super) use include::file_beside;
 pub(super) use sqlcmd::Surroundings;
 use sqlcmd::{Batch, read};
+pub(super) use waits::{WaitReport, connect};
 
 use super::exit::CliError;
 use super::input::{InputArguments, TEXT_LIMIT};
@@ -44,7 +47,9 @@ pub(super) async fn run_in(
     show: Option<fn(BatchOutput)>,
 ) -> Result<(), CliError> {
     let batches = read(name, text, surroundings).map_err(|error| CliError::usage(error.to_string()))?;
-    let mut session = broker.dedicated_session().await?;
+    // The script takes the pool's own session, because ENABLE_BROKER would wait for that one to leave the database.
+    let mut session = broker.session().await?;
+    session.detach()?;
     let listener = match show {
         Some(show) => Some(OutputListener::attach(&mut session, show).await?),
         None => None,

@@ -9,7 +9,7 @@ use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::input::{InputArguments, TEXT_LIMIT};
 use crate::cli::script::{self, Surroundings};
-use crate::cli::server::{self, ServerArguments};
+use crate::cli::server::ServerArguments;
 use crate::client::{Broker, BrokerOptions};
 
 /// The database on the emulator.
@@ -39,18 +39,19 @@ pub(in crate::cli) struct Arguments {
 pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let name = arguments.file.display().to_string();
     let text = arguments.input.read_verbatim(&arguments.file, TEXT_LIMIT)?;
-    let (broker, _embedded) = connect(arguments, environment).await?;
+    let (options, _embedded) = options(arguments, environment).await?;
+    let (broker, _waits) = script::connect(options.with_command_timeout(None)).await?;
     script::run_in(&ScriptInputs { arguments, environment }, &broker, &name, &text, Some(results::show))
         .await?;
     Ok(ExitStatus::Done)
 }
 
-/// Returns the server, and the emulator if one was started. Statements of a script have no timeout.
-async fn connect(
+/// Returns the server, and the emulator if one was started.
+async fn options(
     arguments: &Arguments,
     environment: &Environment,
-) -> Result<(Broker, Option<Emulator>), CliError> {
-    let (options, emulator) = if arguments.embedded {
+) -> Result<(BrokerOptions, Option<Emulator>), CliError> {
+    Ok(if arguments.embedded {
         let emulator = Emulator::start()
             .await
             .map_err(|error| CliError::usage("cannot start the emulator").because(error))?;
@@ -59,8 +60,7 @@ async fn connect(
         (emulator.connection_string(DATABASE).parse::<BrokerOptions>()?, Some(emulator))
     } else {
         (arguments.server.options(environment)?, None)
-    };
-    Ok((server::connect(options.with_command_timeout(None)).await?, emulator))
+    })
 }
 
 /// `NAME=VALUE`

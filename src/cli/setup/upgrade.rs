@@ -6,7 +6,7 @@
 use super::installation::Installation;
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
-use crate::cli::server::{self, ServerArguments};
+use crate::cli::server::ServerArguments;
 use crate::cli::{script, terminal, watch};
 use crate::client::{Broker, SCHEMA_VERSION};
 use crate::printable::shell_word;
@@ -27,7 +27,8 @@ pub(in crate::cli) async fn run(
     arguments: &Arguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
-    let broker = server::connect(arguments.server.options(environment)?.with_command_timeout(None)).await?;
+    let (broker, _waits) =
+        script::connect(arguments.server.options(environment)?.with_command_timeout(None)).await?;
     let installation = Installation::read(&broker).await?;
     let (mut upgraded, mut failed) = (Vec::new(), Vec::new());
     for (part, script) in installation.upgrades() {

@@ -7,6 +7,7 @@
 mod add;
 mod backfill;
 mod catalog;
+mod column_text;
 mod definition;
 mod expressions;
 mod filter;
@@ -98,7 +99,8 @@ pub(super) async fn run(command: Command, environment: &Environment) -> Result<E
     match command {
         Command::Add(arguments) => add::run(&arguments, environment).await,
         Command::List(arguments) => {
-            list::list(&arguments.server.connect(environment).await?, arguments.json).await
+            let (broker, _waits) = super::script::connect(arguments.server.options(environment)?).await?;
+            list::list(&broker, arguments.json).await
         }
         Command::Show(arguments) => show::run(&arguments, environment).await,
         Command::Refresh(arguments) => refresh::refresh(&arguments, environment).await,

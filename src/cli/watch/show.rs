@@ -26,7 +26,7 @@ pub(in crate::cli) struct Arguments {
 }
 
 pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
-    let broker = arguments.server.connect(environment).await?;
+    let (broker, _waits) = crate::cli::script::connect(arguments.server.options(environment)?).await?;
     if arguments.json {
         terminal::say(to_json(&read(&broker, &arguments.name).await?));
     } else {

@@ -8,8 +8,9 @@ use super::stored::Stored;
 use super::{Common, backfill};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
+use crate::cli::script::WaitReport;
 use crate::cli::setup::Installation;
-use crate::cli::{server, terminal};
+use crate::cli::terminal;
 use crate::client::{Broker, WATCH_SCHEMA, WATCH_SERVICES, counted};
 use crate::printable::shell_word;
 
@@ -20,12 +21,15 @@ pub(super) struct Target<'a> {
     options: &'a Common,
     pub(super) broker: Broker,
     pub(super) database: Database,
+    _waits: WaitReport,
 }
 
 impl<'a> Target<'a> {
     pub(super) async fn connect(options: &'a Common, environment: &Environment) -> Result<Self, CliError> {
-        let broker = server::connect(options.server.options(environment)?.with_command_timeout(None)).await?;
-        Ok(Self { options, database: catalog::database(&broker).await?, broker })
+        let (broker, waits) =
+            crate::cli::script::connect(options.server.options(environment)?.with_command_timeout(None))
+                .await?;
+        Ok(Self { options, database: catalog::database(&broker).await?, broker, _waits: waits })
     }
 
     pub(super) async fn find(&self, name: &str) -> Result<Option<Stored>, CliError> {

@@ -1,0 +1,122 @@
+//! Names the sessions that a command waits for. A script has no timeout, so it would otherwise wait in silence.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use tokio::time::Instant;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::cli::exit::CliError;
+use crate::cli::{server, terminal};
+use crate::client::{Broker, BrokerOptions, Error, Row};
+
+/// A shorter wait is not reported. The scripts of watches stop waiting for a lock after five seconds.
+const MIN_WAIT: Duration = Duration::from_secs(2);
+const POLL: Duration = Duration::from_millis(500);
+/// How often a report is repeated.
+const REPEAT: Duration = Duration::from_secs(30);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
+/// A report names at most this many sessions.
+const MAX_SESSIONS: usize = 10;
+
+/// Whether this login sees other sessions, and then those that a request of this command has waited for since `@P1`
+/// milliseconds. A statement that needs a whole database waits for every session in it.
+const BLOCKERS: &str = "SELECT CAST(ISNULL(HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW SERVER STATE'), 0)
+        | ISNULL(HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW SERVER PERFORMANCE STATE'), 0) AS bit);
+    SELECT CAST(b.session_id AS int) AS id, b.login_name, b.host_name, b.program_name, CAST(b.open_transaction_count AS bit) AS has_transaction,
+        CASE WHEN r.wait_resource LIKE N'DATABASE:%' THEN DB_NAME(b.database_id) END AS in_database
+    FROM sys.dm_exec_sessions AS s JOIN sys.dm_exec_requests AS r ON r.session_id = s.session_id
+    JOIN sys.dm_exec_sessions AS b ON b.session_id <> s.session_id AND (b.session_id = r.blocking_session_id
+        OR b.is_user_process = 1 AND r.wait_type = N'LCK_M_X' AND r.wait_resource + N':' LIKE CONCAT(N'DATABASE: ', b.database_id, N'[: ]%'))
+    WHERE s.program_name = APP_NAME() AND ISNULL(s.host_name, N'') = ISNULL(HOST_NAME(), N'') AND r.wait_time >= @P1
+        AND b.session_id <> @@SPID;";
+
+const NOT_VISIBLE: &str = "still running. If the command waits for another session, it cannot name it: that needs \
+     VIEW SERVER STATE and a connection to master";
+
+/// Reports the waits of a command on stderr until it is dropped.
+pub(in crate::cli) struct WaitReport {
+    _task: AbortOnDropHandle<()>,
+}
+
+/// Connects for a command that can wait for other sessions.
+pub(in crate::cli) async fn connect(mut options: BrokerOptions) -> Result<(Broker, WaitReport), CliError> {
+    // Idle connections of its own would keep ENABLE_BROKER waiting.
+    options.min_pool_size = 0;
+    // The report finds the command's sessions by their program name. A name that the user has chosen stays.
+    if options.application_name == "ssbroker" {
+        options.application_name = format!("ssbroker (process {})", std::process::id());
+    }
+    let broker = server::connect(options.clone()).await?;
+    Ok((broker, WaitReport { _task: AbortOnDropHandle::new(tokio::spawn(report(options))) }))
+}
+
+async fn report(options: BrokerOptions) {
+    // A connection to the command's own database could be what it waits for.
+    let options =
+        options.with_database("master").with_connect_timeout(CONNECT_TIMEOUT).with_connect_retries(0);
+    let (mut observer, mut last) = (None, None::<(String, Instant)>);
+    tokio::time::sleep(MIN_WAIT).await;
+    loop {
+        if observer.is_none() {
+            observer = Broker::with_options(options.clone()).await.ok();
+        }
+        let seen = match &observer {
+            Some(observer) => blockers(observer).await.unwrap_or_default(),
+            None => None,
+        };
+        let text = seen.as_deref().map_or_else(|| Some(NOT_VISIBLE.to_owned()), describe);
+        let is_new =
+            |text: &String| last.as_ref().is_none_or(|(said, at)| said != text || at.elapsed() >= REPEAT);
+        if let Some(text) = text.filter(is_new) {
+            terminal::remark(&text);
+            last = Some((text, Instant::now()));
+        }
+        tokio::time::sleep(if seen.is_some() { POLL } else { REPEAT }).await;
+    }
+}
+
+struct Blocker {
+    id: i32,
+    /// Its login, host and program, as far as they are known.
+    details: Vec<String>,
+    /// The database that it has to leave.
+    database: Option<String>,
+}
+
+/// `None` if this login cannot see them.
+async fn blockers(observer: &Broker) -> Result<Option<Vec<Blocker>>, Error> {
+    let milliseconds = i32::try_from(MIN_WAIT.as_millis()).unwrap_or(i32::MAX);
+    let rows = observer.execute(BLOCKERS, &[milliseconds.into()]).await?.into_rows();
+    match rows.split_first() {
+        Some((permission, sessions)) if permission.get(0)? => {
+            let by_id = sessions.iter().map(|row| blocker(row).map(|it| (it.id, it)));
+            Ok(Some(by_id.collect::<Result<BTreeMap<_, _>, _>>()?.into_values().collect()))
+        }
+        _ => Ok(None),
+    }
+}
+
+fn blocker(row: &Row) -> Result<Blocker, Error> {
+    let mut details = Vec::new();
+    for (label, column) in [("login", "login_name"), ("host", "host_name"), ("program", "program_name")] {
+        let value = row.get::<Option<String>>(column)?.filter(|value| !value.is_empty());
+        details.extend(value.map(|value| format!("{label} {value}")));
+    }
+    details.extend(row.get::<bool>("has_transaction")?.then(|| "in a transaction".to_owned()));
+    Ok(Blocker { id: row.get("id")?, details, database: row.get("in_database")? })
+}
+
+fn describe(blockers: &[Blocker]) -> Option<String> {
+    let head = match &blockers.first()?.database {
+        Some(database) => format!("waiting until these sessions leave the database {database}"),
+        None => "waiting for a lock of these sessions".to_owned(),
+    };
+    let mut lines = vec![format!("{head}; close them, or end them with KILL:")];
+    let named = blockers.iter().take(MAX_SESSIONS);
+    lines.extend(named.map(|it| format!("  session {} ({})", it.id, it.details.join(", "))));
+    lines.extend(
+        (blockers.len() > MAX_SESSIONS).then(|| format!("  and {} more", blockers.len() - MAX_SESSIONS)),
+    );
+    Some(lines.join("\n"))
+}

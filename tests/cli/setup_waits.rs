@@ -1,0 +1,99 @@
+//! `setup` and `watch` do not wait for themselves, and name the sessions that they do wait for.
+
+use std::process::Stdio;
+
+use ssbroker::client::Broker;
+use tokio::io::{AsyncBufReadExt, BufReader};
+use tokio::process::{Child, Command};
+
+use super::at_server::without_server;
+use crate::support::{Embedded, within};
+
+const ENABLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/sql/01-enable-broker.sql");
+
+/// A server with the database `Sales`, to which nobody is connected.
+async fn server(statements: &str) -> Embedded {
+    let server = Embedded::start().await;
+    let master = Broker::connect(&server.emulator.connection_string("master")).await.unwrap();
+    master.batch(&format!("CREATE DATABASE Sales; {statements}")).await.unwrap();
+    server
+}
+
+fn command(server: &Embedded, arguments: &[&str], keywords: &str) -> Command {
+    let mut command = without_server(arguments);
+    command.env("SSBROKER_CONNECTION", format!("{};{keywords}", server.emulator.connection_string("Sales")));
+    command
+}
+
+async fn other_program(server: &Embedded) -> Broker {
+    Broker::connect(&format!("{};Application Name=billing", server.emulator.connection_string("Sales")))
+        .await
+        .unwrap()
+}
+
+/// Starts a command, and returns its standard error up to the first line with this text.
+async fn start_until(mut command: Command, text: &str) -> (Child, String) {
+    let mut child = command.stderr(Stdio::piped()).spawn().unwrap();
+    let (mut errors, mut said) = (BufReader::new(child.stderr.as_mut().unwrap()), String::new());
+    while !said.contains(text) {
+        assert_ne!(within(errors.read_line(&mut said)).await.unwrap(), 0, "{said}");
+    }
+    (child, said)
+}
+
+#[tokio::test]
+async fn a_script_enables_the_broker_of_a_database_that_nobody_else_uses() {
+    for keywords in ["Min Pool Size=0", "Min Pool Size=2"] {
+        let server = server("ALTER DATABASE Sales SET DISABLE_BROKER;").await;
+        assert!(
+            within(command(&server, &["setup", "run", ENABLE], keywords).status()).await.unwrap().success()
+        );
+        let enabled = "SELECT 1 FROM sys.databases WHERE name = N'Sales' AND is_broker_enabled = 1;";
+        assert!(other_program(&server).await.batch(enabled).await.unwrap().first_row().is_some());
+    }
+}
+
+#[tokio::test]
+async fn a_script_names_the_sessions_that_have_to_leave_the_database() {
+    let server = server("ALTER DATABASE Sales SET DISABLE_BROKER;").await;
+    let other = other_program(&server).await;
+    let (mut child, said) =
+        start_until(command(&server, &["setup", "run", ENABLE], ""), "program billing").await;
+    assert!(said.contains("waiting until these sessions leave the database Sales"), "{said}");
+    drop(other);
+    assert!(within(child.wait()).await.unwrap().success());
+}
+
+#[tokio::test]
+async fn a_login_that_cannot_see_other_sessions_learns_what_it_lacks() {
+    let server = server(
+        "ALTER DATABASE Sales SET DISABLE_BROKER; CREATE LOGIN shop WITH PASSWORD = N'Just-enough-1';
+         EXEC (N'USE Sales; CREATE USER shop FOR LOGIN shop; ALTER ROLE db_owner ADD MEMBER shop;');",
+    )
+    .await;
+    let _other = other_program(&server).await;
+    let run = command(&server, &["setup", "run", ENABLE], "User ID=shop;Password=Just-enough-1");
+    start_until(run, "VIEW SERVER STATE").await.0.kill().await.unwrap();
+}
+
+#[tokio::test]
+async fn an_upgrade_and_a_watch_command_name_the_transaction_that_blocks_them() {
+    let server = server("").await;
+    let other = other_program(&server).await;
+    other.batch("CREATE TABLE dbo.Orders (id int NOT NULL PRIMARY KEY, n int NULL);").await.unwrap();
+    for script in [
+        include_str!("../../src/cli/verify/checks/version_1/tables.sql"),
+        include_str!("../../src/cli/verify/checks/version_1/watch-orders.sql"),
+    ] {
+        crate::support::run_script(&other, script).await;
+    }
+    let mut transaction = other.begin().await.unwrap();
+    transaction.execute("UPDATE ssbroker_internal.watches SET last_error = NULL;", &[]).await.unwrap();
+    let blocked = async |arguments: &[&str]| {
+        let (mut child, said) =
+            start_until(command(&server, arguments, ""), "program billing, in a transaction").await;
+        assert!(said.contains("waiting for a lock of these sessions"), "{said}");
+        child.kill().await.unwrap();
+    };
+    tokio::join!(blocked(&["setup", "upgrade", "--yes"]), blocked(&["watch", "show", "Orders"]));
+}
