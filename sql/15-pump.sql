@@ -38,9 +38,8 @@ IF OBJECT_ID(N'ssbroker_internal.numbers', N'SO') IS NULL
     CREATE SEQUENCE [ssbroker_internal].[numbers] AS bigint START WITH 1 CACHE 10000;
 GO
 -- The log. A route is a hash of the services and the contract, and each lane of a route has one dialog. Every statement asks for
--- row locks here, so that READPAST can skip them.
---
--- A row on lane -3 is a fence. It is not sent: the later rows of its route wait until the earlier ones have been consumed.
+-- row locks here, so that READPAST can skip them. A statement without READPAST must seek: the log is usually so small that the
+-- server would rather scan it, and a scan waits for the uncommitted rows of every writer.
 IF OBJECT_ID(N'ssbroker_internal.outgoing', N'U') IS NULL
 BEGIN
     CREATE TABLE [ssbroker_internal].[outgoing] (
@@ -76,9 +75,16 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[scheduled] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
--- Only the pump sends on lanes 0 to 15. Callers share the dialogs of lanes -10 to -25 for messages without a key, and those of lane
--- -1 to wake the pump. Lane -2 is the pump's timer. Nobody sends on a retired dialog. `sent` is the dialog's send_sequence as of
--- the time `used`.
+-- The lanes 0 to 15 carry the messages with a key, and only the pump sends on them. These are the other lanes, and the special
+-- hold_id. The numbers are stored in rows, so they must not change.
+CREATE OR ALTER VIEW [ssbroker_internal].[codes] AS
+SELECT -1 AS wake_lane, -- Callers share its dialogs to wake the pump.
+    -2 AS timer_lane, -- Its dialog has the pump's timer.
+    -3 AS fence_lane, -- Its rows are not sent. The later rows of their route wait until the earlier ones have been consumed.
+    -10 AS unkeyed_lane, -- Callers share the dialogs of this lane and of the 15 below it for messages without a key.
+    -1 AS fence_hold; -- The hold_id of a fence that the pump has seen.
+GO
+-- Nobody sends on a retired dialog. `sent` is the dialog's send_sequence as of the time `used`.
 IF OBJECT_ID(N'ssbroker_internal.dialogs', N'U') IS NULL
 BEGIN
     CREATE TABLE [ssbroker_internal].[dialogs] (
@@ -98,6 +104,19 @@ BEGIN
     );
     ALTER TABLE [ssbroker_internal].[dialogs] SET (LOCK_ESCALATION = DISABLE);
 END;
+GO
+-- Dialogs that the pump has tried to close. is_open says whether the dialog was still working then.
+IF OBJECT_ID(N'ssbroker_internal.close_attempts', N'U') IS NULL
+    CREATE TABLE [ssbroker_internal].[close_attempts] (
+        conversation_handle uniqueidentifier NOT NULL CONSTRAINT [pk_close_attempts] PRIMARY KEY,
+        is_open bit NOT NULL,
+        delay_seconds int NOT NULL,
+        retry_at datetime2(3) NOT NULL
+    );
+GO
+-- The rows of the log that one step of the pump passes to the next.
+IF TYPE_ID(N'ssbroker_internal.log_rows') IS NULL
+    CREATE TYPE [ssbroker_internal].[log_rows] AS TABLE (number bigint NOT NULL PRIMARY KEY, route binary(32) NOT NULL, lane int NOT NULL);
 GO
 -- Lanes on which the pump cannot send at the moment. Their messages stay in the log.
 IF OBJECT_ID(N'ssbroker_internal.held_lanes', N'U') IS NULL
@@ -123,7 +142,7 @@ IF OBJECT_ID(N'ssbroker_internal.subscribers', N'U') IS NULL
 GO
 -- The changes of version 2. Writers queue up behind a statement that waits for the log, so it waits for five seconds at most.
 --
--- hold_id is the id of the row's held lane, 0 for a new row and -1 for a fence. The index on it keeps held rows out of the pump's
+-- hold_id is the id of the row's held lane, 0 for a new row, or fence_hold. The index on it keeps held rows out of the pump's
 -- way. is_copied says that the subscribers have the row. row_key identifies an insert within its transaction.
 DECLARE @change nvarchar(max) = N'SET LOCK_TIMEOUT 5000; SET DEADLOCK_PRIORITY LOW;';
 IF COL_LENGTH(N'ssbroker_internal.outgoing', N'hold_id') IS NULL
@@ -143,7 +162,7 @@ GO
 CREATE OR ALTER TRIGGER [ssbroker_internal].[held_lanes_release_rows] ON [ssbroker_internal].[held_lanes] AFTER DELETE AS
 BEGIN
     SET NOCOUNT ON;
-    UPDATE o SET hold_id = 0 FROM deleted AS d JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK) ON o.hold_id = d.id;
+    UPDATE o SET hold_id = 0 FROM deleted AS d JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.hold_id = d.id;
 END;
 GO
 IF OBJECT_ID(N'ssbroker_internal.pump_queue', N'SQ') IS NULL
@@ -155,7 +174,10 @@ CREATE OR ALTER FUNCTION [ssbroker_internal].[route_of] (
     @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128)
 ) RETURNS binary(32) AS
 BEGIN
-    RETURN HASHBYTES('SHA2_256', CONCAT(@from, NCHAR(10), @to, NCHAR(10), @contract, NCHAR(10), @instance));
+    -- If a name contains the separator, the lengths keep two routes from having the same text.
+    RETURN HASHBYTES('SHA2_256', CONCAT(@from, NCHAR(10), @to, NCHAR(10), @contract, NCHAR(10), @instance,
+        CASE WHEN CHARINDEX(NCHAR(10), CONCAT(@from, @to, @contract, @instance) COLLATE Latin1_General_BIN2) > 0
+            THEN CONCAT(NCHAR(10), DATALENGTH(@from), N' ', DATALENGTH(@to), N' ', DATALENGTH(@contract)) END));
 END;
 GO
 -- Only the pump and the watches send from and to these services.
@@ -241,8 +263,8 @@ BEGIN
     -- A trigger starts with XACT_ABORT ON, under which even a caught error dooms the transaction.
     SET XACT_ABORT OFF;
     -- A conversation has one reader at a time, so messages without a key are spread over 16 dialogs.
-    DECLARE @handle uniqueidentifier,
-        @lane int = CASE WHEN @to = N'//ssbroker/pump' THEN -1 ELSE -10 - CAST(SUBSTRING(CAST(NEWID() AS binary(16)), 1, 1) AS int) % 16 END;
+    DECLARE @handle uniqueidentifier, @lane int = (SELECT CASE WHEN @to = N'//ssbroker/pump' THEN wake_lane
+        ELSE unkeyed_lane - CAST(SUBSTRING(CAST(NEWID() AS binary(16)), 1, 1) AS int) % 16 END FROM [ssbroker_internal].[codes]);
     SET @is_sent = 0;
     BEGIN TRY
         EXEC [ssbroker_internal].[claim_dialog] @from, @to, @contract, @lane, @handle OUTPUT, @is_new OUTPUT;
@@ -275,19 +297,20 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[set_timer] @seconds int AS
 BEGIN
     SET NOCOUNT ON;
     SET XACT_ABORT ON;
-    DECLARE @handle uniqueidentifier, @is_new bit;
+    DECLARE @handle uniqueidentifier, @is_new bit, @lane int = (SELECT timer_lane FROM [ssbroker_internal].[codes]);
     BEGIN TRANSACTION;
-    EXEC [ssbroker_internal].[claim_dialog] N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', -2, @handle OUTPUT, @is_new OUTPUT;
+    EXEC [ssbroker_internal].[claim_dialog] N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', @lane, @handle OUTPUT, @is_new OUTPUT;
     BEGIN CONVERSATION TIMER (@handle) TIMEOUT = @seconds;
     COMMIT;
 END;
 GO
 -- The pump takes this lock as 'Shared' wherever it sends or closes a dialog, so that 'Exclusive' pauses it for one transaction.
+-- The pump treats error 51222 like the server's own lock timeout, 1222.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[lock_pump] @mode varchar(32) AS
 BEGIN
     DECLARE @outcome int;
     EXEC @outcome = sp_getapplock @Resource = N'ssbroker_internal.pump', @LockMode = @mode, @DbPrincipal = 'dbo';
-    IF @outcome < 0 THROW 50000, N'The pump is locked by another session. Try again.', 1;
+    IF @outcome < 0 THROW 51222, N'The pump is locked by another session. Try again.', 1;
 END;
 GO
 -- Locks the group of a conversation and checks its unread messages. @queue is NULL if the queue is disabled, and @has_unread is
@@ -454,12 +477,31 @@ BEGIN
     END CATCH;
 END;
 GO
+-- Calls close_dialog, with exponential backoff while the dialog stays. An idle dialog can stay for good, as one to another database
+-- does, so it is tried every ten minutes in the end. One that is over can have pending messages, so it is tried every 30 seconds.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_with_backoff] @handle uniqueidentifier, @is_open bit AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @retry_at datetime2(3), @delay int = 1,
+        @max_delay int = CASE WHEN @is_open = 1 THEN 600 ELSE 30 END;
+    SELECT @retry_at = retry_at, @delay = CASE WHEN 2 * delay_seconds < @max_delay THEN 2 * delay_seconds ELSE @max_delay END
+    FROM [ssbroker_internal].[close_attempts] WHERE conversation_handle = @handle AND is_open = @is_open;
+    IF @retry_at > @now RETURN;
+    -- The attempt is recorded first, because it can end in an error.
+    DELETE FROM [ssbroker_internal].[close_attempts] WHERE conversation_handle = @handle;
+    INSERT INTO [ssbroker_internal].[close_attempts] (conversation_handle, is_open, delay_seconds, retry_at)
+    VALUES (@handle, @is_open, @delay, DATEADD(second, @delay, @now));
+    EXEC [ssbroker_internal].[close_dialog] @handle;
+END;
+GO
 -- Closes the dialogs that are over, and those that have been idle for ten minutes.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[sweep_dialogs] AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
-    DECLARE @handle uniqueidentifier, @lane int, @known bigint, @used datetime2(3), @sent bigint, @now datetime2(3) = SYSUTCDATETIME();
+    DECLARE @handle uniqueidentifier, @lane int, @known bigint, @used datetime2(3), @sent bigint, @now datetime2(3) = SYSUTCDATETIME(),
+        @timer_lane int = (SELECT timer_lane FROM [ssbroker_internal].[codes]);
+    DECLARE @idle_since datetime2(3) = DATEADD(minute, -10, @now);
     DECLARE all_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT conversation_handle, lane, sent, used FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
     OPEN all_dialogs;
@@ -472,14 +514,20 @@ BEGIN
                 WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
             IF @sent <> @known
                 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now WHERE conversation_handle = @handle;
-            ELSE IF @sent IS NULL OR (@lane <> -2 AND @used < DATEADD(minute, -10, @now))
-                EXEC [ssbroker_internal].[close_dialog] @handle;
+            ELSE IF @sent IS NULL
+                EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 0;
+            ELSE IF @lane <> @timer_lane AND @used < @idle_since
+                EXEC [ssbroker_internal].[close_with_backoff] @handle, @is_open = 1;
         END TRY
         BEGIN CATCH
-            -- The next sweep tries again. An activated procedure prints to the server's error log.
-            IF ERROR_NUMBER() NOT IN (1205, 1222, 50000) PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+            -- A later sweep tries again. An activated procedure prints to the server's error log.
+            IF ERROR_NUMBER() NOT IN (1205, 1222, 50000, 51222) PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
         END CATCH;
     END;
+    -- The backoff ends when a dialog is gone, or in use again.
+    DELETE a FROM [ssbroker_internal].[close_attempts] AS a WHERE NOT EXISTS (
+        SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+        WHERE d.conversation_handle = a.conversation_handle AND (a.is_open = 0 OR d.used < @idle_since));
 END;
 GO
 -- Moves up to 1,000 due messages to the log. Those of the library get five more seconds, in which a program that runs
@@ -490,11 +538,12 @@ BEGIN
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @number bigint, @is_ours bit, @from nvarchar(256),
         @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @key nvarchar(4000), @type nvarchar(256),
         @body varbinary(max), @is_taken bit;
+    -- An aggregate that skips a NULL gives a warning, which the server would write to its error log.
     SELECT @next_due = MIN(due) FROM (
         SELECT MIN(due) FROM [ssbroker_internal].[scheduled] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) UNION ALL
         SELECT DATEADD(second, 5, MIN(due)) FROM [ssbroker].[delayed_messages] WITH (READPAST, READCOMMITTEDLOCK)
         WHERE due < '99990101'
-    ) AS earliest (due);
+    ) AS earliest (due) WHERE due IS NOT NULL;
     IF @next_due IS NULL OR @next_due > @now RETURN;
     DECLARE due_messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT TOP (1000) due, number, is_ours FROM (
@@ -566,6 +615,13 @@ BEGIN
         VALUES (@route, @lane, @to, @now, DATEADD(second, 1, @now), @reason);
 END;
 GO
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_lane_if_empty] @hold int AS
+BEGIN
+    SET NOCOUNT ON;
+    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id))) WHERE hold_id = @hold)
+        DELETE FROM [ssbroker_internal].[held_lanes] WHERE id = @hold;
+END;
+GO
 -- Whether the target is a service of this database with a disabled queue. Its messages stay in the log, which is a safer place
 -- than the transmission queue: NEW_BROKER empties that.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[is_disabled] (@service nvarchar(256)) RETURNS bit AS
@@ -578,102 +634,66 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_message] @handle uniqueidentifier, @type nvarchar(256), @body varbinary(max) AS
     SEND ON CONVERSATION @handle MESSAGE TYPE @type (@body);
 GO
--- Sends the committed rows of the log and deletes them, one lane in each transaction. @is_busy says that more may be waiting.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
+-- Adds a copy of each of these rows for each subscriber of its watch. A negative number is a message that was sent before, and has
+-- returned from a failed dialog. With `number > 0`, the server could seek that whole range of the log.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[copy_for_subscribers] @rows [ssbroker_internal].[log_rows] READONLY AS
 BEGIN
-    -- ssbroker schema version 002
     SET NOCOUNT ON;
-    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @first bigint, @last bigint, @count bigint, @hold int, @route binary(32), @lane int,
-        @to nvarchar(256), @reason nvarchar(2048), @disabled nvarchar(100) = N'The queue of the target service is disabled.';
-    DECLARE @taken TABLE (number bigint NOT NULL PRIMARY KEY, route binary(32) NOT NULL, lane int NOT NULL);
-    -- A scan can skip a row just before its commit, and then take a later row with the same key. So the first scan only chooses the
-    -- last number. Whatever must precede a row up to that number was committed before the second scan begins.
-    SELECT @last = MAX(number), @count = COUNT(*) FROM (
-        SELECT TOP (50000) number FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-        WHERE hold_id = 0 ORDER BY number) AS oldest;
-    SET @is_busy = @count;
+    DECLARE @copied TABLE (number bigint NOT NULL PRIMARY KEY);
+    DECLARE @count bigint, @first bigint;
+    BEGIN TRANSACTION;
+    EXEC [ssbroker_internal].[lock_pump] 'Shared';
+    UPDATE o SET is_copied = 1 OUTPUT inserted.number INTO @copied
+    FROM @rows AS r JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number
+    WHERE SIGN(r.number) = 1 AND o.is_copied = 0 AND r.route IN (SELECT watch_route FROM [ssbroker_internal].[subscribers]);
+    SET @count = @@ROWCOUNT;
     IF @count > 0
-        INSERT INTO @taken SELECT number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-        WHERE hold_id = 0 AND number <= @last;
-    -- Rows that this call leaves out may belong in front of held ones.
-    DECLARE @limit bigint = CASE WHEN @count = 50000 THEN @last ELSE 9223372036854775806 END;
-
-    IF @count > 0 AND EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK))
     BEGIN
-        -- A negative number is a message that was sent before, and has returned from a failed dialog.
-        DECLARE @copied TABLE (number bigint NOT NULL PRIMARY KEY);
-        BEGIN TRANSACTION;
-        EXEC [ssbroker_internal].[lock_pump] 'Shared';
-        UPDATE o SET is_copied = 1 OUTPUT inserted.number INTO @copied
-        FROM @taken AS t JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK) ON o.number = t.number
-        WHERE t.number > 0 AND o.is_copied = 0 AND t.route IN (SELECT watch_route FROM [ssbroker_internal].[subscribers]);
-        SET @count = @@ROWCOUNT;
-        IF @count > 0
-        BEGIN
-            SET @count *= (SELECT COUNT(*) FROM [ssbroker_internal].[subscribers]);
-            EXEC [ssbroker_internal].[take_numbers] @count, @first OUTPUT;
-            INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, stored, route, lane, from_service_name, to_service_name,
-                contract_name, message_type_name, message_body)
-            SELECT @first + ROW_NUMBER() OVER (ORDER BY c.number) - 1, o.stored, s.route, o.lane, o.from_service_name,
-                N'//ssbroker/watch/' + s.queue_name, o.contract_name, o.message_type_name, o.message_body
-            FROM @copied AS c JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK) ON o.number = c.number
-            JOIN [ssbroker_internal].[subscribers] AS s ON s.watch_route = o.route;
-        END;
-        COMMIT;
+        SET @count *= (SELECT COUNT(*) FROM [ssbroker_internal].[subscribers]);
+        EXEC [ssbroker_internal].[take_numbers] @count, @first OUTPUT;
+        INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, stored, route, lane, from_service_name, to_service_name,
+            contract_name, message_type_name, message_body)
+        SELECT @first + ROW_NUMBER() OVER (ORDER BY c.number) - 1, o.stored, s.route, o.lane, o.from_service_name,
+            N'//ssbroker/watch/' + s.queue_name, o.contract_name, o.message_type_name, o.message_body
+        FROM @copied AS c JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = c.number
+        JOIN [ssbroker_internal].[subscribers] AS s ON s.watch_route = o.route;
     END;
-
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes]) OR EXISTS (SELECT 1 FROM @taken WHERE lane = -3)
-        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = -1)
-    BEGIN
-        -- Every lane of a route with a fence is held, so that only the loop below has to respect fences.
-        UPDATE o SET hold_id = -1 FROM @taken AS t JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK) ON o.number = t.number
-        WHERE t.lane = -3;
-        DELETE FROM @taken WHERE lane = -3;
-        INSERT INTO [ssbroker_internal].[held_lanes] (route, lane, to_service_name, since, retry_at, reason)
-        SELECT DISTINCT t.route, t.lane, f.to_service_name, @now, @now, N''
-        FROM [ssbroker_internal].[outgoing] AS f WITH (ROWLOCK) JOIN (SELECT DISTINCT route, lane FROM @taken) AS t ON t.route = f.route
-        WHERE f.hold_id = -1
-            AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes] AS h WHERE h.route = t.route AND h.lane = t.lane);
-        UPDATE o SET hold_id = h.id
-        FROM @taken AS t JOIN [ssbroker_internal].[held_lanes] AS h ON h.route = t.route AND h.lane = t.lane
-        JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK) ON o.number = t.number;
-        IF @@ROWCOUNT > 0
-            DELETE t FROM @taken AS t JOIN [ssbroker_internal].[held_lanes] AS h ON h.route = t.route AND h.lane = t.lane;
-
-        DECLARE due_lanes CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-            SELECT id, route, lane, to_service_name, reason FROM [ssbroker_internal].[held_lanes] WHERE retry_at <= @now;
-        OPEN due_lanes;
-        WHILE 1 = 1
-        BEGIN
-            FETCH NEXT FROM due_lanes INTO @hold, @route, @lane, @to, @reason;
-            IF @@FETCH_STATUS <> 0 BREAK;
-            IF @reason = @disabled AND [ssbroker_internal].[is_disabled](@to) = 1
-            BEGIN
-                EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @disabled;
-                CONTINUE;
-            END;
-            SELECT @last = ISNULL(MIN(number), @limit) FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK)
-            WHERE hold_id = -1 AND route = @route AND number < @limit;
-            INSERT INTO @taken SELECT TOP (4000) number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK)
-            WHERE hold_id = @hold AND number <= @last ORDER BY number;
-            IF @@ROWCOUNT > 0 SET @is_busy = 1;
-            ELSE IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE hold_id = @hold)
-                DELETE FROM [ssbroker_internal].[held_lanes] WHERE id = @hold;
-            ELSE IF @last < @limit
-                EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to,
-                    N'A reload or the end of a backfill waits until the consumer has read the earlier events.';
-        END;
-    END;
-    SELECT @first = MIN(number), @last = MAX(number) FROM @taken;
-    IF @first IS NULL RETURN;
-
-    DECLARE @run bigint, @next_run bigint, @number bigint, @from nvarchar(256), @contract nvarchar(256), @instance nvarchar(128),
-        @type nvarchar(256), @body varbinary(max), @handle uniqueidentifier, @error int;
+    COMMIT;
+END;
+GO
+-- Marks the fences among these new rows, and the rows whose lane is held. Every lane of a route with a fence becomes held, so that
+-- only retry_held_lanes has to respect fences.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[hold_rows] @rows [ssbroker_internal].[log_rows] READONLY, @fence_lane int, @fence_hold int AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME();
+    UPDATE o SET hold_id = @fence_hold
+    FROM @rows AS r JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number WHERE r.lane = @fence_lane;
+    INSERT INTO [ssbroker_internal].[held_lanes] (route, lane, to_service_name, since, retry_at, reason)
+    SELECT DISTINCT r.route, r.lane, f.to_service_name, @now, @now, N''
+    FROM [ssbroker_internal].[outgoing] AS f WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
+    JOIN (SELECT DISTINCT route, lane FROM @rows WHERE lane <> @fence_lane) AS r ON r.route = f.route
+    WHERE f.hold_id = @fence_hold
+        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes] AS h WHERE h.route = r.route AND h.lane = r.lane);
+    UPDATE o SET hold_id = h.id
+    FROM @rows AS r JOIN [ssbroker_internal].[held_lanes] AS h ON h.route = r.route AND h.lane = r.lane
+    JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number;
+END;
+GO
+-- Sends these rows in order and deletes them. Each transaction sends a run, which is the part of a lane within 4,000 consecutive
+-- rows. A lane stops at its first error.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_rows] @rows [ssbroker_internal].[log_rows] READONLY AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @last bigint = (SELECT MAX(number) FROM @rows);
+    IF @last IS NULL RETURN;
+    DECLARE @run bigint, @next_run bigint, @number bigint, @route binary(32), @lane int, @hold int, @from nvarchar(256), @to nvarchar(256),
+        @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max), @handle uniqueidentifier,
+        @error int, @reason nvarchar(2048);
     DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL);
-    -- A run is the part of a lane within 4,000 consecutive rows.
     DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT DENSE_RANK() OVER (ORDER BY part, route, lane) AS run, number
-        FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @taken) AS t ORDER BY run, number;
+        FROM (SELECT ROW_NUMBER() OVER (ORDER BY number) / 4000 AS part, route, lane, number FROM @rows) AS r ORDER BY run, number;
     OPEN messages;
     FETCH NEXT FROM messages INTO @next_run, @number;
     WHILE @next_run IS NOT NULL
@@ -684,7 +704,8 @@ BEGIN
         FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
         IF @route IS NOT NULL AND NOT EXISTS (SELECT 1 FROM @stopped WHERE route = @route AND lane = @lane)
         BEGIN TRY
-            IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1 THROW 50000, @disabled, 1;
+            IF @instance IS NULL AND [ssbroker_internal].[is_disabled](@to) = 1
+                THROW 50000, N'The queue of the target service is disabled.', 1;
             SELECT @handle = conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
             WHERE route = @route AND lane = @lane AND is_retired = 0;
             IF @handle IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
@@ -712,9 +733,7 @@ BEGIN
                     SET @next_run = NULL;
                     FETCH NEXT FROM messages INTO @next_run, @number;
                 END;
-                IF @hold > 0
-                    DELETE FROM [ssbroker_internal].[held_lanes] WHERE id = @hold
-                        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE hold_id = @hold);
+                IF @hold > 0 EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
                 COMMIT;
             END;
         END TRY
@@ -725,9 +744,11 @@ BEGIN
             -- A service, contract or message type is missing or invalid, so no later attempt would succeed.
             IF @type IS NOT NULL AND @error IN (208, 8412, 8413, 8431, 8432)
                 EXEC [ssbroker_internal].[reject] @route, @type, @last, @error, @reason;
+            -- The next call replaces a dialog that has just ended.
             ELSE IF @error NOT IN (8426, 8429)
                 EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason;
         END CATCH;
+        -- Skips the rest of a run that has stopped.
         WHILE @next_run = @run
         BEGIN
             SET @next_run = NULL;
@@ -736,10 +757,80 @@ BEGIN
     END;
 END;
 GO
+-- Sends up to 4,000 rows of each held lane that is due, as far as its first fence and the number @limit. It sets @is_busy if it
+-- has found any.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[retry_held_lanes] @limit bigint, @fence_hold int, @is_busy bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @rows [ssbroker_internal].[log_rows];
+    DECLARE @hold int, @route binary(32), @lane int, @to nvarchar(256), @reason nvarchar(2048), @last bigint;
+    DECLARE due_lanes CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT id, route, lane, to_service_name, reason FROM [ssbroker_internal].[held_lanes] WHERE retry_at <= SYSUTCDATETIME();
+    OPEN due_lanes;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM due_lanes INTO @hold, @route, @lane, @to, @reason;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        IF @reason = N'The queue of the target service is disabled.' AND [ssbroker_internal].[is_disabled](@to) = 1
+        BEGIN
+            EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason;
+            CONTINUE;
+        END;
+        SELECT @last = ISNULL(MIN(number), @limit) FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
+        WHERE hold_id = @fence_hold AND route = @route AND number < @limit;
+        INSERT INTO @rows
+        SELECT TOP (4000) number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
+        WHERE hold_id = @hold AND number <= @last ORDER BY number;
+        IF @@ROWCOUNT > 0
+        BEGIN
+            SET @is_busy = 1;
+            CONTINUE;
+        END;
+        EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
+        IF @last < @limit AND EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes] WHERE id = @hold)
+            EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to,
+                N'A reload or the end of a backfill waits until the consumer has read the earlier events.';
+    END;
+    EXEC [ssbroker_internal].[send_rows] @rows;
+END;
+GO
+-- One pass over the committed rows of the log. @is_busy says that more may be waiting.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
+BEGIN
+    -- ssbroker schema version 003
+    SET NOCOUNT ON;
+    DECLARE @rows [ssbroker_internal].[log_rows];
+    DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int;
+    SELECT @fence_lane = fence_lane, @fence_hold = fence_hold FROM [ssbroker_internal].[codes];
+    -- A scan can skip a row just before its commit, and then take a later row with the same key. So the first scan only chooses the
+    -- last number. Whatever must precede a row up to that number was committed before the second scan begins.
+    SELECT @last = MAX(number), @count = COUNT(*) FROM (
+        SELECT TOP (50000) number FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE hold_id = 0 ORDER BY number) AS oldest;
+    SET @is_busy = @count;
+    IF @count > 0
+    BEGIN
+        INSERT INTO @rows SELECT number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE hold_id = 0 AND number <= @last;
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)) EXEC [ssbroker_internal].[copy_for_subscribers] @rows;
+    END;
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes]) OR EXISTS (SELECT 1 FROM @rows WHERE lane = @fence_lane)
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = @fence_hold)
+    BEGIN
+        EXEC [ssbroker_internal].[hold_rows] @rows, @fence_lane, @fence_hold;
+        DELETE FROM @rows WHERE lane = @fence_lane;
+        DELETE r FROM @rows AS r JOIN [ssbroker_internal].[held_lanes] AS h ON h.route = r.route AND h.lane = r.lane;
+        -- Rows that this pass leaves out may belong in front of held ones.
+        DECLARE @limit bigint = CASE WHEN @count = 50000 THEN @last ELSE 9223372036854775806 END;
+        EXEC [ssbroker_internal].[retry_held_lanes] @limit, @fence_hold, @is_busy OUTPUT;
+    END;
+    IF @count > 0 EXEC [ssbroker_internal].[send_rows] @rows;
+END;
+GO
 -- The activated procedure. Every message on its queue only wakes it. It keeps a timer running, as a safety net.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
-    -- ssbroker schema version 002
+    -- ssbroker schema version 003
     SET NOCOUNT ON;
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;
@@ -750,7 +841,7 @@ BEGIN
     DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
         @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0;
-    DECLARE @next_sweep datetime2(3) = @started, @stay_until datetime2(3) = @started;
+    DECLARE @next_sweep datetime2(3) = @started, @next_count datetime2(3) = @started, @stay_until datetime2(3) = @started;
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
     EXEC [ssbroker_internal].[set_timer] 5;
     WHILE 1 = 1
@@ -771,16 +862,21 @@ BEGIN
             IF OBJECT_ID(N'ssbroker_internal.read_watches', N'P') IS NOT NULL
                 EXEC [ssbroker_internal].[read_watches] @is_reading OUTPUT, @is_polling OUTPUT;
             EXEC [ssbroker_internal].[release_due] @next_due OUTPUT;
+            IF @now >= @next_count AND OBJECT_ID(N'ssbroker_internal.check_row_counts', N'P') IS NOT NULL
+            BEGIN
+                EXEC [ssbroker_internal].[check_row_counts];
+                SET @next_count = DATEADD(second, 5, @now);
+            END;
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
-            IF ERROR_NUMBER() NOT IN (1205, 1222) THROW;
+            IF ERROR_NUMBER() NOT IN (1205, 1222, 51222) THROW;
             SET @next_due = DATEADD(millisecond, 250, SYSUTCDATETIME());
         END CATCH;
 
         SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
             SELECT ISNULL(@next_due, '99990101') UNION ALL
-            SELECT retry_at FROM [ssbroker_internal].[held_lanes] UNION ALL
+            SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
             SELECT DATEADD(millisecond, CASE WHEN @is_busy = 1 OR @is_reading = 1 THEN 0 WHEN @is_polling = 1 THEN 250
                 ELSE 10000 END, @now)
         ) AS reasons (moment);
@@ -806,7 +902,8 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker].[pump_state] WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    SELECT CAST((SELECT COUNT(*) FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) WHERE d.lane = -2 AND EXISTS (
+    DECLARE @timer_lane int = (SELECT timer_lane FROM [ssbroker_internal].[codes]);
+    SELECT CAST((SELECT COUNT(*) FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) WHERE d.lane = @timer_lane AND EXISTS (
             SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK)
             WHERE e.conversation_handle = d.conversation_handle AND e.state = 'SO')) AS bit) AS has_timer,
         CAST(CASE WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[scheduled] WITH (NOLOCK)) THEN 1 ELSE 0 END AS bit) AS has_delayed;
@@ -835,5 +932,6 @@ GO
 IF NOT EXISTS (SELECT 1 FROM sys.service_queues
     WHERE object_id = OBJECT_ID(N'ssbroker_internal.pump_queue') AND is_activation_enabled = 1 AND is_receive_enabled = 1)
     ALTER QUEUE [ssbroker_internal].[pump_queue] WITH STATUS = ON, ACTIVATION (STATUS = ON,
-        PROCEDURE_NAME = [ssbroker_internal].[pump], MAX_QUEUE_READERS = 1, EXECUTE AS 'ssbroker_pump');
+        PROCEDURE_NAME = [ssbroker_internal].[pump], MAX_QUEUE_READERS = 1, EXECUTE AS 'ssbroker_pump'),
+        POISON_MESSAGE_HANDLING (STATUS = OFF);
 GO

@@ -4,6 +4,8 @@
 --
 -- Run it after 15-pump.sql, as a member of db_owner. A member of the role ssbroker_sender can send from the services whose queues
 -- it may RECEIVE from, as with BEGIN DIALOG. Any other user with EXECUTE on the procedure can send from every service.
+--
+-- Like any procedure that inserts a row, it can clear @@IDENTITY. Use SCOPE_IDENTITY().
 CREATE OR ALTER PROCEDURE [ssbroker].[send]
     @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
     @to nvarchar(4000),
@@ -15,11 +17,10 @@ CREATE OR ALTER PROCEDURE [ssbroker].[send]
     @after_seconds int = NULL
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
-    -- ssbroker schema version 002
+    -- ssbroker schema version 003
     SET NOCOUNT ON;
     SET ROWCOUNT 0;
-    DECLARE @identity numeric(38, 0) = @@IDENTITY, @is_denied bit = 0,
-        @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
+    DECLARE @is_denied bit = 0, @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
     DECLARE @queue nvarchar(600) = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id));
     EXECUTE AS CALLER;
     IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
@@ -80,13 +81,6 @@ BEGIN
     END;
     -- The pump also looks after a new dialog.
     IF @is_sent = 0 OR @is_new = 1 EXEC [ssbroker].[wake_pump];
-    -- An INSERT into a table without an identity column clears the caller's @@IDENTITY, and only another INSERT can set it.
-    IF @identity IS NOT NULL AND @@IDENTITY IS NULL
-    BEGIN
-        DECLARE @restore nvarchar(200) = CONCAT(N'DECLARE @t TABLE (id numeric(38, 0) IDENTITY(', @identity,
-            N', 1), n bit); INSERT INTO @t (n) VALUES (0) OPTION (RECOMPILE);');
-        EXEC (@restore);
-    END;
     COMMIT;
 END;
 GO

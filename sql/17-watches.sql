@@ -178,7 +178,7 @@ BEGIN
     UPDATE w SET expected_rows += n.added_rows,
         stale_level = CASE WHEN n.stale_level > ISNULL(w.stale_level, 0) THEN n.stale_level ELSE w.stale_level END,
         stale_reason = CASE WHEN n.stale_level > ISNULL(w.stale_level, 0) THEN (SELECT MAX(stale_reason) FROM @notes
-            WHERE watch_name = n.watch_name AND stale_level = n.stale_level) ELSE w.stale_reason END
+            WHERE watch_name = n.watch_name AND stale_level = n.stale_level AND stale_reason IS NOT NULL) ELSE w.stale_reason END
     FROM (SELECT watch_name, SUM(added_rows) AS added_rows, MAX(stale_level) AS stale_level FROM @notes GROUP BY watch_name) AS n
     JOIN [ssbroker_internal].[watches] AS w ON w.name = n.watch_name;
     COMMIT;
@@ -202,6 +202,44 @@ BEGIN
         WHERE watch_name = @name);
 END;
 GO
+-- How many more rows the table of a watch has than its trigger has counted. It takes no lock, so a write that is under way also
+-- makes a difference.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[uncounted_rows] (@name nvarchar(100)) RETURNS bigint AS
+BEGIN
+    RETURN (SELECT [ssbroker_internal].[rows_of](table_id) - expected_rows FROM [ssbroker_internal].[watches] WITH (NOLOCK) WHERE name = @name)
+        - (SELECT ISNULL(SUM(added_rows), 0) FROM [ssbroker_internal].[watch_notes] WITH (NOLOCK) WHERE watch_name = @name);
+END;
+GO
+-- The pump calls this to make a watch stale for good if the numbers still differ while its table is locked. It waits for no lock.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_row_counts] AS
+BEGIN
+    SET NOCOUNT ON;
+    SET LOCK_TIMEOUT 0;
+    DECLARE @name nvarchar(100), @reader nvarchar(300), @rows bigint;
+    DECLARE counted CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT name FROM [ssbroker_internal].[watches] WITH (NOLOCK) WHERE expected_rows IS NOT NULL AND ISNULL(stale_level, 0) < 2;
+    OPEN counted;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM counted INTO @name;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        BEGIN TRY
+            IF [ssbroker_internal].[uncounted_rows](@name) <> 0
+            BEGIN
+                SET @reader = N'[ssbroker_internal].' + QUOTENAME(N'read:' + @name);
+                BEGIN TRANSACTION;
+                EXEC @reader 0, @rows OUTPUT, @only_locks = 1;
+                EXEC [ssbroker_internal].[check_rows] @name;
+                COMMIT;
+            END;
+        END TRY
+        BEGIN CATCH
+            -- The table is in use, or watch_problems reports what has become of it.
+            IF XACT_STATE() <> 0 ROLLBACK;
+        END CATCH;
+    END;
+END;
+GO
 -- Adds a fence to the log (see 15-pump.sql), so that no consumer gets a later event of the watch before all earlier ones.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[append_fence] @name nvarchar(100), @number bigint AS
 BEGIN
@@ -209,8 +247,9 @@ BEGIN
     DECLARE @service nvarchar(256) = N'//ssbroker/watch/' + @name;
     INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
         message_type_name)
-    VALUES (@number, [ssbroker_internal].[route_of](N'//ssbroker/pump', @service, N'DEFAULT', NULL), -3, N'//ssbroker/pump', @service,
-        N'DEFAULT', N'');
+    SELECT @number, [ssbroker_internal].[route_of](N'//ssbroker/pump', @service, N'DEFAULT', NULL), fence_lane, N'//ssbroker/pump',
+        @service, N'DEFAULT', N''
+    FROM [ssbroker_internal].[codes];
 END;
 GO
 -- Starts a backfill from the first row. With @is_reload, the event `t` first tells the consumers to empty their copies.
@@ -367,15 +406,18 @@ GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pass_fences] @is_busy bit OUTPUT, @is_waiting bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
-    SET @is_waiting = (SELECT COUNT(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = -1);
+    DECLARE @fence_hold int = (SELECT fence_hold FROM [ssbroker_internal].[codes]);
+    SET @is_waiting = (SELECT COUNT(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = @fence_hold);
     IF @is_waiting = 0 RETURN;
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @number bigint, @route binary(32), @service nvarchar(256), @sql nvarchar(max),
         @is_blocked bit;
     -- `stored` is the time of the fence's last check.
     DECLARE fences CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT f.number, f.route, f.to_service_name FROM [ssbroker_internal].[outgoing] AS f WITH (ROWLOCK)
-        WHERE f.hold_id = -1 AND f.stored <= DATEADD(millisecond, -100, @now) AND NOT EXISTS (
-            SELECT 1 FROM [ssbroker_internal].[outgoing] AS e WITH (ROWLOCK) WHERE e.hold_id = -1 AND e.route = f.route AND e.number < f.number);
+        SELECT f.number, f.route, f.to_service_name
+        FROM [ssbroker_internal].[outgoing] AS f WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
+        WHERE f.hold_id = @fence_hold AND f.stored <= DATEADD(millisecond, -100, @now) AND NOT EXISTS (
+            SELECT 1 FROM [ssbroker_internal].[outgoing] AS e WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
+            WHERE e.hold_id = @fence_hold AND e.route = f.route AND e.number < f.number);
     OPEN fences;
     WHILE 1 = 1
     BEGIN
@@ -414,41 +456,39 @@ BEGIN
 END;
 GO
 -- The state of the watches for `watch list`, `doctor` and the activator, without any event: the watches, and then their queues.
--- With @queue, only the watch that has this queue in ssbroker_watch.
+-- With @queue, only the watch that has this queue in ssbroker_watch. It writes no row and locks no watched table.
 CREATE OR ALTER PROCEDURE [ssbroker].[watch_states] @queue nvarchar(128) = NULL WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    SET LOCK_TIMEOUT 0;
+    SET LOCK_TIMEOUT 2000;
     DECLARE @only nvarchar(128) = ISNULL((SELECT watch_name FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)
-        WHERE queue_name = @queue), @queue), @name nvarchar(128), @sql nvarchar(max), @rows bigint;
-    -- A write that is under way also makes the numbers differ. So a difference counts only if the table can be locked at once.
-    DECLARE miscounted CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT w.name FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK) JOIN [ssbroker_internal].[watched_tables] AS x ON x.name = w.name
-        WHERE w.name = ISNULL(@only, w.name) AND x.is_recorded = 1 AND ISNULL(w.stale_level, 0) < 2
-            AND [ssbroker_internal].[rows_of](x.bound_id) <> w.expected_rows
-                + (SELECT ISNULL(SUM(added_rows), 0) FROM [ssbroker_internal].[watch_notes] WITH (NOLOCK) WHERE watch_name = w.name);
-    OPEN miscounted;
-    WHILE @@TRANCOUNT = 0
+        WHERE queue_name = @queue), @queue), @name nvarchar(128), @sql nvarchar(max), @checks int = 0;
+    -- A wrong number of rows that check_row_counts has yet to confirm. Writes that are under way make the numbers change, so the
+    -- difference counts only if they stand still for a quarter of a second. The activator sends alerts, and waits for certainty.
+    DECLARE @miscounted TABLE (name nvarchar(100) NOT NULL, table_id int NOT NULL, table_rows bigint NULL, uncounted bigint NULL);
+    IF @queue IS NULL
+        INSERT INTO @miscounted SELECT w.name, x.bound_id, [ssbroker_internal].[rows_of](x.bound_id), [ssbroker_internal].[uncounted_rows](w.name)
+        FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK) JOIN [ssbroker_internal].[watched_tables] AS x ON x.name = w.name
+        WHERE x.is_recorded = 1 AND x.bound_id IS NOT NULL AND w.expected_rows IS NOT NULL AND ISNULL(w.stale_level, 0) < 2;
+    DELETE FROM @miscounted WHERE ISNULL(uncounted, 0) = 0;
+    -- An open transaction that has added or removed rows has an uncommitted note, which READPAST skips.
+    DELETE m FROM @miscounted AS m WHERE EXISTS (SELECT id FROM [ssbroker_internal].[watch_notes] WITH (NOLOCK) WHERE watch_name = m.name
+        EXCEPT SELECT id FROM [ssbroker_internal].[watch_notes] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE watch_name = m.name);
+    WHILE @checks < 5 AND EXISTS (SELECT 1 FROM @miscounted)
     BEGIN
-        FETCH NEXT FROM miscounted INTO @name;
-        IF @@FETCH_STATUS <> 0 BREAK;
-        SET @sql = N'[ssbroker_internal].' + QUOTENAME(N'read:' + @name);
-        BEGIN TRY
-            BEGIN TRANSACTION;
-            EXEC @sql 0, @rows OUTPUT, @only_locks = 1;
-            EXEC [ssbroker_internal].[check_rows] @name;
-            COMMIT;
-        END TRY
-        BEGIN CATCH
-            IF XACT_STATE() <> 0 ROLLBACK;
-        END CATCH;
+        WAITFOR DELAY '00:00:00.050';
+        DELETE FROM @miscounted
+        WHERE ISNULL([ssbroker_internal].[uncounted_rows](name), 0) <> uncounted OR [ssbroker_internal].[rows_of](table_id) <> table_rows;
+        SET @checks += 1;
     END;
 
-    SET LOCK_TIMEOUT 2000;
     DECLARE @problems TABLE (watch_name nvarchar(100) NOT NULL, kind varchar(10) NOT NULL, stale_level tinyint NOT NULL,
         reason nvarchar(2048) NULL);
     INSERT INTO @problems SELECT watch_name, kind, stale_level, reason FROM [ssbroker_internal].[watch_problems]
     WHERE watch_name = ISNULL(@only, watch_name);
+    INSERT INTO @problems SELECT name, 'missed', 2,
+        N'rows were added or removed without its trigger, as by TRUNCATE, SWITCH or a bulk load, unless a long write is still running'
+    FROM @miscounted WHERE name NOT IN (SELECT watch_name FROM @problems WHERE kind = 'missed' AND stale_level = 2);
     SELECT w.name, ISNULL(OBJECT_SCHEMA_NAME(x.table_id), w.schema_name) AS [schema], ISNULL(OBJECT_NAME(x.table_id), w.table_name) AS [table],
         w.capture, CAST(ISNULL(x.table_id, 0) AS bit) AS has_table, OBJECT_ID(N'ssbroker_watch.' + QUOTENAME(w.name), N'SQ') AS queue,
         x.is_trigger_disabled, w.tracked_version,
@@ -496,7 +536,8 @@ BEGIN
     SET NOCOUNT ON;
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK))
         AND CAST(DATABASEPROPERTYEX(DB_NAME(), 'Updateability') AS nvarchar(60)) = N'READ_WRITE'
-        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) WHERE d.lane = -2 AND EXISTS (
+        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+            JOIN [ssbroker_internal].[codes] AS c ON c.timer_lane = d.lane WHERE EXISTS (
             SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = d.conversation_handle))
         EXEC [ssbroker].[wake_pump];
 END;
@@ -520,7 +561,7 @@ GO
 -- @is_polling that there is such a watch, or a fence.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_watches] @is_busy bit OUTPUT, @is_polling bit OUTPUT AS
 BEGIN
-    -- ssbroker schema version 002
+    -- ssbroker schema version 003
     SET NOCOUNT ON;
     SET @is_busy = 0;
     EXEC [ssbroker_internal].[pass_fences] @is_busy OUTPUT, @is_polling OUTPUT;

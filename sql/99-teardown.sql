@@ -63,11 +63,11 @@ DROP SECURITY POLICY IF EXISTS [ssbroker].[work_items_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[handled_messages_by_queue];
 DROP FUNCTION IF EXISTS [ssbroker].[is_own_queue];
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//ssbroker/pump') DROP SERVICE [//ssbroker/pump];
--- Everything in the pump's schema: its queue first, and the sequence after the tables that use it.
+-- Everything in the pump's schema: its queue first, and the sequence and the type after the objects that use them.
 DECLARE @drop nvarchar(400);
 WHILE SCHEMA_ID(N'ssbroker_internal') IS NOT NULL
 BEGIN
-    SET @drop = N'DROP SCHEMA [ssbroker_internal];';
+    SET @drop = N'DROP TYPE IF EXISTS [ssbroker_internal].[log_rows]; DROP SCHEMA [ssbroker_internal];';
     SELECT TOP (1) @drop = CONCAT(N'DROP ', k.word, N' [ssbroker_internal].', QUOTENAME(o.name), N';')
     FROM sys.objects AS o JOIN (VALUES (1, 'SQ', N'QUEUE'), (2, 'P', N'PROCEDURE'), (3, 'FN', N'FUNCTION'), (4, 'V', N'VIEW'),
         (5, 'U', N'TABLE'), (6, 'SO', N'SEQUENCE')) AS k (position, type, word) ON k.type = o.type COLLATE DATABASE_DEFAULT

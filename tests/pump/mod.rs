@@ -3,6 +3,7 @@
 //! `SSBROKER_FULL_SIZE=1` runs the tests with many concurrent callers at full size.
 
 mod dialogs;
+pub(crate) mod quiet;
 mod roles;
 mod send;
 pub(crate) mod stage;

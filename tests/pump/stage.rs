@@ -142,6 +142,13 @@ impl Stage {
         diagnosis.findings.iter().find(|it| it.id == id).map(|it| serde_json::to_value(it).unwrap())
     }
 
+    /// What activated procedures have written to the server's error log in this database.
+    pub(crate) async fn error_log(&self) -> Vec<String> {
+        let read =
+            "DECLARE @name nvarchar(200) = DB_NAME() + N'.'; EXEC sp_readerrorlog 0, 1, @name, N'activated';";
+        self.sql(read).await.iter().map(|row| row.get("Text").unwrap()).collect()
+    }
+
     /// Keeps a transaction with these statements open until [`OpenTransaction::finish`].
     pub(crate) async fn hold(&self, statements: &str) -> OpenTransaction {
         self.sql(

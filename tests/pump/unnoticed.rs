@@ -88,10 +88,10 @@ async fn shop() -> (Stage, Wire) {
 }
 
 /// Runs each statement under each of the settings in both sessions.
-async fn assert_same_responses(sessions: &mut [Wire; 2], statements: &[&str]) {
+async fn assert_same_responses(sessions: &mut [Wire; 2], statements: &[&str], state: &str) {
     for settings in SETTINGS {
         for statement in statements {
-            let batch = format!("{settings} {statement} {} WHILE @@TRANCOUNT > 0 COMMIT;", script()[1]);
+            let batch = format!("{settings} {statement} {state} WHILE @@TRANCOUNT > 0 COMMIT;");
             let expected = sessions[0].batch(&batch).await;
             assert_eq!(sessions[1].batch(&batch).await, expected, "{settings} {statement}");
         }
@@ -106,7 +106,7 @@ async fn a_writer_gets_the_same_responses_with_and_without_a_watch() {
         let add = ["watch", "add", "dbo.Orders", "--yes", "--capture"].into_iter().chain(options.split(' '));
         stage.succeed(&add.collect::<Vec<_>>()).await;
         let mut sessions = [without, with];
-        assert_same_responses(&mut sessions, &script()[2..]).await;
+        assert_same_responses(&mut sessions, &script()[2..], script()[1]).await;
         for session in &mut sessions {
             session.batch("INSERT INTO dbo.Orders (n) VALUES (9); COMMIT;").await;
         }
@@ -129,6 +129,7 @@ async fn a_caller_of_send_gets_the_same_responses_as_from_a_procedure_that_updat
         .map(|more| format!("EXEC ssbroker.send N'web', N'orders'{more};"));
     let after_insert = calls.clone().map(|call| format!("BEGIN TRANSACTION; {} {call}", script()[2]));
     let statements: Vec<&str> = calls.iter().chain(&after_insert).map(String::as_str).collect();
-    assert_same_responses(&mut [without, with], &statements).await;
+    // The procedure inserts a row, which clears @@IDENTITY.
+    assert_same_responses(&mut [without, with], &statements, &script()[1].replace("@@IDENTITY, ", "")).await;
     stage.has(statements.len() * SETTINGS.len(), "dbo.Inbox").await;
 }

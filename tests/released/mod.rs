@@ -3,8 +3,8 @@
 //! `api` uses every public item of that version, the other files are programs as its documentation taught to write them.
 //! `written` holds what its program and its library wrote. None of it is changed to suit a later version.
 //!
-//! `leases_and_snapshots` (2d4904c) and `pump_and_watches` (b631b5d9) add the same checks for the releases that brought those
-//! formats. They share the code in `release`.
+//! `leases_and_snapshots` (2d4904c), `pump_and_watches` (b631b5d9) and `subscribers_and_console` (002fba74) add the same checks
+//! for later releases. They share the code in `release`.
 
 mod api;
 #[cfg(unix)]
@@ -18,4 +18,5 @@ mod samples;
 mod shop;
 #[cfg(unix)]
 mod state_folder;
+mod subscribers_and_console;
 mod tables;

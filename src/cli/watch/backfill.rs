@@ -19,7 +19,7 @@ const REPORT: Duration = Duration::from_secs(10);
 const STATE: &str = "SELECT ISNULL(backfilled_rows, 0) AS done, last_error, CAST(last_repair AS int) AS repair, CAST(CASE WHEN backfill_step IS NULL THEN 0 ELSE 1
     END AS bit) AS is_running, (SELECT ISNULL(SUM(rows), 0) FROM sys.partitions WHERE object_id = OBJECT_ID(@P2)
     AND index_id IN (0, 1)) AS total, CAST((SELECT COUNT(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK)
-    WHERE hold_id = -1 AND to_service_name = @P3) AS bit) AS has_fence
+    WHERE hold_id = (SELECT fence_hold FROM [ssbroker_internal].[codes]) AND to_service_name = @P3) AS bit) AS has_fence
     FROM [ssbroker_internal].[watches] WITH (NOLOCK) WHERE name = @P1;";
 
 async fn state(broker: &Broker, watch: &Watch) -> Result<Row, CliError> {

@@ -44,7 +44,7 @@ impl Selection<'_> {
             // One conversation keeps the order of the commits, and that of a reload.
             lane => match capture {
                 Capture::Tracking => "0".to_owned(),
-                Capture::Trigger => self.lane(|column| quote(&column.name)),
+                Capture::Trigger => self.lane(castable),
             },
             key_declarations => declarations.join(", "),
             tracked_keys => self.each_key(", ", |at, name, _| format!("c.{name} AS k{at}")),
@@ -70,17 +70,22 @@ impl Selection<'_> {
             let chosen = compared.iter().enumerate().filter(|(_, column)| column.is_among(among));
             chosen.map(|(at, column)| (*column, format!("i.v{at} <> d.v{at}"))).collect::<Vec<_>>()
         };
-        let values = compared.iter().enumerate().map(|(at, column)| {
-            format!(", ISNULL({}, 0x) AS v{at}", exact_bytes(&quote(&column.name), "max"))
-        });
+        let values = compared
+            .iter()
+            .enumerate()
+            .map(|(at, column)| format!(", ISNULL({}, 0x) AS v{at}", exact_bytes(&castable(column), "max")));
         // The column of `--key` needs an alias of its own, unless it is part of the key.
         let alias =
             |column: &Column| key.iter().position(|each| each.name == column.name).map(|at| format!("k{at}"));
         let order = self.order.iter().filter(|column| alias(column).is_none());
-        let order = order.map(|column| format!(", {} AS o", quote(&column.name)));
+        let order = order.map(|column| format!(", {} AS o", castable(column)));
         let is_change = differences(&self.compared).into_iter().map(|(_, differs)| differs);
         let row_key = |side: &str| {
-            let bytes = self.each_key(" + ", |at, _, _| exact_bytes(&format!("{side}.k{at}"), MAX_KEY_BYTES));
+            // Without the lengths, two keys of several columns could have the same bytes.
+            let bytes = self.each_key(" + ", |at, _, _| {
+                let column = format!("{side}.k{at}");
+                format!("CAST(DATALENGTH({column}) AS binary(4)) + {}", exact_bytes(&column, MAX_KEY_BYTES))
+            });
             format!(
                 "CAST(HASHBYTES('SHA2_256', {route} + CAST(CURRENT_TRANSACTION_ID() AS binary(8)) + {bytes}) AS binary(16))"
             )
@@ -145,6 +150,14 @@ impl Selection<'_> {
         };
         let bytes: Vec<String> = self.order.iter().map(bytes).collect();
         format!("CAST(SUBSTRING(HASHBYTES('SHA2_256', {}), 1, 1) AS int) % {LANES}", bytes.join(" + "))
+    }
+}
+
+/// The column in a form that can be cast to `varbinary`, which `json` and `vector` cannot.
+fn castable(column: &Column) -> String {
+    match column.type_name.as_str() {
+        "json" | "vector" => format!("CAST({} AS nvarchar(max))", quote(&column.name)),
+        _ => quote(&column.name),
     }
 }
 

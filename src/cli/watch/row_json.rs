@@ -1,5 +1,6 @@
 //! Writes the T-SQL expressions that turn a row into JSON. Pure.
 
+use super::column_text::exact_text;
 use super::shape::Column;
 use crate::cli::setup::quoted_text;
 use crate::client::quote;
@@ -35,15 +36,17 @@ pub(super) fn object(columns: &[(&Column, String)]) -> String {
     }
     replacements
         .extend((!numbers.is_empty()).then(|| ("\"ssbroker numbers\":0".to_owned(), concat(&numbers))));
-    replacements.iter().fold(
-        format!("(SELECT {} {AS_OBJECT})", fields.join(", ")),
-        |json, (placeholder, text)| {
-            let placeholder = quoted_text(placeholder);
-            format!(
-                "REPLACE({json} COLLATE Latin1_General_BIN2, {placeholder}, {text}) COLLATE DATABASE_DEFAULT"
-            )
-        },
-    )
+    let json = format!("(SELECT {} {AS_OBJECT})", fields.join(", "));
+    if replacements.is_empty() {
+        return json;
+    }
+    // The result of REPLACE keeps the collation, and one COLLATE directly after another is a syntax error.
+    let replaced = replacements
+        .iter()
+        .fold(format!("{json} COLLATE Latin1_General_BIN2"), |json, (placeholder, text)| {
+            format!("REPLACE({json}, {}, {text})", quoted_text(placeholder))
+        });
+    format!("{replaced} COLLATE DATABASE_DEFAULT")
 }
 
 /// The field `changed` of an update, with a comma before it. Each column comes with the condition that it has changed.
@@ -85,7 +88,7 @@ fn exact_float(column: &str, type_name: &str) -> Option<String> {
     match type_name {
         // The detour through text keeps the JSON valid if a migration changes the type.
         "float" | "real" => {
-            let float = format!("TRY_CAST(TRY_CONVERT(nvarchar(30), {column}, 3) AS float)");
+            let float = format!("TRY_CAST({} AS float)", exact_text(column, type_name));
             Some(format!("ISNULL({}, N'null')", digits(float)))
         }
         "sql_variant" => {

@@ -102,3 +102,45 @@ fn column_roles(selection: &Selection<'_>) -> Vec<String> {
     };
     selection.used.iter().map(row).collect()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::super::shape::{Key, Shape};
+    use super::*;
+
+    /// The emulator has neither these types nor columnstore indexes.
+    #[test]
+    fn json_and_vector_columns_are_compared_as_text_and_the_table_gets_no_row_lock_hint() {
+        let column =
+            |name: &str| Column { name: name.to_owned(), type_name: name.to_owned(), ..Column::default() };
+        let shape = Shape {
+            columns: ["int", "json", "vector"].map(column).into(),
+            keys: vec![Key { is_primary: true, parts: vec![("int".to_owned(), false)] }],
+            ..Shape::default()
+        };
+        let watch = Watch {
+            name: "t".to_owned(),
+            schema: "dbo".to_owned(),
+            table: "t".to_owned(),
+            capture: Capture::Trigger,
+            operations: Operation::ALL.into(),
+            columns: None,
+            key: Some("json".to_owned()),
+            filter: None,
+            changed: Vec::new(),
+            subscribers: Vec::new(),
+        };
+        let plan = Plan { repair: Repair::Auto, backfill: Backfill::Never, has_all_columns: true };
+        let script = add(&watch, &shape.select(&watch).unwrap(), plan).unwrap();
+        for name in ["json", "vector"] {
+            assert!(
+                script.contains(&format!("CAST(CAST([{name}] AS nvarchar(max)) AS varbinary(max))")),
+                "{script}"
+            );
+            assert!(!script.contains(&format!("CAST([{name}] AS varbinary")), "{script}");
+        }
+        let hints: Vec<&str> =
+            script.split("[dbo].[t] AS t WITH (").skip(1).filter_map(|rest| rest.split(')').next()).collect();
+        assert_eq!(hints, ["REPEATABLEREAD, FORCESEEK"; 2]);
+    }
+}

@@ -22,7 +22,7 @@ pub(crate) const ROLES_SCRIPT: &str = include_str!("../../../sql/18-roles.sql");
 /// The version of the objects that these scripts create. One procedure of each script, and of each watch, states it in a
 /// comment. A table could not: a test suite may empty it, and an older script replaces procedures without a word.
 #[cfg(feature = "json")]
-pub(crate) const SCHEMA_VERSION: i32 = 2;
+pub(crate) const SCHEMA_VERSION: i32 = 3;
 
 /// Those procedures in a database, as far as this login may read them. Rows: `name`, `version`.
 #[cfg(feature = "json")]

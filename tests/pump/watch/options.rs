@@ -185,3 +185,29 @@ async fn change_tracking_sends_many_changes_in_steps_and_in_the_order_of_their_c
     assert_eq!(stage.in_order(QUEUE, 5004).await[..3], ["c -9=0", "c -2=0", "c -7=0"]);
     assert_eq!(stage.sql("SELECT MAX(rows) FROM dbo.Steps;").await[0].get::<i32>(0).unwrap(), 5000);
 }
+
+#[tokio::test(start_paused = true)]
+async fn floats_filters_and_names_with_dots_work_at_compatibility_level_100() {
+    let stage = database(
+        "ALTER DATABASE CURRENT SET COMPATIBILITY_LEVEL = 100;
+         CREATE TABLE dbo.Orders (id int PRIMARY KEY, [No.] int, [Qty. per Unit] money, f float, d datetime, g uniqueidentifier);",
+    )
+    .await;
+    let guid = "0F8FAD5B-D9CB-469F-A165-70867728950E";
+    let filter =
+        format!("f > 0.3 AND [Qty. per Unit] > 1.0001 AND d > '2026-01-31T12:30:00' AND g = '{guid}'");
+    stage.watch("dbo.Orders", "trigger", &["--where", &filter]).await;
+    let tracked = stage.watch("dbo.Orders", "tracking", &["--as", "Tracked"]).await;
+    // Only the exact values of the first row meet the condition.
+    stage
+        .sql(&format!(
+            "INSERT INTO dbo.Orders SELECT id, 7, 1.0002, f, '2026-01-31T12:30:01', '{guid}'
+             FROM (VALUES (1, 0.1e0 + 0.2e0), (2, 0.3e0)) AS v (id, f);"
+        ))
+        .await;
+    let events = stage.events(QUEUE, 1).await;
+    let row = &events[0]["after"];
+    assert_eq!((events.len(), &row["No."], &row["Qty. per Unit"]), (1, &7.into(), &"1.0002".into()));
+    assert!(row["f"].as_f64().unwrap() > 0.3, "{row}");
+    assert_eq!(stage.events(&tracked, 2).await.len(), 2);
+}

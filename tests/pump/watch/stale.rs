@@ -191,3 +191,29 @@ async fn row_level_security_and_nested_triggers_are_reported_and_a_guid_in_a_nam
         .await;
     assert_eq!(stage.state().await, "healthy");
 }
+
+#[tokio::test(start_paused = true)]
+async fn looking_at_a_truncated_table_changes_nothing_and_the_pump_keeps_the_watch_stale() {
+    let stage = watched("trigger").await;
+    let activation = |status: &str| {
+        format!("ALTER QUEUE ssbroker_internal.pump_queue WITH ACTIVATION (STATUS = {status});")
+    };
+    let recorded = "ssbroker_internal.watches WITH (NOLOCK) WHERE stale_level = 2";
+    stage.sql(&activation("OFF")).await;
+    tokio::time::sleep(std::time::Duration::from_secs(5)).await;
+    stage.sql("TRUNCATE TABLE dbo.Orders;").await;
+    // Any write of the watch's row, and any lock on the table, would meet these locks.
+    let locks = stage
+        .hold("SELECT * FROM dbo.Orders WITH (TABLOCKX); SELECT * FROM ssbroker_internal.watches WITH (TABLOCKX)")
+        .await;
+    assert!(stage.finding("watch-stale").await.unwrap()["seen"].as_str().unwrap().contains("TRUNCATE"));
+    locks.finish(&stage, true).await;
+    assert!(stage.finding("watch-stale").await.is_some());
+    assert_eq!(stage.count(recorded).await, 0);
+
+    stage.sql(&activation("ON")).await;
+    stage.has(1, recorded).await;
+    // As after a bulk load of as many rows as the table had.
+    stage.sql("UPDATE ssbroker_internal.watches SET expected_rows = 0;").await;
+    assert_eq!(stage.state().await, "stale (watch-stale)");
+}

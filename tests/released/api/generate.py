@@ -324,7 +324,9 @@ class File:
             else:
                 asked.setdefault(self_type, []).append(trait)
         for self_type, traits in asked.items():
-            self.write(f"fn {self.next()}() where {self_type}: {' + '.join(traits)} {{}}")
+            named = self_type.replace("'_", "'a").replace("&", "&'a ")
+            bound = self_type if named == self_type else f"for<'a> {named}"
+            self.write(f"fn {self.next()}() where {bound}: {' + '.join(traits)} {{}}")
 
     def methods(self, block, self_type):
         for number in block["items"]:

@@ -7,7 +7,7 @@ mod configuration;
 mod database;
 mod snapshot;
 #[cfg(unix)]
-mod state_folder;
+pub(super) mod state_folder;
 
 use super::release::{Release, Restored};
 

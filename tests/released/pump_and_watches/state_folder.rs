@@ -11,12 +11,17 @@ use super::{RELEASE, restore};
 use crate::activator::daemon::{signal, within};
 use crate::activator::endpoint::{self, Endpoint};
 use crate::activator::site::{order, until};
+use crate::released::release::{Release, Restored};
 use crate::released::state_folder::{copy, renew_deliveries};
 
 #[test]
 fn the_written_journal_is_read_to_its_last_line() {
+    check_journal(RELEASE);
+}
+
+pub(in crate::released) fn check_journal(release: Release) {
     let state = TempDir::new().unwrap();
-    copy(&RELEASE.written("state"), state.path());
+    copy(&release.written("state"), state.path());
     let (_journal, replay) = Journal::open(state.path()).unwrap();
     assert!(replay.damaged.is_empty() && replay.running.is_empty(), "{replay:?}");
     assert!(replay.kept.iter().any(|notice| notice.app == "invoices"), "{replay:?}");
@@ -24,9 +29,13 @@ fn the_written_journal_is_read_to_its_last_line() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn the_activator_keeps_http_attempts_pauses_and_history() {
-    let restored = restore().await;
+    check_activator(RELEASE, restore().await).await;
+}
+
+/// Later releases have written their state folder in the same way.
+pub(in crate::released) async fn check_activator(release: Release, restored: Restored) {
     let (folder, state) = (restored.folder.path(), restored.folder.path().join("state"));
-    copy(&RELEASE.written("state"), &state);
+    copy(&release.written("state"), &state);
     fs::copy(RELEASE.written("activator.toml"), folder.join("activator.toml")).unwrap();
     for line in ["send //Web //Hooks hook", "send //Web //Retired late"] {
         assert!(restored.command(line).output().await.unwrap().status.success());
@@ -50,7 +59,7 @@ async fn the_activator_keeps_http_attempts_pauses_and_history() {
     let history =
         control::ask(&state, Request::History { app: "invoices".into(), count: 100 }).await.unwrap();
     let Answer::History(runs) = history else { panic!("{history:?} is not a history") };
-    let written = RELEASE.read("state/history.jsonl");
+    let written = release.read("state/history.jsonl");
     let run = runs.iter().find(|run| written.contains(&run.launch_id.to_string())).unwrap();
     assert_eq!((run.outcome, run.stderr_tail.as_str()), (Outcome::Code(3), "no paper"));
 

@@ -5,6 +5,7 @@
 
 use time::{Date, Month};
 
+use super::super::column_text::exact_text;
 use super::super::shape::{Column, Shape};
 use super::{Filter, Operand};
 use crate::cli::setup::quoted_text;
@@ -98,19 +99,18 @@ fn common_scale(column: &Column, others: &[Operand], shape: &Shape) -> Result<i3
 fn value(column: &Column, scale: i32) -> Result<(Family, String), String> {
     let type_name = &column.type_name;
     let name = quote(&column.name);
-    let read_as =
-        |target: &str, style: u8| format!("TRY_CAST(TRY_CONVERT(nvarchar(60), {name}, {style}) AS {target})");
+    let read_as = |target: &str| format!("TRY_CAST({} AS {target})", exact_text(&name, type_name));
     Ok(match (type_name.as_str(), &column.collation) {
         ("char" | "varchar" | "nchar" | "nvarchar", Some(collation)) => {
             (Family::Text, format!("CAST({name} AS nvarchar(max)) COLLATE {collation}"))
         }
-        _ if is_exact(column) => (Family::Number, read_as(&format!("decimal({MAX_DIGITS}, {scale})"), 126)),
-        ("float" | "real", _) => (Family::Number, read_as(type_name, 3)),
+        _ if is_exact(column) => (Family::Number, read_as(&format!("decimal({MAX_DIGITS}, {scale})"))),
+        ("float" | "real", _) => (Family::Number, read_as(type_name)),
         ("date" | "smalldatetime" | "datetime" | "datetime2" | "datetimeoffset", _) => {
-            (Family::Moment, read_as("datetimeoffset", 126))
+            (Family::Moment, read_as("datetimeoffset"))
         }
-        ("time", _) => (Family::Time, read_as("time", 126)),
-        ("uniqueidentifier", _) => (Family::Guid, read_as(type_name, 0)),
+        ("time", _) => (Family::Time, read_as("time")),
+        ("uniqueidentifier", _) => (Family::Guid, read_as(type_name)),
         _ => {
             return Err(format!("--where can only test the {type_name} column {} with IS NULL", column.name));
         }

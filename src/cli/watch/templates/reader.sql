@@ -16,14 +16,14 @@ FROM (SELECT r.*, ROW_NUMBER() OVER (ORDER BY {{ position_order|sql }}) AS posit
     FROM @keys AS p CROSS APPLY (SELECT n.* FROM {{ dropped|sql }} CROSS APPLY (
         SELECT {{ lane|sql }} AS lane,
             {{ row_json|sql }} AS row_json
-        FROM {{ table|sql }} AS t WITH (REPEATABLEREAD, ROWLOCK, FORCESEEK)
+        FROM {{ table|sql }} AS t WITH (REPEATABLEREAD, FORCESEEK)
         WHERE {{ is_at_position|sql }}{{ where_filter("AND") }}) AS n) AS r) AS numbered
 {% endmacro %}
 {% macro reader() %}
 CREATE OR ALTER PROCEDURE {{ names.reader|sql }} @is_backfill bit, @rows bigint OUTPUT, @only_locks bit = 0
 WITH EXECUTE AS {{ names.user|text }} AS
 BEGIN
-    -- ssbroker schema version 002
+    -- ssbroker schema version 003
     SET NOCOUNT ON;
     DECLARE @name nvarchar(100) = {{ name|text }}, @id int, @step int, @done bigint, @since bigint, @begun bigint;
     SELECT @id = table_id, @step = backfill_step, @done = backfilled_rows, @since = tracked_version, @begun = begin_version
@@ -94,10 +94,10 @@ BEGIN
         DECLARE @is_last bit = CASE WHEN @found > @step THEN 0 ELSE 1 END;
         INSERT INTO @keys SELECT TOP (@step) * FROM @ahead AS p ORDER BY {{ position_order|sql }};
         -- The rows are locked before they get their numbers, so each change is either in the row or has a later number. Never
-        -- waiting rules out deadlocks.
+        -- waiting rules out deadlocks. A seek takes row locks by itself, and ROWLOCK would be an error on a columnstore index.
         SET LOCK_TIMEOUT 0;
         SELECT @rows = COUNT(*) FROM @keys AS p CROSS APPLY (
-            SELECT 1 AS is_there FROM {{ table|sql }} AS t WITH (REPEATABLEREAD, ROWLOCK, FORCESEEK) WHERE {{ is_at_position|sql }}) AS r;
+            SELECT 1 AS is_there FROM {{ table|sql }} AS t WITH (REPEATABLEREAD, FORCESEEK) WHERE {{ is_at_position|sql }}) AS r;
         IF @rows < (SELECT COUNT(*) FROM @keys)
         BEGIN
             -- A row was deleted, and could return before the next statement. The next call reads the keys again.

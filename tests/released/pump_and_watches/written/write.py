@@ -55,7 +55,7 @@ def write_scripts() -> None:
             path.write_text(run("watch", "add", table, "--capture", capture))
 
 
-def write_state_folder() -> None:
+def write_state_folder(written: Path) -> None:
     endpoint = ThreadingHTTPServer(("127.0.0.1", 0), Endpoint)
     threading.Thread(target=endpoint.serve_forever, daemon=True).start()
     os.environ["HOOK_URL"] = f"http://127.0.0.1:{endpoint.server_port}/"
@@ -69,7 +69,7 @@ def write_state_folder() -> None:
     finally:
         activator.kill()
         activator.wait()
-    write_state(HERE)
+    write_state(written)
 
 
 def write_snapshot() -> None:
@@ -83,7 +83,7 @@ def main() -> None:
     write_options(HERE)
     write_scripts()
     with server([*SHARED, *WATCHES]):
-        write_state_folder()
+        write_state_folder(HERE)
         write_snapshot()
     with server([*SHARED, *WATCHES]):
         check_commands(HERE)
