@@ -47,6 +47,11 @@ impl Verification {
         );
     }
 
+    fn verdict_on(&self, area: &str) -> &str {
+        let mut areas = self.report["areas"].as_array().unwrap().iter();
+        areas.find(|it| it["area"] == area).unwrap()["verdict"].as_str().unwrap()
+    }
+
     fn with_result(&self, result: &str) -> Vec<&str> {
         let checks = self.report["checks"].as_array().unwrap().iter();
         checks.filter(|check| check["result"] == result).map(|check| check["id"].as_str().unwrap()).collect()
@@ -62,6 +67,9 @@ async fn no_check_fails_and_microsofts_parser_accepts_every_statement() {
     let run = Verification::run(&server, &["--save", &saved, "--transcript", &transcript]).await;
     run.assert_passed();
     assert_eq!(run.with_result("skipped"), SKIPPED, "{}", run.ended.err);
+    let verdicts =
+        ["The activator", "Sending with the library", "Watches with a trigger"].map(|it| run.verdict_on(it));
+    assert_eq!(verdicts, ["safe to use", "safe to use", "not fully checked"]);
     let answers = run.report["answers"].as_object().unwrap();
     assert!(
         answers.values().all(|it| !it.as_str().unwrap().starts_with("not asked: expected")),
@@ -81,7 +89,7 @@ async fn no_check_fails_and_microsofts_parser_accepts_every_statement() {
 
 /// What the emulator lacks.
 #[cfg(unix)]
-const SKIPPED: [&str; 13] = [
+const SKIPPED: [&str; 8] = [
     "trigger-types-clr",
     "trigger-types-json",
     "trigger-types-vector",
@@ -90,11 +98,6 @@ const SKIPPED: [&str; 13] = [
     "tracking-types-vector",
     "trigger-writer-rowcount",
     "trigger-writer-snapshot",
-    "level-100-send-plain",
-    "level-100-worker",
-    "level-100-procedure",
-    "level-100-trigger-changes",
-    "level-100-tracking-changes",
 ];
 
 #[tokio::test]
@@ -195,13 +198,128 @@ async fn a_later_run_names_a_database_that_was_left_and_an_unknown_check_is_an_e
 #[cfg(unix)]
 #[tokio::test]
 async fn an_interrupted_run_drops_its_database() {
+    for signal in ["-INT", "-HUP"] {
+        let server = Embedded::start().await;
+        let endless = Fault::Delay(std::time::Duration::from_secs(3600));
+        let stall =
+            server.emulator.faults().plan(Trigger::statement().containing("CREATE TABLE dbo.t_"), endless);
+        let mut verify = command(&server, &["--only", "worker"]).spawn().unwrap();
+        until_number(&master(&server).await, SCRATCH, |count| count == 1).await;
+        crate::support::until("the check is under way", || stall.struck() == 1).await;
+        Command::new("kill").args([signal, &verify.id().unwrap().to_string()]).status().await.unwrap();
+        assert_eq!((verify.wait().await.unwrap().code(), scratch_databases(&server).await), (Some(5), 0));
+    }
+}
+
+#[tokio::test]
+async fn the_report_names_the_emulator_and_vouches_only_for_what_has_run() {
+    let (server, folder) = (Embedded::start().await, tempfile::tempdir().unwrap());
+    let saved = folder.path().join("saved");
+    let arguments = ["--only", "send-plain", "--save", saved.to_str().unwrap()];
+    let ended = Ended::from(command(&server, &arguments).output().await.unwrap());
+    let lines: Vec<&str> = ended.out.lines().collect();
+    assert!(lines[0].contains(&server.emulator.address().to_string()), "{ended:?}");
+    assert!(ended.out.contains("Sending with the library: not fully checked; 1 of "), "{ended:?}");
+    assert!(
+        ended.out.contains("Checks: 1 passed, 0 failed, 0 skipped, ") && !ended.out.contains("safe to use")
+    );
+    assert!(lines[lines.len() - 1].ends_with("(the ssbroker emulator, not SQL Server): not fully checked"));
+    let saved = std::fs::read_to_string(saved).unwrap();
+    assert!(saved.contains("emulator, not SQL Server") && !saved.contains("Developer"), "{saved}");
+
+    let nowhere = folder.path().join("missing").join("saved");
+    let ended = Ended::from(command(&server, &["--save", nowhere.to_str().unwrap()]).output().await.unwrap());
+    assert_eq!((ended.code, ended.out.as_str()), (Some(2), ""), "{ended:?}");
+}
+
+#[tokio::test]
+async fn a_run_that_has_checked_nothing_fails() {
+    let run = Verification::run(&Embedded::start().await, &["--only", "trigger-types-json"]).await;
+    assert_eq!((run.ended.code, run.with_result("skipped")), (Some(1), vec!["trigger-types-json"]));
+    assert_eq!(run.report["verdict"], "not checked");
+}
+
+#[tokio::test]
+async fn a_missing_permission_or_type_in_the_products_own_statements_is_a_failure() {
+    for number in [297, 2715] {
+        let server = Embedded::start().await;
+        let statement = Trigger::statement().containing("EXEC ssbroker.send N'a_");
+        server.emulator.faults().plan(statement, Fault::error(number));
+        let run = Verification::run(&server, &["--only", "procedure"]).await;
+        assert_eq!((run.ended.code, run.with_result("failed")), (Some(1), vec!["procedure"]), "{number}");
+    }
+}
+
+#[tokio::test]
+async fn a_server_without_single_user_and_disable_broker_has_no_failure_and_no_leftover() {
+    let server = Embedded::start().await;
+    for option in ["SET SINGLE_USER", "SET DISABLE_BROKER"] {
+        server.emulator.faults().plan(Trigger::statement().containing(option).always(), Fault::error(5008));
+    }
+    let run = Verification::run(&server, &["--only", "send-plain,trigger-writer-broker"]).await;
+    run.assert_passed();
+    assert_eq!(run.with_result("skipped"), ["trigger-writer-broker-disabled"]);
+}
+
+#[tokio::test]
+async fn a_lost_server_is_no_verdict() {
     let server = Embedded::start().await;
     let endless = Fault::Delay(std::time::Duration::from_secs(3600));
     let stall =
         server.emulator.faults().plan(Trigger::statement().containing("CREATE TABLE dbo.t_"), endless);
-    let mut verify = command(&server, &["--only", "worker"]).spawn().unwrap();
-    until_number(&master(&server).await, SCRATCH, |count| count == 1).await;
-    crate::support::until("the check is under way", || stall.struck() == 1).await;
-    Command::new("kill").args(["-INT", &verify.id().unwrap().to_string()]).status().await.unwrap();
-    assert_eq!((verify.wait().await.unwrap().code(), scratch_databases(&server).await), (Some(5), 0));
+    let (ended, ()) = tokio::join!(command(&server, &["--only", "worker"]).output(), async {
+        crate::support::until("the check is under way", || stall.struck() == 1).await;
+        server.emulator.faults().fail_over();
+    });
+    let ended = Ended::from(ended.unwrap());
+    assert_eq!((ended.code, scratch_databases(&server).await), (Some(3), 0), "{ended:?}");
+    assert!(ended.err.contains("no verdict") && !ended.out.contains("safe"), "{ended:?}");
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn an_answer_that_contradicts_the_product_makes_its_area_unsafe() {
+    let faults = [
+        ("READPAST beside an uncommitted row", "SELECT id FROM dbo.t_"),
+        ("RECEIVE of a locked group by its id, with TIMEOUT 0", "WHERE conversation_group_id = @g"),
+        ("sys.partitions.rows after a rollback", "WHEN SUM(rows) = @rows"),
+        ("timer of a restricted sender", "TIMEOUT = 600"),
+        ("sys.configurations in a module that runs as a user", "SELECT CASE COUNT(*) WHEN 0 THEN N'hidden'"),
+    ];
+    let server = Embedded::start().await;
+    for (question, statement) in faults {
+        // The text of the last one is in a CREATE PROCEDURE first.
+        let trigger = Trigger::statement().containing(statement);
+        server
+            .emulator
+            .faults()
+            .plan(if question.contains("module") { trigger.nth(2) } else { trigger }, Fault::error(1222));
+    }
+    let run = Verification::run(&server, &["--only", "answers"]).await;
+    assert_eq!(run.report["contradictions"], serde_json::json!(faults.map(|(question, _)| question)));
+    assert_eq!(
+        (run.ended.code, run.verdict_on("Watches with change tracking")),
+        (Some(1), "not safe to use")
+    );
+    assert_eq!(run.verdict_on("The activator"), "not fully checked");
+}
+
+#[tokio::test]
+#[ignore = "slow"]
+async fn the_checks_of_the_pump_and_of_other_users_and_databases_can_fail() {
+    let faults = [
+        ("send-shared-dialogs", "WHERE is_initiator = 1 AND far_service = N'b_1'"),
+        ("restricted-users", "EXECUTE AS USER = N'v_1'"),
+        ("trigger-filter", "UPDATE dbo.t_1 SET [m.]"),
+        ("pump-open-writer", "beside a writer"),
+        // The pump reports this error, and starts again.
+        ("pump-error-log", "SELECT @next_due = MIN(due)"),
+        ("two-databases", "_peer] ON QUEUE"),
+    ];
+    for (id, statement) in faults {
+        let server = Embedded::start().await;
+        server.emulator.faults().plan(Trigger::statement().containing(statement), Fault::error(8134));
+        let run = Verification::run(&server, &["--only", id]).await;
+        assert_eq!((run.ended.code, run.with_result("failed")), (Some(1), vec![id]), "{}", run.ended.err);
+    }
 }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::problem::{Outcome, Problem};
+use super::problem::{MISSING_PERMISSION, Outcome, Problem};
 use crate::client::{Broker, Row, Session, SqlValue};
 
 /// How long a check waits for something that must happen.
@@ -74,6 +74,7 @@ impl Connection {
     pub(super) async fn attempt(&self, sql: &str) -> Outcome<String> {
         self.run(sql)
             .await
+            .map_err(|problem| problem.skip_on(&MISSING_PERMISSION, "a permission is missing"))
             .or_else(|problem| problem.number().map(|number| format!("error {number}")).ok_or(problem))
     }
 

@@ -1,15 +1,16 @@
-//! Creates and drops the scratch databases. Only one exists at a time, unless the user keeps some.
+//! Creates and drops the scratch databases. Only those of one check exist at a time, unless the user keeps some.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use super::connection::{Connection, Transcript, show};
 use super::problem::{Outcome, Problem};
-use super::report::Server;
+use super::report::{EMULATOR, Server};
 use super::scratch::{SERVICES, Scratch};
 use crate::cli::environment::Environment;
 use crate::cli::exit::CliError;
 use crate::cli::server::{self, ConnectionString, ServerArguments};
+use crate::cli::setup::quoted_text;
 use crate::cli::terminal;
 use crate::client::{Broker, Error, Table, quote};
 
@@ -17,14 +18,20 @@ const PREFIX: &str = "ssbroker_verify_";
 const LEFTOVERS: &str =
     "SELECT name FROM sys.databases WHERE name LIKE N'ssbroker[_]verify[_]%' ORDER BY name;";
 const SERVER: &str = "SELECT CAST(SERVERPROPERTY('ProductVersion') AS nvarchar(128)),
-    CAST(SERVERPROPERTY('Edition') AS nvarchar(128)), CAST(SERVERPROPERTY('Collation') AS nvarchar(128));";
+    CAST(SERVERPROPERTY('Edition') AS nvarchar(128)), CAST(SERVERPROPERTY('Collation') AS nvarchar(128)),
+    CAST(SERVERPROPERTY('ServerName') AS nvarchar(128)), @@VERSION;";
+const IS_MANAGED_INSTANCE: &str = "SELECT 1 WHERE CAST(SERVERPROPERTY('EngineEdition') AS int) = 8;";
 /// A new database has it enabled, except on some editions.
-const ENABLE_BROKER: &str =
+pub(super) const ENABLE_BROKER: &str =
     "IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)
     ALTER DATABASE CURRENT SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE;";
 const PERMISSION_DENIED: u32 = 262;
+/// Azure SQL Managed Instance rejects SINGLE_USER and DISABLE_BROKER with this error.
+pub(super) const OPTION_NOT_SUPPORTED: u32 = 5008;
 /// An activated procedure can take a single-user database before the DROP does.
 const DROP_ATTEMPTS: u32 = 10;
+/// The cleanup does not wait long for a server that is gone.
+const CONNECT_RETRIES: u32 = 3;
 
 /// The database that a check needs.
 pub(super) struct Setup {
@@ -36,10 +43,13 @@ pub(super) struct Setup {
     pub(super) is_installed: bool,
     /// Whether the next check with the same setup can use the database too.
     pub(super) is_shared: bool,
+    /// Whether the check also gets an empty second database, named by [`peer_of`].
+    pub(super) has_peer: bool,
 }
 
 impl Setup {
-    pub(super) const SHARED: Self = Self { create: "", option: None, is_installed: true, is_shared: true };
+    pub(super) const SHARED: Self =
+        Self { create: "", option: None, is_installed: true, is_shared: true, has_peer: false };
     pub(super) const OWN: Self = Self { is_shared: false, ..Self::SHARED };
     pub(super) const EMPTY: Self = Self { is_installed: false, ..Self::OWN };
 
@@ -63,6 +73,8 @@ pub(super) struct Databases {
     connection_string: ConnectionString,
     program: PathBuf,
     keeps: bool,
+    /// Whether the server can disconnect the sessions of a database with SINGLE_USER.
+    has_single_user: bool,
     current: Option<Current>,
     /// The databases that are left at the end, and why.
     left: Vec<(String, Option<Error>)>,
@@ -78,12 +90,15 @@ impl Databases {
         keeps: bool,
     ) -> Result<Self, CliError> {
         let connection_string = server.to_connection_string(environment)?;
-        let home = server::connect(connection_string.options()?.with_command_timeout(None)).await?;
+        let options =
+            connection_string.options()?.with_command_timeout(None).with_connect_retries(CONNECT_RETRIES);
+        let home = server::connect(options).await?;
+        let has_single_user = home.batch(IS_MANAGED_INSTANCE).await?.first_row().is_none();
         for row in home.batch(LEFTOVERS).await?.into_rows() {
             let name: String = row.get(0)?;
             terminal::remark(format_args!(
                 "the database {name} is from another run. If that has ended, drop it with: {}",
-                drop_statement(&name)
+                drop_statement(&name, has_single_user)
             ));
         }
         let transcript = Transcript::default();
@@ -92,6 +107,7 @@ impl Databases {
             connection_string,
             program,
             keeps,
+            has_single_user,
             current: None,
             left: Vec::new(),
             steps: 0,
@@ -101,8 +117,20 @@ impl Databases {
 
     pub(super) async fn server(&self) -> Result<Server, CliError> {
         let rows = self.home.batch(SERVER).await?.into_rows();
-        let property = |at: usize| rows.first().and_then(|row| row.get(at).ok()).unwrap_or_default();
-        Ok(Server { version: property(0), edition: property(1), collation: property(2) })
+        let property =
+            |at: usize| rows.first().and_then(|row| row.get::<String>(at).ok()).unwrap_or_default();
+        let emulator = property(4).contains("ssbroker emulator");
+        Ok(Server {
+            name: format!("{} at {}", property(3), self.home.options().describe_server()),
+            version: property(0),
+            edition: if emulator { EMULATOR.to_owned() } else { property(1) },
+            collation: property(2),
+            emulator,
+        })
+    }
+
+    pub(super) fn home(&self) -> &Broker {
+        &self.home
     }
 
     /// Gives the next check its database and its services. The outer error ends the whole run.
@@ -152,6 +180,10 @@ impl Databases {
             let alter = format!("ALTER DATABASE {} SET {option};", quote(name));
             self.at_home(&alter).await.map_err(|error| Problem::from(error).with_sql(&alter))?;
         }
+        if setup.has_peer {
+            let create = format!("CREATE DATABASE {};", quote(&peer_of(name)));
+            self.at_home(&create).await.map_err(|error| Problem::from(error).with_sql(&create))?;
+        }
         let scratch = self.open(name, connection_string).await?;
         scratch.run(ENABLE_BROKER).await?;
         if setup.is_installed {
@@ -191,24 +223,36 @@ impl Databases {
     }
 
     async fn drop_current(&mut self) {
-        let Some(Current { name, is_kept, .. }) = &self.current else { return };
-        if *is_kept {
-            self.left.push((name.clone(), None));
-        } else if let Err(error) = self.drop_database(name).await {
-            self.left.push((name.clone(), Some(error)));
+        let Some(Current { name, is_kept, setup, .. }) = &self.current else { return };
+        let (names, is_kept) =
+            (std::iter::once(name.clone()).chain(setup.has_peer.then(|| peer_of(name))), *is_kept);
+        for name in names {
+            if is_kept {
+                self.left.push((name, None));
+            } else if let Err(error) = self.drop_database(&name).await {
+                self.left.push((name, Some(error)));
+            }
         }
         self.current = None;
     }
 
-    async fn drop_database(&self, name: &str) -> Result<(), Error> {
-        let sql = format!("IF DB_ID(N'{name}') IS NOT NULL BEGIN {} END;", drop_statement(name));
-        for _ in 1..DROP_ATTEMPTS {
+    async fn drop_database(&mut self, name: &str) -> Result<(), Error> {
+        let mut attempt = 1;
+        loop {
+            let sql = format!(
+                "IF DB_ID(N'{name}') IS NOT NULL BEGIN {} END;",
+                drop_statement(name, self.has_single_user)
+            );
             match self.at_home(&sql).await {
-                Err(error) if !error.is_unreachable() => tokio::time::sleep(Duration::from_millis(500)).await,
-                outcome => return outcome,
+                Err(error) if error.is_unreachable() || attempt == DROP_ATTEMPTS => return Err(error),
+                Err(error) if error.server_number() == Some(OPTION_NOT_SUPPORTED) => {
+                    self.has_single_user = false
+                }
+                Err(_) => tokio::time::sleep(Duration::from_millis(500)).await,
+                Ok(()) => return Ok(()),
             }
+            attempt += 1;
         }
-        self.at_home(&sql).await
     }
 
     /// Drops the last database and names those that are left. Returns whether no DROP has failed.
@@ -220,7 +264,7 @@ impl Databases {
                 .map_or_else(|| "is kept".to_owned(), |it| format!("could not be dropped: {it}"));
             terminal::remark(format_args!(
                 "the database {name} {why}. Drop it with: {}",
-                drop_statement(name)
+                drop_statement(name, self.has_single_user)
             ));
         }
         self.left.iter().all(|(_, error)| error.is_none())
@@ -231,6 +275,21 @@ impl Databases {
     }
 }
 
-fn drop_statement(name: &str) -> String {
-    format!("ALTER DATABASE {0} SET SINGLE_USER WITH ROLLBACK IMMEDIATE; DROP DATABASE {0};", quote(name))
+/// The name of the second database of a check.
+pub(super) fn peer_of(name: &str) -> String {
+    format!("{name}_peer")
+}
+
+/// Disconnects the sessions of a database, and drops it.
+fn drop_statement(name: &str, has_single_user: bool) -> String {
+    let disconnect = match has_single_user {
+        true => format!("ALTER DATABASE {} SET SINGLE_USER WITH ROLLBACK IMMEDIATE;", quote(name)),
+        // A session can end by itself before its KILL.
+        false => format!(
+            "DECLARE @kill nvarchar(max) = N''; SELECT @kill += CONCAT(N'BEGIN TRY KILL ', session_id, N'; END TRY BEGIN \
+             CATCH END CATCH; ') FROM sys.dm_exec_sessions WHERE database_id = DB_ID({}) AND session_id <> @@SPID; EXEC (@kill);",
+            quoted_text(name)
+        ),
+    };
+    format!("{disconnect} DROP DATABASE {};", quote(name))
 }

@@ -1,7 +1,7 @@
 //! `verify`: runs the product against the user's own server, in scratch databases.
 //!
 //! `checks` and `questions` say what is run, `databases` creates and drops the databases, `scratch` and `connection` are
-//! what a check works with, and `report` presents the result.
+//! what a check works with, `sentinel` notices a lost server, and `report` presents the result and the verdicts.
 
 mod checks;
 mod connection;
@@ -10,8 +10,9 @@ mod problem;
 mod questions;
 mod report;
 mod scratch;
+mod sentinel;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::time::Duration;
 
@@ -22,17 +23,22 @@ use super::exit::{CliError, ExitStatus};
 use super::server::ServerArguments;
 use super::stop::StopSignals;
 use super::{progress, terminal};
+use crate::activator::platform::ReloadSignals;
 use checks::Check;
 use databases::{Databases, Setup};
-use problem::{Outcome, Problem};
+use problem::{MISSING_PERMISSION, Outcome, Problem};
 use questions::Question;
 use report::Report;
 use scratch::Scratch;
+use sentinel::Sentinel;
 
 /// A check or a question that takes longer than this has failed.
 const STEP_TIMEOUT: Duration = Duration::from_secs(300);
 /// With `--only`, this name selects the questions.
 const ANSWERS: &str = "answers";
+
+const FATAL_ERROR_NOTE: &str = "note: with a sysadmin login, one question raises an error of severity 20 on purpose, \
+     which the server writes to its error log";
 
 /// A check or a question. It returns what it has seen.
 type Step = for<'a> fn(&'a Scratch) -> Pin<Box<dyn Future<Output = Outcome<String>> + 'a>>;
@@ -66,17 +72,23 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     let program = arguments.program.clone().map_or_else(std::env::current_exe, Ok);
     let program =
         program.map_err(|error| CliError::usage("cannot find the path of this program").because(error))?;
-    let mut signals = StopSignals::listen()?;
+    [&arguments.save, &arguments.transcript]
+        .into_iter()
+        .flatten()
+        .try_for_each(|path| check_writable(path))?;
+    let (mut signals, mut hangups) = (StopSignals::listen()?, listen_for_hangups()?);
     let mut databases = tokio::select! {
         connected = Databases::connect(&arguments.server, environment, program, arguments.keep) => connected?,
-        () = signals.next() => return Err(CliError::interrupted()),
+        () = interruption(&mut signals, &mut hangups) => return Err(CliError::interrupted()),
     };
     let bar = progress::bar((checks.len() + questions.len()) as u64);
     let outcome = tokio::select! {
+        biased;
+        () = interruption(&mut signals, &mut hangups) => Err(CliError::interrupted()),
         outcome = examine(&mut databases, &checks, &questions, &bar, arguments.json) => outcome,
-        () = signals.next() => Err(CliError::interrupted()),
     };
     bar.finish_and_clear();
+    // A lost terminal can send several SIGHUPs, so only another signal stops the cleanup.
     let is_clean = tokio::select! {
         is_clean = databases.clean_up() => is_clean,
         () = signals.next() => return Err(CliError::interrupted()),
@@ -89,7 +101,24 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     }
     write(arguments.save.as_ref(), &report.to_file())?;
     write(arguments.transcript.as_ref(), &databases.transcript())?;
-    Ok(if is_clean && !report.has_failed() { ExitStatus::Done } else { ExitStatus::NotWell })
+    Ok(if is_clean && report.has_passed() { ExitStatus::Done } else { ExitStatus::NotWell })
+}
+
+/// `None` if SIGHUP is ignored, as under `nohup`. Only Linux shows that without unsafe code.
+fn listen_for_hangups() -> Result<Option<ReloadSignals>, CliError> {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let ignored =
+        status.lines().find_map(|line| u64::from_str_radix(line.strip_prefix("SigIgn:")?.trim(), 16).ok());
+    let hangups = ignored.is_none_or(|mask| mask & 1 == 0).then(ReloadSignals::listen);
+    hangups.transpose().map_err(|error| CliError::usage("cannot listen for signals").because(error))
+}
+
+/// Waits for Ctrl-C, SIGTERM or the loss of the terminal.
+async fn interruption(signals: &mut StopSignals, hangups: &mut Option<ReloadSignals>) {
+    tokio::select! {
+        () = signals.next() => {}
+        Some(()) = async { hangups.as_mut()?.next().await } => {}
+    }
 }
 
 fn select(only: &[String]) -> Result<(Vec<Check>, Vec<Question>), CliError> {
@@ -115,21 +144,44 @@ async fn examine(
     bar: &ProgressBar,
     is_quiet: bool,
 ) -> Result<Report, CliError> {
-    let mut report = Report::new(databases.server().await?);
     let show = |line: String| {
         bar.suspend(|| if is_quiet { terminal::remark(&line) } else { terminal::say(&line) });
     };
-    for check in checks {
-        let outcome = run_step(databases, check.setup, check.run).await?;
-        if matches!(outcome, Err(Problem::Failed(_))) {
-            databases.keep_if_asked();
-        }
-        report.add_check(check, outcome).into_iter().for_each(show);
-        bar.inc(1);
+    let mut report = Report::new(databases.server().await?, &checks::all(), &questions::all());
+    show(report.heading());
+    if !questions.is_empty() {
+        show(FATAL_ERROR_NOTE.to_owned());
     }
-    for question in questions {
-        show(report.add_answer(question, run_step(databases, question.setup, question.ask).await?));
-        bar.inc(1);
+    let sentinel = Sentinel::open(databases.home()).await?;
+    let steps = async {
+        for check in checks {
+            let outcome = run_step(databases, check.setup, check.run).await?;
+            match &outcome {
+                Ok(_) => {}
+                Err(Problem::Disconnected(cause)) => return Err(sentinel::lost(cause.as_str())),
+                Err(_) => sentinel.check().await?,
+            }
+            if matches!(outcome, Err(Problem::Failed(_))) {
+                databases.keep_if_asked();
+            }
+            report.add_check(check, outcome).into_iter().for_each(show);
+            bar.inc(1);
+        }
+        if !questions.is_empty() {
+            show(format!("asking {} questions; --save and --json give all answers", questions.len()));
+        }
+        for question in questions {
+            let outcome = run_step(databases, question.setup, question.ask).await?;
+            sentinel.check().await?;
+            let outcome = outcome.map_err(|it| it.skip_on(&MISSING_PERMISSION, "a permission is missing"));
+            report.add_answer(question, outcome).into_iter().for_each(show);
+            bar.inc(1);
+        }
+        Ok(())
+    };
+    tokio::select! {
+        outcome = steps => outcome?,
+        lost = sentinel.watch() => return Err(lost),
     }
     Ok(report)
 }
@@ -151,8 +203,21 @@ async fn run_step(
     tokio::time::timeout(STEP_TIMEOUT, run).await.unwrap_or_else(|_| Ok(Err(too_slow())))
 }
 
+/// Leaves the file as it is, also if it does not exist.
+fn check_writable(path: &Path) -> Result<(), CliError> {
+    let is_new = path.symlink_metadata().is_err();
+    std::fs::File::options()
+        .append(true)
+        .create(true)
+        .open(path)
+        .map_err(|error| cannot_write(path, error))?;
+    if is_new { std::fs::remove_file(path).map_err(|error| cannot_write(path, error)) } else { Ok(()) }
+}
+
 fn write(path: Option<&PathBuf>, text: &str) -> Result<(), CliError> {
-    let Some(path) = path else { return Ok(()) };
-    std::fs::write(path, text)
-        .map_err(|error| CliError::usage(format!("cannot write {}", path.display())).because(error))
+    path.map_or(Ok(()), |path| std::fs::write(path, text).map_err(|error| cannot_write(path, error)))
+}
+
+fn cannot_write(path: &Path, error: std::io::Error) -> CliError {
+    CliError::usage(format!("cannot write {}", path.display())).because(error)
 }

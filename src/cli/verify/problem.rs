@@ -6,10 +6,10 @@ use crate::cli::exit::CliError;
 use crate::cli::terminal::chain;
 use crate::client::Error;
 
-/// The server lacks a feature: the emulator's or Azure's 40510, and a data type of a later version.
-const MISSING_FEATURE: [u32; 2] = [40510, 2715];
-/// The login lacks a server permission. Within its own scratch database it has them all.
-const MISSING_PERMISSION: [u32; 4] = [297, 300, 2754, 2778];
+/// The emulator or Azure lacks a feature. Any other error fails a check, unless the check expects it.
+const MISSING_FEATURE: u32 = 40510;
+/// The login lacks a server permission.
+pub(super) const MISSING_PERMISSION: [u32; 4] = [297, 300, 2754, 2778];
 
 pub(super) type Outcome<T = ()> = Result<T, Problem>;
 
@@ -18,6 +18,8 @@ pub(super) enum Problem {
     Failed(Failure),
     /// The check could not run, for this reason.
     Skipped(String),
+    /// The connection broke without an error of the server, which says nothing about the product.
+    Disconnected(String),
 }
 
 #[derive(Clone, Debug)]
@@ -42,8 +44,7 @@ impl Problem {
 
     /// An error that is known only by its text, as from a script or a command.
     pub(super) fn from_text(text: &str) -> Self {
-        let has = |number: &u32| text.contains(&format!("server error {number})"));
-        if MISSING_FEATURE.iter().chain(&MISSING_PERMISSION).any(has) {
+        if text.contains(&format!("server error {MISSING_FEATURE})")) {
             return Self::Skipped(text.to_owned());
         }
         Self::failed("no error", text)
@@ -56,26 +57,31 @@ impl Problem {
         self
     }
 
+    /// Makes a failure with one of these errors a skip, because the server or the login lacks something.
+    pub(super) fn skip_on(self, numbers: &[u32], reason: &str) -> Self {
+        match &self {
+            Self::Failed(it) if it.number.is_some_and(|number| numbers.contains(&number)) => {
+                Self::Skipped(format!("{reason}: {}", it.seen))
+            }
+            _ => self,
+        }
+    }
+
     pub(super) fn number(&self) -> Option<u32> {
         match self {
             Self::Failed(failure) => failure.number,
-            Self::Skipped(_) => None,
+            Self::Skipped(_) | Self::Disconnected(_) => None,
         }
     }
 }
 
 impl From<Error> for Problem {
     fn from(error: Error) -> Self {
-        let skipped = |what: &str, number: u32, message: &str| {
-            Self::Skipped(format!("{what}: {message} (error {number})"))
-        };
         match error.server() {
-            Some(it) if MISSING_FEATURE.contains(&it.number) => {
-                skipped("a feature is missing", it.number, &it.message)
+            Some(it) if it.number == MISSING_FEATURE => {
+                Self::Skipped(format!("a feature is missing: {} (error {})", it.message, it.number))
             }
-            Some(it) if MISSING_PERMISSION.contains(&it.number) => {
-                skipped("a permission is missing", it.number, &it.message)
-            }
+            None if error.is_connection_lost() => Self::Disconnected(chain(&error)),
             _ => Self::Failed(Failure {
                 expected: "no error".to_owned(),
                 seen: chain(&error),

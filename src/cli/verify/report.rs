@@ -8,26 +8,81 @@ use super::questions::Question;
 
 /// An answer that starts with this says nothing about the server.
 const NOT_ASKED: &str = "not asked";
+/// What stands for the edition of the emulator, which calls itself Developer Edition.
+pub(super) const EMULATOR: &str = "the ssbroker emulator, not SQL Server";
 
 #[derive(serde::Serialize)]
 pub(super) struct Server {
+    /// Its name and address, which stay out of what users pass on.
+    #[serde(skip)]
+    pub(super) name: String,
     pub(super) version: String,
     pub(super) edition: String,
     pub(super) collation: String,
+    pub(super) emulator: bool,
 }
 
-struct Checked {
-    id: String,
-    area: Area,
-    outcome: Outcome<String>,
+/// What a check or an answer says about its areas.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Evidence {
+    Passed,
+    Failed,
+    Skipped,
+    NotSelected,
 }
 
-impl Checked {
-    fn result(&self) -> &'static str {
-        match self.outcome {
-            Ok(_) => "passed",
-            Err(Problem::Failed(_)) => "failed",
-            Err(Problem::Skipped(_)) => "skipped",
+impl Evidence {
+    fn of(outcome: &Outcome<String>) -> Self {
+        match outcome {
+            Ok(_) => Self::Passed,
+            Err(Problem::Skipped(_)) => Self::Skipped,
+            Err(_) => Self::Failed,
+        }
+    }
+
+    fn word(self) -> &'static str {
+        match self {
+            Self::Passed => "passed",
+            Self::Failed => "failed",
+            Self::Skipped => "skipped",
+            Self::NotSelected => "not selected",
+        }
+    }
+}
+
+/// A check, or a question whose answer the product relies on.
+struct Requirement {
+    name: String,
+    is_check: bool,
+    areas: Vec<Area>,
+    evidence: Evidence,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Verdict {
+    Safe,
+    NotFullyChecked,
+    NotChecked,
+    NotSafe,
+}
+
+impl Verdict {
+    fn of(requirements: &[&Requirement]) -> Self {
+        let has = |evidence| requirements.iter().any(|it| it.evidence == evidence);
+        match () {
+            () if has(Evidence::Failed) => Self::NotSafe,
+            () if !has(Evidence::Passed) => Self::NotChecked,
+            () if has(Evidence::Skipped) || has(Evidence::NotSelected) => Self::NotFullyChecked,
+            () => Self::Safe,
+        }
+    }
+
+    fn words(self) -> &'static str {
+        match self {
+            Self::Safe => "safe to use",
+            Self::NotFullyChecked => "not fully checked",
+            Self::NotChecked => "not checked",
+            Self::NotSafe => "not safe to use",
         }
     }
 }
@@ -42,7 +97,7 @@ impl Answer {
     fn text(&self) -> String {
         match &self.outcome {
             Ok(answer) => answer.clone(),
-            Err(Problem::Skipped(reason)) => format!("{NOT_ASKED}: {reason}"),
+            Err(Problem::Skipped(reason) | Problem::Disconnected(reason)) => format!("{NOT_ASKED}: {reason}"),
             Err(Problem::Failed(it)) => format!("{NOT_ASKED}: expected {}, but got {}", it.expected, it.seen),
         }
     }
@@ -50,105 +105,201 @@ impl Answer {
 
 pub(super) struct Report {
     server: Server,
-    checks: Vec<Checked>,
+    /// All that exist, also those that this run has not selected.
+    requirements: Vec<Requirement>,
+    checks: Vec<(String, Outcome<String>)>,
     answers: Vec<Answer>,
 }
 
 impl Report {
-    pub(super) fn new(server: Server) -> Self {
-        Self { server, checks: Vec::new(), answers: Vec::new() }
+    pub(super) fn new(server: Server, all_checks: &[Check], all_questions: &[Question]) -> Self {
+        let requirement = |name: &str, is_check, areas: &[Area]| Requirement {
+            name: name.to_owned(),
+            is_check,
+            areas: areas.to_vec(),
+            evidence: Evidence::NotSelected,
+        };
+        let checks = all_checks.iter().map(|it| requirement(&it.id, true, &it.areas));
+        let questions =
+            all_questions.iter().filter_map(|it| Some(requirement(it.key, false, it.reliance?.areas)));
+        Self {
+            server,
+            requirements: checks.chain(questions).collect(),
+            checks: Vec::new(),
+            answers: Vec::new(),
+        }
+    }
+
+    pub(super) fn heading(&self) -> String {
+        let Server { name, version, edition, collation, .. } = &self.server;
+        format!("verifying {name}: {edition}, version {version}, collation {collation}")
+    }
+
+    fn note(&mut self, name: &str, evidence: Evidence) {
+        self.requirements.iter_mut().filter(|it| it.name == name).for_each(|it| it.evidence = evidence);
     }
 
     /// Returns the lines to show.
     pub(super) fn add_check(&mut self, check: &Check, outcome: Outcome<String>) -> Vec<String> {
-        let checked = Checked { id: check.id.clone(), area: check.area, outcome };
-        let head = format!("{:<8}{}", checked.result(), checked.id);
-        let lines = match &checked.outcome {
-            Ok(text) | Err(Problem::Skipped(text)) => vec![format!("{head}: {text}")],
-            Err(Problem::Failed(failure)) => {
-                let parts = [
-                    ("expected", Some(&failure.expected)),
-                    ("got", Some(&failure.seen)),
-                    ("from", failure.sql.as_ref()),
-                ];
-                let labelled =
-                    parts.into_iter().filter_map(|(label, text)| Some(format!("{label}: {}", text?)));
-                let indented = labelled
-                    .flat_map(|text| text.lines().map(|line| format!("{:8}{line}", "")).collect::<Vec<_>>());
-                std::iter::once(head).chain(indented).collect()
+        let evidence = Evidence::of(&outcome);
+        let head = format!("{:<8}{}", evidence.word(), check.id);
+        let lines = match &outcome {
+            Ok(text) | Err(Problem::Skipped(text) | Problem::Disconnected(text)) => {
+                vec![format!("{head}: {text}")]
             }
+            Err(Problem::Failed(it)) => failure_lines(head, &it.expected, &it.seen, it.sql.as_deref()),
         };
-        self.checks.push(checked);
+        self.note(&check.id, evidence);
+        self.checks.push((check.id.clone(), outcome));
         lines
     }
 
-    /// Returns the line to show.
-    pub(super) fn add_answer(&mut self, question: &Question, outcome: Outcome<String>) -> String {
+    /// Returns the lines to show. Most answers have none, because they mean nothing without their question's T-SQL.
+    pub(super) fn add_answer(&mut self, question: &Question, outcome: Outcome<String>) -> Vec<String> {
         let answer = Answer { key: question.key, is_measurement: question.is_measurement, outcome };
-        let line = format!("{:<8}{}: {}", "answer", answer.key, answer.text());
+        let name = format!("question \"{}\"", answer.key);
+        let lines = match (question.reliance, &answer.outcome) {
+            (None, Ok(text)) if answer.is_measurement => {
+                vec![format!("{:<8}{}: {text}", "timed", answer.key)]
+            }
+            (None, _) => Vec::new(),
+            (Some(reliance), Ok(text)) if reliance.accepts(text) => {
+                self.note(answer.key, Evidence::Passed);
+                Vec::new()
+            }
+            (Some(reliance), Ok(text)) => {
+                self.note(answer.key, Evidence::Failed);
+                failure_lines(format!("{:<8}{name}", "failed"), reliance.answer, text, None)
+            }
+            // Nothing on this server can depend on a feature that it lacks.
+            (Some(reliance), Err(Problem::Skipped(_))) if reliance.is_about_optional_feature => {
+                self.requirements.retain(|it| it.name != answer.key);
+                Vec::new()
+            }
+            (Some(_), Err(_)) => {
+                self.note(answer.key, Evidence::Skipped);
+                vec![format!("{:<8}{name}: {}", "skipped", answer.text())]
+            }
+        };
         self.answers.push(answer);
-        line
+        lines
     }
 
-    pub(super) fn has_failed(&self) -> bool {
-        self.checks.iter().any(|check| check.result() == "failed")
+    fn verdict(&self) -> Verdict {
+        Verdict::of(&self.requirements.iter().collect::<Vec<_>>())
     }
 
-    /// What is safe to use on this server.
+    fn requirements_of(&self, area: Area) -> Vec<&Requirement> {
+        self.requirements.iter().filter(|it| it.areas.contains(&area)).collect()
+    }
+
+    /// Whether something has passed, and nothing has failed.
+    pub(super) fn has_passed(&self) -> bool {
+        matches!(self.verdict(), Verdict::Safe | Verdict::NotFullyChecked)
+    }
+
+    /// The verdict on each area, the totals, and the verdict on the whole.
     pub(super) fn summary(&self) -> Vec<String> {
-        let Server { version, edition, collation } = &self.server;
-        let mut lines = vec![String::new(), format!("{edition}, version {version}, collation {collation}")];
-        for area in Area::ALL {
-            let with = |result: &str| {
-                let checks = self.checks.iter().filter(|it| it.area == area && it.result() == result);
-                checks.map(|it| it.id.as_str()).collect::<Vec<_>>().join(", ")
-            };
-            let verdict = match [with("failed"), with("passed"), with("skipped")] {
-                [failed, ..] if !failed.is_empty() => format!("not safe to use; failed: {failed}"),
-                [_, passed, _] if passed.is_empty() => "not checked".to_owned(),
-                [.., skipped] if !skipped.is_empty() => {
-                    format!("safe to use, except for what was skipped: {skipped}")
-                }
-                _ => "safe to use".to_owned(),
-            };
-            lines.push(format!("{}: {verdict}", area.title()));
+        let mut lines = vec![String::new()];
+        lines.extend(Area::ALL.map(|area| area_line(area, &self.requirements_of(area))));
+        lines.push(String::new());
+        for (label, is_check) in [("Checks", true), ("Answers that ssbroker relies on", false)] {
+            let totals = [Evidence::Passed, Evidence::Failed, Evidence::Skipped, Evidence::NotSelected].map(
+                |evidence| {
+                    let found = self
+                        .requirements
+                        .iter()
+                        .filter(|it| it.is_check == is_check && it.evidence == evidence);
+                    format!("{} {}", found.count(), evidence.word())
+                },
+            );
+            lines.push(format!("{label}: {}", totals.join(", ")));
         }
+        let Server { name, version, edition, emulator, .. } = &self.server;
+        let server = if *emulator { EMULATOR.to_owned() } else { format!("{edition}, version {version}") };
+        lines.push(format!("Verdict for {name} ({server}): {}", self.verdict().words()));
         lines
     }
 
     pub(super) fn to_json(&self) -> Value {
-        let check = |it: &Checked| match &it.outcome {
-            Ok(seen) | Err(Problem::Skipped(seen)) => {
-                json!({ "id": it.id, "result": it.result(), "seen": seen })
+        let check = |(id, outcome): &(String, Outcome<String>)| {
+            let result = Evidence::of(outcome).word();
+            match outcome {
+                Ok(seen) | Err(Problem::Skipped(seen) | Problem::Disconnected(seen)) => {
+                    json!({ "id": id, "result": result, "seen": seen })
+                }
+                Err(Problem::Failed(it)) => {
+                    json!({ "id": id, "result": result, "seen": it.seen, "expected": it.expected, "sql": it.sql })
+                }
             }
-            Err(Problem::Failed(failure)) => json!({
-                "id": it.id, "result": it.result(), "seen": failure.seen, "expected": failure.expected, "sql": failure.sql,
-            }),
         };
+        let checks: Vec<Value> = self.checks.iter().map(check).collect();
         let answers: Map<String, Value> =
             self.answers.iter().map(|it| (it.key.to_owned(), it.text().into())).collect();
-        json!({ "server": self.server, "checks": self.checks.iter().map(check).collect::<Vec<_>>(), "answers": answers })
+        let areas = Area::ALL
+            .map(|area| json!({ "area": area.title(), "verdict": Verdict::of(&self.requirements_of(area)).words() }));
+        json!({
+            "server": self.server, "checks": checks, "answers": answers, "contradictions": self.contradictions(),
+            "areas": areas, "verdict": self.verdict().words(),
+        })
+    }
+
+    /// The questions whose answers differ from what the product relies on.
+    fn contradictions(&self) -> Vec<&str> {
+        let found = self.requirements.iter().filter(|it| !it.is_check && it.evidence == Evidence::Failed);
+        found.map(|it| it.name.as_str()).collect()
     }
 
     /// A line with a key and a value for each answer, and comments for the rest. It has no error text, which could name a
     /// host or a login.
     pub(super) fn to_file(&self) -> String {
-        let Server { version, edition, collation } = &self.server;
+        let Server { version, edition, collation, .. } = &self.server;
         let mut lines = vec![
             format!("# ssbroker verify\t{}", env!("CARGO_PKG_VERSION")),
             format!("# version\t{version}"),
             format!("# edition\t{edition}"),
             format!("# collation\t{collation}"),
+            format!("# verdict\t{}", self.verdict().words()),
         ];
-        lines.extend(self.checks.iter().map(|check| {
-            let number = check.outcome.as_ref().err().and_then(Problem::number);
+        lines.extend(self.checks.iter().map(|(id, outcome)| {
+            let number = outcome.as_ref().err().and_then(Problem::number);
             let error = number.map(|number| format!(" with error {number}")).unwrap_or_default();
-            format!("# {}\t{}{error}", check.id, check.result())
+            format!("# {id}\t{}{error}", Evidence::of(outcome).word())
         }));
+        lines.extend(self.contradictions().iter().map(|key| format!("# contradiction\t{key}")));
         lines.extend(self.answers.iter().map(|answer| {
             let comment = if answer.is_measurement { "# " } else { "" };
             format!("{comment}{}\t{}", answer.key, answer.outcome.as_deref().unwrap_or(NOT_ASKED))
         }));
         lines.join("\n") + "\n"
     }
+}
+
+fn failure_lines(head: String, expected: &str, seen: &str, source: Option<&str>) -> Vec<String> {
+    let parts = [("expected", Some(expected)), ("got", Some(seen)), ("from", source)];
+    let labelled = parts.into_iter().filter_map(|(label, text)| Some(format!("{label}: {}", text?)));
+    let indented =
+        labelled.flat_map(|text| text.lines().map(|line| format!("{:8}{line}", "")).collect::<Vec<_>>());
+    std::iter::once(head).chain(indented).collect()
+}
+
+fn area_line(area: Area, requirements: &[&Requirement]) -> String {
+    let with = |evidence| requirements.iter().filter(move |it| it.evidence == evidence);
+    let names = |evidence| {
+        let name = |it: &&Requirement| if it.is_check { it.name.clone() } else { format!("\"{}\"", it.name) };
+        with(evidence).map(name).collect::<Vec<_>>().join(", ")
+    };
+    let verdict = Verdict::of(requirements);
+    let mut parts = vec![verdict.words().to_owned()];
+    match verdict {
+        Verdict::NotSafe => parts.push(format!("failed: {}", names(Evidence::Failed))),
+        Verdict::NotFullyChecked => {
+            parts.push(format!("{} of {} passed", with(Evidence::Passed).count(), requirements.len()));
+            parts.extend(
+                with(Evidence::Skipped).next().map(|_| format!("skipped: {}", names(Evidence::Skipped))),
+            );
+        }
+        Verdict::Safe | Verdict::NotChecked => {}
+    }
+    format!("{}: {}", area.title(), parts.join("; "))
 }

@@ -50,6 +50,16 @@ impl Scratch {
         Ok(Broker::with_options(change(self.broker.options().clone())).await?)
     }
 
+    /// A client whose sessions impersonate a user of this database.
+    pub(super) async fn connect_as(&self, user: &str) -> Outcome<Broker> {
+        let impersonate = self.statement(&format!("EXECUTE AS USER = N'{user}';"));
+        self.connect(|mut options| {
+            options.session_setup = Some(impersonate);
+            options
+        })
+        .await
+    }
+
     pub(super) async fn script(&self, name: &str, text: &str) -> Outcome {
         Ok(script::run(&self.broker, name, text).await?)
     }

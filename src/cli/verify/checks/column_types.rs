@@ -6,6 +6,8 @@ use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 use super::watches::Events;
 
+const UNKNOWN_TYPE: u32 = 2715;
+
 /// A type, a literal of it, and its JSON in an event. Without JSON, any string is right.
 type Sample = (&'static str, &'static str, &'static str);
 
@@ -72,7 +74,8 @@ pub(super) async fn arrive(scratch: &Scratch, mode: &str, samples: &[Sample]) ->
     };
     scratch
         .run(&format!("CREATE TABLE dbo.t_# (id int NOT NULL PRIMARY KEY, {columns}); {}", insert(1)))
-        .await?;
+        .await
+        .map_err(|problem| problem.skip_on(&[UNKNOWN_TYPE], "the server lacks the type"))?;
     let mut watch = Events::of_new_watch(scratch, &format!("{mode} --backfill")).await?;
     let mut events = watch.take(1).await?;
     scratch.run(&format!("{} INSERT INTO dbo.t_# (id) VALUES (3);", insert(2))).await?;

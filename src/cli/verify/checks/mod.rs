@@ -3,9 +3,11 @@
 pub(super) mod activator;
 mod column_types;
 mod installation;
+mod pump;
 mod receiving;
 mod roles;
 mod sending;
+mod topologies;
 pub(super) mod watches;
 mod writers;
 
@@ -18,8 +20,13 @@ const LOWEST_LEVEL: Setup = Setup { option: Some("COMPATIBILITY_LEVEL = 100"), .
 const SNAPSHOT: Setup = Setup { option: Some("ALLOW_SNAPSHOT_ISOLATION ON"), ..Setup::OWN };
 const ROW_VERSIONS: Setup = Setup { option: Some("READ_COMMITTED_SNAPSHOT ON"), ..Setup::OWN };
 
+const TWO_DATABASES: Setup = Setup { has_peer: true, ..Setup::OWN };
+
 /// These checks run again in the databases with other settings.
 const MAIN: [&str; 5] = ["send-plain", "worker", "procedure", "trigger-changes", "tracking-changes"];
+
+/// These also run at the lowest level, because their T-SQL converts values.
+const CONVERTING: [&str; 3] = ["trigger-types", "trigger-filter", "tracking-types"];
 
 /// A part of the product. The summary has a verdict for each.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -46,6 +53,10 @@ impl Area {
         Self::Roles,
     ];
 
+    /// Those that depend on the pump.
+    pub(super) const PUMP: &[Self] = &[Self::Procedure, Self::Trigger, Self::Tracking];
+    pub(super) const LIBRARY: &[Self] = &[Self::Sending, Self::Receiving];
+
     pub(super) fn title(self) -> &'static str {
         match self {
             Self::Installation => "Installing, upgrading and removing",
@@ -63,7 +74,7 @@ impl Area {
 #[derive(Clone)]
 pub(super) struct Check {
     pub(super) id: String,
-    pub(super) area: Area,
+    pub(super) areas: Vec<Area>,
     pub(super) setup: &'static Setup,
     pub(super) run: Step,
 }
@@ -74,7 +85,9 @@ pub(super) fn all() -> Vec<Check> {
     use column_types::{CLR, COMMON, JSON, LARGE, VECTOR};
     use writers::{IMPLICIT, PLAIN, ROW_LIMIT, SERIALIZABLE};
 
-    let check = |id: &str, area, setup, run| Check { id: id.to_owned(), area, setup, run };
+    let of_areas =
+        |id: &str, areas: &[Area], setup, run| Check { id: id.to_owned(), areas: areas.to_vec(), setup, run };
+    let check = |id, area, setup, run| of_areas(id, &[area], setup, run);
     let shared = |id, area, run| check(id, area, &Setup::SHARED, run);
     let own = |id, area, run| check(id, area, &Setup::OWN, run);
     let mut checks = vec![
@@ -83,6 +96,10 @@ pub(super) fn all() -> Vec<Check> {
         shared("send-delayed", Sending, |it| Box::pin(sending::delayed(it))),
         shared("send-in-transaction", Sending, |it| Box::pin(sending::in_transaction(it))),
         shared("send-direct-and-driver", Sending, |it| Box::pin(sending::direct_and_driver(it))),
+        shared("send-shared-dialogs", Sending, |it| Box::pin(topologies::shared_dialogs(it))),
+        of_areas("restricted-users", Area::LIBRARY, &Setup::SHARED, |it| {
+            Box::pin(topologies::restricted_users(it))
+        }),
         shared("worker", Receiving, |it| Box::pin(receiving::worker(it))),
         shared("request-and-reply", Receiving, |it| Box::pin(receiving::request_and_reply(it))),
         shared("dead-letters", Receiving, |it| Box::pin(receiving::dead_letters(it))),
@@ -95,6 +112,7 @@ pub(super) fn all() -> Vec<Check> {
         shared("role-monitor", Roles, |it| Box::pin(roles::monitor(it))),
         shared("trigger-changes", Trigger, |it| Box::pin(watches::changes(it, "trigger"))),
         shared("trigger-order", Trigger, |it| Box::pin(watches::order(it))),
+        shared("trigger-filter", Trigger, |it| Box::pin(watches::filter(it))),
         shared("trigger-types", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", COMMON))),
         shared("trigger-types-clr", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", CLR))),
         shared("trigger-types-json", Trigger, |it| Box::pin(column_types::arrive(it, "trigger", JSON))),
@@ -124,16 +142,22 @@ pub(super) fn all() -> Vec<Check> {
         }),
         own("trigger-writer-broker-disabled", Trigger, |it| Box::pin(writers::with_disabled_broker(it))),
         check("trigger-order-row-versions", Trigger, &ROW_VERSIONS, |it| Box::pin(watches::order(it))),
+        of_areas("pump-open-writer", Area::PUMP, &Setup::OWN, |it| Box::pin(pump::beside_open_writer(it))),
+        of_areas("pump-error-log", Area::PUMP, &Setup::OWN, |it| Box::pin(pump::writes_no_error_log(it))),
+        of_areas("two-databases", Area::LIBRARY, &TWO_DATABASES, |it| {
+            Box::pin(topologies::two_databases(it))
+        }),
         check("install", Installation, &Setup::EMPTY, |it| Box::pin(installation::twice_and_removed(it))),
         check("upgrade", Installation, &Setup::EMPTY, |it| Box::pin(installation::upgrade(it))),
     ];
-    let main: Vec<Check> = checks.iter().filter(|check| MAIN.contains(&check.id.as_str())).cloned().collect();
-    for (prefix, setup) in [("case-sensitive", &CASE_SENSITIVE), ("level-100", &LOWEST_LEVEL)] {
-        checks.extend(main.iter().map(|check| Check {
-            id: format!("{prefix}-{}", check.id),
-            setup,
-            ..check.clone()
-        }));
-    }
+    let again = |prefix: &str, setup, ids: &[&str]| -> Vec<Check> {
+        let chosen = checks.iter().filter(|check| ids.contains(&check.id.as_str()));
+        chosen.map(|check| Check { id: format!("{prefix}-{}", check.id), setup, ..check.clone() }).collect()
+    };
+    let repeated = [
+        again("case-sensitive", &CASE_SENSITIVE, &MAIN),
+        again("level-100", &LOWEST_LEVEL, &[&MAIN[..], &CONVERTING].concat()),
+    ];
+    checks.extend(repeated.concat());
     checks
 }

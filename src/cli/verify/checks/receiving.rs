@@ -9,7 +9,9 @@ use super::super::connection::WAIT_TIMEOUT;
 use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::{BEGIN_DIALOG, SEND_NOWHERE, Scratch};
 use super::sending::TYPE;
-use crate::client::{Body, Handler, HandlerError, HandlerResult, OwnedDelivery as Delivery, with_state};
+use crate::client::{
+    Body, Broker, Handler, HandlerError, HandlerResult, OwnedDelivery as Delivery, with_state,
+};
 
 /// More than the five rollbacks that disable a queue.
 const ROLLBACKS: usize = 8;
@@ -35,14 +37,14 @@ impl Job {
 }
 
 /// Runs a worker on `qb_#` until `work` has finished.
-async fn beside_worker<T>(
+pub(super) async fn beside_worker<T>(
     scratch: &Scratch,
+    broker: &Broker,
     handler: impl Handler,
     work: impl Future<Output = Outcome<T>>,
 ) -> Outcome<T> {
     let stop = CancellationToken::new();
-    let mut worker =
-        std::pin::pin!(scratch.broker.worker(scratch.name("qb_#"), handler).run(stop.cancelled()));
+    let mut worker = std::pin::pin!(broker.worker(scratch.name("qb_#"), handler).run(stop.cancelled()));
     let outcome = tokio::select! {
         outcome = work => outcome,
         ended = &mut worker => return Err(Problem::failed("a running worker", format!("it stopped: {:?}", ended?))),
@@ -66,14 +68,15 @@ pub(super) async fn worker(scratch: &Scratch) -> Outcome<String> {
     }
     let stored =
         scratch.wait_for("SELECT text FROM dbo.t_# ORDER BY text;", "message 1, message 2, message 3");
-    beside_worker(scratch, with_state(job, fail_once), stored).await?;
+    beside_worker(scratch, &scratch.broker, with_state(job, fail_once), stored).await?;
     Ok("a failed attempt is undone, and each message takes effect once".to_owned())
 }
 
+pub(super) async fn echo(delivery: Delivery) -> HandlerResult {
+    delivery.reply(TYPE, delivery.message().body.clone()).await
+}
+
 pub(super) async fn request_and_reply(scratch: &Scratch) -> Outcome<String> {
-    async fn echo(delivery: Delivery) -> HandlerResult {
-        delivery.reply(TYPE, delivery.message().body.clone()).await
-    }
     let ask = async {
         let question = Body::utf8("a question");
         let request =
@@ -83,7 +86,7 @@ pub(super) async fn request_and_reply(scratch: &Scratch) -> Outcome<String> {
             WHERE far_service IN (N'a_#', N'b_#') AND state <> 'CD';";
         scratch.wait_for(open, "0").await
     };
-    beside_worker(scratch, echo, ask).await?;
+    beside_worker(scratch, &scratch.broker, echo, ask).await?;
     Ok("a request gets its reply, and both sides end the conversation".to_owned())
 }
 
@@ -104,7 +107,7 @@ pub(super) async fn dead_letters(scratch: &Scratch) -> Outcome<String> {
         scratch.wait_for("SELECT text FROM dbo.t_#;", "a dead letter").await?;
         scratch.wait_for(dead, "").await
     };
-    beside_worker(scratch, with_state(job.clone(), refuse_if_broken), requeue).await?;
+    beside_worker(scratch, &scratch.broker, with_state(job.clone(), refuse_if_broken), requeue).await?;
     Ok("a refused message becomes a dead letter, and is handled after `dlq requeue`".to_owned())
 }
 

@@ -54,7 +54,7 @@ impl TableCopy<'_> {
                 Problem::Failed(it) => {
                     Problem::failed(format!("a copy with the rows {table}"), format!("{copy}; {}", it.seen))
                 }
-                skipped @ Problem::Skipped(_) => skipped,
+                other => other,
             };
             for event in self.events.take(1).await.map_err(differs)? {
                 let operation = event["op"].as_str().unwrap_or_default().to_owned();
@@ -147,4 +147,30 @@ pub(super) async fn order(scratch: &Scratch) -> Outcome<String> {
         same(&format!("the values of row {id}"), &values, &expected)?;
     }
     Ok(format!("the changes of {WRITERS} concurrent writers keep the order of each key"))
+}
+
+/// The condition reads each kind of type that needs a conversion. Two names have a dot, which FOR JSON cannot write.
+pub(super) async fn filter(scratch: &Scratch) -> Outcome<String> {
+    const GUID: &str = "0F8FAD5B-D9CB-469F-A165-70867728950E";
+    scratch
+        .run("CREATE TABLE dbo.t_# (id int NOT NULL PRIMARY KEY, [f.] float, [m.] money, d datetime, t time, g uniqueidentifier);")
+        .await?;
+    let condition = format!(
+        "(id>0)AND([f.]>0.3)AND([m.]>1.0001)AND(d>'2026-01-31T12:30:00')AND(t>'12:30')AND(g='{GUID}')"
+    );
+    let mut events = Events::of_new_watch(scratch, &format!("trigger --where {condition}")).await?;
+    // The first update differs from the second only in the last digit of the float.
+    scratch
+        .run(&format!(
+            "INSERT INTO dbo.t_# VALUES (1, 0, 1.0002, '2026-01-31T12:30:01', '12:30:00.1', '{GUID}');
+             UPDATE dbo.t_# SET [f.] = 0.3e0; UPDATE dbo.t_# SET [f.] = 0.1e0 + 0.2e0; UPDATE dbo.t_# SET [m.] = 1.0001;"
+        ))
+        .await?;
+    let events = events.take(2).await?;
+    same("the operations", &events.iter().map(|it| &it["op"]).collect::<Vec<_>>(), &["c", "d"])?;
+    let row = &events[0]["after"];
+    same("the money column", &row["m."], &"1.0002")?;
+    same("whether the float is exact", &row["f."].as_f64().is_some_and(|float| float > 0.3), &true)?;
+    scratch.command("watch remove t_# --yes").await?;
+    Ok("a row enters and leaves a condition on exact numbers, dates, times and GUIDs".to_owned())
 }

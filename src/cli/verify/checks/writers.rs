@@ -2,6 +2,7 @@
 //! table without one.
 
 use super::super::connection::show;
+use super::super::databases::OPTION_NOT_SUPPORTED;
 use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 use super::watches::{Events, is_stale};
@@ -32,7 +33,10 @@ pub(super) async fn unnoticed(scratch: &Scratch, mode: &str, settings: &[&str]) 
 
 pub(super) async fn with_disabled_broker(scratch: &Scratch) -> Outcome<String> {
     drop(create_tables(scratch, "trigger").await?);
-    scratch.run("ALTER DATABASE CURRENT SET DISABLE_BROKER WITH ROLLBACK IMMEDIATE;").await?;
+    let disabled = scratch.run("ALTER DATABASE CURRENT SET DISABLE_BROKER WITH ROLLBACK IMMEDIATE;").await;
+    disabled.map_err(|problem| {
+        problem.skip_on(&[OPTION_NOT_SUPPORTED], "this server cannot disable the broker")
+    })?;
     let writes = compare_writes(scratch, &[PLAIN]).await?;
     scratch.run("ALTER DATABASE CURRENT SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE;").await?;
     scratch.wait_for_row("SELECT TOP (1) 1 FROM ssbroker_watch.t_# WITH (NOLOCK);").await?;

@@ -100,3 +100,31 @@ pub(super) async fn xml_fragments(scratch: &Scratch) -> Outcome<String> {
     }
     Ok(answers.join(", "))
 }
+
+/// The library states the setting when it enables a queue. The fixes that `doctor` suggests do not.
+pub(super) async fn poison_handling_after_enabling(scratch: &Scratch) -> Outcome<String> {
+    scratch.run("ALTER QUEUE [qb_#] WITH STATUS = OFF, POISON_MESSAGE_HANDLING (STATUS = OFF);").await?;
+    scratch.run("ALTER QUEUE [qb_#] WITH STATUS = ON;").await?;
+    scratch
+        .attempt(
+            "SELECT CASE is_poison_message_handling_enabled WHEN 1 THEN N'on again' ELSE N'still off' END
+             FROM sys.service_queues WHERE name = N'qb_#';",
+        )
+        .await
+}
+
+/// A sender locks the group of a dialog by setting its timer. The user has what `setup print grants` gives it.
+pub(super) async fn timer_of_restricted_sender(scratch: &Scratch) -> Outcome<String> {
+    scratch
+        .run(
+            "CREATE USER [u_#] WITHOUT LOGIN; ALTER AUTHORIZATION ON SERVICE::[a_#] TO [u_#]; GRANT RECEIVE ON [qa_#] TO [u_#];
+             GRANT REFERENCES ON CONTRACT::[DEFAULT] TO [u_#]; GRANT SEND ON SERVICE::[b_#] TO [u_#];"
+        )
+        .await?;
+    let handle = scratch.run(&format!("EXECUTE AS USER = N'u_#'; {BEGIN_DIALOG} SELECT @h;")).await?;
+    scratch
+        .attempt(&format!(
+            "DECLARE @h uniqueidentifier = '{handle}'; BEGIN CONVERSATION TIMER (@h) TIMEOUT = 600; SELECT N'allowed';"
+        ))
+        .await
+}

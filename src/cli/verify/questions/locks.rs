@@ -1,5 +1,7 @@
 //! What open transactions and rollbacks do to a queue and to its readers.
 
+use std::time::Duration;
+
 use super::super::connection::Connection;
 use super::super::problem::Outcome;
 use super::super::scratch::{BEGIN_DIALOG, Scratch};
@@ -102,4 +104,19 @@ pub(super) async fn dead_receiver(scratch: &Scratch) -> Outcome<String> {
     scratch.session().await?.run(&format!("BEGIN TRANSACTION; {RECEIVE}")).await?;
     let received = scratch.run("WAITFOR (RECEIVE message_body FROM [qb_#]), TIMEOUT 10000;").await?;
     Ok(if received.is_empty() { "locked after ten seconds" } else { "free within ten seconds" }.to_owned())
+}
+
+/// A reader asks for groups in this way while it holds others, so a wait could be a deadlock.
+pub(super) async fn receive_of_locked_group(scratch: &Scratch) -> Outcome<String> {
+    deliver(scratch).await?;
+    let group = scratch.run("SELECT conversation_group_id FROM [qb_#];").await?;
+    let receive = format!(
+        "DECLARE @g uniqueidentifier = '{group}';
+         WAITFOR (RECEIVE status FROM [qb_#] WHERE conversation_group_id = @g), TIMEOUT 0; SELECT N'skips it';"
+    );
+    beside_transaction(scratch, RECEIVE, async |reader| {
+        let answer = tokio::time::timeout(Duration::from_secs(10), reader.attempt(&receive)).await;
+        answer.unwrap_or_else(|_| Ok("waits".to_owned()))
+    })
+    .await
 }

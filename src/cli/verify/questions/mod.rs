@@ -1,16 +1,18 @@
 //! What no document says about SQL Server, as questions. The answers of a run show where the emulator, and with it the
-//! product's tests, differ from that server. No answer is wrong.
+//! product's tests, differ from that server. The product relies on some of the answers.
 
 mod broker;
 mod cost;
 mod locks;
 mod pump;
+mod row_counts;
 mod server;
 
 use super::Step;
+use super::checks::Area;
 use super::connection::Connection;
 use super::databases::Setup;
-use super::problem::Outcome;
+use super::problem::{Outcome, Problem};
 use super::scratch::{BEGIN_DIALOG, Scratch};
 
 /// The pump's locks would change some answers.
@@ -25,38 +27,88 @@ pub(super) struct Question {
     pub(super) is_measurement: bool,
     pub(super) setup: &'static Setup,
     pub(super) ask: Step,
+    pub(super) reliance: Option<Reliance>,
+}
+
+/// An answer that parts of the product rely on. Another answer makes them unsafe.
+#[derive(Clone, Copy)]
+pub(super) struct Reliance {
+    pub(super) answer: &'static str,
+    pub(super) areas: &'static [Area],
+    /// Whether only some servers have the feature that the question is about.
+    pub(super) is_about_optional_feature: bool,
+}
+
+impl Reliance {
+    /// Further parts of an answer, after a comma, do not matter.
+    pub(super) fn accepts(&self, answer: &str) -> bool {
+        answer.strip_prefix(self.answer).is_some_and(|rest| rest.is_empty() || rest.starts_with(", "))
+    }
+}
+
+fn needs(answer: &'static str, areas: &'static [Area]) -> Reliance {
+    Reliance { answer, areas, is_about_optional_feature: false }
+}
+
+fn needs_if_available(answer: &'static str, areas: &'static [Area]) -> Reliance {
+    Reliance { is_about_optional_feature: true, ..needs(answer, areas) }
 }
 
 macro_rules! questions {
-    ($setup:expr; $($key:literal => $ask:path;)+) => {
-        vec![$(Question { key: $key, is_measurement: false, setup: $setup, ask: |it| Box::pin($ask(it)) }),+]
+    ($setup:expr; $($key:literal => $ask:path $(, $reliance:expr)?;)+) => {
+        vec![$(Question {
+            key: $key,
+            is_measurement: false,
+            setup: $setup,
+            ask: |it| Box::pin($ask(it)),
+            reliance: None$(.or(Some($reliance)))?,
+        }),+]
     };
 }
 
 pub(super) fn all() -> Vec<Question> {
+    use Area::{Activator, Procedure, Receiving, Sending, Trigger};
+
     let mut all = questions! { &WITHOUT_PUMP;
-        "queue after one rollback of five RECEIVEs" => pump::rollback_of_five;
+        "queue after one rollback of five RECEIVEs" => pump::rollback_of_five,
+            needs("on", &[Receiving]);
         "NEXT VALUE FOR in a trigger under SET ROWCOUNT" => pump::sequence_under_row_limit;
-        "XACT_STATE() in a trigger after errors 1222 and 8429" => pump::errors_in_a_trigger;
+        "XACT_STATE() in a trigger after errors 1222 and 8429" => pump::errors_in_a_trigger,
+            needs("1222: 1, 8429: 1", &[Procedure, Trigger]);
         "error 208 of SEND in a TRY block of the same procedure" => pump::missing_type_in_try;
         "order of a trigger's firings in a MERGE" => pump::merge_order;
-        "READPAST beside an uncommitted row" => pump::readpast_on_a_table;
+        "READPAST beside an uncommitted row" => pump::readpast_on_a_table,
+            needs("1, 3", Area::PUMP);
         "restart of an activated procedure" => pump::activation_restart;
         "committed message behind an open SEND" => pump::message_behind_open_send;
         "row counts of an update whose trigger starts with EXEC" => pump::exec_in_a_trigger;
-        "queue after six roll backs to a savepoint before RECEIVE" => locks::after_savepoints;
-        "group after a roll back to a savepoint before RECEIVE" => locks::group_after_a_savepoint;
+        "queue after six roll backs to a savepoint before RECEIVE" => locks::after_savepoints,
+            needs("on", &[Receiving]);
+        "group after a roll back to a savepoint before RECEIVE" => locks::group_after_a_savepoint,
+            needs("locked", Area::LIBRARY);
         "looks while a SEND is open" => locks::queries_beside_a_send;
         "looks while a RECEIVE is open" => locks::queries_beside_a_receive;
-        "READPAST on a queue" => locks::readpast;
+        "READPAST on a queue" => locks::readpast, needs("1", &[Receiving, Activator]);
+        "RECEIVE of a locked group by its id, with TIMEOUT 0" => locks::receive_of_locked_group,
+            needs("skips it", &[Receiving]);
+        "sys.partitions.rows after a rollback" => row_counts::after_rollback, needs("exact", &[Trigger]);
+        "sys.partitions.rows after an online rebuild" => row_counts::after_online_rebuild,
+            needs_if_available("exact", &[Trigger]);
+        "poison handling after ALTER QUEUE WITH STATUS = ON" => broker::poison_handling_after_enabling;
+        "timer of a restricted sender" => broker::timer_of_restricted_sender, needs("allowed", &[Sending]);
+        "sys.configurations in a module that runs as a user" => server::configurations_seen_by_module,
+            needs("visible", &[Trigger]);
         "write lock on the queue, and first write, of an open transaction" => locks::open_transactions;
-        "group of a receiver whose connection died" => locks::dead_receiver;
+        "group of a receiver whose connection died" => locks::dead_receiver,
+            needs("free within ten seconds", &[Receiving]);
         "dialog of an event notification" => broker::notification_dialog;
         "event notifications seen with the rights of an activator" => broker::notifications_seen;
-        "XACT_STATE() after errors of SEND" => broker::state_after_errors;
+        "XACT_STATE() after errors of SEND" => broker::state_after_errors,
+            needs("8429: 1", &[Sending, Procedure]);
         "CAST(message_body AS xml) of UTF-16 without a byte order mark" => broker::body_as_xml;
         "WELL_FORMED_XML with two root elements, and with plain text" => broker::xml_fragments;
-        "transmission queue seen as dbo and as another schema owner" => broker::pending_seen_by_modules;
+        "transmission queue seen as dbo and as another schema owner" => broker::pending_seen_by_modules,
+            needs("1 with IS_MEMBER 1", Area::LIBRARY);
         "time zone of message_enqueue_time" => server::enqueue_time;
         "time zone of last_activated_time" => server::activated_time;
         "transmission_status follows SET LANGUAGE us_english" => server::english_status;
@@ -67,11 +119,15 @@ pub(super) fn all() -> Vec<Question> {
     all.extend(
         questions! { &ROW_VERSIONS; "READPAST on a queue, READ_COMMITTED_SNAPSHOT on" => locks::readpast; },
     );
-    all.extend(
-        questions! { &SNAPSHOT; "change of level in a SNAPSHOT transaction" => pump::level_within_snapshot; },
-    );
+    all.extend(questions! { &SNAPSHOT;
+        "change of level in a SNAPSHOT transaction" => pump::level_within_snapshot,
+            needs("no error", &[Procedure, Trigger]);
+    });
     all.extend(questions! { &Setup::EMPTY;
-        "READPAST beside an uncommitted row, optimized locking on" => pump::readpast_with_optimized_locking;
+        "READPAST beside an uncommitted row, optimized locking on" => pump::readpast_with_optimized_locking,
+            needs_if_available("1, 3", Area::PUMP);
+        "sys.partitions.rows after a rollback, accelerated recovery on" => row_counts::with_accelerated_recovery,
+            needs_if_available("exact", &[Trigger]);
         "SEND and RECEIVE TOP (0) in a read-only database" => server::read_only_database;
     });
     let measurements = questions! { &Setup::SHARED;
@@ -80,6 +136,14 @@ pub(super) fn all() -> Vec<Question> {
     };
     all.extend(measurements.into_iter().map(|question| Question { is_measurement: true, ..question }));
     all
+}
+
+/// Runs a statement that only some versions or editions have. Older ones cannot even parse it.
+async fn optional_feature(scratch: &Scratch, statement: &str) -> Outcome {
+    match scratch.attempt(&format!("EXEC (N'{statement}');")).await? {
+        error if error.is_empty() => Ok(()),
+        error => Err(Problem::Skipped(format!("the server rejects {statement} ({error})"))),
+    }
 }
 
 /// Puts a message into `qb_#`. Returns the initiator's handle.

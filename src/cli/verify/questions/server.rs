@@ -83,3 +83,15 @@ pub(super) async fn read_only_database(scratch: &Scratch) -> Outcome<String> {
     }
     Ok(answers.join(", "))
 }
+
+/// `ssbroker.watch_states` reads the option `nested triggers` in this way.
+pub(super) async fn configurations_seen_by_module(scratch: &Scratch) -> Outcome<String> {
+    scratch.run("CREATE USER [u_#] WITHOUT LOGIN; ALTER ROLE db_owner ADD MEMBER [u_#];").await?;
+    scratch
+        .run(
+            "CREATE PROCEDURE dbo.p_# WITH EXECUTE AS 'u_#' AS
+             SELECT CASE COUNT(*) WHEN 0 THEN N'hidden' ELSE N'visible' END FROM sys.configurations WHERE name = N'nested triggers';",
+        )
+        .await?;
+    scratch.attempt("EXEC dbo.p_#;").await
+}

@@ -147,6 +147,8 @@ pub struct BrokerOptions {
     pub(crate) max_body: Option<usize>,
     pub(crate) direct_requests: bool,
     pub(crate) interface: Interface,
+    /// A statement that each new session runs. `verify` impersonates a restricted user with it.
+    pub(crate) session_setup: Option<String>,
     /// The settings of the connection string that have no effect.
     remarks: Vec<String>,
 }
@@ -189,6 +191,7 @@ impl BrokerOptions {
             max_body: None,
             direct_requests: true,
             interface: Interface::Builder,
+            session_setup: None,
             remarks: Vec::new(),
         })
     }

@@ -217,6 +217,9 @@ impl Session {
             .batch(statements::SESSION_SETTINGS)
             .await
             .map_err(|error| error.during("applying session settings"))?;
+        if let Some(statement) = &options.session_setup {
+            session.batch(statement).await?;
+        }
         session.request_timeout = options.command_timeout;
         Ok(session)
     }
