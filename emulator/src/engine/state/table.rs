@@ -140,16 +140,24 @@ impl TableData {
     }
 
     /// The rows that have or had these values in the first columns of the index `name`, in order of insertion;
-    /// `None` without such an index.
-    pub(in crate::engine) fn seek(&self, name: &str, values: &[Value]) -> Option<Vec<RowId>> {
+    /// `None` without such an index. Rows whose next column is above `limit` are left out. Only keys of
+    /// integers and of `datetime2` sort as their values do.
+    pub(in crate::engine) fn seek(
+        &self,
+        name: &str,
+        values: &[Value],
+        limit: Option<&Value>,
+    ) -> Option<Vec<RowId>> {
         let is_wanted =
             |key: &KeyDef| *key.name == *name && (!key.unique || values.len() < key.columns.len());
         let Some((_, index)) = self.ordered.iter().find(|(key, _)| is_wanted(key)) else {
             return self.find(name, values).map(<[RowId]>::to_vec);
         };
         let prefix = RowKey::of_values(values.iter());
-        let entries =
-            index.range((prefix.clone(), RowId(0))..).take_while(|(key, _)| key.0.starts_with(&prefix.0));
+        let last = RowKey::of_values(values.iter().chain(limit));
+        let entries = index
+            .range((prefix, RowId(0))..)
+            .take_while(|(key, _)| *key <= last || key.0.starts_with(&last.0));
         let mut rows: Vec<RowId> = entries.map(|(_, id)| *id).collect();
         rows.sort_unstable();
         rows.dedup();
@@ -261,12 +269,13 @@ fn push(bytes: &mut Vec<u8>, tag: u8, content: &[u8]) {
 }
 
 fn push_number(bytes: &mut Vec<u8>, value: i64) {
-    push(bytes, 2, &value.to_le_bytes());
+    // With the sign bit flipped, the bytes sort as the numbers do.
+    push(bytes, 2, &(value ^ i64::MIN).to_be_bytes());
 }
 
 fn push_moment(bytes: &mut Vec<u8>, value: crate::value::DateTime2) {
     push_number(bytes, i64::from(value.date.0));
-    push(bytes, 7, &value.time.ticks.to_le_bytes());
+    push(bytes, 7, &value.time.ticks.to_be_bytes());
 }
 
 fn push_decimal(bytes: &mut Vec<u8>, value: Decimal) {

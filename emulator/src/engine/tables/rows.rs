@@ -52,6 +52,8 @@ pub enum Access<'a> {
     /// Those with a key: the index's name, and the values of its first columns in the declared types. Unless
     /// these are all columns of a unique key, rows that had the values before an uncommitted update are among them.
     Key(&'a str, &'a [Value]),
+    /// The same, without the rows whose next column is above this integer or `datetime2`.
+    KeyUpTo(&'a str, &'a [Value], &'a Value),
 }
 
 /// A row read.
@@ -293,12 +295,12 @@ impl Tx<'_> {
 
     fn candidates(&self, table: TableKey, access: Access<'_>) -> Vec<RowId> {
         let Some(data) = self.state().tables.get(&table) else { return Vec::new() };
-        match access {
-            Access::Scan => data.iter().map(|(id, _)| id).collect(),
-            Access::Key(key, values) => {
-                data.seek(key, values).unwrap_or_else(|| data.iter().map(|(id, _)| id).collect())
-            }
-        }
+        let found = match access {
+            Access::Scan => None,
+            Access::Key(key, values) => data.seek(key, values, None),
+            Access::KeyUpTo(key, values, limit) => data.seek(key, values, Some(limit)),
+        };
+        found.unwrap_or_else(|| data.iter().map(|(id, _)| id).collect())
     }
 
     /// The row as this reader may see it: waits for it, skips it, or reads it as it is.

@@ -82,6 +82,14 @@ impl Restriction<'_> {
                 ty => ty == self.ty,
             }
     }
+
+    /// Whether this is an upper limit at which the search of an index on the column can stop.
+    fn limits_index(&self, column: &TableColumn) -> bool {
+        let is_ordered = matches!(self.ty, SqlType::Int | SqlType::BigInt | SqlType::DateTime2(_));
+        matches!(self.op, CompareOp::Less | CompareOp::LessOrEqual)
+            && is_ordered
+            && column.column.ty == self.ty
+    }
 }
 
 /// The restrictions that all rows satisfy for which `filter` holds.
@@ -121,6 +129,8 @@ pub(super) fn equal_columns(on: &Predicate, left_width: usize) -> Vec<EqualColum
 pub(super) struct Seek<'t, 'r> {
     pub(super) key: &'t KeyDef,
     pub(super) prefix: Vec<Restriction<'r>>,
+    /// An upper limit of the column after those.
+    pub(super) limit: Option<Restriction<'r>>,
 }
 
 impl<'t, 'r> Seek<'t, 'r> {
@@ -131,8 +141,16 @@ impl<'t, 'r> Seek<'t, 'r> {
             restrictions.iter().filter(|it| it.column == *column).find(fits).copied()
         };
         let keys = table.keys.iter().filter(|key| key.options.filter.is_none());
-        let seeks = keys.map(|key| Seek { key, prefix: key.columns.iter().map_while(on_column).collect() });
-        seeks.filter(|it| !it.prefix.is_empty()).min_by_key(|it| Reverse((it.is_unique(), it.prefix.len())))
+        let seeks = keys.map(|key| {
+            let prefix: Vec<_> = key.columns.iter().map_while(on_column).collect();
+            let limits_next = |it: &&Restriction<'_>| {
+                key.columns.get(prefix.len()) == Some(&it.column)
+                    && it.limits_index(&table.columns[it.column])
+            };
+            Seek { key, limit: restrictions.iter().find(limits_next).copied(), prefix }
+        });
+        let narrowness = |it: &Seek<'_, '_>| Reverse((it.is_unique(), it.prefix.len(), it.limit.is_some()));
+        seeks.filter(|it| !it.prefix.is_empty()).min_by_key(narrowness)
     }
 
     /// Whether it finds one row at most.

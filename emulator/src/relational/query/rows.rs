@@ -264,7 +264,8 @@ fn row_ids(
     ctx: &mut Context<'_, '_>,
 ) -> Op<Vec<RowId>> {
     let seek = ctx.tx.table_def(table).and_then(|table| Seek::best(table, &reading.restrictions));
-    let Some((key, prefix)) = seek.map(|seek| (Arc::clone(&seek.key.name), seek.prefix)) else {
+    let Some((key, prefix, limit)) = seek.map(|seek| (Arc::clone(&seek.key.name), seek.prefix, seek.limit))
+    else {
         return ctx.tx.row_ids(table, Access::Scan, options);
     };
     let mut wanted = Vec::new();
@@ -276,7 +277,9 @@ fn row_ids(
             Some(value) => wanted.push(in_collation(value, restriction.collation.of_values())),
         }
     }
-    ctx.tx.row_ids(table, Access::Key(&key, &wanted), options)
+    let limit = limit.map_or(Ok(None), |it| it.value(reading.outer, ctx))?;
+    let access = limit.as_ref().map_or(Access::Key(&key, &wanted), |it| Access::KeyUpTo(&key, &wanted, it));
+    ctx.tx.row_ids(table, access, options)
 }
 
 fn variable_rows(name: &str, with_ids: bool, ctx: &Context<'_, '_>) -> Op<Vec<Vec<Value>>> {
