@@ -2,7 +2,8 @@
 //!
 //! `cargo bench --bench network` prints the tables of `docs/operations/performance.md`. Every client talks to the
 //! emulator through a proxy that delays each request. The library runs with default settings. mssql-python and
-//! tedious do the same work with as many connections as the library used, in the plain way and batched by hand.
+//! tedious do the same work with the same guarantee: in the plain way, batched by hand, or committing each message by
+//! itself. A peer gets the connections that the library used, or one where that had one batch in flight.
 //!
 //! Arguments select a part: delays in milliseconds, names of work, and `--no-peers`. For example:
 //! `cargo bench --bench network -- 2 send request`.
@@ -24,6 +25,7 @@ use proxy::Proxy;
 use support::{Outcome, Peer, Server, measured};
 
 const DELAYS: [f64; 4] = [0.0, 0.5, 2.0, 20.0];
+const STYLES: [&str; 3] = ["plain", "batched", "each"];
 /// Every figure is the median of so many runs.
 const ROUNDS: usize = 3;
 /// A run ends after this time, or when its backlog is used up.
@@ -39,12 +41,13 @@ async fn main() -> Outcome {
         true => Vec::new(),
         false => Peer::install("benches/network", &["mssql-python"]),
     };
-    let names: String = peers.iter().map(|peer| format!(" {0}, plain | {0}, batched |", peer.name)).collect();
+    let names: String =
+        peers.iter().map(|peer| format!(" {}, {} |", peer.name, STYLES.join(" | "))).collect();
     for delay in delays {
         println!(
             "\n| {delay} ms for each request | requests per message | connections | per second |{names}"
         );
-        println!("|---|{}", "---:|".repeat(3 + 2 * peers.len()));
+        println!("|---|{}", "---:|".repeat(3 + STYLES.len() * peers.len()));
         for work in &works {
             row(*work, Duration::from_secs_f64(delay / 1e3), &peers).await?;
         }
@@ -66,7 +69,8 @@ async fn row(work: Work, delay: Duration, peers: &[Peer]) -> Outcome {
         numbers.sort_by(f64::total_cmp);
         numbers[ROUNDS / 2]
     };
-    let others: String = (1..rounds[0].len()).map(|column| format!(" {:.0} |", median(column))).collect();
+    let cell = |number: f64| if number.is_nan() { " - |".to_owned() } else { format!(" {number:.0} |") };
+    let others: String = (1..rounds[0].len()).map(median).map(cell).collect();
     println!("| {} | {:.3} |{others}", work.description(), median(0));
     Ok(())
 }
@@ -79,11 +83,16 @@ async fn round(work: Work, delay: Duration, peers: &[Peer]) -> Outcome<Vec<f64>>
         work.run(&Proxy::start(&server.address, delay)?).await?
     };
     let mut cells = vec![own.requests_per_message, own.connections as f64, own.per_second];
-    for (peer, style) in peers.iter().flat_map(|peer| [(peer, "plain"), (peer, "batched")]) {
+    for (peer, style) in peers.iter().flat_map(|peer| STYLES.map(|style| (peer, style))) {
+        if !work.compares_with(style) {
+            cells.push(f64::NAN);
+            continue;
+        }
         let server = Server::emulator()?;
         let _responder = work.prepare(&server.address).await?;
         let (proxy, mut command) = (Proxy::start(&server.address, delay)?, peer.command());
-        command.args([&proxy.connection_string, work.of_peers().name(), style, &own.connections.to_string()]);
+        let connections = work.connections_of_peers(own.connections).to_string();
+        command.args([&proxy.connection_string, work.of_peers().name(), style, &connections]);
         command.arg(RUN_TIME.as_secs_f64().to_string());
         cells.extend(tokio::task::block_in_place(|| measured(&mut command))?);
     }

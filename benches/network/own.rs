@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
+use ssbroker::client::Table;
 use ssbroker::{Body, Broker, Delivery, Error};
 use tokio::task::JoinSet;
 
@@ -26,8 +27,11 @@ pub(super) enum Work {
     End,
     Request,
     Insert,
-    /// The only row that changes a setting.
+    /// The rows from here on change a setting.
     SharedInsert,
+    EmptyJob,
+    InsertJob,
+    CallJob,
 }
 
 pub(super) struct Figures {
@@ -38,7 +42,7 @@ pub(super) struct Figures {
 }
 
 impl Work {
-    pub(super) const ALL: [Self; 8] = [
+    pub(super) const ALL: [Self; 11] = [
         Self::Empty,
         Self::Send,
         Self::Replicas,
@@ -47,10 +51,35 @@ impl Work {
         Self::Request,
         Self::Insert,
         Self::SharedInsert,
+        Self::EmptyJob,
+        Self::InsertJob,
+        Self::CallJob,
     ];
 
     pub(super) fn name(self) -> &'static str {
-        ["empty", "send", "replicas", "reply", "end", "request", "insert", "shared-insert"][self as usize]
+        let ordered = ["empty", "send", "replicas", "reply", "end", "request", "insert", "shared-insert"];
+        [&ordered[..], &["empty-job", "insert-job", "call-job"]].concat()[self as usize]
+    }
+
+    fn jobs(self) -> Option<usize> {
+        match self {
+            Self::EmptyJob | Self::InsertJob => Some(16),
+            Self::CallJob => Some(200),
+            _ => None,
+        }
+    }
+
+    /// Whether a peer that works in this style gives the guarantee that the library gives in this row. Only `each`
+    /// keeps the failure or the locks of one message from affecting others.
+    pub(super) fn compares_with(self, style: &str) -> bool {
+        (style == "each") == (self == Self::Insert || self.jobs().is_some())
+    }
+
+    /// The connections of a peer. An ordered worker has one batch in flight, however many connections it uses.
+    pub(super) fn connections_of_peers(self, own: usize) -> usize {
+        let is_concurrent =
+            matches!(self, Self::Send | Self::Replicas | Self::Request) || self.jobs().is_some();
+        if is_concurrent { own } else { 1 }
     }
 
     /// The work that the other clients do in this row. They have no way to keep a key's order across processes.
@@ -68,6 +97,9 @@ impl Work {
             Self::Request => "64 tasks that each call `request` (asking side)",
             Self::Insert => "a worker that runs one INSERT",
             Self::SharedInsert => "the same with `max_messages(100)`",
+            Self::EmptyJob => "`jobs(16)` with an empty handler",
+            Self::InsertJob => "`jobs(16)` that each run one INSERT",
+            Self::CallJob => "`jobs(200)` that each wait 50 ms for a call",
         }
     }
 
@@ -75,8 +107,17 @@ impl Work {
     pub(super) async fn prepare(self, server: &str) -> Outcome<JoinSet<()>> {
         let (broker, mut responder) = (Broker::connect(server).await?, JoinSet::new());
         broker.batch(OBJECTS).await?;
+        if self.jobs().is_some() {
+            broker.ensure_tables(&[Table::WorkItems, Table::DeadLetters]).await?.into_result()?;
+        }
         match self {
-            Self::Empty | Self::Reply | Self::Insert | Self::SharedInsert => {
+            Self::Empty
+            | Self::Reply
+            | Self::Insert
+            | Self::SharedInsert
+            | Self::EmptyJob
+            | Self::InsertJob
+            | Self::CallJob => {
                 let sender = broker.sender("//b/i", "//b/t");
                 for _ in 0..POOLED / 100 {
                     let outcomes = sender.send_all([("DEFAULT", &BODY); 100]).await?;
@@ -110,9 +151,9 @@ impl Work {
         }
         let mut tasks = self.start(&brokers, &done);
         let backlog = match self {
-            Self::Empty | Self::Reply | Self::Insert | Self::SharedInsert => POOLED,
             Self::End => DIALOGS,
             Self::Send | Self::Replicas | Self::Request => u64::MAX,
+            _ => POOLED,
         };
         let mut wait_until = async |is_reached: &dyn Fn(u64) -> bool| loop {
             let count = done.load(Ordering::Relaxed);
@@ -122,7 +163,9 @@ impl Work {
                 None => tokio::time::sleep(Duration::from_millis(1)).await,
             }
         };
-        let first = wait_until(&|count| count > 0).await?;
+        // Jobs open their connections when they first need them.
+        let warm_up = if self.jobs().is_some() { 400 } else { 0 };
+        let first = wait_until(&|count| count > warm_up).await?;
         let (begun, _) = (Instant::now(), proxy.take_counts());
         let last = wait_until(&|count| count >= backlog || begun.elapsed() >= RUN_TIME).await?;
         let (counts, messages) = (proxy.take_counts(), (last - first) as f64);
@@ -149,7 +192,11 @@ impl Work {
                 match self {
                     Self::Reply => delivery.reply("DEFAULT", &BODY).await,
                     Self::End => delivery.end().await,
-                    Self::Insert | Self::SharedInsert => delivery
+                    Self::CallJob => {
+                        tokio::time::sleep(Duration::from_millis(50)).await;
+                        Ok(())
+                    }
+                    Self::Insert | Self::SharedInsert | Self::InsertJob => delivery
                         .execute("INSERT INTO bs VALUES (@P1)", &[BODY.to_vec().into()])
                         .await
                         .map(drop),
@@ -158,6 +205,7 @@ impl Work {
             }
         });
         let worker = if self == Self::SharedInsert { worker.max_messages(100) } else { worker };
+        let worker = self.jobs().into_iter().fold(worker, |worker, count| worker.jobs(count));
         tasks.spawn(async move { worker.run_forever().await.map(drop) });
         tasks
     }

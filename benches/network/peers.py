@@ -1,9 +1,10 @@
 """The work of `own.rs` with a Python driver alone. `statements.json` has the T-SQL, which tedious.js uses too.
 
-    peers.py mssql-python CONNECTION WORK plain|batched CONNECTIONS SECONDS
+    peers.py mssql-python CONNECTION WORK plain|batched|each CONNECTIONS SECONDS
 
 Prints messages per second. The plain way has a request for each SEND, END and INSERT. Batched by hand, a request
-carries as many as there are at that moment.
+carries as many as there are at that moment. `each` gives every message a transaction of its own, and commits it in
+the request that receives the next.
 """
 
 import importlib
@@ -28,7 +29,7 @@ def sql(name: str, **values: object) -> str:
 class Client:
     """One connection. Each step does some work and returns the number of its messages."""
 
-    def __init__(self, connection: str, work: str, is_batched: bool, connections: int) -> None:
+    def __init__(self, connection: str, work: str, style: str, connections: int) -> None:
         to = dict(part.split("=", 1) for part in connection.split(";"))
         text = (
             f"Server={to['server']};UID={to['user id']};PWD={{{to['password']}}};Database={to['database']};"
@@ -37,7 +38,7 @@ class Client:
         self.connection = importlib.import_module("mssql_python").connect(text, autocommit=True)
         self.cursor = self.connection.cursor()
         self.run("SET NOCOUNT ON;")
-        self.work, self.is_batched = work, is_batched
+        self.work, self.style, self.is_batched = work, style, style == "batched"
         self.callers = max(1, CALLERS.get(work, 0) // connections)
         self.handle = self.run(sql("begin"))[0][0]
         self.group = uuid.uuid4()
@@ -81,13 +82,23 @@ class Client:
         return self.callers
 
     def consume(self) -> int:
-        rows = self.run(sql("receiveMany" if self.is_batched else "receive"))
-        name = {"reply": "send", "end": "end", "insert": "insert", "shared-insert": "insert"}.get(self.work)
+        most = 100 if self.work == "shared-insert" else 1000
+        rows = self.run(sql("receiveMany" if self.is_batched else "receive", most=most))
+        name = {"reply": "send", "end": "end", "shared-insert": "insert"}.get(self.work)
         self.commit_after([sql(name, handle=handle) for handle, _ in rows] if name else [])
         return len(rows)
 
+    def consume_one(self) -> int:
+        rows = self.run(sql("receiveNext"))
+        if rows and self.work in ("insert", "insert-job"):
+            self.run(sql("insert"))
+        elif rows and self.work == "call-job":
+            time.sleep(0.05)
+        return len(rows)
+
     def work_until(self, deadline: float) -> int:
-        step = {"send": self.send, "request": self.request}.get(self.work, self.consume)
+        consume = self.consume_one if self.style == "each" else self.consume
+        step = {"send": self.send, "request": self.request}.get(self.work, consume)
         done = 0
         while time.perf_counter() < deadline and (count := step()):
             done += count
@@ -96,7 +107,7 @@ class Client:
 
 def main() -> None:
     _driver, connection, work, style, connections, seconds = sys.argv[1:]
-    clients = [Client(connection, work, style == "batched", int(connections)) for _ in range(int(connections))]
+    clients = [Client(connection, work, style, int(connections)) for _ in range(int(connections))]
     begun = time.perf_counter()
     with ThreadPoolExecutor(len(clients)) as threads:
         done = sum(threads.map(lambda client: client.work_until(begun + float(seconds)), clients))

@@ -1,4 +1,4 @@
-// What peers.py does, with tedious: node tedious.js MODULES CONNECTION WORK plain|batched CONNECTIONS SECONDS
+// What peers.py does, with tedious: node tedious.js MODULES CONNECTION WORK plain|batched|each CONNECTIONS SECONDS
 'use strict';
 const path = require('path');
 const { randomUUID } = require('crypto');
@@ -62,15 +62,22 @@ async function request(client) {
 }
 
 async function consume(client) {
-  const rows = await run(client, sql(isBatched ? 'receiveMany' : 'receive'));
-  const name = { reply: 'send', end: 'end', insert: 'insert', 'shared-insert': 'insert' }[work];
+  const rows = await run(client, sql(isBatched ? 'receiveMany' : 'receive', { most: work === 'shared-insert' ? 100 : 1000 }));
+  const name = { reply: 'send', end: 'end', 'shared-insert': 'insert' }[work];
   await commitAfter(client, name ? rows.map(([handle]) => sql(name, { handle })) : []);
+  return rows.length;
+}
+
+async function consumeOne(client) {
+  const rows = await run(client, sql('receiveNext'));
+  if (rows.length && ['insert', 'insert-job'].includes(work)) await run(client, sql('insert'));
+  if (rows.length && work === 'call-job') await new Promise((resolve) => setTimeout(resolve, 50));
   return rows.length;
 }
 
 (async () => {
   const clients = await Promise.all(Array.from({ length: +connections }, connect));
-  const [step, begun] = [{ send, request }[work] ?? consume, performance.now()];
+  const [step, begun] = [{ send, request }[work] ?? (style === 'each' ? consumeOne : consume), performance.now()];
   let done = 0;
   await Promise.all(clients.map(async (client) => {
     for (let count = 1; count > 0 && performance.now() - begun < seconds * 1000; done += count) {
