@@ -1,8 +1,8 @@
--- Table of the client library's store-and-commit mode: messages whose handlers run too long for an open transaction.
+-- Table of jobs and of the long worker: messages that have left their queue and are handled under a lease.
 --
--- Run it after 05-dead-letters.sql. A long worker needs SELECT, INSERT, UPDATE and DELETE on it. The columns from
--- conversation_group_id on are those of RECEIVE. A row is free while lease is NULL or leased_until has passed; only the
--- first row of a conversation group is ever leased, so order within a group is kept.
+-- Run it after 05-dead-letters.sql. A consumer needs SELECT, INSERT, UPDATE and DELETE on it. The columns from
+-- conversation_group_id to message_body are those of RECEIVE. A row is free once it is due and has no lease, or
+-- leased_until has passed. A long worker leases only the first row of a conversation group, which keeps their order.
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
@@ -31,4 +31,19 @@ IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NULL
         INDEX [ix_work_items_queue] CLUSTERED (queue_name, id),
         INDEX [ix_work_items_group] (conversation_group_id, id)
     );
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_work_items_due' AND object_id = OBJECT_ID(N'ssbroker.work_items'))
+    CREATE INDEX [ix_work_items_due] ON [ssbroker].[work_items] (queue_name, due);
+GO
+IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_work_items_conversation' AND object_id =
+        OBJECT_ID(N'ssbroker.work_items'))
+    CREATE INDEX [ix_work_items_conversation] ON [ssbroker].[work_items] (conversation_handle);
+GO
+-- The columns of jobs. lost_leases counts the leases that have run out, and is NULL in the rows of a long worker.
+-- A lock on the whole table would stop every heartbeat.
+IF COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NULL
+BEGIN
+    ALTER TABLE [ssbroker].[work_items] SET (LOCK_ESCALATION = DISABLE);
+    ALTER TABLE [ssbroker].[work_items] ADD first_failed datetime2(3) NULL, lost_leases int NULL;
+END;
 GO

@@ -68,6 +68,14 @@ groups:
           summary: "{{ $labels.app }} has stopped at a message that it cannot dead-letter."
           description: Create the dead-letter table with sql/05-dead-letters.sql in the database of the queue.
 
+      - alert: JobsFailing
+        expr: ssbroker_activator_warning{id="jobs-failing"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs of {{ $labels.app }} have been failing for more than an hour."
+          description: "`ssbroker retries` shows their last errors. By default they become dead letters after a day."
+
       - alert: WatchStale
         expr: ssbroker_activator_warning{id="watch-stale"} > 0
         for: 1m

@@ -9,7 +9,7 @@ pub(super) const REQUEST: &str = "//ssbroker/digest/Request";
 /// Type of a reply, from target to initiator.
 pub(super) const REPLY: &str = "//ssbroker/digest/Reply";
 /// Type of the message that asks the target to end the dialog.
-pub(super) const END_OF_STREAM: &str = "//ssbroker/EndOfStream";
+pub(super) const END_OF_STREAM: &str = crate::client::END_OF_STREAM;
 
 const ID_BYTES: usize = 8;
 

@@ -63,6 +63,8 @@ pub(crate) use statements::setup_tables::{ROLES_SCRIPT, WATCHES_SCRIPT};
 pub(crate) use statements::watches::WATCH_SERVICES;
 #[cfg(feature = "json")]
 pub(crate) use statements::{setup_tables::SCHEMA_VERSION, watches::WATCH_SCHEMA};
+#[cfg(feature = "activator")]
+pub(crate) use values::END_OF_STREAM;
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use values::GroupMark;
 #[cfg(feature = "json")]

@@ -209,6 +209,27 @@ pub const CHECKS: &[Check] = &[
         stored::dead_letters,
     ),
     check(
+        "jobs-failing",
+        Warning,
+        "Jobs have been failing for an hour",
+        "sql/11-work-items.sql",
+        stored::jobs_failing,
+    ),
+    check(
+        "jobs-overdue",
+        Warning,
+        "No handler takes the jobs that are due",
+        "sql/11-work-items.sql",
+        stored::jobs_overdue,
+    ),
+    check(
+        "jobs-stored",
+        Info,
+        "Jobs are running or wait for a retry",
+        "sql/11-work-items.sql",
+        stored::jobs_stored,
+    ),
+    check(
         "retries-overdue",
         Warning,
         "No worker handles the retries that are due",

@@ -62,8 +62,8 @@ pub(crate) use hidden::not_visible;
 
 /// The warnings which mean that messages of a queue are not being handled.
 #[cfg(feature = "console")]
-pub(crate) const STUCK_QUEUE: [&str; 4] =
-    ["queue-unread", "conversation-blocked", "reader-blocked", "retries-overdue"];
+pub(crate) const STUCK_QUEUE: [&str; 5] =
+    ["queue-unread", "conversation-blocked", "reader-blocked", "retries-overdue", "jobs-overdue"];
 
 /// The findings about a watch, one of its queues and the pump, and the errors of the whole database.
 #[cfg(all(feature = "cli", feature = "emulator"))]

@@ -5,7 +5,6 @@ use super::finding::{Sightings, Subject};
 use super::fix;
 use crate::client::counted;
 use crate::client::engine::{WITHOUT_ORDER, describe_pause};
-use crate::client::inspect::snapshot::Stored;
 use crate::printable::shell_word;
 
 /// A retry is overdue this many seconds after it became due.
@@ -13,9 +12,10 @@ const OVERDUE_SECONDS: i64 = 60;
 /// Follows a command that lists dead letters.
 const REQUEUE: &str = "This shows why each message failed. Fix the handler, then use ssbroker dlq requeue.";
 
-fn subject(facts: &Facts<'_>, stored: &Stored) -> Subject {
-    let queue = facts.queues().find(|queue| queue.quoted().to_lowercase() == stored.queue.to_lowercase());
-    queue.map_or_else(|| Subject::of_all(format!("queue {}", stored.queue)), |queue| facts.queue(queue))
+/// `name` is quoted.
+fn subject(facts: &Facts<'_>, name: &str) -> Subject {
+    let queue = facts.queues().find(|queue| queue.quoted().to_lowercase() == name.to_lowercase());
+    queue.map_or_else(|| Subject::of_all(format!("queue {name}")), |queue| facts.queue(queue))
 }
 
 fn rows(facts: &Facts<'_>, table: &str) -> i64 {
@@ -25,7 +25,7 @@ fn rows(facts: &Facts<'_>, table: &str) -> i64 {
 pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.dead_letters.iter().filter(|it| it.count > 0) {
         found.add(
-            subject(facts, it),
+            subject(facts, &it.queue),
             format!(
                 "the dead-letter queue holds {} from this queue, the oldest for {}",
                 counted(it.count, "failed message"),
@@ -50,7 +50,7 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
 pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.due_retries.iter().filter(|it| it.seconds >= OVERDUE_SECONDS) {
         found.add(
-            subject(facts, it),
+            subject(facts, &it.queue),
             format!(
                 "no worker has retried {}, due for up to {}; a retry is in a table, where RECEIVE and activation do \
                  not see it",
@@ -64,6 +64,54 @@ pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
             ),
         );
     }
+}
+
+fn list_jobs(queue: &str, then: &str) -> String {
+    fix::command(&format!("ssbroker retries --queue {}", shell_word(queue)), then)
+}
+
+pub(super) fn jobs_failing(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in facts.seen.jobs.iter().filter(|it| it.failing > 0) {
+        found.add(
+            subject(facts, &it.queue),
+            format!("{} failed for more than an hour and will be tried again", jobs_have(it.failing)),
+            "rows of ssbroker.work_items whose first failure is that old",
+            list_jobs(
+                &it.queue,
+                "This shows their last errors. By default a job is a dead letter after a day of failures.",
+            ),
+        );
+    }
+}
+
+/// While any job runs, the due ones only wait for a free handler.
+pub(super) fn jobs_overdue(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in facts.seen.jobs.iter().filter(|it| it.due_seconds >= OVERDUE_SECONDS && it.running == 0) {
+        found.add(
+            subject(facts, &it.queue),
+            format!("{} been due for up to {}, and none is running", jobs_have(it.due), age(it.due_seconds)),
+            "rows of ssbroker.work_items whose due time has passed",
+            list_jobs(
+                &it.queue,
+                "This lists those that have failed. Start or resume the queue's worker or application.",
+            ),
+        );
+    }
+}
+
+pub(super) fn jobs_stored(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in facts.seen.jobs.iter().filter(|it| it.running + it.waiting > 0) {
+        found.add(
+            subject(facts, &it.queue),
+            format!("jobs: {} running, {} waiting for a retry, {} due", it.running, it.waiting, it.due),
+            "the rows of ssbroker.work_items",
+            list_jobs(&it.queue, "This lists those that have failed, with their last errors."),
+        );
+    }
+}
+
+fn jobs_have(count: i64) -> String {
+    format!("{} {}", counted(count, "job"), if count == 1 { "has" } else { "have" })
 }
 
 /// Reports each queue once, because an outage or a run of bad messages blocks all its conversations.

@@ -158,6 +158,8 @@ const ABSENCES: &[Absence] = &[
             "src/client/connect/entra/plan.rs",
             "src/client/engine/batch_size.rs",
             "src/client/engine/endings.rs",
+            "src/client/engine/jobs/board.rs",
+            "src/client/engine/jobs/retries.rs",
             "src/client/engine/parallelism.rs",
             "src/client/send/dialog_pool/waiting_calls.rs",
             "src/client/engine/lifecycle.rs",

@@ -19,6 +19,7 @@ pub(crate) mod fake_server;
 mod first_sight;
 mod handled_once;
 mod hostile_servers;
+mod jobs;
 mod keyed_order;
 mod large_bodies;
 mod long_work;

@@ -109,15 +109,18 @@ impl Audit<'_> {
             .collect()
     }
 
-    /// A key keeps its order while its dialog lives. The retry table gives the order up, and so does a long worker
-    /// that shares its queue with another kind of consumer.
+    /// A key keeps its order while its dialog lives. Jobs and the retry table give the order up, and so does a long
+    /// worker that shares its queue with another kind of consumer.
     fn out_of_order(&self) -> Vec<String> {
         let consumers = &self.scenario.consumers;
         let mixed = consumers
             .iter()
             .filter(|long| long.kind == ConsumerKind::LongWorker)
             .any(|long| consumers.iter().any(|other| other.queue == long.queue && other.kind != long.kind));
-        if mixed || self.scenario.poison() == Poison::RetryTable {
+        if mixed
+            || self.scenario.has_consumer(ConsumerKind::Jobs)
+            || self.scenario.poison() == Poison::RetryTable
+        {
             return Vec::new();
         }
         let (mut seen, mut latest, mut late) = (BTreeSet::new(), BTreeMap::new(), Vec::new());

@@ -26,6 +26,7 @@ mod consumers;
 mod examples;
 mod faults;
 mod isolation;
+mod jobs;
 mod ledger;
 mod producers;
 mod run;

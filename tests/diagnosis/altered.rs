@@ -190,6 +190,11 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
         let two = json!({ "service": 65537, "contract": 65536, "is_initiator": true, "state": "CO", "far_service": "//web", "count": 2, "extra_in_slots": 1 });
         push(it, "conversations", two);
     }),
+    ("jobs-failing", |it| push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "due": 2, "failing": 2 }))),
+    ("jobs-overdue", |it| {
+        push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "due": 2, "due_seconds": 600 }))
+    }),
+    ("jobs-stored", |it| push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "running": 1, "waiting": 2 }))),
     ("conversations-old", |it| {
         let many = json!({ "service": 65537, "contract": 65536, "state": "CO", "far_service": "//web", "count": 200, "days": 90 });
         push(it, "conversations", many);

@@ -184,6 +184,8 @@ pub(crate) enum RawKind {
 pub(crate) struct RawProcess {
     /// Kind.
     pub(crate) kind: Option<Located<RawKind>>,
+    /// Whether its messages are jobs.
+    pub(crate) jobs: Option<Located<bool>>,
     /// User.
     pub(crate) user: Option<Located<Account>>,
     /// Group.

@@ -246,6 +246,19 @@ impl Consumer for Feeder {
         }
     }
 
+    /// The protocol cannot take a message back, so the handler has to go.
+    fn cancelled(&mut self) {
+        self.assignment.progress.take_back();
+        self.exchange.take_back();
+        self.messages_read += 1;
+        self.broken =
+            Some("the lease on its job was lost, so another handler may have the job".to_owned().into());
+    }
+
+    fn needs_outcome(&self) -> bool {
+        true
+    }
+
     async fn settled(&mut self, outcome: &Outcome<'_>) {
         self.exchange.settled(if outcome.is_unknown { 0 } else { outcome.committed });
         let progress = &self.assignment.progress;

@@ -3,11 +3,13 @@
 use super::breakdown::Breakdown;
 use super::feeder::Feeder;
 use super::handler::Handler;
-use super::{Assignment, Ending, FINISHING, FeedResources, Signals, UNREACHABLE, engine_settings};
+use super::{
+    Assignment, Ending, FINISHING, FeedResources, Signals, UNREACHABLE, engine_settings, needed_tables,
+};
 use crate::activator::text::errors;
 use crate::activator::text::lines::readable;
-use crate::client::engine::{Closing, Engine, ErrorRun, Host, Reaction, Reader};
-use crate::client::{Batch, Broker, Error, ErrorKind, QueueName, Result, as_in_catalog};
+use crate::client::engine::{Closing, Engine, ErrorRun, Host, JobReader, Reaction, Reader, Reading};
+use crate::client::{Broker, Error, ErrorKind, QueueName, Result, as_in_catalog, verify_tables};
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::process::{ChildStdin, ChildStdout};
@@ -52,7 +54,10 @@ pub(super) async fn run(
         broken: None,
     };
     // An error that ends the loop has set `broken`.
-    let _ = Engine::run(&mut feed, &stop).await;
+    let _ = match feed.assignment.settings.jobs {
+        Some(_) => Engine::run::<JobReader>(&mut feed, &stop).await,
+        None => Engine::run::<Reader>(&mut feed, &stop).await,
+    };
     feed.ending()
 }
 
@@ -73,18 +78,19 @@ impl Feed {
     }
 }
 
-impl Host for Feed {
-    async fn open(&mut self) -> Result<Reader> {
+impl<R: Reading> Host<R> for Feed {
+    async fn open(&mut self) -> Result<R> {
         let Self { assignment, shared, signals, .. } = self;
         let sessions = Broker::with_options(assignment.options.clone()).await?.sessions().clone();
         let queue = QueueName::in_schema(&*assignment.schema, &*assignment.queue)?;
         let settings =
             engine_settings(&assignment.settings, assignment.max, as_in_catalog(&sessions, queue).await?);
-        let engine = shared.engine(&assignment.app, settings);
+        verify_tables(&sessions, needed_tables(&settings)).await?;
+        let engine = shared.engine(assignment, settings);
         if engine.load_attempts(&sessions).await? {
             assignment.progress.set_blocked(None);
         }
-        let reader = Reader::open(Arc::clone(&engine), sessions).await?;
+        let reader = R::open(Arc::clone(&engine), sessions).await?;
         assignment.progress.attach_engine(&engine);
         if let Some(handler) = self.handler.take() {
             self.feeder =
@@ -93,7 +99,7 @@ impl Host for Feed {
         Ok(reader)
     }
 
-    async fn prepare(&mut self, _reader: &mut Reader) -> Result<()> {
+    async fn prepare(&mut self, _reader: &mut R) -> Result<()> {
         if let Some(feeder) = self.feeder.as_mut().filter(|_| !self.is_greeted) {
             (self.broken, self.is_greeted) = (feeder.greet().await.err(), true);
         }
@@ -116,10 +122,10 @@ impl Host for Feed {
         self.broken.is_some() || self.is_used_up
     }
 
-    async fn process(&mut self, reader: &mut Reader, batch: Batch) -> Result<()> {
-        let Some(feeder) = &mut self.feeder else { return batch.give_back().await };
+    async fn process(&mut self, reader: &mut R, work: R::Work) -> Result<()> {
+        let Some(feeder) = &mut self.feeder else { return Ok(()) };
         self.assignment.progress.begin_batch();
-        let processed = reader.process(batch, feeder).await;
+        let processed = reader.process(work, feeder).await;
         self.assignment.progress.end_batch();
         (self.broken, self.is_used_up) = (feeder.take_broken(), feeder.is_used_up());
         // After an error nothing is recorded against the message, so only the launch backoff slows a repetition.
@@ -136,11 +142,11 @@ impl Host for Feed {
         self.has_received = true;
     }
 
-    async fn is_drained(&mut self, reader: &mut Reader) -> Result<bool> {
+    async fn is_drained(&mut self, reader: &mut R) -> Result<bool> {
         tokio::select! {
             biased;
             is_drained = reader.is_drained() => is_drained,
-            () = self.interruption() => Ok(false),
+            () = Host::<R>::interruption(self) => Ok(false),
         }
     }
 

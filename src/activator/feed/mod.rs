@@ -37,7 +37,7 @@ use crate::activator::config::{DeadLetter, FeedSettings};
 use crate::activator::launch::LaunchId;
 use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::text::lines::readable;
-use crate::client::engine::{Engine, EngineSettings, RetryDelay};
+use crate::client::engine::{Engine, EngineSettings, JOB_DELAYS, Leasing, RetryDelay};
 use crate::client::{Backoff, BrokerOptions, PoisonAction, PoisonPolicy, QueueName};
 use deliveries::Deliveries;
 use spool::Spool;
@@ -60,8 +60,8 @@ pub(super) const FINISHING: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct FeedResources {
     deliveries: Deliveries,
-    /// The engine of each application, which outlives its handler processes.
-    engines: Mutex<HashMap<String, Arc<Engine>>>,
+    /// The engine of each application on each server, which outlives its handler processes.
+    engines: Mutex<HashMap<[String; 3], Arc<Engine>>>,
     spool: Spool,
 }
 
@@ -73,13 +73,14 @@ impl FeedResources {
     }
 
     /// The engine of an application. A reload that changes its settings replaces it.
-    fn engine(&self, app: &str, settings: EngineSettings) -> Arc<Engine> {
+    fn engine(&self, assignment: &Assignment, settings: EngineSettings) -> Arc<Engine> {
+        let key = [assignment.app.clone(), assignment.options.describe_server(), assignment.database.clone()];
         let mut engines = self.engines.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(engine) = engines.get(app).filter(|engine| engine.settings == settings) {
+        if let Some(engine) = engines.get(&key).filter(|engine| engine.settings == settings) {
             return Arc::clone(engine);
         }
         let engine = Arc::new(Engine::new(settings, Arc::default()));
-        engines.insert(app.to_owned(), Arc::clone(&engine));
+        engines.insert(key, Arc::clone(&engine));
         engine
     }
 }
@@ -91,11 +92,27 @@ pub(super) fn engine_settings(settings: &FeedSettings, max_readers: u32, queue: 
     };
     EngineSettings {
         policy: PoisonPolicy::without_limit(settings.attempts, action),
-        retry_delay: RetryDelay::Fixed(settings.retry),
+        retry_delay: match settings.jobs {
+            Some(jobs) if !jobs.has_retry => RetryDelay::Growing(JOB_DELAYS),
+            _ => RetryDelay::Fixed(settings.retry),
+        },
+        leasing: settings.jobs.map(|jobs| Leasing::Jobs { limits_attempts: jobs.has_attempts }),
         most_messages: settings.batch,
         max_readers: max_readers as usize,
         notifies_sender: settings.notify_sender,
         ..EngineSettings::new(queue)
+    }
+}
+
+/// What `verify_tables` has to find for jobs.
+pub(super) const JOB_TABLES: [&str; 3] = ["work_items", "jobs", "dead_letters"];
+
+/// The tables without which an application cannot start.
+pub(super) fn needed_tables(settings: &EngineSettings) -> &'static [&'static str] {
+    match (settings.runs_jobs(), settings.retry_delay.is_scheduled()) {
+        (true, _) => &JOB_TABLES,
+        (false, true) => &["retries"],
+        (false, false) => &[],
     }
 }
 

@@ -6,11 +6,9 @@ use super::run::{Run, Source};
 use crate::activator::feed::{Content, log_broker_error};
 use crate::client::conversation::guard::EndRule;
 use crate::client::engine::{Consumer, DeliveryRef, FailedAttempt, FailureKind, Outcome, Presumption};
-use crate::client::{Backoff, Message, OutgoingMessage, random_fraction};
+use crate::client::{Backoff, END_OF_STREAM, Message, OutgoingMessage, random_fraction};
 use std::time::{Duration, Instant};
 
-/// The last message of a dialog that its sender retires. The target answers it by ending the conversation.
-const END_OF_STREAM: &str = "//ssbroker/EndOfStream";
 /// The pauses before a message is tried again while the endpoint is down.
 const WHILE_DOWN: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(5));
 
@@ -93,6 +91,10 @@ impl Consumer for Poster<'_> {
             delivery.scope.end(message.conversation, EndRule::Requested)?;
         }
         Ok(())
+    }
+
+    fn needs_outcome(&self) -> bool {
+        true
     }
 
     async fn settled(&mut self, outcome: &Outcome<'_>) {

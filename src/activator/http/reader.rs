@@ -2,9 +2,9 @@
 
 use super::poster::Poster;
 use super::run::{Run, Source, describe};
-use crate::activator::feed::{FINISHING, UNREACHABLE};
-use crate::client::engine::{Closing, Engine, ErrorRun, Host, Reaction, Reader};
-use crate::client::{Batch, Error, ErrorKind, Result, verify_tables};
+use crate::activator::feed::{FINISHING, UNREACHABLE, needed_tables};
+use crate::client::engine::{Closing, Engine, ErrorRun, Host, JobReader, Reaction, Reader, Reading};
+use crate::client::{Error, ErrorKind, Result, verify_tables};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,24 +27,27 @@ pub(super) async fn keep_reading(run: Arc<Run>, source: Source, is_first: bool) 
     {
         let mut host = HttpReader { run: &run, source: &source, is_first, reads_tables: is_first };
         // Every error is retried, so the loop ends only when the reader is idle or stopped.
-        let _ = Engine::run(&mut host, stop).await;
+        let _ = match source.engine.settings.runs_jobs() {
+            true => Engine::run::<JobReader>(&mut host, stop).await,
+            false => Engine::run::<Reader>(&mut host, stop).await,
+        };
     }
 }
 
-impl Host for HttpReader<'_> {
-    async fn open(&mut self) -> Result<Reader> {
+impl<R: Reading> Host<R> for HttpReader<'_> {
+    async fn open(&mut self) -> Result<R> {
         let Source { engine, progress, pool, .. } = self.source;
         let sessions = pool.broker().await?.sessions();
-        if self.reads_tables && engine.settings.retry_delay.is_scheduled() {
-            verify_tables(sessions, &["retries"]).await?;
+        if self.reads_tables {
+            verify_tables(sessions, needed_tables(&engine.settings)).await?;
         }
         if self.reads_tables && engine.load_attempts(sessions).await? {
             progress.set_blocked(None);
         }
-        Reader::open(Arc::clone(engine), sessions.clone()).await
+        R::open(Arc::clone(engine), sessions.clone()).await
     }
 
-    async fn prepare(&mut self, reader: &mut Reader) -> Result<()> {
+    async fn prepare(&mut self, reader: &mut R) -> Result<()> {
         if self.run.endpoint.is_closed() {
             reader.release().await?;
             self.run.endpoint.until_open().await;
@@ -56,11 +59,11 @@ impl Host for HttpReader<'_> {
         (!self.is_first).then_some(IDLE_TIMEOUT)
     }
 
-    async fn process(&mut self, reader: &mut Reader, batch: Batch) -> Result<()> {
+    async fn process(&mut self, reader: &mut R, work: R::Work) -> Result<()> {
         let Self { run, source, .. } = *self;
         let _busy = source.progress.busy();
         source.busy.send_modify(|busy| *busy += 1);
-        let processed = reader.process(batch, &mut Poster { run, source }).await;
+        let processed = reader.process(work, &mut Poster { run, source }).await;
         source.busy.send_modify(|busy| *busy -= 1);
         processed
     }

@@ -18,7 +18,7 @@ use crate::activator::supervisor::Event;
 use crate::activator::tasks::guarded;
 use crate::activator::text::errors;
 use crate::activator::text::lines::readable;
-use crate::client::engine::{Engine, EngineSettings, RetryDelay};
+use crate::client::engine::{Engine, RetryDelay};
 use crate::client::{self, Backoff, Error, QueueName, as_in_catalog, random_fraction};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -185,15 +185,13 @@ impl Run {
             return Ok(Lookup::Duplicate);
         }
         let (retry, schedule) = (self.settings.retry, &self.endpoint.settings.retry_schedule);
-        let retry_delay = match schedule.is_empty() {
-            true => RetryDelay::Growing(Backoff::new(retry, retry.max(LONGEST_RETRY))),
-            false => RetryDelay::Scheduled(schedule.clone()),
-        };
-        let settings = EngineSettings {
-            retry_delay,
-            table_check_interval: TABLE_CHECK_INTERVAL,
-            ..engine_settings(&self.settings, self.app.max, queue)
-        };
+        let mut settings = engine_settings(&self.settings, self.app.max, queue);
+        settings.table_check_interval = TABLE_CHECK_INTERVAL;
+        if !schedule.is_empty() {
+            settings.retry_delay = RetryDelay::Scheduled(schedule.clone());
+        } else if matches!(settings.retry_delay, RetryDelay::Fixed(_)) {
+            settings.retry_delay = RetryDelay::Growing(Backoff::new(retry, retry.max(LONGEST_RETRY)));
+        }
         Ok(Lookup::Found(Arc::new(Engine::new(settings, Arc::default())), pool))
     }
 

@@ -199,6 +199,10 @@ impl Families {
         self.gauge("dead_letters", "Rows of the queue in ssbroker.dead_letters", dead_letters);
         let retries = apps.iter().filter_map(|app| Some((label(app), app.status.retries_waiting?)));
         self.gauge("retries_waiting", "Messages that wait for another attempt", retries);
+        let running = apps.iter().filter_map(|app| Some((label(app), app.status.jobs_running?)));
+        self.gauge("jobs_running", "Jobs of the queue that run in any process", running);
+        let waiting = apps.iter().filter_map(|app| Some((label(app), app.status.jobs_waiting?)));
+        self.gauge("jobs_waiting", "Jobs that wait for a retry or for a handler", waiting);
         let warnings = apps.iter().flat_map(|app| {
             let labels = |id: &str| vec![("app", app.status.name.clone()), ("id", id.to_owned())];
             app.status.warnings.iter().map(move |warning| (labels(&warning.id), 1))

@@ -3,7 +3,33 @@
 //! Messages in flight count, so that their handler is not scaled away. Retained messages do not count, and neither
 //! do the messages of a disabled queue, because no handler could receive them.
 
-use crate::client::{self, Broker, QueueLocation, QueueState, Visible};
+use crate::client::inspect::stored_messages::JobsByQueue;
+use crate::client::{self, Broker, QueueLocation, QueueName, QueueState, Visible};
+use std::collections::HashMap;
+use std::time::{Duration, Instant};
+
+/// How long the counts of a database's jobs are used.
+const JOBS_VALID_FOR: Duration = Duration::from_secs(5);
+
+/// The jobs of each database, with the time at which they were counted.
+#[derive(Default)]
+pub(super) struct JobCounts(HashMap<String, (Instant, JobsByQueue)>);
+
+impl JobCounts {
+    /// The jobs of a queue that run or are due. One that waits for a retry needs no handler yet.
+    pub(super) async fn needing_handlers(
+        &mut self,
+        broker: &Broker,
+        (database, queue): &(String, QueueName),
+    ) -> client::Result<u64> {
+        self.0.retain(|_, (counted, _)| counted.elapsed() < JOBS_VALID_FOR);
+        if !self.0.contains_key(database) {
+            self.0.insert(database.clone(), (Instant::now(), broker.jobs_in(database).await?));
+        }
+        let jobs = self.0.get(database).and_then(|(_, jobs)| jobs.of(queue));
+        Ok(jobs.map_or(0, |jobs| (jobs.running + jobs.due).unsigned_abs()))
+    }
+}
 
 /// Whether messages can be received from the queue.
 pub(super) fn is_enabled(state: &QueueState) -> bool {

@@ -55,6 +55,7 @@ pub(super) struct Watcher {
     service: Option<ServiceName>,
     questions: mpsc::Receiver<Question>,
     queues: HashMap<String, Watched>,
+    jobs: backlog::JobCounts,
     health: Health,
     /// When the notification queue may be surveyed again.
     survey_at: Instant,
@@ -66,6 +67,8 @@ struct Watched {
     queue: QueueLocation,
     /// Database, schema and name as notifications have them, in small letters.
     names: [String; 3],
+    /// Its database and its name as the catalog spells them, by which its jobs are found.
+    in_catalog: (String, QueueName),
     messages: watch::Sender<u64>,
     is_enabled: bool,
     /// The highest activation threshold of the ScaledObjects that have asked.
@@ -85,6 +88,7 @@ impl Watcher {
             service,
             questions,
             queues: HashMap::new(),
+            jobs: backlog::JobCounts::default(),
             health: Health::default(),
             survey_at: Instant::now(),
             warned_at: None,
@@ -204,11 +208,20 @@ impl Watcher {
                 return Err(error);
             }
         };
-        let messages = backlog::count(broker, queue, &state).await?;
+        let details = state.details.as_ref().known().and_then(Option::as_ref);
+        let name = details.map_or(queue.queue(), |details| &details.name);
+        let in_catalog = (state.database.database.clone(), name.clone());
+        let jobs = if backlog::is_enabled(&state) {
+            self.jobs.needing_handlers(broker, &in_catalog).await?
+        } else {
+            0
+        };
+        let messages = backlog::count(broker, queue, &state).await? + jobs;
         let (now, names) = (Instant::now(), names(&state));
         let watched = self.queues.entry(key).or_insert_with(|| Watched {
             queue: queue.clone(),
             names,
+            in_catalog,
             messages: watch::Sender::new(messages),
             is_enabled: true,
             threshold,
@@ -235,6 +248,9 @@ impl Watcher {
         };
         let mut due = Vec::new();
         for (watched, is_ready) in self.queues.values().zip(ready) {
+            // Counting the queue reports an error of its database.
+            let is_ready = is_ready
+                || self.jobs.needing_handlers(broker, &watched.in_catalog).await.is_ok_and(|jobs| jobs > 0);
             if is_ready {
                 watched.has_a_message();
             }

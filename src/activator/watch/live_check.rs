@@ -6,6 +6,7 @@
 
 use super::{endpoint_check, permission_check};
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
+use crate::activator::feed::JOB_TABLES;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::text::errors;
 use crate::activator::watch::reconcile::findings::{self, bracketed};
@@ -259,6 +260,9 @@ impl Check<'_> {
         let broker = Broker::with_options(options).await?;
         let place =
             TableScope { subject: &app.name, database: &app.on.database, login: &state.database.login };
+        if settings.jobs.is_some() {
+            return self.jobs(&broker, app).await;
+        }
         if settings.http.as_ref().is_some_and(|http| !http.retry_schedule.is_empty()) {
             let needed = (Severity::Fault, "; http.retry_schedule needs it");
             self.tables(&broker, Table::Retries, "feed-tables", place, needed).await?;
@@ -271,6 +275,24 @@ impl Check<'_> {
         let lost = "; without it the feed stops at a message that fails permanently, unless that message is \
                     the only one of its conversation";
         self.tables(&broker, Table::DeadLetters, "feed-tables", place, (severity, lost)).await
+    }
+
+    async fn jobs(&mut self, broker: &Broker, app: &Application) -> client::Result<()> {
+        if app.on.schema.eq_ignore_ascii_case(client::WATCH_SCHEMA) {
+            let text =
+                format!("jobs run in no order, but the changes in {} need the order of their rows", app.on);
+            let cure = "remove `jobs = true`, unless the handler does not depend on the order".to_owned();
+            self.add(Severity::Warning, &app.name, Found { id: "jobs-on-watch", text, cure });
+        }
+        match client::verify_tables(broker.sessions(), &JOB_TABLES).await {
+            Err(error) if error.kind() == ErrorKind::ObjectMissing => {
+                let text = format!("jobs cannot run in database {}: {error}", app.on.database);
+                let cure = format!("run {} there", client::CREATE_TABLES);
+                self.add(Severity::Fault, &app.name, Found { id: "feed-tables", text, cure });
+                Ok(())
+            }
+            verified => verified,
+        }
     }
 
     /// Whether tables of ours are as they have to be. `lost` says what follows from a missing one.

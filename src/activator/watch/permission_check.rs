@@ -24,6 +24,7 @@ const OF_FEEDS: [Need; 7] = [
 ];
 /// Without these, the activator can neither resume a watch after NEW_BROKER nor report that it is stale.
 const OF_WATCHES: [Need; 2] = [("resume_watches", &["EXECUTE"]), ("watch_states", &["EXECUTE"])];
+const OF_JOBS: Need = ("work_items", READ_AND_WRITE);
 const OF_HISTORY: Need = ("runs", &["SELECT", "INSERT", "DELETE"]);
 const OF_PAIR: Need = ("leases", &["SELECT", "INSERT", "UPDATE"]);
 
@@ -50,7 +51,9 @@ pub(super) async fn of_app(
     let ownership = broker.ownership(&QueueName::in_schema(&app.on.schema, &app.on.queue)?).await?;
     let mut found = Vec::from_iter(cannot_end(app, &ownership));
     if app.kind.feed().is_some() && !ownership.is_db_owner {
-        found.extend(missing_on_objects(&broker, &OF_FEEDS).await?.map(|found| (Severity::Fault, found)));
+        let of_jobs = app.kind.feed().and_then(|feed| feed.jobs).map(|_| OF_JOBS);
+        let needs: Vec<_> = OF_FEEDS.into_iter().chain(of_jobs).collect();
+        found.extend(missing_on_objects(&broker, &needs).await?.map(|found| (Severity::Fault, found)));
         if broker.has_permission("ssbroker.count_pending", "EXECUTE").await?.is_none() {
             found.push((Severity::Warning, no_procedures(app, &ownership.user)));
         }

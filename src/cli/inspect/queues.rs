@@ -7,7 +7,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::diagnosis::age;
 
 /// What the look needs to see.
-pub(super) const PARTS: &[&str] = &["queues", "notifications", "monitors", "contents"];
+pub(super) const PARTS: &[&str] = &["queues", "notifications", "monitors", "contents", "kept", "jobs"];
 
 pub(in crate::cli) async fn run(
     arguments: &Arguments,
@@ -15,7 +15,23 @@ pub(in crate::cli) async fn run(
 ) -> Result<ExitStatus, CliError> {
     let seen = arguments.look(environment, PARTS).await?;
     remark_hidden(!seen.server.sees_server_state, "readers", "VIEW SERVER STATE");
-    show(arguments.json, &queues(&seen), HEADING, cells, "no queue is visible to this login")
+    let (rows, nothing) = (queues(&seen), "no queue is visible to this login");
+    remark_hidden(rows.iter().any(|row| row.jobs_running.is_none()), "jobs", "SELECT on ssbroker.work_items");
+    if rows.iter().all(|row| row.jobs().is_none()) {
+        return show(arguments.json, &rows, HEADING, cells, nothing);
+    }
+    let with_jobs = |row: &QueueRow| {
+        let [queue, receive, messages, oldest, readers, started] = cells(row);
+        [queue, receive, messages, oldest, row.jobs().unwrap_or_else(|| "-".to_owned()), readers, started]
+    };
+    let [queue, receive, messages, oldest, readers, started] = HEADING;
+    show(
+        arguments.json,
+        &rows,
+        [queue, receive, messages, oldest, "jobs", readers, started],
+        with_jobs,
+        nothing,
+    )
 }
 
 pub(super) const HEADING: [&str; 6] = ["queue", "receive", "messages", "oldest", "readers", "started by"];

@@ -51,7 +51,7 @@ pub(in crate::cli) async fn run(
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.look.server.connect(environment).await?;
     let parts: Vec<&str> =
-        [queues_look::PARTS, super::dialogs::PARTS, outbox_look::PARTS, waits::PARTS, &["kept"]].concat();
+        [queues_look::PARTS, super::dialogs::PARTS, outbox_look::PARTS, waits::PARTS].concat();
     let screen = console::Term::stdout();
     let mut signals = StopSignals::listen()?;
     let mut before = None;
@@ -128,6 +128,12 @@ fn page(seen: &Snapshot, before: Option<&Snapshot>, every: Duration) -> String {
         [queue, receive, messages, change.unwrap_or_default(), oldest, readers, started]
     }));
     text.push_str(&more_queues);
+    let mut jobs: Vec<_> = queues(seen)
+        .iter()
+        .filter_map(|row| Some(format!("jobs of {}: {}\n", row.queue, row.jobs()?)))
+        .collect();
+    let more_jobs = cut(&mut jobs, "queues");
+    text.extend(jobs.into_iter().chain([more_jobs]));
     writeln!(text, "\ndialogs: {}", by_state(&dialogs(seen))).expect("writing to a string does not fail");
     let mut waiting = outbox(seen);
     let more_waiting = cut(&mut waiting, "outbox");

@@ -28,11 +28,23 @@ pub(in crate::cli) struct QueueRow {
     pub(in crate::cli) waiting: Option<i32>,
     /// Activated procedures that run.
     pub(in crate::cli) running: Option<i32>,
+    /// Its jobs that run, and those that wait for a retry or for a handler. They have left the queue.
+    pub(in crate::cli) jobs_running: Option<i64>,
+    pub(in crate::cli) jobs_waiting: Option<i64>,
 }
 
 impl QueueRow {
     pub(in crate::cli) fn readers(&self) -> Option<i32> {
         self.waiting.zip(self.running).map(|(waiting, running)| waiting.max(running))
+    }
+
+    /// Its jobs in words, unless it is known to have none.
+    pub(in crate::cli) fn jobs(&self) -> Option<String> {
+        match self.jobs_running.zip(self.jobs_waiting) {
+            Some((0, 0)) => None,
+            Some((running, waiting)) => Some(format!("{running} running, {waiting} waiting")),
+            None => Some("?".to_owned()),
+        }
     }
 
     /// What starts its readers.
@@ -65,8 +77,12 @@ pub(in crate::cli) fn queues(seen: &Snapshot) -> Vec<QueueRow> {
 fn queue_row(seen: &Snapshot, queue: &Queue, monitor: Option<&Monitor>, notifies: Vec<String>) -> QueueRow {
     let of_monitor =
         |number: fn(&Monitor) -> i32| seen.server.sees_server_state.then(|| monitor.map_or(0, number));
+    let name = format!("{}.{}", quote(&queue.schema), quote(&queue.name));
+    let jobs = seen.jobs_of(&name);
     QueueRow {
-        queue: format!("{}.{}", quote(&queue.schema), quote(&queue.name)),
+        queue: name,
+        jobs_running: jobs.as_ref().map(|jobs| jobs.running),
+        jobs_waiting: jobs.map(|jobs| jobs.waiting + jobs.due),
         receive: queue.is_receive_enabled,
         messages: queue.depth,
         oldest_seconds: seen.contents.iter().find(|it| it.queue == queue.id).and_then(|it| it.seconds),

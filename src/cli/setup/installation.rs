@@ -12,10 +12,14 @@ const WATCHES: &str = "ssbroker_internal.read_watches";
 /// The roles get their permissions in one transaction.
 const HAS_ROLES: &str = "SELECT 1 FROM sys.database_permissions
     WHERE grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') AND major_id = OBJECT_ID(N'ssbroker.pump_state');";
+const LACKS_JOBS: &str = "SELECT 1 WHERE OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+    AND COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NULL;";
 
 pub(in crate::cli) struct Installation {
     installed: Vec<Installed>,
     has_roles: bool,
+    /// Whether the table of work items exists without the columns for jobs.
+    lacks_jobs: bool,
 }
 
 impl Installation {
@@ -40,7 +44,8 @@ impl Installation {
             )));
         }
         let has_roles = broker.execute(HAS_ROLES, &[]).await?.first_row().is_some();
-        Ok(Self { installed: seen.installed, has_roles })
+        let lacks_jobs = broker.execute(LACKS_JOBS, &[]).await?.first_row().is_some();
+        Ok(Self { lacks_jobs, installed: seen.installed, has_roles })
     }
 
     /// The script that a watch needs before its own. It is empty if the shared objects are current.
@@ -66,6 +71,9 @@ impl Installation {
         }
         if self.has(PUMP) && !(parts.is_empty() && self.has_roles) {
             parts.push(("the roles", ROLES_SCRIPT.to_owned()));
+        }
+        if self.lacks_jobs {
+            parts.push(("the table of work items", Table::WorkItems.script()));
         }
         parts
     }

@@ -7,6 +7,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::inspect;
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::server::ServerArguments;
+use crate::client::ErrorKind;
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = "Example:\n  ssbroker retries --queue dbo.OrderQueue")]
@@ -36,10 +37,27 @@ pub(in crate::cli) async fn retries(
 ) -> Result<ExitStatus, CliError> {
     let broker = arguments.server.connect(environment).await?;
     let Page { queue, after, max, json } = &arguments.page;
-    let found = Listing::new(broker.scheduled_retries(queue.as_ref(), *after, to_fetch(*max)).await?, *max);
-    let rows: Vec<_> = found.items.iter().map(ShownRetry::of).collect();
-    let status =
-        inspect::show(*json, &rows, ShownRetry::HEADING, ShownRetry::cells, "no message will be tried again");
+    let jobs = broker.failed_jobs(queue.as_ref(), *after, to_fetch(*max)).await?;
+    let retries = match broker.scheduled_retries(queue.as_ref(), *after, to_fetch(*max)).await {
+        // Jobs do not need that table.
+        Err(error) if error.kind() == ErrorKind::ObjectMissing && !jobs.is_empty() => Vec::new(),
+        retries => retries?,
+    };
+    let mut rows: Vec<_> =
+        retries.iter().map(ShownRetry::of).chain(jobs.iter().map(ShownRetry::of_job)).collect();
+    rows.sort_by_key(|row| row.id);
+    // Each table has ids of its own, and `--after` would skip a row that has the id of the last one.
+    let is_tied = rows
+        .get((*max as usize).saturating_sub(1)..)
+        .is_some_and(|rest| matches!(rest, [a, b, ..] if a.id == b.id));
+    let found = Listing::new(rows, max.saturating_add(u32::from(is_tied)));
+    let status = inspect::show(
+        *json,
+        &found.items,
+        ShownRetry::HEADING,
+        ShownRetry::cells,
+        "no message will be tried again",
+    );
     found.note_next_page("retries", |retry| retry.id);
     status
 }

@@ -120,7 +120,9 @@ impl<'a> ShownUnsent<'a> {
 /// A message that is tried again.
 #[derive(Serialize)]
 pub(super) struct ShownRetry<'a> {
-    id: i64,
+    pub(super) id: i64,
+    /// Whether it is a row of `ssbroker.work_items`.
+    job: bool,
     queue: &'a str,
     due: String,
     attempts: u32,
@@ -138,6 +140,7 @@ impl<'a> ShownRetry<'a> {
     pub(super) fn of(retry: &'a ScheduledRetry) -> Self {
         Self {
             id: retry.id,
+            job: false,
             queue: &retry.queue,
             due: rfc3339(retry.due),
             attempts: retry.attempts,
@@ -151,6 +154,10 @@ impl<'a> ShownRetry<'a> {
         }
     }
 
+    pub(super) fn of_job(job: &'a ScheduledRetry) -> Self {
+        Self { job: true, ..Self::of(job) }
+    }
+
     pub(super) const HEADING: [&'static str; 7] =
         ["id", "due", "queue", "type", "attempts", "retries", "reason"];
 
@@ -161,7 +168,7 @@ impl<'a> ShownRetry<'a> {
             self.queue.to_owned(),
             self.message_type.to_owned(),
             self.attempts.to_string(),
-            self.retries.to_string(),
+            if self.job { "job".to_owned() } else { self.retries.to_string() },
             first_line(self.reason),
         ]
     }

@@ -172,6 +172,17 @@ impl Broker {
         later::delayed_messages(self.sessions(), queue, limit).await
     }
 
+    /// The same for the jobs that have failed. It returns none if the database has no table for jobs.
+    #[cfg(feature = "cli")]
+    pub(crate) async fn failed_jobs(
+        &self,
+        queue: Option<&QueueName>,
+        after: i64,
+        limit: u32,
+    ) -> Result<Vec<ScheduledRetry>> {
+        later::failed_jobs(self.sessions(), queue, after, limit).await
+    }
+
     /// Requests that are remembered, the oldest first, at most `limit`.
     ///
     /// # Errors
@@ -204,6 +215,12 @@ impl Broker {
     #[cfg(feature = "activator")]
     pub(crate) async fn stored_messages(&self, database: &str) -> Result<StoredMessages> {
         stored_messages::read(self.sessions(), database).await
+    }
+
+    /// Counts the jobs of a database.
+    #[cfg(feature = "scaler")]
+    pub(crate) async fn jobs_in(&self, database: &str) -> Result<stored_messages::JobsByQueue> {
+        stored_messages::jobs(self.sessions(), database).await
     }
 
     /// Enables a queue (`STATUS = ON`), unless it is enabled already. The login needs ALTER on the queue.

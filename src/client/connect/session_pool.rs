@@ -149,9 +149,12 @@ impl SessionPool {
     }
 
     /// Another pool of the same size, which is empty at first.
+    pub(crate) fn separate(&self) -> Self {
+        Self::with_manager(self.0.manager.clone(), false)
+    }
+
     fn sibling(&self, index: usize) -> Self {
-        let new = || Self::with_manager(self.0.manager.clone(), false);
-        lock(&self.0.siblings)[index].get_or_insert_with(new).clone()
+        lock(&self.0.siblings)[index].get_or_insert_with(|| self.separate()).clone()
     }
 
     fn connections(&self) -> Result<bb8::Pool<SessionManager>> {

@@ -106,6 +106,11 @@ async fn attempt_with(
     let row = results.first_row().ok_or_else(|| {
         Error::new(ErrorKind::Protocol, "the server did not say whether the conversation was ended")
     })?;
+    full_report_in(row)
+}
+
+/// Reads the row of [`statements::guard::end_guarded`].
+pub(crate) fn full_report_in(row: &Row) -> Result<EndReport> {
     Ok(EndReport { dead_letters: row.get::<i64>("dead_letters")?.unsigned_abs(), ..report_in(row)? })
 }
 

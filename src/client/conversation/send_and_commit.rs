@@ -7,14 +7,17 @@ use tracing::Instrument as _;
 use super::bytes_of;
 use crate::client::connect::{Connection, Response, Session};
 use crate::client::error::{Error, Result, ServerError};
+use crate::client::statements::jobs::Completion;
 use crate::client::statements::slots::committing::{self, DialogSends};
 use crate::client::telemetry;
+use crate::client::values::Row;
 
 /// What such a request has done.
 #[derive(Debug)]
 pub(crate) enum CommitAttempt {
     /// Everything is committed. The session has a new, empty transaction, which the caller must end.
-    Committed,
+    /// It holds the rows of a job's completion.
+    Committed(Vec<Row>),
     /// The transaction is nested or doomed, and nothing was done.
     Impossible,
     /// The dialogs with these indexes have ended or failed. Nothing was sent or locked.
@@ -30,40 +33,50 @@ pub(crate) enum CommitAttempt {
 /// `CommitUnknown` if the response was lost. After any other error nothing is committed.
 pub(crate) async fn send_and_commit(
     session: &mut Session,
-    dialogs: &[DialogSends<'_>],
+    (dialogs, checks_dialogs): (&[DialogSends<'_>], bool),
     wait: Option<Duration>,
-    checks_dialogs: bool,
+    completion: Option<&Completion>,
 ) -> Result<CommitAttempt> {
     let count = dialogs.iter().map(|sends| sends.messages.len()).sum();
     let bytes = dialogs.iter().map(|sends| bytes_of(&sends.messages)).sum();
     let only_dialog = dialogs.first().filter(|_| dialogs.len() == 1).map(|sends| sends.dialog);
-    let statement = committing::send_and_commit(dialogs, wait, checks_dialogs);
-    let span = telemetry::send_span(only_dialog, count, bytes);
+    let statement = committing::send_and_commit((dialogs, checks_dialogs), wait, completion);
+    let span =
+        if count > 0 { telemetry::send_span(only_dialog, count, bytes) } else { tracing::Span::none() };
     // The session does not write a request after an earlier one has failed, so that outcome is known.
     let can_write = session.is_clean();
     let attempt = session.execute_directly(&statement).instrument(span).await.and_then(read_attempt);
     match &attempt {
-        Ok(CommitAttempt::Committed) => telemetry::sent(count, bytes),
+        Ok(CommitAttempt::Committed(_)) => telemetry::sent(count, bytes),
         Ok(CommitAttempt::Rejected(_, error)) if error.is_connection_lost() => session.discard(error),
         _ => {}
     }
     attempt.map_err(|error| if can_write { error.into_commit_outcome() } else { error })
 }
 
+/// How long such a request may wait for a lock. A lock timeout says that nothing was committed, whereas the timeout of
+/// the request would leave that unknown.
+pub(crate) fn longest_lock_wait(session: &Session) -> Option<Duration> {
+    session.request_timeout().map(|timeout| timeout / 5 * 4)
+}
+
 /// The rows count before an error, which can follow the commit or repeat that the transaction is doomed.
 fn read_attempt(response: Response) -> Result<CommitAttempt> {
-    let mut unusable = Vec::new();
+    let (mut unusable, mut others) = (Vec::new(), Vec::new());
     for row in response.results.into_rows() {
         let number = |column| row.get::<i32>(column).map(i32::unsigned_abs);
+        let error = |column| -> Result<Error> {
+            let message = row.get::<Option<String>>("error_message")?.unwrap_or_default();
+            Ok(Error::from_server(ServerError::new(number(column)?, message)))
+        };
         match row.columns().first().map(String::as_str) {
             Some("unusable") => unusable.push(number("unusable")? as usize),
             Some("position") => {
-                let message = row.get::<Option<String>>("error_message")?.unwrap_or_default();
-                let error = Error::from_server(ServerError::new(number("error_number")?, message));
-                return Ok(CommitAttempt::Rejected(number("position")? as usize, error));
+                return Ok(CommitAttempt::Rejected(number("position")? as usize, error("error_number")?));
             }
-            Some("is_committed") => return Ok(CommitAttempt::Committed),
-            _ => {}
+            Some("failure") => return Err(error("failure")?),
+            Some("is_committed") => return Ok(CommitAttempt::Committed(others)),
+            _ => others.push(row),
         }
     }
     match response.error {

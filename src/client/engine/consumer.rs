@@ -11,7 +11,8 @@ use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::values::{ConversationHandle, Message, QueueName};
 
-/// Handles messages for the engine. The methods are called in this order for each batch.
+/// Handles messages for the engine. The methods are called in this order for each batch. A job is a batch of
+/// one message, for which `begin`, `end` and `wants_more` are not called.
 pub(crate) trait Consumer: Send {
     /// Sees the batch before any message is handled. Returns how many of its messages may be handled; the
     /// others return to the queue.
@@ -59,6 +60,15 @@ pub(crate) trait Consumer: Send {
     /// Whether the next batch should be received in the same request as the commit.
     fn wants_more(&self) -> bool {
         !self.is_stopping()
+    }
+
+    /// Learns that [`handle`](Self::handle) was cancelled, because another process may have its job.
+    fn cancelled(&mut self) {}
+
+    /// Whether [`settled`](Self::settled) has to know what became of a job. Its handler then takes no other job until
+    /// the server has confirmed that.
+    fn needs_outcome(&self) -> bool {
+        false
     }
 
     /// Learns what became of the batch. It is called for every batch, also after an error.

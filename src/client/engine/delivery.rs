@@ -39,6 +39,8 @@ pub(crate) struct MessageScope {
     pub(crate) queue: Arc<str>,
     /// The position of the message in its batch.
     pub(crate) position: usize,
+    /// A job sends nothing before its commit, so that it locks no dialog while it works.
+    pub(super) is_job: bool,
 }
 
 impl MessageScope {
@@ -59,6 +61,16 @@ impl MessageScope {
         conversation: ConversationHandle,
         mut message: OutgoingMessage,
     ) -> Result<()> {
+        if self.is_job {
+            if conversation == received.conversation {
+                telemetry::trace_reply(received, &mut message);
+            }
+            conversation::check_body_sizes(Some(self.max_body), [&message])?;
+            let mut reply = Reply::to(received, message);
+            reply.conversation = conversation;
+            self.effects.defer(self.position, reply);
+            return Ok(());
+        }
         if conversation != received.conversation {
             return self.perform(Action::Send(conversation, message)).await.map(drop);
         }
@@ -104,7 +116,10 @@ impl MessageScope {
     }
 
     async fn perform(&self, action: Action) -> Result<Results> {
-        self.effects.perform(&self.transaction, self.position, action).await
+        match self.is_job {
+            true => self.effects.perform_alone(&self.transaction, action).await,
+            false => self.effects.perform(&self.transaction, self.position, action).await,
+        }
     }
 }
 

@@ -88,6 +88,8 @@ struct Recorded {
     runs_statements: bool,
     /// Whether the last action has failed with a transient error.
     ends_with_transient: bool,
+    /// Whether a statement of a job may have sent a message.
+    may_have_sent: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -144,6 +146,28 @@ impl Effects {
         result
     }
 
+    /// Performs an action of a job. It is never repeated, and the deferred replies wait for the commit.
+    pub(super) async fn perform_alone(&self, transaction: &Transaction, action: Action) -> Result<Results> {
+        if let Action::Run(statement) = &action {
+            lock(&self.0).may_have_sent |= may_send(statement.text());
+        }
+        let result =
+            transaction.on_session(move |session| Box::pin(async move { action.run(session).await })).await;
+        lock(&self.0).ends_with_transient = result.as_ref().is_err_and(is_transient);
+        result.map(|(results, _)| results)
+    }
+
+    /// All deferred replies.
+    pub(super) fn deferred(&self) -> Vec<Arc<Reply>> {
+        lock(&self.0).deferred.iter().map(|(_, reply)| Arc::clone(reply)).collect()
+    }
+
+    /// Whether no handler has sent a message or has tried to.
+    pub(super) fn is_empty(&self) -> bool {
+        let recorded = lock(&self.0);
+        recorded.deferred.is_empty() && recorded.forwarded.first(usize::MAX).is_ok_and(|sent| sent.is_empty())
+    }
+
     /// Records a reply that is sent later, together with others.
     pub(super) fn defer(&self, position: usize, reply: Reply) {
         let mut recorded = lock(&self.0);
@@ -194,6 +218,7 @@ impl Effects {
             Action::Run(statement) | Action::Store(statement) => may_send(statement.text()),
         };
         recorded.unrecorded.is_some()
+            || recorded.may_have_sent
             || recorded.forwarded.may_have_sent_on(conversation)
             || recorded.done.iter().any(sends)
             || recorded.deferred.iter().any(|(_, reply)| reply.conversation == conversation)

@@ -13,6 +13,8 @@ use crate::client::values::{Backoff, ConversationHandle, Message, MessageKind};
 
 /// The most conversations that are remembered.
 pub(super) const MAX_ENDINGS: usize = 10_000;
+/// The code of the error with which a conversation is ended because of a message that cannot be handled.
+const POISON_CODE: i32 = 1;
 /// The pauses between the checks of one conversation.
 const RECHECK: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(60));
 
@@ -27,6 +29,11 @@ pub(super) struct WantedEnd {
 impl WantedEnd {
     pub(super) fn by(rule: EndRule) -> Self {
         Self { rule, last_message: None }
+    }
+
+    /// The end that tells the sender why its message cannot be handled.
+    pub(super) fn because_of(reason: &str) -> Self {
+        Self::by(EndRule::WithError { code: POISON_CODE, description: reason.to_owned() })
     }
 
     /// The end that a message of the broker calls for, if any.

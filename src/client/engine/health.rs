@@ -5,6 +5,7 @@ use tokio::sync::watch;
 use super::shared::Engine;
 use crate::client::error::Error;
 use crate::client::receive::Connectivity;
+use crate::client::runtime::Instant;
 
 /// The state of a worker at one moment, for a readiness probe. [`WorkerHandle::health`](crate::client::WorkerHandle::health)
 /// returns it.
@@ -13,7 +14,8 @@ use crate::client::receive::Connectivity;
 pub struct WorkerHealth {
     /// Whether the worker is running and has a connection to its server.
     pub is_connected: bool,
-    /// Whether it is paused, by its handle or because different messages have failed in a row.
+    /// Whether it is paused, by its handle or because different messages have failed in a row. Jobs are only slowed
+    /// down then.
     pub is_paused: bool,
     /// Whether its queue is disabled.
     pub is_queue_disabled: bool,
@@ -66,7 +68,7 @@ impl Engine {
         let is_lost = error.as_ref().is_some_and(Error::is_connection_lost);
         WorkerHealth {
             is_connected: !is_lost && readers.iter().any(is_connected),
-            is_paused: state.outage.is_paused(),
+            is_paused: state.outage.is_paused() || state.slowdown.is_active(Instant::now()),
             is_queue_disabled,
             is_retrying: error.is_some() && !is_queue_disabled,
             ..WorkerHealth::default()

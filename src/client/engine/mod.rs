@@ -16,6 +16,8 @@
 //! 5. `batch_run` undoes failed work and commits the rest. `endings.rs` remembers conversations that are to be ended
 //!    once nothing would be deleted.
 //!
+//! `jobs` is the other kind of reader (`reading.rs`). It handles messages in no order, each under a lease.
+//!
 //! `shared.rs` holds the `state.rs` that all readers of one consumer share, and `health.rs` and `stats.rs` report it.
 //! `in_flight.rs` keeps two readers from trying one message. `absent_requesters.rs` decides when the replies of a
 //! disconnected requester may be taken over.
@@ -31,9 +33,11 @@ mod failure;
 mod forwarded;
 mod health;
 mod in_flight;
+mod jobs;
 mod lifecycle;
 mod parallelism;
 mod reader;
+mod reading;
 mod replies;
 mod run;
 mod settings;
@@ -54,12 +58,14 @@ pub use failure::{DeadLetterCause, HandlerContext, HandlerError, PoisonAction, P
 #[cfg(feature = "json")]
 pub(crate) use failure::{WITHOUT_ORDER, describe_pause};
 pub use health::WorkerHealth;
+pub(crate) use jobs::{JOB_DELAYS, Job, JobReader};
 pub(crate) use lifecycle::{ErrorRun, Exit, Reaction};
 pub(crate) use reader::Reader;
+pub(crate) use reading::Reading;
 #[cfg(feature = "activator")]
 pub(crate) use run::Closing;
 pub(crate) use run::Host;
-pub(crate) use settings::{EngineSettings, RetryDelay, Source};
+pub(crate) use settings::{EngineSettings, Leasing, RetryDelay, Source};
 pub(crate) use shared::Engine;
 pub use stats::WorkerStats;
 pub(crate) use stats::{Counters, count};

@@ -8,18 +8,18 @@ use tokio_util::sync::CancellationToken;
 
 use super::lifecycle::{ErrorRun, Event, Exit, Lifecycle, Phase, Reaction};
 use super::reader::Reader;
+use super::reading::Reading;
 use super::shared::Engine;
 use crate::client::error::{Error, Result};
-use crate::client::receive::Batch;
 use crate::client::runtime::random_fraction;
 
 /// The owner of a reader, such as a worker or a feed. The stop signal can cancel every method but `process`.
-pub(crate) trait Host: Send {
+pub(crate) trait Host<R: Reading = Reader>: Send {
     /// Opens a reader. This is called again after it has failed, and after [`Reaction::Reopen`].
-    fn open(&mut self) -> impl Future<Output = Result<Reader>> + Send;
+    fn open(&mut self) -> impl Future<Output = Result<R>> + Send;
 
     /// Runs before each wait for messages, and returns when the host is ready for a batch.
-    fn prepare(&mut self, _reader: &mut Reader) -> impl Future<Output = Result<()>> + Send {
+    fn prepare(&mut self, _reader: &mut R) -> impl Future<Output = Result<()>> + Send {
         ready(Ok(()))
     }
 
@@ -38,11 +38,11 @@ pub(crate) trait Host: Send {
         false
     }
 
-    /// Hands a batch to [`Reader::process`], together with the host's consumer.
-    fn process(&mut self, reader: &mut Reader, batch: Batch) -> impl Future<Output = Result<()>> + Send;
+    /// Hands a batch or a job to [`Reading::process`], together with the host's consumer.
+    fn process(&mut self, reader: &mut R, work: R::Work) -> impl Future<Output = Result<()>> + Send;
 
     /// Whether the reader may exit, now that nothing has come for the idle limit.
-    fn is_drained(&mut self, _reader: &mut Reader) -> impl Future<Output = Result<bool>> + Send {
+    fn is_drained(&mut self, _reader: &mut R) -> impl Future<Output = Result<bool>> + Send {
         ready(Ok(true))
     }
 
@@ -70,8 +70,8 @@ pub(crate) struct Closing {
 impl Engine {
     /// Runs one reader for a host, until `stop` is cancelled, the reader is idle, the host is done, or an error occurs
     /// that the host does not retry. A batch in flight is settled first.
-    pub(crate) async fn run(host: &mut impl Host, stop: &CancellationToken) -> Result<Exit> {
-        let (mut lifecycle, mut reader, mut last_error) = (Lifecycle::new(), None, None);
+    pub(crate) async fn run<R: Reading>(host: &mut impl Host<R>, stop: &CancellationToken) -> Result<Exit> {
+        let (mut lifecycle, mut reader, mut last_error) = (Lifecycle::new(), None::<R>, None);
         loop {
             let event = match (lifecycle.phase, &mut reader) {
                 (Phase::Closing(exit), _) => {
@@ -104,9 +104,9 @@ impl Engine {
 }
 
 /// Gets one batch and has it processed. With `check`, which holds the errors so far, it does not wait for one.
-async fn read(
-    host: &mut impl Host,
-    reader: &mut Reader,
+async fn read<R: Reading>(
+    host: &mut impl Host<R>,
+    reader: &mut R,
     check: Option<ErrorRun>,
     stop: &CancellationToken,
 ) -> Result<Event> {
@@ -139,7 +139,12 @@ async fn read(
     }
 }
 
-async fn back_off(host: &mut impl Host, pause: Duration, is_open: bool, stop: &CancellationToken) -> Event {
+async fn back_off<R: Reading>(
+    host: &mut impl Host<R>,
+    pause: Duration,
+    is_open: bool,
+    stop: &CancellationToken,
+) -> Event {
     let interrupted = async {
         host.interruption().await;
         // Only `prepare` clears the cause, and it needs an open reader. So the next pause would end at once too.
@@ -157,7 +162,7 @@ async fn back_off(host: &mut impl Host, pause: Duration, is_open: bool, stop: &C
 
 /// Closing a socket in the middle of a RECEIVE would count towards the five rollbacks that disable a queue. So the
 /// reader cancels its RECEIVE and waits for the server.
-async fn close(host: &mut impl Host, reader: Option<Reader>, error: Option<&Error>) {
+async fn close<R: Reading>(host: &mut impl Host<R>, reader: Option<R>, error: Option<&Error>) {
     let Some(mut reader) = reader else { return };
     let Closing { finish_within, close_within } = host.closing(error);
     if let Some(limit) = finish_within {

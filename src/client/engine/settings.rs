@@ -6,6 +6,7 @@ use uuid::Uuid;
 
 use super::batch_size::{MAX_BYTES, MAX_MESSAGES};
 use super::failure::PoisonPolicy;
+use crate::client::conversation::guard::EndRule;
 use crate::client::statements::{Bodies, LEDGER_SIZES, ReceiveSpec, Selection};
 use crate::client::values::{Backoff, ConversationGroup, ConversationHandle, Message, QueueName};
 
@@ -30,8 +31,17 @@ pub(crate) struct EngineSettings {
     pub(crate) takes_requeued: bool,
     /// How often those tables are checked for rows that another process or `dlq requeue` has added.
     pub(crate) table_check_interval: Duration,
-    /// Whether received messages move into the table of work items instead of being returned with bodies.
-    pub(crate) stores_messages: bool,
+    /// How received messages are handled if they move into the table of work items first.
+    pub(crate) leasing: Option<Leasing>,
+}
+
+/// The ways to handle messages under a lease.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Leasing {
+    /// By a long worker, in the order of their conversation group, under leases of this length.
+    InOrder(Duration),
+    /// As jobs. Unless the policy limits their attempts, they are retried for a day.
+    Jobs { limits_attempts: bool },
 }
 
 /// Which messages of the queue a consumer reads.
@@ -94,7 +104,7 @@ impl EngineSettings {
             statement_timeout: None,
             takes_requeued: true,
             table_check_interval: Duration::from_secs(5),
-            stores_messages: false,
+            leasing: None,
         }
     }
 
@@ -112,7 +122,7 @@ impl EngineSettings {
         };
         ReceiveSpec {
             selection,
-            bodies: if self.stores_messages { Bodies::Stored } else { Bodies::Within(MAX_BYTES) },
+            bodies: if self.stores_messages() { Bodies::Stored } else { Bodies::Within(MAX_BYTES) },
             only_replies: self.own_group().is_some(),
             ..ReceiveSpec::new(self.queue.clone())
         }
@@ -133,9 +143,21 @@ impl EngineSettings {
         }
     }
 
-    /// The table in which received messages of an open conversation can wait for a handler.
-    pub(super) fn waiting_table(&self) -> Option<&'static str> {
+    /// Whether the readers of the queue only store its messages, for a long worker.
+    pub(crate) fn stores_messages(&self) -> bool {
+        matches!(self.leasing, Some(Leasing::InOrder(_)))
+    }
+
+    pub(crate) fn runs_jobs(&self) -> bool {
+        matches!(self.leasing, Some(Leasing::Jobs { .. }))
+    }
+
+    /// The table whose messages have to be handled before their conversation is ended under this rule, because their
+    /// handlers may still want to reply.
+    pub(super) fn waiting_table(&self, rule: &EndRule) -> Option<&'static str> {
         let has_retries = self.policy.retries().is_some() || self.retry_delay.is_scheduled();
-        if self.stores_messages { Some("work_items") } else { has_retries.then_some("retries") }
+        let table =
+            if self.leasing.is_some() { Some("work_items") } else { has_retries.then_some("retries") };
+        table.filter(|_| self.runs_jobs() || *rule == EndRule::Requested)
     }
 }

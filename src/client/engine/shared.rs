@@ -1,23 +1,25 @@
 //! The engine of one consumer: its settings, its state, and what it has found out about the database.
 
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, Weak};
 use std::time::Duration;
 
 use tokio::sync::Notify;
 
+use super::jobs::Dispatcher;
 use super::lock;
 use super::parallelism::Sharing;
-use super::replies::AcceptedReplies;
+use super::replies::{AcceptedReplies, Undelivered};
 use super::settings::{EngineSettings, Source};
 use super::state::State;
-use super::stats::Counters;
+use super::stats::{Counters, count_many};
 use crate::client::connect::{Session, SessionPool};
 use crate::client::conversation::Ending;
 use crate::client::conversation::guard::{self, EndReport, EndRule};
 use crate::client::error::{CREATE_TABLES, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::statements::{self, ItemOrder, Statement, consuming};
+use crate::client::statements::{self, Statement, consuming};
+use crate::client::telemetry;
 use crate::client::values::{ConversationHandle, Message, QueueName, Results};
 
 /// The delivery engine of one consumer. It holds no connection, so it can outlive its readers.
@@ -33,6 +35,8 @@ pub(crate) struct Engine {
     pub(super) changed: Notify,
     /// Wakes the readers that wait for messages in flight.
     pub(super) released: Notify,
+    /// What takes and keeps the leases, while any reader has some.
+    pub(super) dispatcher: tokio::sync::Mutex<Weak<Dispatcher>>,
     has_attempts_table: AtomicBool,
     facts: OnceLock<QueueFacts>,
 }
@@ -49,12 +53,13 @@ impl Engine {
     pub(crate) fn new(settings: EngineSettings, counters: Arc<Counters>) -> Self {
         Self {
             queue: settings.queue.quoted().into(),
-            state: Mutex::new(State { stores_messages: settings.stores_messages, ..State::default() }),
+            state: Mutex::new(State { stores_messages: settings.stores_messages(), ..State::default() }),
             settings,
             counters,
             accepted_replies: Arc::default(),
             changed: Notify::new(),
             released: Notify::new(),
+            dispatcher: tokio::sync::Mutex::default(),
             has_attempts_table: AtomicBool::new(false),
             facts: OnceLock::new(),
         }
@@ -132,7 +137,8 @@ impl Engine {
     /// The last failure, if a dependency of the handler is blamed for it.
     #[cfg(feature = "activator")]
     pub(crate) fn pause_reason(&self) -> Option<String> {
-        self.state().outage.reason().map(str::to_owned)
+        let state = self.state();
+        state.outage.reason().or(state.slowdown.reason(Instant::now())).map(str::to_owned)
     }
 
     /// How many messages wait on the queue for their next attempt.
@@ -141,16 +147,19 @@ impl Engine {
         self.state().deferrals.active(Instant::now())
     }
 
-    /// Waits while the consumer is paused, and says which work item the caller is to take.
-    pub(crate) async fn until_admitted(&self) -> ItemOrder {
-        loop {
-            let changed = self.changed.notified();
-            let admitted = self.state().admit_work_item(Instant::now());
-            match admitted {
-                Ok(order) => return order,
-                Err(until) => drop(tokio::time::timeout_at(until, changed).await),
-            }
-        }
+    /// Has the dispatcher of a long worker look for the messages that were just stored.
+    pub(crate) fn note_stored(&self) {
+        self.state().has_new_rows = true;
+        self.changed.notify_waiters();
+    }
+
+    pub(crate) fn note_lost_lease(&self, item: i64) {
+        telemetry::lease_lost(&self.queue);
+        tracing::warn!(
+            queue = &*self.queue,
+            item,
+            "the lease on a work item was lost; this worker abandons the item"
+        );
     }
 
     /// How often a message has failed in this process without an attempt being counted.
@@ -179,7 +188,7 @@ impl Engine {
 
     /// Whether a reader has to look for the attempts of other replicas. `with_ledger` reads them anyway.
     pub(super) fn reads_attempts(&self) -> bool {
-        self.counts_in_table() && !self.settings.policy.has_ledger() && !self.settings.stores_messages
+        self.counts_in_table() && !self.settings.policy.has_ledger() && self.settings.leasing.is_none()
     }
 
     /// Reads the result of `MESSAGE_TABLES`. Returns whether there is a dead-letter table.
@@ -204,6 +213,40 @@ impl Engine {
         Ok(!rows.is_empty())
     }
 
+    /// Records that a conversation is not ended because other senders share it, and logs that once.
+    pub(super) fn note_shared(&self, conversation: ConversationHandle) {
+        let is_first = {
+            let endings = &mut self.state().endings;
+            endings.remove(conversation);
+            endings.note_shared()
+        };
+        if is_first {
+            tracing::warn!(
+                queue = &*self.queue, %conversation,
+                "a conversation stays open because other senders share its dialog; on such dialogs `end` does nothing, \
+                 and an end with an error dead-letters only its own message"
+            );
+        }
+    }
+
+    /// Counts and logs the replies of a committed transaction whose conversation was over.
+    pub(super) fn note_undelivered(&self, undelivered: &[Undelivered]) {
+        let Some(first) = undelivered.first() else { return };
+        let replies = undelivered.len() as u64;
+        count_many(&self.counters.undelivered_replies, replies);
+        telemetry::undelivered_replies(&self.queue, replies);
+        let fate = match first.is_kept {
+            true => "they are kept in ssbroker.unsent",
+            false => &format!(
+                "they are dropped; run sql/07-sending.sql or {CREATE_TABLES} to keep such replies in ssbroker.unsent"
+            ),
+        };
+        tracing::warn!(
+            queue = &*self.queue, conversation = %first.conversation, replies,
+            "replies could not be sent because their conversation has ended or failed; {fate}"
+        );
+    }
+
     /// Records the committed result of an attempt to end a conversation.
     pub(super) fn note_ending(&self, conversation: ConversationHandle, report: EndReport) {
         if self.state().endings.checked(conversation, report.ending) {
@@ -224,15 +267,15 @@ impl Engine {
     }
 }
 
-/// Ends a conversation through the guard, in the open transaction. An end that a handler requested also waits
-/// for the messages in `waiting_table`, whose handlers may still want to reply.
+/// Ends a conversation through the guard, in the open transaction. It stays open while it has messages in
+/// `waiting_table`.
 pub(super) async fn guarded_end(
     session: &mut Session,
     (queue, waiting_table): (&QueueName, Option<&'static str>),
     conversation: ConversationHandle,
     rule: &EndRule,
 ) -> Result<EndReport> {
-    if let (Some(table), EndRule::Requested) = (waiting_table, rule) {
+    if let Some(table) = waiting_table {
         let results = session.execute(&consuming::waits_in_table(table, conversation)).await?;
         if results.first_row().map(|row| row.get::<i32>("waits")).transpose()? == Some(1) {
             return Ok(Ending::Unread.into());

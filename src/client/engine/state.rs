@@ -9,6 +9,7 @@ use super::absent_requesters::AbsentRequesters;
 use super::endings::Endings;
 use super::failure::{Deferrals, FailedMessages, Outage, Probe};
 use super::health::Connections;
+use super::jobs::Slowdown;
 use super::parallelism::Parallelism;
 use super::reader::{Candidate, Listing, Schedule};
 use crate::client::runtime::{HashSet, Instant};
@@ -35,6 +36,9 @@ pub(super) struct State {
     pub(super) endings: Endings,
     pub(super) schedule: Schedule,
     pub(super) absent_requesters: AbsentRequesters,
+    pub(super) slowdown: Slowdown,
+    /// Whether a long worker has stored messages since its dispatcher last looked.
+    pub(super) has_new_rows: bool,
 }
 
 impl State {

@@ -92,6 +92,19 @@ pub(crate) async fn scheduled_retries(
     results.into_rows().iter().map(retry).collect()
 }
 
+/// The jobs that have failed and will be tried again. Their ids are those of their own table.
+#[cfg(feature = "cli")]
+pub(crate) async fn failed_jobs(
+    sessions: &SessionPool,
+    queue: Option<&QueueName>,
+    after: i64,
+    limit: u32,
+) -> Result<Vec<ScheduledRetry>> {
+    let queue = queue.map(QueueName::quoted);
+    let statement = crate::client::statements::jobs::overview::failed(queue.as_deref(), after, limit);
+    sessions.get().await?.execute(&statement).await?.into_rows().iter().map(retry).collect()
+}
+
 /// See [`Broker::remembered_requests`](crate::Broker::remembered_requests).
 pub(crate) async fn remembered_requests(
     sessions: &SessionPool,

@@ -15,7 +15,7 @@ pub(super) mod service;
 #[cfg(feature = "json")]
 pub(crate) mod snapshot;
 #[cfg(feature = "activator")]
-pub(super) mod stored_messages;
+pub(crate) mod stored_messages;
 mod visible;
 
 pub use super::values::{ConversationFilter, QueueLocation};

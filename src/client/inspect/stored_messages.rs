@@ -1,10 +1,11 @@
-//! How many dead letters and retries each queue of a database has, and whether one is due for its handler.
+//! How many dead letters, retries and jobs each queue of a database has, and whether one is due for its handler.
 
+use super::snapshot::Jobs;
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::runtime::HashMap;
 use crate::client::statements::stored_messages as texts;
-use crate::client::values::QueueName;
+use crate::client::values::{QueueName, Row};
 
 /// A summary of `ssbroker.dead_letters` and `ssbroker.retries` in one database. Queue names compare without
 /// regard to case, as they do in the activator's configuration.
@@ -14,6 +15,34 @@ pub(crate) struct StoredMessages {
     dead_letters: HashMap<String, u64>,
     due: HashMap<String, u64>,
     later: HashMap<String, u64>,
+    jobs: JobsByQueue,
+}
+
+/// The jobs of the queues of one database. `None` if this login cannot read their table.
+#[derive(Debug, Default)]
+pub(crate) struct JobsByQueue(Option<HashMap<String, Jobs>>);
+
+impl JobsByQueue {
+    pub(crate) fn of(&self, queue: &QueueName) -> Option<Jobs> {
+        Some(self.0.as_ref()?.get(&queue.quoted().to_lowercase()).cloned().unwrap_or_default())
+    }
+
+    /// Takes in a row of `counts_if_permitted`.
+    fn add(&mut self, row: &Row) -> Result<()> {
+        let by_queue = self.0.get_or_insert_default();
+        if row.columns().len() > 1 {
+            let jobs = Jobs {
+                queue: row.get("queue")?,
+                running: row.get("running")?,
+                waiting: row.get("waiting")?,
+                due: row.get("due")?,
+                due_seconds: row.get("due_seconds")?,
+                failing: row.get("failing")?,
+            };
+            by_queue.insert(jobs.queue.to_lowercase(), jobs);
+        }
+        Ok(())
+    }
 }
 
 impl StoredMessages {
@@ -31,9 +60,14 @@ impl StoredMessages {
         (self.has_dead_letter_table || count > 0).then_some(count)
     }
 
-    /// Whether a retry or a requeued dead letter waits for a handler of this queue.
+    pub(crate) fn jobs(&self, queue: &QueueName) -> Option<Jobs> {
+        self.jobs.of(queue)
+    }
+
+    /// Whether a retry, a requeued dead letter or a job waits for a handler of this queue.
     pub(crate) fn has_due(&self, queue: &QueueName) -> bool {
         self.due.contains_key(&queue.quoted().to_lowercase())
+            || self.jobs(queue).is_some_and(|jobs| jobs.due > 0)
     }
 }
 
@@ -43,6 +77,10 @@ pub(crate) async fn read(sessions: &SessionPool, database: &str) -> Result<Store
     let mut session = sessions.get().await?;
     let mut stored = StoredMessages::default();
     for row in session.execute(&texts::summary(database)).await?.into_rows() {
+        if row.columns().first().is_some_and(|column| column != "kind") {
+            stored.jobs.add(&row)?;
+            continue;
+        }
         let counts = match row.get::<String>("kind")?.as_str() {
             "dead" => &mut stored.dead_letters,
             "due" => &mut stored.due,
@@ -56,4 +94,15 @@ pub(crate) async fn read(sessions: &SessionPool, database: &str) -> Result<Store
         *counts.entry(queue).or_default() += row.get::<i64>("messages")?.unsigned_abs();
     }
     Ok(stored)
+}
+
+/// Counts only the jobs of a database.
+#[cfg(feature = "scaler")]
+pub(crate) async fn jobs(sessions: &SessionPool, database: &str) -> Result<JobsByQueue> {
+    let statement = crate::client::statements::Statement::look(
+        crate::client::statements::jobs::overview::counts_if_permitted(database),
+    );
+    let mut jobs = JobsByQueue::default();
+    sessions.get().await?.execute(&statement).await?.into_rows().iter().try_for_each(|row| jobs.add(row))?;
+    Ok(jobs)
 }

@@ -27,7 +27,7 @@ use crate::client::values::{
 pub(crate) type Work<'s, T> = Pin<Box<dyn Future<Output = T> + Send + 's>>;
 
 /// Work on the batch's connection, or the reason why there is none.
-pub(super) type Job = Box<dyn for<'s> FnOnce(Result<&'s mut Session>) -> Work<'s, ()> + Send>;
+pub(crate) type Job = Box<dyn for<'s> FnOnce(Result<&'s mut Session>) -> Work<'s, ()> + Send>;
 
 /// How large the batch behind a commit may be.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -36,7 +36,7 @@ pub(super) struct Connector {
     pub(super) owned_group: Option<ConversationGroup>,
 }
 
-pub(super) struct ReceiverConnection {
+pub(crate) struct ReceiverConnection {
     connector: Connector,
     queue: String,
     instance: BrokerInstance,
@@ -55,8 +55,14 @@ impl ReceiverConnection {
         Ok(Self { connector, queue, instance, session: Some(session), has_failed_over: false, connectivity })
     }
 
+    /// The same for a caller that sets the timeouts of its requests itself. `queue` is quoted.
+    pub(crate) async fn to_queue(sessions: &SessionPool, queue: &str) -> Result<Self> {
+        let connector = Connector { sessions: sessions.clone(), wait: Duration::ZERO, owned_group: None };
+        Self::open(connector, queue.to_owned()).await
+    }
+
     /// Follows whether there is a connection.
-    pub(super) fn connectivity(&self) -> watch::Receiver<Connectivity> {
+    pub(crate) fn connectivity(&self) -> watch::Receiver<Connectivity> {
         self.connectivity.subscribe()
     }
 
@@ -66,14 +72,14 @@ impl ReceiverConnection {
     }
 
     /// The connection, if there is one now.
-    pub(super) fn session(&mut self) -> Option<&mut Session> {
+    pub(crate) fn session(&mut self) -> Option<&mut Session> {
         self.session.as_mut()
     }
 
     /// Returns the connection, and reconnects if it was lost. It retries until it succeeds or the error is permanent.
     ///
     /// Dropping the future leaves it without one.
-    pub(super) async fn connected(&mut self) -> Result<&mut Session> {
+    pub(crate) async fn connected(&mut self) -> Result<&mut Session> {
         if self.session.is_none() {
             let (session, instance) = self.reconnect().await?;
             if !instance.is_enabled {
@@ -95,7 +101,7 @@ impl ReceiverConnection {
     }
 
     /// Gives the connection up.
-    pub(super) fn lose(&mut self, error: &Error) {
+    pub(crate) fn lose(&mut self, error: &Error) {
         if self.session.take().is_some() {
             self.has_failed_over = error.is_failover();
             telemetry::connection_lost(&self.queue);

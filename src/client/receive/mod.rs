@@ -24,6 +24,7 @@ pub(crate) use at_most_once::receive_at_most_once;
 pub use batch::Batch;
 pub(crate) use batch::{BatchLimits, NextBatch};
 pub use connection::Connectivity;
+pub(crate) use connection::ReceiverConnection;
 pub(crate) use received::Earlier;
 #[cfg(feature = "scaler")]
 pub(crate) use received::Received;
@@ -31,4 +32,4 @@ pub(crate) use receiver::{DEFAULT_HOLD, DEFAULT_MESSAGES, DEFAULT_WAIT, LARGEST_
 pub use receiver::{Receive, Receiver};
 pub(crate) use shorten::Shortener;
 pub use stream::BatchStream;
-pub(crate) use transaction::Transaction;
+pub(crate) use transaction::{Requests, Transaction};

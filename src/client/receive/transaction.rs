@@ -19,7 +19,24 @@ pub(crate) struct Transaction {
     state: Arc<TransactionState>,
 }
 
+/// The requests of a [`Transaction`] that belongs to no batch.
+pub(crate) struct Requests(mpsc::Receiver<Order>);
+
+impl Requests {
+    /// Returns `None` once the transaction is closed and every request has been taken.
+    pub(crate) async fn next(&mut self) -> Option<Job> {
+        let Order::Run(job) = self.0.recv().await? else { return None };
+        Some(job)
+    }
+}
+
 impl Transaction {
+    /// A transaction whose requests the caller carries out. Dropping the third value closes it.
+    pub(crate) fn on_demand() -> (Self, Requests, Box<dyn Send>) {
+        let (orders, requests) = mpsc::channel(1);
+        (Self::new(&orders), Requests(requests), Box::new(orders))
+    }
+
     pub(super) fn new(orders: &mpsc::Sender<Order>) -> Self {
         Self { orders: orders.downgrade(), state: Arc::default() }
     }

@@ -101,6 +101,7 @@ async fn create_tables(session: &mut Session, tables: &[Table]) -> Result<Verifi
         let definition = table.definition();
         if !(definition.names().any(|name| lacks(&name))
             || (table == Table::SendProcedure && lacks(SEND_PROCEDURE))
+            || (table == Table::WorkItems && is_present(session, texts::OUTDATED_WORK_ITEMS).await?)
             || (table == Table::Sending && Procedures::read(session).await?.can_be_upgraded))
         {
             continue;

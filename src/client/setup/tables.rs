@@ -29,7 +29,7 @@ pub enum Table {
     Waiters,
     /// `ssbroker.retries` (`sql/10-retries.sql`): for workers with a retry schedule.
     Retries,
-    /// `ssbroker.work_items` (`sql/11-work-items.sql`): for handlers too long for an open transaction.
+    /// `ssbroker.work_items` (`sql/11-work-items.sql`): for jobs and for the long worker.
     WorkItems,
     /// `ssbroker.handled_messages` (`sql/12-handled-messages.sql`): for workers that skip messages they have
     /// handled before.

@@ -7,11 +7,12 @@ use std::time::Duration;
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, Message, SqlValue};
 
-/// The object ids of the library's tables of messages, NULL for a missing one.
+/// The object ids of the library's tables of messages, NULL for a missing one. `jobs` is NULL unless the work items have
+/// the columns for jobs.
 pub(crate) const MESSAGE_TABLES: &str = "SELECT OBJECT_ID(N'ssbroker.attempts', N'U') AS attempts, \
      OBJECT_ID(N'ssbroker.dead_letters', N'U') AS dead_letters, OBJECT_ID(N'ssbroker.retries', N'U') AS \
      retries, OBJECT_ID(N'ssbroker.work_items', N'U') AS work_items, OBJECT_ID(N'ssbroker.handled_messages', \
-     N'U') AS handled_messages;";
+     N'U') AS handled_messages, CAST(COL_LENGTH(N'ssbroker.work_items', N'lost_leases') AS int) AS jobs;";
 
 /// How many messages one text of [`open_ledger`] takes: the smallest that holds them is used.
 pub(crate) const LEDGER_SIZES: [usize; 4] = [1, 8, 40, 200];
@@ -279,6 +280,23 @@ pub(crate) fn defer_retry(
     .bind_message(message)
     .bind_count("@attempts", attempts)
     .bind_count("@retries", retries)
+    .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
+    .bind_millis("@delay", delay)
+}
+
+/// The same for a job that an ordered consumer has tried.
+pub(crate) fn defer_left_job(
+    message: &Message,
+    attempts: u32,
+    reason: &str,
+    delay: Duration,
+) -> Statement<'static> {
+    Statement::new(format!(
+        "UPDATE [ssbroker].[work_items] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET due = DATEADD(millisecond, @delay, \
+         SYSUTCDATETIME()), attempts = @attempts, last_reason = @reason, lease = NULL, leased_until = NULL WHERE {ROW};"
+    ))
+    .bind_message(message)
+    .bind_count("@attempts", attempts)
     .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
     .bind_millis("@delay", delay)
 }

@@ -1,26 +1,34 @@
 //! The queries of the delivery engine beside RECEIVE: what waits where, and which conversations are finished.
 
-use super::receiving::{REQUEUED, RETRIES};
-use super::{Argument, ReceiveSpec, Statement};
+use super::jobs::HAS_JOB_COLUMNS;
+use super::receiving::{JOBS, REQUEUED, RETRIES};
+use super::{Argument, ReceiveSpec, Statement, quoted_text};
 use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessage, QueueName, SqlValue};
 
-/// In how many milliseconds the next row that waits for this queue is due. Returns one row: `retry` and
-/// `requeued`, each NULL if there is no such row or this login cannot use the table.
+/// In how many milliseconds the next row that waits for this queue is due. Returns one row: `retry`,
+/// `requeued` and, with `finds_jobs`, `job`. Each is NULL if there is no such row or this login cannot use the table.
 ///
 /// Dead letters are only marked as requeued while there is no retry table, and no index finds them. So they
 /// are searched only then, or if `searches_all`.
-pub(crate) fn next_due(spec: &ReceiveSpec, searches_all: bool) -> Statement<'static> {
+pub(crate) fn next_due(spec: &ReceiveSpec, searches_all: bool, finds_jobs: bool) -> Statement<'static> {
     let hints = "READPAST, READCOMMITTEDLOCK";
+    // An older table lacks a column of this query, so it is compiled only if it runs.
+    let next_job = quoted_text(&format!(
+        "SELECT TOP (1) @job = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), due) FROM {} ORDER BY due;",
+        spec.waiting_rows(JOBS, hints)
+    ));
     Statement::look(format!(
-        "DECLARE @retry bigint, @requeued bigint; IF HAS_PERMS_BY_NAME(N'ssbroker.retries', N'OBJECT', \
+        "DECLARE @retry bigint, @requeued bigint, @job bigint; IF HAS_PERMS_BY_NAME(N'ssbroker.retries', N'OBJECT', \
          N'DELETE') = 1 SELECT @retry = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(due)) FROM {}; ELSE SET \
          @all = 1; IF @all = 1 AND HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'DELETE') = 1 SELECT \
-         @requeued = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(parked)) FROM {}; SELECT @retry AS retry, \
-         @requeued AS requeued;",
+         @requeued = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(parked)) FROM {}; IF @finds_jobs = 1 AND \
+         {HAS_JOB_COLUMNS} AND HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'DELETE') = 1 EXEC sp_executesql \
+         {next_job}, N'@job bigint OUTPUT', @job OUTPUT; SELECT @retry AS retry, @requeued AS requeued, @job AS job;",
         spec.waiting_rows(RETRIES, hints),
         spec.waiting_rows(REQUEUED, hints)
     ))
     .bind_int("@all", i32::from(searches_all))
+    .bind_int("@finds_jobs", i32::from(finds_jobs))
 }
 
 /// The first conversation groups that have messages, in the order in which RECEIVE would take them; or the
@@ -72,13 +80,20 @@ pub(crate) fn has_carried_one_request(handle: ConversationHandle) -> Statement<'
 }
 
 /// The conversations of a queue that the peer has ended or that have failed, optionally within one group.
-/// Returns up to `most` rows: `conversation_handle`.
+/// With `skips_jobs` it leaves out those that have a job. Returns up to `most` rows: `conversation_handle`.
 pub(crate) fn finished_conversations(
     queue: &QueueName,
     within: Option<ConversationGroup>,
-    most: usize,
+    (most, skips_jobs): (usize, bool),
 ) -> Statement<'static> {
-    let filter = if within.is_some() { " AND e.conversation_group_id = @group" } else { "" };
+    let filter = match (within, skips_jobs) {
+        (Some(_), _) => " AND e.conversation_group_id = @group",
+        (None, true) => {
+            " AND NOT EXISTS (SELECT 1 FROM [ssbroker].[work_items] AS w WITH (NOLOCK) WHERE w.conversation_handle = \
+             e.conversation_handle)"
+        }
+        (None, false) => "",
+    };
     let statement = Statement::look(format!(
         "SELECT TOP (@most) e.conversation_handle FROM sys.conversation_endpoints AS e WITH (NOLOCK) JOIN \
          sys.services AS s WITH (NOLOCK) ON s.service_id = e.service_id WHERE e.state IN ('DI', 'ER') AND \
@@ -99,6 +114,15 @@ pub(crate) fn waits_in_table(table: &'static str, handle: ConversationHandle) ->
     .bind_handle("@handle", handle)
 }
 
+/// The text of [`keep_undelivered_reply`].
+pub(super) const KEEP_UNDELIVERED: &str = "DECLARE @kept int = ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.unsent', N'OBJECT', N'INSERT'), 0), @to \
+     nvarchar(256) = N'(unknown)'; IF @kept = 1 BEGIN SELECT @to = far_service FROM \
+     sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle; INSERT INTO \
+     [ssbroker].[unsent] (noted, conversation_handle, from_service_name, to_service_name, contract_name, \
+     message_type_name, error_code, reason, message_body) VALUES (SYSUTCDATETIME(), @handle, @from, @to, \
+     @contract, @type, @code, N'a reply to a conversation that had ended or failed', @body); END; SELECT \
+     @kept AS kept;";
+
 /// Keeps a reply that its conversation no longer accepts in `ssbroker.unsent`, if this login can. Returns one
 /// row: `kept`, 0 if it cannot.
 pub(crate) fn keep_undelivered_reply<'a>(
@@ -108,21 +132,13 @@ pub(crate) fn keep_undelivered_reply<'a>(
     code: Option<i32>,
 ) -> Statement<'a> {
     let body = if reply.body.is_empty() { Argument::NoBytes } else { Argument::Bytes(reply.body.as_bytes()) };
-    Statement::new(
-        "DECLARE @kept int = ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.unsent', N'OBJECT', N'INSERT'), 0), @to \
-         nvarchar(256) = N'(unknown)'; IF @kept = 1 BEGIN SELECT @to = far_service FROM \
-         sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle; INSERT INTO \
-         [ssbroker].[unsent] (noted, conversation_handle, from_service_name, to_service_name, contract_name, \
-         message_type_name, error_code, reason, message_body) VALUES (SYSUTCDATETIME(), @handle, @from, @to, \
-         @contract, @type, @code, N'a reply to a conversation that had ended or failed', @body); END; SELECT \
-         @kept AS kept;",
-    )
-    .bind_handle("@handle", handle)
-    .bind("@from", "nvarchar(256)", Argument::Text(service))
-    .bind("@contract", "nvarchar(256)", Argument::Text(contract))
-    .bind("@type", "nvarchar(256)", Argument::Text(reply.message_type.as_str()))
-    .bind("@code", "int", Argument::Value(code.map_or(SqlValue::Null, SqlValue::I32)))
-    .bind("@body", "varbinary(max)", body)
+    Statement::new(KEEP_UNDELIVERED)
+        .bind_handle("@handle", handle)
+        .bind("@from", "nvarchar(256)", Argument::Text(service))
+        .bind("@contract", "nvarchar(256)", Argument::Text(contract))
+        .bind("@type", "nvarchar(256)", Argument::Text(reply.message_type.as_str()))
+        .bind("@code", "int", Argument::Value(code.map_or(SqlValue::Null, SqlValue::I32)))
+        .bind("@body", "varbinary(max)", body)
 }
 
 /// Makes the following statements of a session fail with error 1222 instead of waiting for a lock.

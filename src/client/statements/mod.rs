@@ -17,6 +17,7 @@ pub(crate) mod guard;
 mod handled_messages;
 mod handler_runs;
 pub(crate) mod inspect;
+pub(crate) mod jobs;
 pub(crate) mod later;
 mod leases;
 mod left_behind;
@@ -42,15 +43,14 @@ pub(crate) mod snapshot;
 pub(crate) mod stored_messages;
 mod unsent;
 pub(crate) mod watches;
-mod work_items;
 
 use std::borrow::Cow;
 
 pub(crate) use attempts::{
     Failed, LEDGER_SIZES, MESSAGE_TABLES, attempts_on, count_attempt, count_attempt_once, count_in_advance,
-    defer_requeued, defer_retry, forget_attempts, forget_attempts_between, note_reason, note_uncounted,
-    open_ledger, park, park_if_possible, prune_attempts, read_attempts, recent_attempts, schedule_retry,
-    uncount_attempt,
+    defer_left_job, defer_requeued, defer_retry, forget_attempts, forget_attempts_between, note_reason,
+    note_uncounted, open_ledger, park, park_if_possible, prune_attempts, read_attempts, recent_attempts,
+    schedule_retry, uncount_attempt,
 };
 pub(crate) use dead_letters::{
     delete_dead_letter, get_dead_letter, hand_back_dead_letter, list_dead_letters, purge_dead_letters,
@@ -59,6 +59,7 @@ pub(crate) use dead_letters::{
 pub(crate) use delayed::{Due, DuePage, NEXT_DUE, delay, delete_delayed, due_messages};
 pub(crate) use handled_messages::{forget_handled, note_handled};
 pub(crate) use handler_runs::{forget_runs, keep_run};
+pub(crate) use jobs::{ItemOrder, release_work_item};
 pub(crate) use leases::{release_lease, renew_lease, see_lease, take_lease};
 pub(crate) use left_behind::{may_alter_session, may_outlive_statement, may_send, rolls_back_earlier_work};
 pub(crate) use once::{prune_sent, send_once};
@@ -89,9 +90,6 @@ pub(crate) use shared_pool::{
     PlaceKey, claim_free_place, claim_place, claim_place_of, fill_place, make_places,
 };
 pub(crate) use unsent::{delete_unsent, get_unsent, list_unsent, purge_unsent, replace_unsent_body};
-pub(crate) use work_items::{
-    ItemOrder, claim_work_item, extend_lease, next_work_item, release_work_item, return_work_item,
-};
 
 use super::values::{ConversationGroup, ConversationHandle, ServiceName, SqlValue};
 
@@ -121,6 +119,17 @@ pub(crate) enum Argument<'a> {
     NoBytes,
     /// Character data.
     Text(&'a str),
+}
+
+impl Argument<'_> {
+    fn to_owned(&self) -> Argument<'static> {
+        match self {
+            Self::Value(value) => Argument::Value(value.clone()),
+            Self::Bytes(bytes) => Argument::Value(SqlValue::from(*bytes)),
+            Self::NoBytes => Argument::NoBytes,
+            Self::Text(text) => Argument::Value(SqlValue::from(*text)),
+        }
+    }
 }
 
 impl<'a> Statement<'a> {
@@ -184,14 +193,32 @@ impl<'a> Statement<'a> {
         let owned = |Parameter { name, declaration, value }| {
             let value = match value {
                 Argument::Value(value) => Argument::Value(value),
-                Argument::Bytes(bytes) => Argument::Value(SqlValue::from(bytes)),
-                Argument::NoBytes => Argument::NoBytes,
-                Argument::Text(text) => Argument::Value(SqlValue::from(text)),
+                borrowed => borrowed.to_owned(),
             };
             Parameter { name, declaration, value }
         };
         let parameters = self.parameters.into_iter().map(owned).collect();
         Statement { text: Cow::Owned(self.text.into_owned()), parameters }
+    }
+
+    /// Returns the T-SQL that runs another statement from this one, with variables of its own. Its parameters are
+    /// added to this one under a prefix.
+    fn call(&mut self, other: &Statement<'_>, prefix: &str) -> String {
+        let mut call = format!(
+            "EXEC sp_executesql {}, {}",
+            quoted_text(other.text()),
+            quoted_text(&other.declarations())
+        );
+        for Parameter { name, declaration, value } in other.parameters() {
+            let outer = format!("@{prefix}_{}", name.trim_start_matches('@'));
+            call.extend([", ", name, " = ", &outer]);
+            self.parameters.push(Parameter {
+                name: outer.into(),
+                declaration: declaration.clone(),
+                value: value.to_owned(),
+            });
+        }
+        call + ";"
     }
 
     /// The text.

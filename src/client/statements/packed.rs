@@ -61,7 +61,8 @@ impl Statement<'_> {
     }
 }
 
-fn append(data: &mut Vec<u8>, bytes: &[u8]) {
+/// Adds bytes after their length.
+pub(super) fn append(data: &mut Vec<u8>, bytes: &[u8]) {
     data.extend(int(bytes.len()));
     data.extend_from_slice(bytes);
 }

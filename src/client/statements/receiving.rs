@@ -39,6 +39,8 @@ pub(crate) enum Selection {
     DueRetries,
     /// Dead letters that were requeued in a database without `ssbroker.retries`.
     Requeued,
+    /// The due rows of `ssbroker.work_items` that a consumer of jobs has left.
+    LeftJobs,
     /// One of `ssbroker.work_items`, as long as this lease on it holds.
     WorkItem { id: i64, lease: Uuid },
 }
@@ -75,15 +77,22 @@ pub(crate) enum Bodies {
 }
 
 /// The columns of RECEIVE but for the body.
-const HEADER_COLUMNS: &str = "conversation_group_id, conversation_handle, message_sequence_number, \
+pub(super) const HEADER_COLUMNS: &str = "conversation_group_id, conversation_handle, message_sequence_number, \
      service_name, service_contract_name, message_type_name, validation, message_enqueue_time, priority";
 
 /// The tables in which messages wait outside their queue, each with the condition that selects them.
 pub(super) const RETRIES: (&str, &str) = ("retries", "");
 pub(super) const REQUEUED: (&str, &str) = ("dead_letters", " AND cause = N'requeued'");
+pub(super) const JOBS: (&str, &str) = ("work_items", " AND lost_leases IS NOT NULL");
+
+/// Declares the table variable into which messages are received.
+pub(super) const RECEIVED_TABLE: &str = "DECLARE @received TABLE (conversation_group_id uniqueidentifier, \
+     conversation_handle uniqueidentifier, message_sequence_number bigint, service_name nvarchar(512), \
+     service_contract_name nvarchar(256), message_type_name nvarchar(256), validation nchar(2), message_enqueue_time \
+     datetime, priority int, message_body varbinary(max), queuing_order bigint); ";
 
 /// The hints of a statement that changes waiting rows, and skips those that are in flight.
-const LOCKING: &str = "UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK";
+pub(super) const LOCKING: &str = "UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK";
 
 /// The only column of the result set that [`ReceiveSpec::reports_failures`] adds.
 pub(crate) const RECENT_FAILURES: &str = "has_recent_failures";
@@ -131,6 +140,7 @@ impl ReceiveSpec {
         );
         let wait = match self.selection {
             Selection::DueRetries | Selection::Requeued => return self.take_waiting_row(),
+            Selection::LeftJobs => return self.take_left_job(),
             Selection::UnlockedGroup(_) => wait.or(Some(Duration::ZERO)),
             _ => wait,
         };
@@ -267,10 +277,11 @@ impl ReceiveSpec {
     /// requeued row of that conversation instead. If that one has to wait, the later ones wait as long. The
     /// application lock skips a conversation whose first row is in flight, because this query cannot see that row.
     fn take_waiting_row(&self) -> String {
-        let (table, due, columns, counts) = match self.selection {
-            Selection::Requeued => (REQUEUED, "parked", REQUEUED_COLUMNS.to_owned(), ""),
-            _ => (RETRIES, "due", deleted_columns(), ", deleted.attempts, deleted.retries"),
+        let (table, due, counts) = match self.selection {
+            Selection::Requeued => (REQUEUED, "parked", ""),
+            _ => (RETRIES, "due", ", deleted.attempts, deleted.retries"),
         };
+        let columns = deleted_columns_of(table);
         // A dead letter has lost its enqueue time, which tells it from a scheduled retry.
         let is_requeued =
             if table == REQUEUED { "cause = N'requeued'" } else { "message_enqueue_time IS NULL" };
@@ -297,42 +308,40 @@ impl ReceiveSpec {
         }
     }
 
+    /// Deletes a job that is due and has no lease, as [`take_waiting_row`](Self::take_waiting_row) does.
+    fn take_left_job(&self) -> String {
+        format!(
+            "DECLARE @now datetime2(3) = SYSUTCDATETIME(); WITH taken AS (SELECT TOP (1) * FROM {} AND due <= @now AND \
+             (lease IS NULL OR leased_until <= @now) AND {} = 0 ORDER BY due, id) DELETE FROM taken OUTPUT {}, \
+             deleted.attempts",
+            self.waiting_rows(JOBS, LOCKING),
+            super::jobs::waits_for_conversation("[work_items]"),
+            deleted_columns()
+        )
+    }
+
     /// The FROM and WHERE clauses for the rows of this queue that wait in a table.
     pub(super) fn waiting_rows(&self, (table, condition): (&str, &str), hints: &str) -> String {
         let replies = match self.only_replies {
-            true => format!(
-                " AND CONVERT(char(36), conversation_group_id) LIKE '{}%' AND CONVERT(char(36), \
-                 conversation_group_id) NOT LIKE '{}%'",
-                GroupMark::SQL_PREFIX,
-                GroupMark::PoolDialog.sql_prefix()
-            ),
+            true => format!(" AND {}", GroupMark::is_for_requests_in_sql("conversation_group_id")),
             false => String::new(),
         };
         let queue = quoted_text(&self.queue.quoted());
         format!("[ssbroker].[{table}] WITH ({hints}) WHERE queue_name = {queue}{condition}{replies}")
     }
 
-    /// Moves what `take` has put into `@received` to the work items. The bodies do not leave the server. The
-    /// order of the queue becomes the order of the identity column.
+    /// Moves what `take` has put into `@received` to the work items. The bodies do not leave the server.
     fn store(&self, take: &str) -> String {
         format!(
-            "{take}; INSERT INTO [ssbroker].[work_items] (queue_name, stored, due, attempts, {HEADER_COLUMNS}, \
-             message_body) SELECT {}, SYSUTCDATETIME(), SYSUTCDATETIME(), 0, {HEADER_COLUMNS}, message_body \
-             FROM @received ORDER BY queuing_order; SELECT {HEADER_COLUMNS}, CAST(NULL AS varbinary(max)) AS \
-             message_body FROM @received ORDER BY queuing_order",
-            quoted_text(&self.queue.quoted())
+            "{take}; {}; SELECT {HEADER_COLUMNS}, CAST(NULL AS varbinary(max)) AS message_body FROM @received ORDER BY \
+             queuing_order",
+            insert_received(&quoted_text(&self.queue.quoted()), "SYSUTCDATETIME()", &[], "")
         )
     }
 
     /// Declarations come first, since they hold for the whole batch.
     fn declarations(&self) -> &'static str {
-        if !matches!(self.bodies, Bodies::UpTo(_) | Bodies::Stored) {
-            return "";
-        }
-        "DECLARE @received TABLE (conversation_group_id uniqueidentifier, conversation_handle \
-         uniqueidentifier, message_sequence_number bigint, service_name nvarchar(512), service_contract_name \
-         nvarchar(256), message_type_name nvarchar(256), validation nchar(2), message_enqueue_time datetime, \
-         priority int, message_body varbinary(max), queuing_order bigint); "
+        if matches!(self.bodies, Bodies::UpTo(_) | Bodies::Stored) { RECEIVED_TABLE } else { "" }
     }
 }
 
@@ -348,6 +357,23 @@ fn take_work_item() -> String {
         "DELETE FROM [ssbroker].[work_items] OUTPUT {}, deleted.attempts WHERE id = @id AND lease = @lease",
         deleted_columns()
     )
+}
+
+/// Copies `@received` to the work items. The order of the queue becomes the order of the identity column. `queue` and
+/// `due` are expressions, `more` has further columns with theirs, and `output` is an OUTPUT clause or empty.
+pub(super) fn insert_received(queue: &str, due: &str, more: &[(&str, &str)], output: &str) -> String {
+    let (columns, values): (String, String) =
+        more.iter().map(|(column, value)| (format!("{column}, "), format!("{value}, "))).unzip();
+    format!(
+        "INSERT INTO [ssbroker].[work_items] (queue_name, stored, due, attempts, {columns}{HEADER_COLUMNS}, \
+         message_body){output} SELECT {queue}, SYSUTCDATETIME(), {due}, 0, {values}{HEADER_COLUMNS}, message_body FROM \
+         @received ORDER BY queuing_order"
+    )
+}
+
+/// The columns of RECEIVE for the OUTPUT clause of a DELETE from one of the tables in which messages wait.
+pub(super) fn deleted_columns_of(table: (&str, &str)) -> String {
+    if table == REQUEUED { REQUEUED_COLUMNS.to_owned() } else { deleted_columns() }
 }
 
 fn deleted_columns() -> String {

@@ -45,6 +45,11 @@ pub(crate) const ROLES: &str = "SELECT CAST(CASE WHEN DATABASE_PRINCIPAL_ID(N'ss
 /// One row: `is_present` says whether `ssbroker.send` exists and this login can see it.
 pub(crate) const SEND_PROCEDURE: &str = "SELECT CAST(CASE WHEN OBJECT_ID(N'ssbroker.send', N'P') IS NULL THEN 0 ELSE 1 END AS bit) AS is_present;";
 
+/// One row: `is_present` says whether `ssbroker.work_items` lacks the columns for jobs, and this login may add them.
+pub(crate) const OUTDATED_WORK_ITEMS: &str = "SELECT CAST(CASE WHEN COL_LENGTH(N'ssbroker.work_items', N'lost_leases') \
+     IS NULL AND HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'ALTER') = 1 THEN 1 ELSE 0 END AS bit) AS \
+     is_present;";
+
 /// The columns of all tables in the schema `ssbroker`, in order.
 pub(crate) const COLUMNS: &str = "SELECT t.name AS table_name, c.name AS column_name, \
      TYPE_NAME(c.user_type_id) AS type_name, CAST(c.max_length AS int) AS max_length, CAST(c.scale AS int) \

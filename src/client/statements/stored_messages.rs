@@ -11,7 +11,7 @@ use crate::client::values::quote;
 /// - `due`: requeued dead letters, or retries of which at least one is due.
 /// - `later`: retries of which none is due.
 ///
-/// Rows in flight are locked and left out.
+/// Rows in flight are locked and left out. The counts of the jobs follow, with other columns.
 ///
 /// It also [resumes the watches](super::watches::resume) of that database, whose queues would otherwise stay empty.
 pub(crate) fn summary(database: &str) -> Statement<'static> {
@@ -24,7 +24,8 @@ pub(crate) fn summary(database: &str) -> Statement<'static> {
          READCOMMITTEDLOCK) GROUP BY queue_name, cause; END; IF HAS_PERMS_BY_NAME(@retries, N'OBJECT', \
          N'SELECT') = 1 SELECT CASE WHEN MIN(due) <= SYSUTCDATETIME() THEN 'due' ELSE 'later' END AS kind, \
          queue_name, COUNT_BIG(*) AS messages FROM {retries} WITH (READPAST, READCOMMITTEDLOCK) GROUP BY \
-         queue_name;{}",
+         queue_name; {}{}",
+        super::jobs::overview::counts_if_permitted(database),
         super::watches::resume(Some(database))
     ))
     .bind("@dead_letters", "nvarchar(400)", Argument::Value(dead_letters.into()))

@@ -59,6 +59,14 @@ impl GroupMark {
         matches!(self, Self::PlainRequests | Self::Requests | Self::RememberedRequests | Self::CommandRequest)
     }
 
+    /// The same as a T-SQL condition on the group whose id is this expression.
+    pub(crate) fn is_for_requests_in_sql(group: &str) -> String {
+        let (marked, pooled) = (Self::SQL_PREFIX, Self::PoolDialog.sql_prefix());
+        format!(
+            "CONVERT(char(36), {group}) LIKE '{marked}%' AND CONVERT(char(36), {group}) NOT LIKE '{pooled}%'"
+        )
+    }
+
     /// The text that the id of a group with this mark starts with.
     pub(crate) fn sql_prefix(self) -> String {
         format!("{}{:04X}-", Self::SQL_PREFIX, self as u16)

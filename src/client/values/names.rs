@@ -9,6 +9,9 @@ use std::sync::Arc;
 
 use crate::client::error::{Error, Result};
 
+/// The usual type of the last message on a dialog that its sender retires. The target answers it by ending the dialog.
+pub(crate) const END_OF_STREAM: &str = "//ssbroker/EndOfStream";
+
 /// The longest identifier of the server, in UTF-16 units.
 const LONGEST_IDENTIFIER: usize = 128;
 /// The longest name TO SERVICE takes, in UTF-16 units.

@@ -1,9 +1,10 @@
 //! The handle of a running worker, to pause, resume and stop it, and what its tasks share for that.
 
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use tokio::sync::{Notify, OnceCell, watch};
+use tokio::sync::{OnceCell, watch};
 use tokio_util::sync::CancellationToken;
 
 use super::running_handlers::RunningHandlers;
@@ -96,8 +97,8 @@ pub(super) struct Control {
     pub(super) paused: watch::Sender<bool>,
     activity: Mutex<Activity>,
     pub(super) handlers: RunningHandlers,
-    /// Messages were stored, or an item of a group is done with.
-    pub(super) stored: Notify,
+    /// Whether an error has been logged, and no reader has recovered since.
+    pub(super) is_retrying: AtomicBool,
     pub(super) counters: Arc<Counters>,
     /// The first task that reaches the server creates the engine, and then cancels `started`.
     pub(super) engine: OnceCell<Arc<Engine>>,
@@ -113,7 +114,7 @@ impl Control {
             paused: watch::Sender::new(false),
             activity: Mutex::new(Activity { in_flight: 0, last: Instant::now() }),
             handlers: RunningHandlers::default(),
-            stored: Notify::new(),
+            is_retrying: AtomicBool::new(false),
             counters: Arc::default(),
             engine: OnceCell::new(),
             started: CancellationToken::new(),

@@ -8,15 +8,14 @@ use super::circuit_breaker::Breaker;
 use super::control::Control;
 use super::handled_messages::is_repeated;
 use super::handler::Handler;
-use super::reader::Job;
+use super::reader::Duty;
 use super::routes::Routes;
 use super::settings::Settings;
 use crate::client::conversation::guard::EndReport;
 use crate::client::engine::{
-    Consumer, DeliveryRef, EndRequest, FailedAttempt, FailureKind, HandlerError, Reader, call_handler,
+    Consumer, DeliveryRef, EndRequest, FailedAttempt, FailureKind, HandlerError, Reading, call_handler,
 };
 use crate::client::error::Result;
-use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::telemetry;
 use crate::client::values::Message;
@@ -29,9 +28,9 @@ pub(super) struct Handlers<H> {
     control: Arc<Control>,
 }
 
-impl<H: Handler> Job for Arc<Handlers<H>> {
-    async fn process(&mut self, reader: &mut Reader, batch: Batch) -> Result<()> {
-        reader.process(batch, &mut &**self).await
+impl<H: Handler, R: Reading> Duty<R> for Arc<Handlers<H>> {
+    async fn process(&mut self, reader: &mut R, work: R::Work) -> Result<()> {
+        reader.process(work, &mut &**self).await
     }
 }
 

@@ -39,6 +39,11 @@ pub(crate) async fn verify_tables(sessions: &SessionPool, needed: &[&str]) -> Re
 
 pub(super) fn missing_table(table: &str) -> Error {
     let (script, wanted) = match table {
+        "jobs" => {
+            let text = "the table ssbroker.work_items lacks the columns for jobs: run `ssbroker setup upgrade --yes`, or \
+                        call broker.ensure_tables(&[Table::WorkItems])";
+            return Error::new(ErrorKind::ObjectMissing, text);
+        }
         "retries" => ("10-retries.sql", Table::Retries),
         "work_items" => ("11-work-items.sql", Table::WorkItems),
         "handled_messages" => ("12-handled-messages.sql", Table::HandledMessages),

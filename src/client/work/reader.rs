@@ -7,37 +7,43 @@ use std::time::Duration;
 
 use super::control::Busy;
 use super::running::Running;
-use crate::client::engine::{Engine, ErrorRun, Exit, Host, Reaction, Reader};
+use crate::client::engine::{Engine, ErrorRun, Exit, Host, Reaction, Reading};
 use crate::client::error::{Error, Result};
-use crate::client::receive::Batch;
 
-/// What a reader does with its batches.
-pub(super) trait Job: Send {
-    fn process(&mut self, reader: &mut Reader, batch: Batch) -> impl Future<Output = Result<()>> + Send;
-
-    /// Whether work is left that is no longer in the queue.
-    fn has_work_left(&mut self, _engine: &Engine) -> impl Future<Output = Result<bool>> + Send {
-        ready(Ok(false))
+/// What a reader does with its batches or jobs.
+pub(super) trait Duty<R: Reading>: Send {
+    /// Runs before the reader is opened.
+    fn open(&mut self, _engine: &Engine) -> impl Future<Output = Result<()>> + Send {
+        ready(Ok(()))
     }
+
+    /// Whether this reader decides when the worker is idle.
+    fn watches_idle_time(&self) -> bool {
+        true
+    }
+
+    fn process(&mut self, reader: &mut R, work: R::Work) -> impl Future<Output = Result<()>> + Send;
 }
 
-struct QueueReader<J> {
+struct QueueReader<D> {
     worker: Arc<Running>,
-    job: J,
+    duty: D,
 }
 
 /// Runs one reader until the worker stops, is idle or fails.
-pub(super) async fn read_queue(worker: Arc<Running>, job: impl Job) -> Result<Exit> {
+pub(super) async fn read_queue<R: Reading>(worker: Arc<Running>, duty: impl Duty<R>) -> Result<Exit> {
     let stop = worker.control.stop.clone();
-    Engine::run(&mut QueueReader { worker, job }, &stop).await
+    Engine::run::<R>(&mut QueueReader { worker, duty }, &stop).await
 }
 
-impl<J: Job> Host for QueueReader<J> {
-    async fn open(&mut self) -> Result<Reader> {
-        Reader::open(Arc::clone(self.worker.engine().await?), self.worker.sessions.clone()).await
+impl<R: Reading, D: Duty<R>> Host<R> for QueueReader<D> {
+    async fn open(&mut self) -> Result<R> {
+        let engine = Arc::clone(self.worker.engine().await?);
+        self.duty.open(&engine).await?;
+        R::open(engine, self.worker.sessions.clone()).await
     }
 
-    async fn prepare(&mut self, reader: &mut Reader) -> Result<()> {
+    async fn prepare(&mut self, reader: &mut R) -> Result<()> {
         if !self.worker.control.is_taking() {
             reader.release().await?;
             self.worker.control.until_resumed().await;
@@ -46,7 +52,8 @@ impl<J: Job> Host for QueueReader<J> {
     }
 
     fn idle_limit(&self) -> Option<Duration> {
-        self.worker.settings.idle.map(|idle| self.worker.control.time_until_idle(idle))
+        let idle = self.worker.settings.idle.filter(|_| self.duty.watches_idle_time());
+        idle.map(|idle| self.worker.control.time_until_idle(idle))
     }
 
     async fn interruption(&mut self) {
@@ -61,18 +68,21 @@ impl<J: Job> Host for QueueReader<J> {
         self.worker.control.drained.is_cancelled()
     }
 
-    async fn process(&mut self, reader: &mut Reader, batch: Batch) -> Result<()> {
+    async fn process(&mut self, reader: &mut R, work: R::Work) -> Result<()> {
         let _busy = Busy::new(&self.worker.control);
-        self.job.process(reader, batch).await
+        self.duty.process(reader, work).await
     }
 
-    async fn is_drained(&mut self, reader: &mut Reader) -> Result<bool> {
-        let Self { worker, job } = self;
+    async fn is_drained(&mut self, reader: &mut R) -> Result<bool> {
+        let worker = &self.worker;
         let Some(since) = worker.control.quiet_for(worker.settings.idle.unwrap_or(Duration::MAX)) else {
             return Ok(false);
         };
         let engine = Arc::clone(reader.engine());
-        if reader.any_expects_messages() || job.has_work_left(&engine).await? || !reader.is_drained().await? {
+        if reader.any_expects_messages()
+            || worker.has_work_items(&engine).await?
+            || !reader.is_drained().await?
+        {
             return Ok(false);
         }
         // Another reader may have had a message during those requests.

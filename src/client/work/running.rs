@@ -1,6 +1,7 @@
 //! What the tasks of a running worker or long worker share: how they start, and what they do about errors.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use super::broker_errors::reaction;
 use super::cleanup::{OldRows, remove_old_rows};
@@ -10,6 +11,7 @@ use super::settings::Settings;
 use crate::client::connect::SessionPool;
 use crate::client::engine::{Engine, EngineSettings, ErrorRun, Reaction, count};
 use crate::client::error::{CREATE_TABLES, Error, Result};
+use crate::client::statements::jobs;
 
 pub(super) struct Running {
     pub(super) sessions: SessionPool,
@@ -46,12 +48,21 @@ impl Running {
         Ok(Arc::new(engine))
     }
 
+    /// Whether the worker has messages in the table of work items. It reads its queue for as long as it has any.
+    pub(super) async fn has_work_items(&self, engine: &Engine) -> Result<bool> {
+        if engine.settings.leasing.is_none() {
+            return Ok(false);
+        }
+        let statement = jobs::any_work_item(&engine.settings.queue);
+        Ok(self.sessions.get().await?.execute(&statement).await?.first_row().is_some())
+    }
+
     /// Removes old rows of the library's tables, from the start of the worker until it stops.
     pub(super) async fn clean_up(self: Arc<Self>) {
         self.control.started.cancelled().await;
         let Some(engine) = self.control.engine.get() else { return };
         let attempts =
-            (engine.counts_in_table() && !engine.settings.stores_messages).then_some(OldRows::Attempts);
+            (engine.counts_in_table() && engine.settings.leasing.is_none()).then_some(OldRows::Attempts);
         let handled =
             self.settings.remembers_handled.map(|age| OldRows::Handled(engine.settings.queue.clone(), age));
         let remove = |rows| remove_old_rows(self.sessions.clone(), rows, self.control.stop.clone());
@@ -60,14 +71,17 @@ impl Running {
 
     /// Logs the handlers that hang, until the worker stops.
     pub(super) async fn report_hanging_handlers(self: Arc<Self>) {
-        self.control.handlers.report(&self.for_engine.queue.quoted()).await;
+        self.control.handlers.report(&self.for_engine.queue.quoted(), self.settings.runs_jobs).await;
     }
 
-    /// Decides about an error that is not a handler's. Only the first of a run of errors is logged.
+    /// Decides about an error that is not a handler's. Only the first of a run of errors is logged, for all readers.
     pub(super) fn react(&self, error: &Error, earlier: ErrorRun) -> Reaction {
         count(&self.control.counters.troubles);
         let reaction = reaction(error, earlier, self.settings.unavailable, self.settings.broker_changes);
-        if reaction != Reaction::Fail && earlier.count == 0 {
+        if reaction != Reaction::Fail
+            && earlier.count == 0
+            && !self.control.is_retrying.swap(true, Ordering::Relaxed)
+        {
             tracing::warn!(%error, "the worker is retrying after an error");
         }
         reaction
@@ -75,7 +89,7 @@ impl Running {
 
     pub(super) fn recovered(&self, errors: ErrorRun) {
         self.control.restart_idle_time();
-        if errors.count > 0 {
+        if errors.count > 0 && self.control.is_retrying.swap(false, Ordering::Relaxed) {
             tracing::info!(errors = errors.count, "the worker resumes after an error");
         }
     }

@@ -33,13 +33,19 @@ impl RunningHandlers {
     }
 
     /// Logs each handler that hangs, once. This never returns.
-    pub(super) async fn report(&self, queue: &str) {
+    pub(super) async fn report(&self, queue: &str, are_jobs: bool) {
+        let advice = match are_jobs {
+            true => "; set `handler_timeout` to cancel such handlers, unless jobs may take that long",
+            false => {
+                ", and keeps its transaction open and its conversation group waiting; set `handler_timeout` to cancel \
+                 such handlers, or use a long worker for long work"
+            }
+        };
         loop {
             match self.take_hanging(Instant::now()) {
                 Ok((conversation, sequence)) => tracing::warn!(
                     queue, %conversation, sequence,
-                    "a handler has been running for ten minutes, and keeps its transaction open and its conversation \
-                     group waiting; set `handler_timeout` to cancel such handlers, or use a long worker for long work"
+                    "a handler has been running for ten minutes{advice}"
                 ),
                 Err(next_check) => tokio::time::sleep_until(next_check).await,
             }

@@ -7,19 +7,23 @@ use super::circuit_breaker::BreakerPolicy;
 use super::handler::Handler;
 use super::tasks::GIVING_BACK;
 use super::worker::Worker;
-use crate::client::engine::{EngineSettings, PoisonAction, PoisonPolicy, RetryDelay};
+use crate::client::engine::{EngineSettings, JOB_DELAYS, Leasing, PoisonAction, PoisonPolicy, RetryDelay};
 use crate::client::error::{Error, Result};
 use crate::client::send::DialogPool;
 use crate::client::values::{MessageTypeName, QueueName, ServiceName};
 
 /// Defaults of a worker.
 pub(crate) const DEFAULT_READERS: usize = 1;
+/// Each job that runs at once has a task.
+pub(crate) const MAX_JOBS: usize = 10_000;
 pub(crate) const DEFAULT_SHUTDOWN_BUDGET: Duration = Duration::from_secs(30);
 
 /// What all readers of a worker share.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Settings {
     pub(super) readers: usize,
+    /// Whether each reader handles jobs.
+    pub(super) runs_jobs: bool,
     pub(super) max_messages: Option<u32>,
     pub(super) poison: PoisonPolicy,
     /// Whether the caller chose that policy; the default one does without tables where there are none.
@@ -43,6 +47,7 @@ impl Default for Settings {
     fn default() -> Self {
         Self {
             readers: DEFAULT_READERS,
+            runs_jobs: false,
             max_messages: None,
             poison: PoisonPolicy::default(),
             poison_is_chosen: false,
@@ -62,7 +67,15 @@ impl Default for Settings {
 impl Settings {
     /// Contradictions are found at the start, not when they hurt.
     pub(super) fn check(&self) -> Result<()> {
-        if self.breaker.is_some() && self.poison.retries().is_none() {
+        if self.runs_jobs && self.max_messages.is_some() {
+            return Err(Error::config(
+                "jobs share no transaction, so `max_messages` cannot be used with `jobs`",
+            ));
+        }
+        if self.runs_jobs && self.readers > MAX_JOBS {
+            return Err(Error::config(format!("a worker can run at most {MAX_JOBS} jobs at once")));
+        }
+        if self.breaker.is_some() && self.poison.retries().is_none() && !self.runs_jobs {
             return Err(Error::config(
                 "a circuit breaker defers messages, so the poison policy needs a RetrySchedule",
             ));
@@ -83,7 +96,11 @@ impl Settings {
         let defaults = EngineSettings::new(queue);
         EngineSettings {
             policy: self.poison,
-            retry_delay: RetryDelay::Fixed(self.poison.retry_delay()),
+            retry_delay: match self.runs_jobs && !self.poison_is_chosen {
+                true => RetryDelay::Growing(JOB_DELAYS),
+                false => RetryDelay::Fixed(self.poison.retry_delay()),
+            },
+            leasing: self.runs_jobs.then_some(Leasing::Jobs { limits_attempts: self.poison_is_chosen }),
             most_messages: self.max_messages.unwrap_or(defaults.most_messages),
             shares_transactions: self.max_messages.is_some(),
             max_readers: self.readers,
@@ -95,11 +112,14 @@ impl Settings {
     /// The library's tables it cannot work without.
     pub(super) fn needed_tables(&self) -> Vec<&'static str> {
         let policy = self.poison;
-        let parks = self.poison_is_chosen && policy.action() == PoisonAction::Park;
+        let (parks, is_ordered) =
+            (self.poison_is_chosen && policy.action() == PoisonAction::Park, !self.runs_jobs);
         [
-            (parks || policy.has_ledger(), "attempts"),
-            (parks, "dead_letters"),
-            (policy.retries().is_some(), "retries"),
+            (self.runs_jobs, "work_items"),
+            (self.runs_jobs, "jobs"),
+            (is_ordered && (parks || policy.has_ledger()), "attempts"),
+            (parks || self.runs_jobs, "dead_letters"),
+            (is_ordered && policy.retries().is_some(), "retries"),
             (self.remembers_handled.is_some(), "handled_messages"),
         ]
         .into_iter()
@@ -167,6 +187,28 @@ impl<H: Handler> Worker<H> {
     pub fn readers(mut self, count: usize) -> Self {
         self.settings.readers = count.max(1);
         self
+    }
+
+    /// Handles messages as jobs, up to `count` at once and in no order. A job that is slow or fails holds up no other.
+    ///
+    /// Each message moves into the table `ssbroker.work_items` and is handled under a lease, so the worker needs
+    /// [`Table::WorkItems`](crate::client::Table::WorkItems) and
+    /// [`Table::DeadLetters`](crate::client::Table::DeadLetters). The first statement of a handler begins a transaction,
+    /// which also deletes the job. So its statements, replies and sends take effect exactly once.
+    ///
+    /// A job that fails is retried for a day, with a delay that doubles from 2 s to 15 minutes, unless
+    /// [`poison`](Self::poison) sets other rules. `count` replaces that of [`readers`](Self::readers), and is at most
+    /// 10,000. The worker does not start with [`max_messages`](Self::max_messages) or [`repairs`](Self::repairs).
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker, send_mail: impl ssbroker::Handler) -> ssbroker::Result<()> {
+    /// broker.worker("dbo.MailQueue", send_mail).jobs(32).run_forever().await?;
+    /// # Ok(()) }
+    /// ```
+    pub fn jobs(mut self, count: usize) -> Self {
+        self.settings.runs_jobs = true;
+        self.readers(count)
     }
 
     /// Lets up to so many messages share a transaction, even if their handlers run statements.

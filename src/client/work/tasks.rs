@@ -100,7 +100,10 @@ pub(super) async fn supervise(
 async fn stop_others(mut tasks: Tasks, control: &Control) {
     control.stop.cancel();
     control.cut.cancel();
-    let all_ended = async { while tasks.readers.join_next().await.is_some() {} };
+    let all_ended = async {
+        while tasks.readers.join_next().await.is_some() {}
+        while tasks.helpers.join_next().await.is_some() {}
+    };
     let _ = tokio::time::timeout(GIVING_BACK, all_ended).await;
 }
 

@@ -1,6 +1,6 @@
 //! A worker: reads a queue, hands each message to a handler, and settles what fails.
 //!
-//! [`Worker::run`] starts one reader for each conversation group that is worked on at the same time
+//! [`Worker::run`] starts one reader for each conversation group or job that is worked on at the same time
 //! (`reader.rs`) and supervises them (`tasks.rs`). Its settings are in `settings.rs`.
 
 use std::future::Future;
@@ -15,7 +15,8 @@ use super::running::Running;
 use super::settings::Settings;
 use super::tasks::{StopReason, Tasks, supervise};
 use crate::client::connect::SessionPool;
-use crate::client::error::Result;
+use crate::client::engine::{JobReader, Reader};
+use crate::client::error::{Error, Result};
 use crate::client::values::QueueName;
 
 /// Reads a queue with a handler; ends in [`run`](Worker::run).
@@ -77,12 +78,19 @@ impl<H: Handler> Worker<H> {
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
         let Self { sessions, queue, routes, settings, control } = self;
         settings.check()?;
+        if settings.runs_jobs && routes.has_pool() {
+            return Err(Error::config("`repairs` needs an ordered worker, so it cannot be used with `jobs`"));
+        }
         let (for_engine, needed_tables) = (settings.for_engine(queue?), settings.needed_tables());
         let handlers = Arc::new(Handlers::new(routes, settings, Arc::clone(&control)));
         let worker = Arc::new(Running { sessions, settings, control, for_engine, needed_tables });
         let mut tasks = Tasks::default();
         for _ in 0..settings.readers {
-            tasks.readers.spawn(read_queue(Arc::clone(&worker), Arc::clone(&handlers)));
+            let (worker, handlers) = (Arc::clone(&worker), Arc::clone(&handlers));
+            match settings.runs_jobs {
+                true => tasks.readers.spawn(read_queue::<JobReader>(worker, handlers)),
+                false => tasks.readers.spawn(read_queue::<Reader>(worker, handlers)),
+            };
         }
         tasks.cleanups.spawn(Arc::clone(&worker).clean_up());
         tasks.cleanups.spawn(Arc::clone(&worker).report_hanging_handlers());

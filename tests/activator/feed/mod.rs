@@ -8,6 +8,7 @@ mod crashes;
 mod deployments;
 mod engine;
 mod faults;
+mod jobs;
 mod pausing;
 mod put_off;
 mod samples;

@@ -5,6 +5,7 @@ mod configuration;
 mod failures;
 mod idle;
 mod init;
+mod jobs;
 mod numbers;
 mod operation;
 mod requests;

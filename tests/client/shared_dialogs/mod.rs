@@ -17,19 +17,19 @@ const OBJECTS: &str = "
     CREATE QUEUE dbo.Shipping; CREATE SERVICE shipping ON QUEUE dbo.Shipping ([DEFAULT]);
     CREATE TABLE dbo.Done (id int IDENTITY PRIMARY KEY, body nvarchar(50) NOT NULL);";
 
-const STORE: &str = "INSERT INTO dbo.Done (body) VALUES (@P1)";
+pub(super) const STORE: &str = "INSERT INTO dbo.Done (body) VALUES (@P1)";
 
 /// The endpoints that either side has ended, or that have failed.
-const FINISHED: &str = "sys.conversation_endpoints WHERE state NOT IN ('SO', 'CO')";
+pub(super) const FINISHED: &str = "sys.conversation_endpoints WHERE state NOT IN ('SO', 'CO')";
 const OPEN_DIALOGS: &str = "sys.conversation_endpoints WHERE is_initiator = 1 AND state IN ('SO', 'CO')";
 
-struct Shop {
-    server: Embedded,
-    admin: Broker,
+pub(super) struct Shop {
+    pub(super) server: Embedded,
+    pub(super) admin: Broker,
 }
 
 impl Shop {
-    async fn start(tables: &[Table]) -> Self {
+    pub(super) async fn start(tables: &[Table]) -> Self {
         let server = Embedded::start().await;
         let admin = server.create_database("Shop").await;
         admin.batch(OBJECTS).await.unwrap();
@@ -39,43 +39,43 @@ impl Shop {
         Self { server, admin }
     }
 
-    async fn run(&self, sql: &str) {
+    pub(super) async fn run(&self, sql: &str) {
         self.admin.batch(sql).await.unwrap();
     }
 
-    async fn create_roles(&self) {
+    pub(super) async fn create_roles(&self) {
         run_script(&self.admin, include_str!("../../../sql/18-roles.sql")).await;
     }
 
     /// The broker of another process.
-    async fn replica(&self) -> Broker {
+    pub(super) async fn replica(&self) -> Broker {
         Broker::connect(&self.server.emulator.connection_string("Shop")).await.unwrap()
     }
 
-    async fn replica_behind_link(&self) -> (Broker, Link) {
+    pub(super) async fn replica_behind_link(&self) -> (Broker, Link) {
         let link = Link::to(&self.server.emulator).await;
         let connection = link.route(&self.server.emulator.connection_string("Shop"));
         (Broker::connect(&format!("{connection};Encrypt=danger_plaintext")).await.unwrap(), link)
     }
 
     /// Creates the user `app`, runs `grants`, and connects as that user.
-    async fn log_in(&self, grants: &str) -> Broker {
+    pub(super) async fn log_in(&self, grants: &str) -> Broker {
         self.run(&format!("CREATE LOGIN app WITH PASSWORD = 'Secret-1234'; CREATE USER app; {grants}")).await;
         let connection = self.server.emulator.connection_string("Shop");
         Broker::connect(&format!("{connection};User ID=app;Password=Secret-1234")).await.unwrap()
     }
 
-    async fn count(&self, from: &str) -> i32 {
+    pub(super) async fn count(&self, from: &str) -> i32 {
         let counted = self.admin.execute(&format!("SELECT COUNT(*) FROM {from}"), &[]).await.unwrap();
         counted.first_row().unwrap().get(0).unwrap()
     }
 
-    async fn texts(&self, sql: &str) -> Vec<String> {
+    pub(super) async fn texts(&self, sql: &str) -> Vec<String> {
         self.admin.execute(sql, &[]).await.unwrap().deserialize().unwrap()
     }
 
     /// The bodies of the application's messages on a queue, in the order of their arrival.
-    async fn queued(&self, queue: &str) -> Vec<String> {
+    pub(super) async fn queued(&self, queue: &str) -> Vec<String> {
         self.texts(&format!(
             "SELECT CAST(message_body AS varchar(50)) FROM {queue} WHERE message_type_name = N'DEFAULT' ORDER BY queuing_order"
         ))
@@ -83,7 +83,7 @@ impl Shop {
     }
 
     /// Lets every open dialog exceed its lifetime.
-    async fn fail_dialogs(&self) {
+    pub(super) async fn fail_dialogs(&self) {
         let open = self.admin.execute(&format!("SELECT conversation_handle FROM {OPEN_DIALOGS}"), &[]).await;
         for row in open.unwrap().into_rows() {
             self.server.emulator.fail_conversation(row.get(0).unwrap(), 8489, "the lifetime is over");

@@ -40,6 +40,7 @@ impl Consumer {
             let result = match plan.kind {
                 ConsumerKind::Worker => workers::run_worker(&world, queue, signal).await,
                 ConsumerKind::LongWorker => workers::run_long_worker(&world, queue, signal).await,
+                ConsumerKind::Jobs => workers::run_jobs(&world, queue, signal).await,
                 ConsumerKind::Feed => processes::run_feed(&world, queue, signal).await,
                 ConsumerKind::Http => http::run(&world, queue, signal).await,
                 ConsumerKind::Command => processes::run_receive(&world, queue, signal).await,

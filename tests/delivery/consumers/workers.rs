@@ -101,6 +101,14 @@ pub(super) async fn run_worker(world: &Arc<World>, queue: Queue, signal: StopSig
     supervise(worker.handle(), worker.run_forever(), signal).await
 }
 
+/// A policy is always set, because the default one retries for a day.
+pub(super) async fn run_jobs(world: &Arc<World>, queue: Queue, signal: StopSignal) -> Result<(), String> {
+    let count = world.scenario.settings.map_or(8, |settings| settings.readers);
+    let worker =
+        worker(world, queue, false).poison(policy(world.scenario.poison()).unwrap_or_default()).jobs(count);
+    supervise(worker.handle(), worker.run_forever(), signal).await
+}
+
 pub(super) async fn run_long_worker(
     world: &Arc<World>,
     queue: Queue,
@@ -139,7 +147,7 @@ async fn supervise(
 pub(crate) async fn expire_leases(world: &World) {
     if world.scenario.tables == Tables::All {
         world
-            .query("UPDATE ssbroker.work_items SET leased_until = SYSUTCDATETIME() WHERE lease IS NOT NULL")
+            .query("UPDATE ssbroker.work_items SET leased_until = SYSUTCDATETIME(), due = stored WHERE lease IS NOT NULL")
             .await;
     }
 }

@@ -189,7 +189,12 @@ impl Generator {
             kinds.extend([ConsumerKind::Feed, ConsumerKind::Http, ConsumerKind::Command]);
         }
         for (queue, percent) in [(Queue::Orders, 100), (Queue::Orders, 15), (Queue::Replies, 50)] {
-            let consumer = Consumer { kind: self.random.pick(&kinds), queue };
+            let kind = match self.random.pick(&kinds) {
+                // Both need the same tables, and share the seeds that have them.
+                ConsumerKind::LongWorker if self.scenario.seed % 2 == 1 => ConsumerKind::Jobs,
+                kind => kind,
+            };
+            let consumer = Consumer { kind, queue };
             // The activators of one queue would share their state folder.
             let is_activator = |it: &Consumer| matches!(it.kind, ConsumerKind::Feed | ConsumerKind::Http);
             let second_activator = is_activator(&consumer)

@@ -112,6 +112,8 @@ pub(crate) struct Consumer {
 pub(crate) enum ConsumerKind {
     Worker,
     LongWorker,
+    /// A worker with `jobs`.
+    Jobs,
     Feed,
     /// An application of kind `http`.
     Http,

@@ -55,7 +55,7 @@ fn every_producer_occurs() {
 
 #[test]
 fn every_consumer_occurs_on_both_queues() {
-    let mut kinds = vec![ConsumerKind::Worker, ConsumerKind::LongWorker];
+    let mut kinds = vec![ConsumerKind::Worker, ConsumerKind::LongWorker, ConsumerKind::Jobs];
     if cfg!(unix) {
         kinds.extend([ConsumerKind::Feed, ConsumerKind::Http, ConsumerKind::Command]);
     }

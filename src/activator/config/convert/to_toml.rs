@@ -105,6 +105,7 @@ fn application(raw: &RawApplication) -> String {
     keys.push(("on", inline(on)));
     keys.extend(boolean("strict_server", raw.strict_server.as_ref()));
     keys.extend(kind(raw.process.kind.as_ref()));
+    keys.extend(boolean("jobs", raw.process.jobs.as_ref()));
     keys.extend(string("command", raw.command.as_ref()));
     keys.extend(strings("args", &raw.arguments));
     keys.extend(string("work_dir", raw.work_dir.as_ref()).filter(|(_, folder)| folder != "\"\""));

@@ -42,6 +42,17 @@ pub struct FeedSettings {
     /// The endpoint that gets the messages in place of a process, for `kind = "http"`. The other settings then
     /// come from `[app.http]`, which has other defaults and lacks `system`, `file_above`, `idle` and `restart_after`.
     pub http: Option<Box<HttpSettings>>,
+    /// Present with `jobs = true`.
+    pub(crate) jobs: Option<JobSettings>,
+}
+
+/// Which of the defaults of jobs a file replaces.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct JobSettings {
+    /// Whether it sets `attempts` or `retry_schedule`. Otherwise a job is retried for a day.
+    pub(crate) has_attempts: bool,
+    /// Whether it sets `retry`. Otherwise the delay doubles.
+    pub(crate) has_retry: bool,
 }
 
 /// The encoding of message bodies, as `feed.encoding` and `--encoding` name it.
@@ -99,6 +110,7 @@ impl Default for FeedSettings {
             restart_after: None,
             encoding: None,
             http: None,
+            jobs: None,
         }
     }
 }

@@ -15,6 +15,7 @@ mod reenable;
 pub use alerts::{AlertCommand, AlertSettings, AlertUrl};
 pub(super) use application::DEFAULT_STOP_GRACE;
 pub use application::{Application, Environment, QueueAddress};
+pub(crate) use feed::JobSettings;
 pub use feed::{BodyEncoding, DeadLetter, FeedSettings};
 pub use hang::Hang;
 pub use http::{HttpFormat, HttpSettings};

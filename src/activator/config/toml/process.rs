@@ -16,6 +16,7 @@ pub(super) fn read(app: &mut Table<'_>, report: &mut Report) -> RawProcess {
     ];
     RawProcess {
         kind: app.choice(report, "kind", &kinds),
+        jobs: app.boolean(report, "jobs"),
         user: app.parsed(report, "user", parse_account),
         group: app.parsed(report, "group", parse_account),
         umask: app.parsed(report, "umask", parse_umask),

@@ -1,7 +1,7 @@
 //! The rules for the processes of one application: what fits which kind, and pauses and limits that can work.
 
 use super::super::model::{
-    Account, BackoffSettings, DEFAULT_STOP_GRACE, FeedSettings, Hang, Kind, Limits, Rate,
+    Account, BackoffSettings, DEFAULT_STOP_GRACE, FeedSettings, Hang, JobSettings, Kind, Limits, Rate,
 };
 use super::super::quantity::write_duration;
 use super::super::raw::{Located, RawBackoff, RawFeed, RawHang, RawHttp, RawKind, RawLimits, RawProcess};
@@ -35,8 +35,13 @@ impl Judge<'_> {
             raw.timeout.as_ref(),
             "would stop every process at once; omit it for no limit",
         );
+        let jobs = self.jobs(&raw, kind);
+        let mut kind = self.kind(raw.kind, raw.feed, raw.http);
+        if let Kind::Feed(settings) = &mut kind {
+            settings.jobs = jobs;
+        }
         ProcessSettings {
-            kind: self.kind(raw.kind, raw.feed, raw.http),
+            kind,
             user: raw.user.map(|user| user.value),
             group: raw.group.map(|group| group.value),
             umask: raw.umask.map(|umask| umask.value),
@@ -47,6 +52,25 @@ impl Judge<'_> {
             rate: raw.rate.map(|rate| rate.value),
             limits: self.limits(raw.limits),
         }
+    }
+
+    fn jobs(&mut self, raw: &RawProcess, kind: RawKind) -> Option<JobSettings> {
+        let line = raw.jobs.as_ref().filter(|jobs| jobs.value)?.line;
+        if !matches!(kind, RawKind::Feed | RawKind::Http) {
+            let text =
+                "jobs = true needs kind = \"feed\" or \"http\": other handlers receive their own messages";
+            self.report.fault(line, text);
+        }
+        let http = raw.http.as_ref().map(|http| &http.value);
+        let written = raw.feed.as_ref().map(|feed| &feed.value).or(http.map(|http| &http.delivery));
+        if let Some(batch) = written.and_then(|it| it.batch.as_ref()) {
+            self.report.warn(batch.line, "'batch' has no effect with jobs = true");
+        }
+        let has_schedule = http.is_some_and(|http| !http.retry_schedule.is_empty());
+        Some(JobSettings {
+            has_attempts: has_schedule || written.is_some_and(|it| it.attempts.is_some()),
+            has_retry: written.is_some_and(|it| it.retry.is_some()),
+        })
     }
 
     fn kind(
@@ -175,6 +199,6 @@ pub(super) fn feed_settings(raw: RawFeed, default: FeedSettings) -> FeedSettings
         idle: raw.idle.map_or(default.idle, |idle| idle.value),
         restart_after: raw.restart_after.map(|count| count.value).filter(|count| *count > 0),
         encoding: raw.encoding.map(|encoding| encoding.value),
-        http: default.http,
+        ..default
     }
 }

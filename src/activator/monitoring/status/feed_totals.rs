@@ -194,7 +194,20 @@ impl FeedTotals {
     fn pause_warning(&self, application: &Application, reason: &str) -> Found {
         let (app, on, is_http) = (&application.name, &application.on, application.kind.http().is_some());
         let blocked: usize = self.engines().map(|engine| engine.blocked_conversations()).sum();
-        if is_http && reason.starts_with(CANNOT_CONNECT) {
+        let is_down = is_http && reason.starts_with(CANNOT_CONNECT);
+        if application.kind.feed().is_some_and(|feed| feed.jobs.is_some()) {
+            let state = if is_down {
+                format!("the endpoint of {app} is down")
+            } else {
+                format!("the jobs of {app} fail")
+            };
+            return Found {
+                id: "consumer-paused",
+                text: format!("{state}, so each handler starts one job a second; the last error: {reason}"),
+                cure: "check the handler and the systems it depends on; the first success restores the full speed".to_owned(),
+            };
+        }
+        if is_down {
             let blocked = counted(blocked, "conversation");
             return Found {
                 id: "consumer-paused",

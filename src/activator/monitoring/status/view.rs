@@ -106,6 +106,12 @@ pub struct AppStatus {
     /// Messages that wait for another attempt: deferred ones, scheduled retries and requeued dead letters.
     #[serde(default)]
     pub retries_waiting: Option<u64>,
+    /// The jobs of its queue that run in any process. `None` for an application without jobs.
+    #[serde(default)]
+    pub jobs_running: Option<u64>,
+    /// Those that wait for a retry or for a handler.
+    #[serde(default)]
+    pub jobs_waiting: Option<u64>,
     /// For kind `http`, the requests since the daemon started by the class of their status: `2xx` to `5xx`, and
     /// `none` for those without a response.
     #[serde(default)]
@@ -145,7 +151,12 @@ impl AppStatus {
             [
                 self.name.clone(),
                 self.last_success.clone().unwrap_or_else(|| "-".to_owned()),
-                self.retries_waiting.map_or_else(|| "?".to_owned(), |count| count.to_string()),
+                match self.jobs_running.zip(self.jobs_waiting) {
+                    Some((running, waiting)) => {
+                        format!("{} (jobs running: {running})", waiting + self.retries_waiting.unwrap_or(0))
+                    }
+                    None => self.retries_waiting.map_or_else(|| "?".to_owned(), |count| count.to_string()),
+                },
                 if requests.is_empty() { "-".to_owned() } else { requests.join(", ") },
             ]
         })

@@ -84,7 +84,7 @@ impl Watched {
         let can_grow = (1..self.app.max).contains(&running) && !paused && self.is_readable();
         let Some(target) = self.target.clone().filter(|_| can_grow) else { return Ok(None) };
         if parts.board.are_all_feeds_occupied(&self.app.name)
-            && broker.has_ready_messages(&self.location).await?
+            && (parts.board.has_due_jobs(&self.app.name) || broker.has_ready_messages(&self.location).await?)
         {
             let backlog = FeedEvent::Backlog { listener: parts.index, target, wanted: 2 * running };
             parts.events.report(backlog, Receipt::none()).await;

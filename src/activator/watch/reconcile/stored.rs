@@ -1,7 +1,8 @@
-//! Polls `ssbroker.dead_letters` and `ssbroker.retries`, about which the server sends no notification.
+//! Polls the dead letters, the retries and the jobs, about which the server sends no notification.
 //!
 //! It reports the dead letters of every application's queue, and launches a feed-mode handler, or wakes the readers
-//! of an HTTP endpoint, for a retry or a requeued dead letter that is due. One request serves all queues of a database.
+//! of an HTTP endpoint, for a retry, a job or a requeued dead letter that is due.
+//! One request serves all queues of a database.
 
 use super::watched::Watched;
 use super::{Parts, concerns_only};
@@ -55,6 +56,7 @@ impl StoredPoll {
                 None => {
                     parts.board.set_dead_letters(parts.index, &queue.app.name, None);
                     parts.board.set_stored_retries(parts.index, &queue.app.name, None);
+                    parts.board.set_jobs(parts.index, &queue.app.name, None);
                 }
             }
         }
@@ -96,6 +98,7 @@ impl StoredPoll {
             let (app, name) = (&queue.app, queue.location.queue());
             parts.board.set_dead_letters(parts.index, &app.name, stored.dead_letters(name));
             parts.board.set_stored_retries(parts.index, &app.name, stored.retries(name));
+            parts.board.set_jobs(parts.index, &app.name, stored.jobs(name));
             if app.kind.http().is_some() && stored.has_due(name) {
                 parts.board.wake_readers(&app.name);
             }

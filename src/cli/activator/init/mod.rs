@@ -33,7 +33,7 @@ const LOCAL_URL: &str = "http://127.0.0.1:8080/";
 const EXAMPLES: &str = "Examples:
   ssbroker activator init first --language python --dir first
   ssbroker activator init orders --url http://127.0.0.1:8080/orders --dir orders
-  ssbroker activator init mails --dir mails -- python3 handler.py
+  ssbroker activator init mails --jobs --dir mails -- python3 handler.py
   ssbroker activator init changes --watch Orders --url http://127.0.0.1:8080/changes --dir changes
   ssbroker activator init bills --add --language node --kind http --dir first";
 
@@ -56,6 +56,9 @@ pub(in crate::cli) struct Arguments {
     /// Return each response of the endpoint, or the result of the handler of --language, as a reply
     #[arg(long, conflicts_with_all = ["command", "watch"])]
     reply: bool,
+    /// Handle the messages as jobs: side by side, in no order, and retried for a day
+    #[arg(long, conflicts_with = "watch")]
+    jobs: bool,
     /// Kind of handler [default: http with --url, otherwise feed]
     #[arg(long, value_enum)]
     kind: Option<Kind>,
@@ -102,6 +105,7 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
         database: database(arguments, environment)?,
         watches: &arguments.watch,
         login: arguments.login.as_deref(),
+        runs_jobs: arguments.jobs,
         handler,
         starter,
         existing_service: existing.as_ref().map(|existing| existing.notifications.as_str()),
@@ -185,6 +189,11 @@ fn database(arguments: &Arguments, environment: &Environment) -> Result<String, 
 
 fn handler(arguments: &Arguments) -> Result<(Handler<'_>, Option<Starter>), CliError> {
     let Arguments { name, language, kind, reply, .. } = arguments;
+    if arguments.jobs && *kind == Some(Kind::Launch) {
+        return Err(CliError::usage(
+            "--jobs cannot be used with --kind launch, whose handlers receive their own messages",
+        ));
+    }
     let local = (language.is_some() && *kind == Some(Kind::Http)).then_some(LOCAL_URL);
     match (kind, arguments.url.as_deref().or(local), language) {
         (None | Some(Kind::Http), Some(url), _) => {

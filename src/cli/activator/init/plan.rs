@@ -25,6 +25,7 @@ pub(super) struct Plan<'a> {
     pub(super) database: String,
     pub(super) watches: &'a [String],
     pub(super) login: Option<&'a str>,
+    pub(super) runs_jobs: bool,
     pub(super) handler: Handler<'a>,
     /// The program that is written for it.
     pub(super) starter: Option<Starter>,
@@ -79,9 +80,14 @@ impl Plan<'_> {
             None => self.name.to_owned(),
         };
         let [name, database, schema, queue] = [&name, &self.database, schema, &queue].map(toml_string);
+        let concurrency = |what: &str| match self.runs_jobs {
+            true => "jobs = true\nmax = 16 # jobs at once".to_owned(),
+            false => format!("max = 4 # concurrent {what}"),
+        };
         let handler = match &self.handler {
             Handler::Http { url, replies } => format!(
-                "kind = \"http\"\nmax = 4 # concurrent requests\n\n[app.http]\nurl = {}\nsecret = \"${{file:{}}}\"\n{}",
+                "kind = \"http\"\n{}\n\n[app.http]\nurl = {}\nsecret = \"${{file:{}}}\"\n{}",
+                concurrency("requests"),
                 toml_string(url),
                 self.secret_file().unwrap_or_default(),
                 if *replies { format!("reply = \"DEFAULT\"\n{NOTIFY_SENDER}") } else { String::new() }
@@ -92,11 +98,12 @@ impl Plan<'_> {
                     if program.contains(['/', '\\']) { work_dir.join(program) } else { program.into() };
                 let arguments: Vec<_> = words.iter().skip(1).map(|word| toml_string(word)).collect();
                 format!(
-                    "{}\ncommand = {}\nargs = [{}]\nwork_dir = {}\nmax = 4 # concurrent processes\n{}",
+                    "{}\ncommand = {}\nargs = [{}]\nwork_dir = {}\n{}\n{}",
                     if *is_feed { "kind = \"feed\"" } else { "kind = \"launch\"\npass_connection = true" },
                     toml_string(&program.to_string_lossy()),
                     arguments.join(", "),
                     toml_string(&work_dir.to_string_lossy()),
+                    concurrency("processes"),
                     if *replies { format!("\n[app.feed]\n{NOTIFY_SENDER}") } else { String::new() }
                 )
             }
@@ -146,6 +153,14 @@ impl Plan<'_> {
         };
         let file = |name: &str| word(Path::new(name));
         let mut lines = vec![String::new()];
+        let has_choice =
+            self.watches.is_empty() && !matches!(self.handler, Handler::Program { is_feed: false, .. });
+        if has_choice && !self.runs_jobs {
+            lines.push(
+                "Messages are handled in order. For independent work, such as mail, run init with --jobs."
+                    .to_owned(),
+            );
+        }
         if !has_connection {
             lines.push(format!("Set {CONNECTION} to a connection string with Database={}.", self.database));
         }

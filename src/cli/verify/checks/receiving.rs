@@ -10,7 +10,7 @@ use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::{BEGIN_DIALOG, SEND_NOWHERE, Scratch};
 use super::sending::TYPE;
 use crate::client::{
-    Body, Broker, Handler, HandlerError, HandlerResult, OwnedDelivery as Delivery, with_state,
+    Body, Broker, Handler, HandlerError, HandlerResult, OwnedDelivery as Delivery, Worker, with_state,
 };
 
 /// More than the five rollbacks that disable a queue.
@@ -43,8 +43,12 @@ pub(super) async fn beside_worker<T>(
     handler: impl Handler,
     work: impl Future<Output = Outcome<T>>,
 ) -> Outcome<T> {
+    beside(broker.worker(scratch.name("qb_#"), handler), work).await
+}
+
+async fn beside<T>(worker: Worker<impl Handler>, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
     let stop = CancellationToken::new();
-    let mut worker = std::pin::pin!(broker.worker(scratch.name("qb_#"), handler).run(stop.cancelled()));
+    let mut worker = std::pin::pin!(worker.run(stop.cancelled()));
     let outcome = tokio::select! {
         outcome = work => outcome,
         ended = &mut worker => return Err(Problem::failed("a running worker", format!("it stopped: {:?}", ended?))),
@@ -74,6 +78,43 @@ pub(super) async fn worker(scratch: &Scratch) -> Outcome<String> {
 
 pub(super) async fn echo(delivery: Delivery) -> HandlerResult {
     delivery.reply(TYPE, delivery.message().body.clone()).await
+}
+
+pub(super) async fn jobs(scratch: &Scratch) -> Outcome<String> {
+    async fn handle(delivery: Delivery, job: Job) -> HandlerResult {
+        let text = delivery.message().body.to_text()?;
+        if text == "waits" {
+            return Err(HandlerError::retry_after(
+                std::time::Duration::from_secs(3_600),
+                "it waits on purpose",
+            ));
+        }
+        job.store(&delivery).await?;
+        delivery.reply(TYPE, Body::utf8(&*text)).await?;
+        match (text.as_str(), delivery.attempt()) {
+            ("refused", _) => Err(HandlerError::refuse("refused on purpose")),
+            ("retried", 1) => {
+                Err(HandlerError::retry_after(std::time::Duration::ZERO, "it fails on purpose"))
+            }
+            _ => delivery.end().await,
+        }
+    }
+    let (job, sender) = (Job::create(scratch).await?, scratch.sender(&scratch.broker).key("one"));
+    for text in ["waits", "refused", "retried", "good"] {
+        sender.send(TYPE, Body::utf8(text)).await?;
+    }
+    let bodies = |table: &str| format!("SELECT CAST(message_body AS varchar(50)) FROM {table} ORDER BY 1;");
+    let settled = async {
+        scratch.wait_for("SELECT text FROM dbo.t_# ORDER BY text;", "good, retried").await?;
+        scratch.wait_for(&bodies("ssbroker.dead_letters WHERE service_name = N'b_#'"), "refused").await?;
+        scratch.wait_for(&bodies("ssbroker.work_items WHERE service_name = N'b_#'"), "waits").await?;
+        scratch.wait_for(&bodies("[qa_#] WITH (NOLOCK)"), "good, retried").await
+    };
+    beside(scratch.broker.worker(scratch.name("qb_#"), with_state(job, handle)).jobs(4), settled).await?;
+    let clean_up = "DELETE FROM ssbroker.work_items WHERE service_name = N'b_#';
+        DELETE FROM ssbroker.dead_letters WHERE service_name = N'b_#';";
+    scratch.run(clean_up).await?;
+    Ok("jobs overtake one that waits, and their statements and replies take effect once".to_owned())
 }
 
 pub(super) async fn request_and_reply(scratch: &Scratch) -> Outcome<String> {

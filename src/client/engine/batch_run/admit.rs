@@ -50,7 +50,10 @@ impl Engine {
 
 /// Whether messages of this selection lie in the queue rather than in a table.
 pub(in super::super) fn is_from_queue(selection: Selection) -> bool {
-    !matches!(selection, Selection::DueRetries | Selection::Requeued | Selection::WorkItem { .. })
+    !matches!(
+        selection,
+        Selection::DueRetries | Selection::Requeued | Selection::LeftJobs | Selection::WorkItem { .. }
+    )
 }
 
 impl<C: Consumer> BatchRun<'_, C> {

@@ -87,7 +87,7 @@ impl<C: Consumer> BatchRun<'_, C> {
 
     /// Whether the message's own row holds its attempts, rather than memory and `ssbroker.attempts`.
     pub(super) fn has_own_row(&self) -> bool {
-        matches!(self.selection, Selection::DueRetries | Selection::WorkItem { .. })
+        matches!(self.selection, Selection::DueRetries | Selection::LeftJobs | Selection::WorkItem { .. })
     }
 
     pub(super) fn counts_in_table(&self) -> bool {

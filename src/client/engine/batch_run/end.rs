@@ -15,9 +15,6 @@ use crate::client::runtime::{HashMap, Instant};
 use crate::client::statements::{self, Statement};
 use crate::client::values::ConversationHandle;
 
-/// The code of the error with which a conversation is ended because of a message that cannot be handled.
-const POISON_CODE: i32 = 1;
-
 /// The conversations to end, each with the position of the message that leaves the queue only if the conversation
 /// is ended with an error.
 type WantedEnds = BTreeMap<ConversationHandle, (WantedEnd, Option<usize>)>;
@@ -63,9 +60,11 @@ impl<C: Consumer> BatchRun<'_, C> {
             // Without a dead letter, the message may leave the queue only if its sender gets the error.
             let depends = (failure.disposal == Some(Disposal::EndConversation)).then_some(failure.position);
             if depends.is_some() || failure.notifies_sender {
-                let rule =
-                    EndRule::WithError { code: POISON_CODE, description: failure.attempt.reason.clone() };
-                want(self.messages[failure.position].conversation, WantedEnd::by(rule), depends);
+                want(
+                    self.messages[failure.position].conversation,
+                    WantedEnd::because_of(&failure.attempt.reason),
+                    depends,
+                );
             }
         }
         ends
@@ -79,7 +78,8 @@ impl<C: Consumer> BatchRun<'_, C> {
     ) -> Result<HashMap<ConversationHandle, EndReport>> {
         let (settings, repairs) = (&self.engine.settings, self.consumer.repairs_dialogs());
         let mut results = HashMap::default();
-        for (rule, table) in [(EndRule::Requested, settings.waiting_table()), (EndRule::PeerEnded, None)] {
+        for rule in [EndRule::Requested, EndRule::PeerEnded] {
+            let table = settings.waiting_table(&rule);
             let is_usual =
                 |wanted: &WantedEnd| wanted.rule == rule && !(repairs && wanted.last_message.is_some());
             let usual: Vec<_> =
@@ -110,20 +110,17 @@ impl<C: Consumer> BatchRun<'_, C> {
         for (conversation, (wanted, depends)) in ends {
             // Ending with an error deletes pending messages. Only the commit shows whether those that this
             // transaction has sent are delivered or pending.
-            let rule = match &wanted.rule {
-                EndRule::WithError { description, .. } if self.effects.has_sent_on(conversation) => {
-                    EndRule::BeforeError { description: description.clone() }
-                }
-                rule => rule.clone(),
-            };
+            let has_sent =
+                matches!(wanted.rule, EndRule::WithError { .. }) && self.effects.has_sent_on(conversation);
+            let rule = if has_sent { wanted.rule.before_error() } else { wanted.rule.clone() };
             let ends_after_commit = rule != wanted.rule;
             let request = EndRequest {
                 batch,
                 conversation,
+                waiting_table: settings.waiting_table(&rule),
                 rule,
                 last_message: wanted.last_message.as_ref(),
                 queue: &settings.queue,
-                waiting_table: settings.waiting_table(),
                 result: results.get(&conversation).copied(),
             };
             let Some(report) = self.consumer.end(request).await? else {
@@ -157,18 +154,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         rule: &EndRule,
         depends: Option<usize>,
     ) -> Option<Setback> {
-        let is_first = {
-            let endings = &mut self.engine.state().endings;
-            endings.remove(conversation);
-            endings.note_shared()
-        };
-        if is_first {
-            tracing::warn!(
-                queue = &*self.engine.queue, %conversation,
-                "a conversation stays open because other senders share its dialog; on such dialogs `end` does nothing, \
-                 and an end with an error dead-letters only its own message"
-            );
-        }
+        self.engine.note_shared(conversation);
         let (EndRule::WithError { code, description }, Some(position)) = (rule, depends) else { return None };
         match self.leaving().filter(|failure| failure.position == position) {
             Some(failure) if failure.disposal == Some(Disposal::EndConversation) => Some(Setback::CannotEnd),

@@ -28,11 +28,10 @@ use super::failure::{Decision, FailedAttempt, FailureKind, Ticket};
 use super::shared::Engine;
 use super::stats::{count, count_many};
 use crate::client::connect::SessionPool;
-use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
+use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::{Batch, Earlier, NextBatch};
 use crate::client::runtime::Instant;
 use crate::client::statements::Selection;
-use crate::client::telemetry;
 use crate::client::values::Message;
 pub(super) use admit::is_from_queue;
 use end::Ended;
@@ -45,10 +44,6 @@ const NOT_NOW: Duration = Duration::from_millis(20);
 const HOLD_GROUPS: Duration = Duration::from_millis(200);
 /// The same if the handlers have run statements, which have to be repeated then.
 const HOLD_GROUPS_AFTER_STATEMENTS: Duration = Duration::from_secs(1);
-
-/// The reason for a handler that returned success although the server had ended its transaction.
-const HIDDEN_ROLLBACK: &str =
-    "the server ended the transaction after an error that the handler did not pass on";
 
 /// One batch while it is processed.
 struct BatchRun<'a, C> {
@@ -190,6 +185,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             max_body: self.sessions.options().max_body.unwrap_or(usize::MAX),
             queue: Arc::clone(&self.engine.queue),
             position: 0,
+            is_job: false,
         };
         if admitted > 1 && !self.engine.settings.shares_transactions {
             self.effects.isolate_statements(batch.shortener(&self.messages[..admitted]));
@@ -209,7 +205,7 @@ impl<C: Consumer> BatchRun<'_, C> {
                 Err(exhausted) => Err(exhausted),
             };
             failed = match result {
-                Ok(()) if batch.is_over() => Some(FailedAttempt::new(FailureKind::Error, HIDDEN_ROLLBACK)),
+                Ok(()) if batch.is_over() => Some(FailedAttempt::hidden_rollback()),
                 result => result.err(),
             };
             rejected = self.effects.take_rejected();
@@ -294,23 +290,7 @@ impl<C: Consumer> BatchRun<'_, C> {
                 engine.state().endings.add(*conversation, wanted.clone(), Instant::now());
             }
         }
-        let undelivered = self.effects.take_undelivered();
-        if let Some(first) = undelivered.first() {
-            let replies = undelivered.len() as u64;
-            count_many(&engine.counters.undelivered_replies, replies);
-            telemetry::undelivered_replies(&engine.queue, replies);
-            let fate = match first.is_kept {
-                true => "they are kept in ssbroker.unsent",
-                false => &format!(
-                    "they are dropped; run sql/07-sending.sql or {CREATE_TABLES} to keep such replies in \
-                     ssbroker.unsent"
-                ),
-            };
-            tracing::warn!(
-                queue = &*engine.queue, conversation = %first.conversation, replies,
-                "replies could not be sent because their conversation has ended or failed; {fate}"
-            );
-        }
+        engine.note_undelivered(&self.effects.take_undelivered());
     }
 
     /// Nothing of the transaction holds, or nobody knows.

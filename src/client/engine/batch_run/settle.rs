@@ -164,6 +164,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             Selection::DueRetries => {
                 Some(statements::defer_retry(message, (attempts, retries), reason, delay))
             }
+            Selection::LeftJobs => Some(statements::defer_left_job(message, attempts, reason, delay)),
             Selection::Requeued => Some(statements::defer_requeued(message, delay)),
             Selection::WorkItem { id, lease } => {
                 Some(statements::release_work_item((id, lease), delay, reason, is_counted))

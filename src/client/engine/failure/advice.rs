@@ -12,8 +12,8 @@ pub(crate) fn describe_pause(blocked: usize) -> String {
 }
 
 /// The way out for a consumer that does not need the order of its messages.
-pub(crate) const WITHOUT_ORDER: &str = "if their order does not matter, a retry schedule (`PoisonPolicy::with_retries` \
-                                        or `http.retry_schedule`) lets later messages overtake failed ones";
+pub(crate) const WITHOUT_ORDER: &str = "if their order does not matter, handle them as jobs (`Worker::jobs` or \
+                                        `jobs = true`), which do not wait for each other";
 
 /// Both ways out of a pause that bad messages have caused. `queue` is a word for the shell.
 pub(crate) fn ways_out(queue: &str) -> String {

@@ -48,6 +48,14 @@ impl FailedAttempt {
         }
     }
 
+    /// For a handler that returned success although the server had ended its transaction.
+    pub(crate) fn hidden_rollback() -> Self {
+        Self::new(
+            FailureKind::Error,
+            "the server ended the transaction after an error that the handler did not pass on",
+        )
+    }
+
     /// For a message that has had all its attempts and is still in the queue.
     pub(crate) fn interrupted(last_reason: Option<&str>) -> Self {
         let kind = FailureKind::Exhausted(DeadLetterCause::Interrupted);

@@ -298,7 +298,7 @@ impl Facts {
         self
     }
 
-    fn verdict(&self, decision: Decision, delay: Duration, is_counted: bool) -> Verdict {
+    pub(crate) fn verdict(&self, decision: Decision, delay: Duration, is_counted: bool) -> Verdict {
         let attempts = self.attempts.saturating_add(is_counted.into());
         Verdict { decision, delay, is_counted, attempts, retries: self.retries }
     }

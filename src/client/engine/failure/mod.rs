@@ -21,7 +21,6 @@ mod tables;
 #[cfg(feature = "json")]
 pub(crate) use advice::WITHOUT_ORDER;
 pub(crate) use advice::{describe_pause, ways_out};
-#[cfg(feature = "activator")]
 pub(crate) use attempt::Presumption;
 pub(super) use attempt::is_transient;
 pub(crate) use attempt::{FailedAttempt, call_handler};
@@ -32,8 +31,8 @@ pub(super) use decision::{Decision, Disposal, Facts, Verdict};
 pub(super) use deferrals::Deferrals;
 #[cfg(feature = "activator")]
 pub(crate) use failed_messages::Blocker;
-pub(super) use failed_messages::FailedMessages;
 pub(crate) use failed_messages::MAX_REMEMBERED;
+pub(super) use failed_messages::{FailedMessages, Tries};
 pub use handler_error::{HandlerContext, HandlerError};
 pub(super) use outage::{Outage, Probe, Subject, Ticket};
 pub use policy::{PoisonAction, PoisonPolicy, RetrySchedule};

@@ -7,7 +7,7 @@
 use std::time::Duration;
 
 use super::super::endings::{MAX_ENDINGS, WantedEnd};
-use super::super::settings::{EngineSettings, Source};
+use super::super::settings::Source;
 use super::super::shared::{Engine, guarded_end};
 use super::super::state::State;
 use super::Reader;
@@ -55,6 +55,89 @@ impl Engine {
         }
     }
 
+    /// When the next task is due. Only a reader that `is_idle` searches for finished conversations.
+    pub(in super::super) fn next_maintenance(
+        &self,
+        state: &State,
+        is_idle: bool,
+        now: Instant,
+    ) -> Option<Instant> {
+        let tables = self.settings.takes_requeued.then_some(state.schedule.tables.unwrap_or(now));
+        let sweep = is_idle.then_some(state.schedule.sweep.unwrap_or(now));
+        [tables, sweep, state.endings.next_due()].into_iter().flatten().min()
+    }
+
+    /// Whether the caller is to check the tables now.
+    pub(in super::super) fn is_table_check_due(&self, now: Instant) -> bool {
+        let interval = self.settings.table_check_interval;
+        self.settings.takes_requeued && take_turn(&mut self.state().schedule.tables, interval, now)
+    }
+
+    /// Whether the caller is to search for finished conversations now.
+    pub(in super::super) fn is_sweep_due(&self, now: Instant) -> bool {
+        take_turn(&mut self.state().schedule.sweep, SWEEP, now)
+    }
+
+    /// The tables that have a due row, and whether any row waits, due or not.
+    pub(in super::super) async fn due_tables(
+        &self,
+        sessions: &SessionPool,
+    ) -> Result<(Vec<Selection>, bool)> {
+        let (settings, is_first) = (&self.settings, !self.state().schedule.has_checked_tables);
+        let statement = consuming::next_due(&settings.receive_spec(), is_first, settings.leasing.is_none());
+        let results = pooled_session(sessions).await?.execute(&statement).await?;
+        let (mut due, mut is_waiting) = (Vec::new(), false);
+        let Some(row) = results.first_row() else { return Ok((due, is_waiting)) };
+        self.state().schedule.has_checked_tables = row.get::<Option<i64>>("requeued")?.is_none();
+        let tables = [
+            ("retry", Selection::DueRetries),
+            ("requeued", Selection::Requeued),
+            ("job", Selection::LeftJobs),
+        ];
+        for (column, selection) in tables {
+            let Some(wait) = row.get::<Option<i64>>(column)? else { continue };
+            is_waiting = true;
+            match wait {
+                ..=0 => due.push(selection),
+                wait => self.check_tables_in(Duration::from_millis(wait.unsigned_abs())),
+            }
+        }
+        Ok((due, is_waiting))
+    }
+
+    /// Finds the conversations that an earlier run or another consumer had to leave open.
+    pub(in super::super) async fn sweep(&self, sessions: &SessionPool) -> Result<()> {
+        let settings = &self.settings;
+        let found = match settings.source {
+            Source::Conversation(handle) => vec![handle],
+            _ => {
+                let limits = (MAX_ENDINGS, settings.runs_jobs());
+                let statement =
+                    consuming::finished_conversations(&settings.queue, settings.own_group(), limits);
+                let rows = pooled_session(sessions).await?.execute(&statement).await?.into_rows();
+                rows.iter().map(|row| row.get("conversation_handle")).collect::<Result<_>>()?
+            }
+        };
+        let (endings, now) = (&mut self.state().endings, Instant::now());
+        for conversation in found {
+            endings.add(conversation, WantedEnd::by(EndRule::IfFinished), now);
+        }
+        Ok(())
+    }
+
+    /// Checks every conversation that is to be ended. With `sweeps` it searches for finished ones first.
+    pub(in super::super) async fn end_all_conversations(
+        &self,
+        sessions: &SessionPool,
+        sweeps: bool,
+    ) -> Result<()> {
+        if sweeps {
+            self.sweep(sessions).await?;
+        }
+        self.state().endings.make_all_due(Instant::now());
+        self.end_conversations(sessions, MAX_ENDINGS).await
+    }
+
     /// Ends the conversations whose check is due, unless that would delete a message.
     pub(in super::super) async fn end_due_conversations(&self, sessions: &SessionPool) {
         self.log_failure(self.end_conversations(sessions, ENDINGS_AT_ONCE).await);
@@ -65,7 +148,7 @@ impl Engine {
         if due.is_empty() {
             return Ok(());
         }
-        let mut session = session(sessions).await?;
+        let mut session = pooled_session(sessions).await?;
         for (conversation, rule) in due {
             match self.end_conversation(&mut session, conversation, &rule).await {
                 // Another reader has the group, and checks the conversation itself.
@@ -87,7 +170,7 @@ impl Engine {
         session.begin().await?;
         session.batch(consuming::DO_NOT_WAIT_FOR_LOCKS).await?;
         let ended =
-            guarded_end(session, (&settings.queue, settings.waiting_table()), conversation, rule).await;
+            guarded_end(session, (&settings.queue, settings.waiting_table(rule)), conversation, rule).await;
         session.batch(consuming::WAIT_FOR_LOCKS).await?;
         match ended {
             Ok(report) => session.commit().await.map(|()| self.note_ending(conversation, report)),
@@ -95,7 +178,7 @@ impl Engine {
         }
     }
 
-    fn log_failure(&self, outcome: Result<()>) {
+    pub(in super::super) fn log_failure(&self, outcome: Result<()>) {
         let (queue, Err(error)) = (&*self.queue, outcome) else { return };
         if error.is_retryable() || error.is_connection_lost() || error.queue_is_disabled() {
             tracing::debug!(queue, %error, "a periodic check failed and will be repeated");
@@ -105,7 +188,7 @@ impl Engine {
     }
 }
 
-async fn session(sessions: &SessionPool) -> Result<PooledSession> {
+pub(in super::super) async fn pooled_session(sessions: &SessionPool) -> Result<PooledSession> {
     match tokio::time::timeout(CONNECTION_WAIT, sessions.get()).await {
         Ok(session) => session,
         Err(_elapsed) => Err(Error::new(ErrorKind::PoolExhausted, "no pooled connection was free")),
@@ -128,20 +211,10 @@ impl Reader {
     pub(in super::super) async fn finish(&mut self) {
         let finished = async {
             self.release().await?;
-            if self.state.is_idle() {
-                self.sweep().await?;
-            }
-            self.engine.state().endings.make_all_due(Instant::now());
-            self.engine.end_conversations(&self.sessions, MAX_ENDINGS).await
+            self.engine.end_all_conversations(&self.sessions, self.state.is_idle()).await
         };
         let finished = finished.await;
         self.engine.log_failure(finished);
-    }
-
-    pub(super) fn next_maintenance(&self, state: &State, now: Instant) -> Option<Instant> {
-        let tables = self.engine.settings.takes_requeued.then_some(state.schedule.tables.unwrap_or(now));
-        let sweep = self.state.is_idle().then_some(state.schedule.sweep.unwrap_or(now));
-        [tables, sweep, state.endings.next_due()].into_iter().flatten().min()
     }
 
     pub(super) async fn do_maintenance(&mut self) {
@@ -152,13 +225,12 @@ impl Reader {
                 "no message is failing any more; the consumer resumes"
             );
         }
-        let EngineSettings { takes_requeued, table_check_interval, .. } = self.engine.settings;
-        if takes_requeued && take_turn(&mut self.engine.state().schedule.tables, table_check_interval, now) {
+        if self.engine.is_table_check_due(now) {
             let checked = self.check_tables().await;
             self.engine.log_failure(checked.map(drop));
         }
-        if self.state.is_idle() && take_turn(&mut self.engine.state().schedule.sweep, SWEEP, now) {
-            self.engine.log_failure(self.sweep().await);
+        if self.state.is_idle() && self.engine.is_sweep_due(now) {
+            self.engine.log_failure(self.engine.sweep(&self.sessions).await);
         }
         self.engine.log_failure(self.end_for_a_while(now).await);
     }
@@ -178,38 +250,8 @@ impl Reader {
 
     /// Offers the tables that have a due row to this reader. Returns whether any row waits, due or not.
     async fn check_tables(&mut self) -> Result<bool> {
-        let is_first = !self.engine.state().schedule.has_checked_tables;
-        let statement = consuming::next_due(&self.engine.settings.receive_spec(), is_first);
-        let results = session(&self.sessions).await?.execute(&statement).await?;
-        let Some(row) = results.first_row() else { return Ok(false) };
-        let (retry, requeued) = (row.get::<Option<i64>>("retry")?, row.get::<Option<i64>>("requeued")?);
-        self.engine.state().schedule.has_checked_tables = requeued.is_none();
-        for (wait, selection) in [(retry, Selection::DueRetries), (requeued, Selection::Requeued)] {
-            match wait {
-                Some(..=0) => _ = self.offer(selection),
-                Some(wait) => self.engine.check_tables_in(Duration::from_millis(wait.unsigned_abs())),
-                None => {}
-            }
-        }
-        Ok(retry.or(requeued).is_some())
-    }
-
-    /// Finds the conversations that an earlier run or another consumer had to leave open.
-    async fn sweep(&self) -> Result<()> {
-        let settings = &self.engine.settings;
-        let found = match settings.source {
-            Source::Conversation(handle) => vec![handle],
-            _ => {
-                let statement =
-                    consuming::finished_conversations(&settings.queue, settings.own_group(), MAX_ENDINGS);
-                let rows = session(&self.sessions).await?.execute(&statement).await?.into_rows();
-                rows.iter().map(|row| row.get("conversation_handle")).collect::<Result<_>>()?
-            }
-        };
-        let (endings, now) = (&mut self.engine.state().endings, Instant::now());
-        for conversation in found {
-            endings.add(conversation, WantedEnd::by(EndRule::IfFinished), now);
-        }
-        Ok(())
+        let (due, is_waiting) = self.engine.due_tables(&self.sessions).await?;
+        due.into_iter().for_each(|selection| _ = self.offer(selection));
+        Ok(is_waiting)
     }
 }

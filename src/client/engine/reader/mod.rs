@@ -29,7 +29,7 @@ use crate::client::statements::{ReceiveSpec, Selection};
 use crate::client::values::Message;
 use listing::POLLING;
 pub(super) use listing::{Candidate, Listing};
-pub(super) use maintenance::Schedule;
+pub(super) use maintenance::{Schedule, pooled_session};
 use state::{Event, ReaderState, Situation, Step};
 
 /// The shortest wait for messages.
@@ -308,7 +308,7 @@ impl Reader {
     fn next_own_work(&self) -> Option<Instant> {
         let (state, now) = (self.engine.state(), Instant::now());
         let offers = (self.state.has_offers() && !state.holds_offers(now)).then_some(now);
-        offers.or_else(|| self.next_maintenance(&state, now))
+        offers.or_else(|| self.engine.next_maintenance(&state, self.state.is_idle(), now))
     }
 
     fn wake_by(&self, until: Instant) -> Instant {
@@ -325,8 +325,8 @@ impl Reader {
         candidates: &mut Vec<Candidate>,
     ) -> Option<NextBatch> {
         let (mut state, now) = (self.engine.state(), Instant::now());
-        let has_other_work =
-            self.state.has_offers() || self.next_maintenance(&state, now).is_some_and(|due| due <= now);
+        let has_other_work = self.state.has_offers()
+            || self.engine.next_maintenance(&state, self.state.is_idle(), now).is_some_and(|due| due <= now);
         if !matches!(last, Selection::NextGroup | Selection::Listed) || has_other_work || state.is_paused() {
             return None;
         }

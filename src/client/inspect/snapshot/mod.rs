@@ -19,7 +19,7 @@ pub(crate) use crate::client::statements::snapshot::HELD_MESSAGES;
 pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, QUEUED_MESSAGES};
 pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Blocker, Certificate, Contents, Contract, Controller, Conversation,
-    Conversations, Database, Held, HostedService, Installed, Kept, MasterKey, Membership, MessageType,
+    Conversations, Database, Held, HostedService, Installed, Jobs, Kept, MasterKey, Membership, MessageType,
     Monitor, Notification, Offer, Outgoing, Ownership, Permission, Principal, Priority, Procedure, Pump,
     Queue, QueueSession, Route, Server, Service, Session, Stored, Transport, Unread, Wait, WatchQueue,
     WatchState,
@@ -60,6 +60,7 @@ pub struct Snapshot {
     pub(crate) kept: Vec<Kept>,
     pub(crate) dead_letters: Vec<Stored>,
     pub(crate) due_retries: Vec<Stored>,
+    pub(crate) jobs: Vec<Jobs>,
     pub(crate) blockers: Vec<Blocker>,
     /// One entry if the database has the pump.
     pub(crate) pumps: Vec<Pump>,
@@ -90,6 +91,13 @@ pub struct Snapshot {
 }
 
 impl Snapshot {
+    /// The jobs of a queue, whose name is quoted. `None` if the login may not count them.
+    #[cfg(feature = "cli")]
+    pub(crate) fn jobs_of(&self, queue: &str) -> Option<Jobs> {
+        let found = self.jobs.iter().find(|it| it.queue.to_lowercase() == queue.to_lowercase());
+        self.unread.iter().all(|it| it.part != "jobs").then(|| found.cloned().unwrap_or_default())
+    }
+
     /// The database it was taken in.
     #[must_use]
     pub fn database(&self) -> &str {

@@ -179,6 +179,21 @@ parts! {
         seconds: i64,
     }
 
+    /// The jobs of one queue.
+    Jobs {
+        /// Quoted as in T-SQL.
+        queue: String,
+        /// Under a lease that has not run out.
+        running: i64,
+        /// Waiting for the time of their next attempt.
+        waiting: i64,
+        /// Waiting for a handler, and how long the first of them has.
+        due: i64,
+        due_seconds: i64,
+        /// Those of all three kinds that have failed again and again for an hour.
+        failing: i64,
+    }
+
     /// A message that has failed and holds up its conversation.
     Blocker {
         queue: i32,

@@ -9,7 +9,7 @@ use serde_json::{Map, Value};
 use super::{FORM, Snapshot, unreadable};
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::statements::{Statement, setup_tables, snapshot as texts, watches};
+use crate::client::statements::{Statement, jobs, setup_tables, snapshot as texts, watches};
 use crate::client::values::{ConversationHandle, ResultSet, Results, SqlValue, quote};
 
 /// The contents of at most this many queues and databases are read.
@@ -27,6 +27,7 @@ pub(crate) async fn snapshot(
         taking.blocking(&seen.server.database).await?;
     }
     taking.stored_messages(&seen).await?;
+    taking.jobs(&seen).await?;
     taking.pump(&seen).await?;
     taking.watches(&seen).await?;
     taking.installed(&seen.server.database).await?;
@@ -44,6 +45,9 @@ pub(crate) async fn look_at(sessions: &SessionPool, parts: &[&str]) -> Result<Sn
     let mut taking = Taking::new(sessions);
     taking.parts(|part| parts.contains(&part)).await?;
     let seen = taking.snapshot()?;
+    if parts.contains(&"jobs") {
+        taking.jobs(&seen).await?;
+    }
     if parts.contains(&"outgoing") {
         taking.pump(&seen).await?;
     }
@@ -148,6 +152,14 @@ impl<'a> Taking<'a> {
             (format!("failed messages in {}", queue.quoted()), texts::blockers(queue.id, &queue.quoted(), 10))
         });
         self.united("blockers", selects.collect()).await
+    }
+
+    /// Counts the jobs, if the part `kept` shows that their table has rows.
+    async fn jobs(&mut self, seen: &Snapshot) -> Result<()> {
+        if seen.kept.iter().any(|it| it.name == "work_items" && it.rows > 0) {
+            self.several(&[("jobs", &jobs::overview::counts(None))]).await?;
+        }
+        Ok(())
     }
 
     /// Reads what waits for the pump, or would if the database had one.

@@ -130,8 +130,8 @@ pub(crate) async fn commit_with<T: TransactionSession>(
     mut parts: Vec<SlotMessages<'_>>,
     has_locks: bool,
 ) -> Result<bool, NotSent> {
-    // A lock timeout says that nothing was committed, whereas the timeout of the request would leave that unknown.
-    let longest_wait = transaction.session().request_timeout().map(|timeout| timeout / 5 * 4);
+    let (longest_wait, completion) =
+        (conversation::longest_lock_wait(transaction.session()), transaction.completion());
     let (mut waits_long, mut repairs) = (!T::IS_POOLED, 0);
     loop {
         let mut dialogs = Vec::new();
@@ -143,8 +143,10 @@ pub(crate) async fn commit_with<T: TransactionSession>(
         }
         let wait = if waits_long { longest_wait } else { Some(POOLED_WAIT) };
         let sees_dialogs = parts.iter().all(|part| part.pool.shared.prechecks.sees_dialogs());
-        match conversation::send_and_commit(transaction.session(), &dialogs, wait, sees_dialogs).await? {
-            CommitAttempt::Committed => {
+        let (session, completion) = (transaction.session(), completion.as_deref());
+        match conversation::send_and_commit(session, (&dialogs, sees_dialogs), wait, completion).await? {
+            CommitAttempt::Committed(rows) => {
+                transaction.note_commit(rows);
                 parts.iter().zip(&dialogs).for_each(|(part, sends)| part.committed(sends.dialog));
                 return Ok(true);
             }

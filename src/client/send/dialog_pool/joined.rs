@@ -19,8 +19,9 @@ use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::conversation::{self, MOST_BYTES};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
+use crate::client::statements::jobs::Completion;
 use crate::client::statements::{LockWait, Opening, SEND_SIZES, Scope};
-use crate::client::values::{ConversationHandle, OutgoingMessage};
+use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
 
 /// How long a transaction that may have locked a pooled dialog waits for a slot, whose user may be waiting for
 /// that lock.
@@ -37,6 +38,14 @@ pub(crate) trait TransactionSession: Send {
     fn prepare_long_wait(&mut self) -> Result<()> {
         Ok(())
     }
+
+    /// What the request that commits has to do besides, if the transaction is a job's.
+    fn completion(&self) -> Option<std::sync::Arc<Completion>> {
+        None
+    }
+
+    /// Gets the rows of that completion.
+    fn note_commit(&mut self, _rows: Vec<Row>) {}
 }
 
 impl TransactionSession for Session {

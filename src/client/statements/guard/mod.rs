@@ -36,6 +36,8 @@ pub(crate) struct EndOptions {
     /// A handler or a policy asks for the end, which must then not hit the other senders of a shared dialog. No check
     /// could protect them, because the server also discards a SEND that commits just after the END.
     pub(crate) spares_shared: bool,
+    /// A conversation with a message in this table of the library counts as unread.
+    pub(crate) waiting_table: Option<&'static str>,
 }
 
 impl EndRule {
@@ -44,6 +46,14 @@ impl EndRule {
         match self {
             Self::Failed(error) | Self::RequestFailed(error) => Some(error),
             _ => None,
+        }
+    }
+
+    /// The rule for a transaction that has sent on the conversation. An error would delete its pending messages.
+    pub(crate) fn before_error(&self) -> Self {
+        match self {
+            Self::WithError { description, .. } => Self::BeforeError { description: description.clone() },
+            rule => rule.clone(),
         }
     }
 
@@ -106,7 +116,7 @@ pub(crate) fn end_guarded<'a>(
     queue: &QueueName,
     handle: ConversationHandle,
     rule: &'a EndRule,
-    EndOptions { pending_are_kept, spares_shared }: EndOptions,
+    EndOptions { pending_are_kept, spares_shared, waiting_table }: EndOptions,
 ) -> Statement<'a> {
     let queue = queue.quoted();
     let read_state = if *rule == EndRule::IfFinished { READ_STATE } else { "" };
@@ -115,8 +125,9 @@ pub(crate) fn end_guarded<'a>(
     let (declare, unless_shared) = if spares_shared { unless_shared(rule) } else { Default::default() };
     let text = format!(
         "{DECLARE} {declare} SET @state = '{}'; {read_state} SET @is_finished = CASE WHEN @state IN ('DI', 'ER') THEN 1 \
-         ELSE 0 END; {unless_shared} BEGIN {} END; SELECT @outcome AS outcome, @moved AS dead_letters;",
+         ELSE 0 END; {unless_shared} {} BEGIN {} END; SELECT @outcome AS outcome, @moved AS dead_letters;",
         rule.assumed_state(),
+        unless_waiting(waiting_table),
         check_and_end(&queue, rule, &count_pending)
     );
     let statement = Statement::new(text).bind_handle("@handle", handle).bind(
@@ -144,12 +155,7 @@ pub(crate) fn end_each_guarded(
     rule: &EndRule,
     waiting_table: Option<&'static str>,
 ) -> Statement<'static> {
-    let unless_waiting = waiting_table.map_or_else(String::new, |table| {
-        format!(
-            "IF EXISTS (SELECT 1 FROM [ssbroker].[{table}] WITH (NOLOCK) WHERE conversation_handle = @handle) SET \
-             @outcome = 'unread'; ELSE"
-        )
-    });
+    let unless_waiting = unless_waiting(waiting_table);
     let (declare, unless_shared) = unless_shared(rule);
     let text = format!(
         "{DECLARE} {declare} DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint; {NOTHING_IS_PENDING} \
@@ -164,6 +170,16 @@ pub(crate) fn end_each_guarded(
         )
     );
     Statement::new(text).bind_length(handles.len()).bind_handles(handles.iter().copied())
+}
+
+/// Skips the next statement if the conversation has a message in this table.
+fn unless_waiting(table: Option<&'static str>) -> String {
+    table.map_or_else(String::new, |table| {
+        format!(
+            "IF EXISTS (SELECT 1 FROM [ssbroker].[{table}] WITH (NOLOCK) WHERE conversation_handle = @handle) SET \
+             @outcome = 'unread'; ELSE"
+        )
+    })
 }
 
 /// The declarations and the statements that skip the next statement for a shared dialog. A plain end may go ahead once

@@ -54,6 +54,7 @@ pub(super) fn every_text() -> Vec<String> {
         },
         ..spec()
     };
+    let sends = slots::committing::DialogSends { dialog: handle, messages: vec![&with_body], can_move: true };
     let (repairing, skipping) = (in_slot(false), in_slot(true));
     let mut statements = vec![
         begin_dialog(&full),
@@ -81,7 +82,7 @@ pub(super) fn every_text() -> Vec<String> {
         slots::lock_group_of(handle),
         slots::dialogs_to(&plain, [group; 2], group),
         slots::not_arrived(handle),
-        slots::committing::send_and_commit(&[], None, true),
+        slots::committing::send_and_commit((&[sends], true), None, None),
         slots::join_senders(1),
         slots::leave_senders(1),
         slots::is_only_sender(1),
@@ -211,6 +212,7 @@ fn receiving_texts() -> Vec<String> {
         Selection::Group(group),
         Selection::UnlockedGroup(group),
         Selection::DueRetries,
+        Selection::LeftJobs,
         Selection::Requeued,
     ];
     let next = Selection::NextGroup;
@@ -285,11 +287,7 @@ fn message_table_texts() -> Vec<String> {
         delete_dead_letter(1),
         hand_back_dead_letter(1),
         purge_dead_letters(Some("[dbo].[q]"), second, 1000),
-        claim_work_item("[dbo].[q]", lease, second, ItemOrder::Untried { is_newest: true }),
-        extend_lease(1, lease, second),
         release_work_item((1, lease), second, "reason", false),
-        return_work_item(1, lease),
-        next_work_item("[dbo].[q]"),
         note_handled("[dbo].[q]", lease),
         forget_handled("[dbo].[q]", second, 1000),
         keep_run(&run),
@@ -301,6 +299,7 @@ fn message_table_texts() -> Vec<String> {
         queue_of(&service),
         queue_in_catalog("[q]"),
     ];
+    statements.extend(job_statements(&message));
     statements.extend(LEDGER_SIZES.map(|size| open_ledger(&vec![received(); size])));
     statements.iter().map(|statement| statement.text().to_owned()).collect()
 }
@@ -403,7 +402,11 @@ fn guard_texts() -> Vec<String> {
     let before_error = guard::EndRule::BeforeError { description: "no".into() };
     let rules = [guard::EndRule::IfFinished, guard::EndRule::Requested, with_error, before_error];
     let text = |rule, on| {
-        let options = guard::EndOptions { pending_are_kept: on, spares_shared: !on };
+        let options = guard::EndOptions {
+            pending_are_kept: on,
+            spares_shared: !on,
+            waiting_table: on.then_some("work_items"),
+        };
         guard::end_guarded(&queue, handle, rule, options).text().to_owned()
     };
     let each = [None, Some("retries")].map(|table| {
@@ -417,12 +420,17 @@ fn consuming_texts() -> Vec<String> {
     let (handle, group, service) = (message.conversation, message.group, spec().from);
     let adoption = Adoption { marks: &[crate::client::values::GroupMark::Requests], takes_unmarked: true };
     let statements = [
-        consuming::next_due(&ReceiveSpec { only_replies: true, ..ReceiveSpec::new(queue.clone()) }, true),
+        consuming::next_due(
+            &ReceiveSpec { only_replies: true, ..ReceiveSpec::new(queue.clone()) },
+            true,
+            true,
+        ),
         consuming::queue_facts(&queue),
         consuming::has_carried_one_request(message.conversation),
         consuming::waiting_units(&queue, None, (9, false)),
         consuming::waiting_units(&queue, Some(group), (9, true)),
-        consuming::finished_conversations(&queue, Some(group), 9),
+        consuming::finished_conversations(&queue, Some(group), (9, false)),
+        consuming::finished_conversations(&queue, None, (9, true)),
         consuming::waits_in_table("retries", handle),
         consuming::keep_undelivered_reply(handle, ("//s", "//c"), &reply, Some(8429)),
         group_locks::hold_group(group),
@@ -446,4 +454,43 @@ fn received() -> Message {
         priority: 5,
         body: crate::client::Body::empty(),
     }
+}
+
+/// The statements of jobs and of the long worker.
+fn job_statements(received: &Message) -> Vec<Statement<'static>> {
+    use jobs::{Change, Claim, Completion, Take};
+    let (queue, key, second) =
+        (QueueName::new("it's] q").unwrap(), (1, uuid::Uuid::from_u128(4)), Duration::from_secs(1));
+    let of_jobs = |groups| Claim::Jobs {
+        has_rows: true,
+        rows_first: 1,
+        takes_suspect: true,
+        has_messages: true,
+        groups,
+    };
+    let claims =
+        [of_jobs(None), of_jobs(Some(Vec::new())), Claim::InOrder(ItemOrder::Untried { is_newest: true })];
+    let takes = claims.map(|claim| Take { lease: key.1, count: 2, claim, horizon: second });
+    let exchange =
+        |has_jobs, take| jobs::exchange(&queue, (second, has_jobs), &[(key, Change::Delete)], take);
+    let mut completion = Completion::new(key);
+    completion.dead_letter("refused", "a reason", 1);
+    completion.send(received, &[(received.conversation, &message(b"x"))]);
+    let rule = guard::EndRule::WithError { code: 1, description: "text".to_owned() };
+    completion.end((&queue, received.conversation), &rule, true);
+    vec![
+        exchange(true, None),
+        exchange(true, Some(&takes[0])),
+        exchange(true, Some(&takes[1])),
+        exchange(false, Some(&takes[2])),
+        slots::committing::send_and_commit((&[], false), None, Some(&completion)),
+        Statement::new(jobs::wait_for_messages(&queue, second)),
+        jobs::release_all(&queue, key.1, 0),
+        jobs::any_work_item(&queue),
+        jobs::adopt_waiting_rows(&ReceiveSpec::new(queue.clone()), true),
+        jobs::adopt_waiting_rows(&ReceiveSpec::new(queue.clone()), false),
+        defer_left_job(received, 1, "a reason", second),
+        Statement::new(jobs::overview::counts_if_permitted("it's] db")),
+        jobs::overview::failed(None, 0, 1),
+    ]
 }

@@ -1,41 +1,30 @@
-//! Works off stored messages, one at a time: claim an item, do the work under its lease, and have the delivery
-//! engine complete or fail it in a transaction.
+//! Works off stored messages, one at a time: it does the work under the item's lease, and has the delivery engine
+//! complete or fail the item in a transaction.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tracing::Instrument as _;
 
-use super::super::control::{Busy, Control};
+use super::super::control::Control;
 use super::super::handled_messages::is_repeated;
+use super::super::reader::Duty;
 use super::super::running::Running;
 use super::super::settings::Settings;
-use super::{LongHandler, WorkItem, lease};
-use crate::client::connect::SessionPool;
+use super::{LongHandler, WorkItem};
 use crate::client::engine::{
-    Consumer, DeliveryRef, Engine, ErrorRun, Exit, FailedAttempt, Reaction, call_handler,
+    Consumer, DeliveryRef, Engine, FailedAttempt, Job, JobReader, Reading as _, call_handler,
 };
 use crate::client::error::Result;
 use crate::client::receive::{Receive, Receiver};
-use crate::client::runtime::random_fraction;
-use crate::client::statements::{self, Selection};
+use crate::client::statements::Selection;
 use crate::client::telemetry;
 use crate::client::values::MessageKind;
 
-/// The shortest wait before the next poll: another task may be about to claim the item that is due.
-const SHORTEST_POLL: Duration = Duration::from_millis(50);
-/// The longest wait before the next poll: items that another process stored are not announced.
-const LONGEST_POLL: Duration = Duration::from_secs(5);
-
-struct ItemWorker<H> {
-    sessions: SessionPool,
-    /// For the completing transactions only.
-    receiver: Receiver,
-    engine: Arc<Engine>,
+pub(super) struct ItemWorker<H> {
+    worker: Arc<Running>,
     handler: Arc<H>,
-    settings: Settings,
-    span: Duration,
-    control: Arc<Control>,
+    /// For the completing transactions only.
+    receiver: Option<Receiver>,
 }
 
 /// The consumer for one item, whose work has ended.
@@ -47,133 +36,81 @@ struct Completion<'a, H: LongHandler> {
     worked: Option<Result<H::Output, FailedAttempt>>,
 }
 
-/// Works off items until the worker stops, is idle or fails. `span` is the length of a lease.
-pub(super) async fn work_off_items<H: LongHandler>(
-    worker: Arc<Running>,
-    handler: Arc<H>,
-    span: Duration,
-) -> Result<Exit> {
-    let (stop, mut errors, mut opened) = (&worker.control.stop, ErrorRun::default(), None::<ItemWorker<H>>);
-    loop {
-        let stepped = match &mut opened {
-            Some(items) => items.step().await,
-            None => match stop.run_until_cancelled(ItemWorker::open(&worker, &handler, span)).await {
-                Some(items) => items.map(|items| opened = Some(items)).map(|()| None),
-                None => Ok(Some(Exit::Stopped)),
-            },
-        };
-        match stepped {
-            Ok(Some(exit)) => return Ok(exit),
-            Ok(None) if errors.count > 0 => worker.recovered(std::mem::replace(&mut errors, ErrorRun::NONE)),
-            Ok(None) => errors = ErrorRun::NONE,
-            Err(error) => {
-                let Reaction::Retry(backoff) = worker.react(&error, errors) else { return Err(error) };
-                stop.run_until_cancelled(tokio::time::sleep(errors.add(backoff, random_fraction()))).await;
+impl<H: LongHandler> ItemWorker<H> {
+    pub(super) fn new(worker: &Arc<Running>, handler: &Arc<H>) -> Self {
+        Self { worker: Arc::clone(worker), handler: Arc::clone(handler), receiver: None }
+    }
+
+    async fn receiver(&mut self, engine: &Engine) -> Result<&mut Receiver> {
+        let receiver = match self.receiver.take() {
+            Some(receiver) => receiver,
+            None => {
+                let receive = Receive::new(self.worker.sessions.clone(), Ok(engine.settings.queue.clone()));
+                self.worker
+                    .settings
+                    .statement_timeout
+                    .into_iter()
+                    .fold(receive, Receive::statement_timeout)
+                    .open()
+                    .await?
             }
-        }
+        };
+        Ok(self.receiver.insert(receiver))
     }
 }
 
-impl<H: LongHandler> ItemWorker<H> {
-    async fn open(worker: &Running, handler: &Arc<H>, span: Duration) -> Result<Self> {
-        let (engine, settings) = (Arc::clone(worker.engine().await?), worker.settings);
-        let receive = Receive::new(worker.sessions.clone(), Ok(engine.settings.queue.clone()));
-        let receiver =
-            settings.statement_timeout.into_iter().fold(receive, Receive::statement_timeout).open().await?;
-        let (sessions, control) = (worker.sessions.clone(), Arc::clone(&worker.control));
-        Ok(Self { sessions, receiver, engine, handler: Arc::clone(handler), settings, span, control })
+impl<H: LongHandler> Duty<JobReader> for ItemWorker<H> {
+    async fn open(&mut self, engine: &Engine) -> Result<()> {
+        self.receiver(engine).await.map(drop)
     }
 
-    /// Works on the next item, or waits until one may be free.
-    async fn step(&mut self) -> Result<Option<Exit>> {
-        self.control.until_resumed().await;
-        let order = tokio::select! {
-            biased;
-            () = self.control.stop.cancelled() => return Ok(Some(Exit::Stopped)),
-            order = self.engine.until_admitted() => order,
-            () = self.control.drained.cancelled() => return Ok(Some(Exit::Idle)),
-        };
-        match lease::claim(&self.sessions, &self.engine.queue, self.span, order).await? {
-            Some(item) => self.work_on(item).await.map(|()| None),
-            None => self.wait().await,
-        }
+    /// The reader that stores the messages does that.
+    fn watches_idle_time(&self) -> bool {
+        false
     }
 
-    /// Waits until an item may be free; ends when the worker has found that nothing is left.
-    async fn wait(&self) -> Result<Option<Exit>> {
-        if self.control.drained.is_cancelled() {
-            return Ok(Some(Exit::Idle));
-        }
-        let stored = self.control.stored.notified();
-        let due = lease::next_item(&self.sessions, &self.engine.queue).await?.unwrap_or(LONGEST_POLL);
-        tokio::select! {
-            biased;
-            () = tokio::time::sleep(due.clamp(SHORTEST_POLL, LONGEST_POLL)) => {}
-            () = stored => {}
-            () = self.control.stop.cancelled() => {}
-            () = self.control.drained.cancelled() => {}
-        }
-        Ok(None)
-    }
-
-    async fn work_on(&mut self, mut item: WorkItem) -> Result<()> {
-        let _busy = Busy::new(&self.control);
-        let (id, lease, policy) = (item.id, item.lease, self.settings.poison);
+    /// Dropping the lease, as after an error, frees the item without counting the attempt.
+    async fn process(&mut self, reader: &mut JobReader, Job { row, lease }: Job) -> Result<()> {
+        let (engine, worker, handler) =
+            (reader.engine(), Arc::clone(&self.worker), Arc::clone(&self.handler));
+        let Running { sessions, settings, control, .. } = &*worker;
+        let policy = settings.poison;
         let most =
             policy.max_attempts().saturating_add(policy.retries().map_or(0, |schedule| schedule.most()));
-        let is_exhausted = item.attempt > most;
-        item.attempt = item.attempt.saturating_add(self.engine.uncounted_attempts(&item.message));
-        let worked = if is_exhausted {
+        let attempt = row.attempts.saturating_add(engine.uncounted_attempts(&row.message));
+        let item = WorkItem { attempt, last_reason: row.last_reason, message: row.message };
+        let worked = if row.attempts > most {
             Some(Err(FailedAttempt::interrupted(item.last_reason())))
         } else if item.message.ends_conversation() {
             None
         } else {
-            let span = telemetry::handle_span(&self.engine.queue, &item.message);
-            let work = self.handler.work(&item).instrument(span);
+            let work = handler.work(&item).instrument(telemetry::handle_span(&engine.queue, &item.message));
             tokio::select! {
                 biased;
-                worked = call_handler(self.settings.handler_timeout, work) => Some(worked),
-                () = lease::beat(&self.sessions, id, lease, self.span) => {
-                    lease_lost(&self.engine, id);
+                worked = call_handler(settings.handler_timeout, work) => Some(worked),
+                () = lease.lost() => {
+                    engine.note_lost_lease(row.key.0);
                     return Ok(());
                 }
-                () = self.control.cut.cancelled() => return self.release(&item).await,
+                () = control.cut.cancelled() => return Ok(()),
             }
         };
-        let completed = self.complete(&item, worked).await;
-        if completed.is_err() {
-            // Otherwise the item would wait for its lease to run out.
-            self.release(&item).await?;
+        let selection = Selection::WorkItem { id: row.key.0, lease: row.key.1 };
+        match self.receiver(engine).await?.try_next(selection, 1).await? {
+            Some(batch) => {
+                engine
+                    .process(
+                        sessions,
+                        batch,
+                        &mut Completion { handler: &*handler, settings, control, worked },
+                    )
+                    .await?;
+            }
+            None => engine.note_lost_lease(row.key.0),
         }
-        self.control.stored.notify_waiters();
-        completed
+        lease.forget();
+        Ok(())
     }
-
-    async fn complete(
-        &mut self,
-        item: &WorkItem,
-        worked: Option<Result<H::Output, FailedAttempt>>,
-    ) -> Result<()> {
-        let selection = Selection::WorkItem { id: item.id, lease: item.lease };
-        let Some(batch) = self.receiver.try_next(selection, 1).await? else {
-            lease_lost(&self.engine, item.id);
-            return Ok(());
-        };
-        let mut completion =
-            Completion { handler: &*self.handler, settings: &self.settings, control: &self.control, worked };
-        self.engine.process(&self.sessions, batch, &mut completion).await
-    }
-
-    /// Frees an item without counting the attempt.
-    async fn release(&self, item: &WorkItem) -> Result<()> {
-        let mut session = self.sessions.get().await?;
-        session.execute(&statements::return_work_item(item.id, item.lease)).await.map(drop)
-    }
-}
-
-fn lease_lost(engine: &Engine, item: i64) {
-    telemetry::lease_lost(&engine.queue);
-    tracing::warn!(item, "the lease on a work item was lost; this worker abandons the item");
 }
 
 impl<H: LongHandler> Consumer for Completion<'_, H> {

@@ -3,10 +3,9 @@
 //! Messages move from the queue into the table `ssbroker.work_items` and that is committed at once, so no
 //! conversation group stays locked and no transaction open. Work happens under a lease, which a heartbeat
 //! extends; when the holder dies the lease runs out and another worker takes the item over. `storing.rs` fills
-//! the table, `items.rs` works it off, `lease.rs` holds one lease.
+//! the table, and `items.rs` works it off. The leases are those of jobs (`engine/jobs`).
 
 mod items;
-mod lease;
 mod storing;
 
 use std::future::Future;
@@ -21,11 +20,11 @@ use super::settings::Settings;
 use super::tasks::{StopReason, Tasks, supervise};
 use crate::client::connect::SessionPool;
 use crate::client::engine::DeliveryRef;
-use crate::client::engine::{EngineSettings, HandlerError, PoisonAction, PoisonPolicy, RetryDelay};
+use crate::client::engine::{EngineSettings, HandlerError, Leasing, PoisonAction, PoisonPolicy, RetryDelay};
 use crate::client::error::Result;
 use crate::client::values::{Backoff, Message, QueueName};
 
-use items::work_off_items;
+use items::ItemWorker;
 use storing::Storer;
 
 /// The pauses after failures where the policy has no delay.
@@ -55,8 +54,6 @@ pub trait LongHandler: Send + Sync + 'static {
 /// A stored message under a lease.
 #[derive(Debug)]
 pub struct WorkItem {
-    pub(super) id: i64,
-    pub(super) lease: uuid::Uuid,
     pub(super) attempt: u32,
     pub(super) last_reason: Option<String>,
     pub(super) message: Message,
@@ -196,7 +193,8 @@ impl<H: LongHandler> LongWorker<H> {
         settings.check()?;
         let mut needed_tables = vec!["work_items", "dead_letters"];
         needed_tables.extend(settings.remembers_handled.map(|_| "handled_messages"));
-        let mut for_engine = EngineSettings { stores_messages: true, ..settings.for_engine(queue?) };
+        let mut for_engine =
+            EngineSettings { leasing: Some(Leasing::InOrder(lease)), ..settings.for_engine(queue?) };
         if settings.poison.retry_delay().is_zero() {
             for_engine.retry_delay = RetryDelay::Growing(PAUSES);
         }
@@ -204,7 +202,7 @@ impl<H: LongHandler> LongWorker<H> {
         let (mut tasks, handler) = (Tasks::default(), Arc::new(handler));
         tasks.readers.spawn(read_queue(Arc::clone(&worker), Storer(Arc::clone(&worker))));
         for _ in 0..settings.readers {
-            tasks.helpers.spawn(work_off_items(Arc::clone(&worker), Arc::clone(&handler), lease));
+            tasks.helpers.spawn(read_queue(Arc::clone(&worker), ItemWorker::new(&worker, &handler)));
         }
         tasks.cleanups.spawn(Arc::clone(&worker).clean_up());
         tasks.cleanups.spawn(Arc::clone(&worker).report_hanging_handlers());

@@ -10,6 +10,8 @@ use crate::activator::launch::{LaunchId, Outcome, Target};
 use crate::activator::monitoring::readiness::OF_HANDLERS;
 use crate::activator::supervisor::AppCount;
 use crate::activator::text::moments::rfc3339;
+use crate::client::counted;
+use crate::client::inspect::snapshot::Jobs;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Instant, SystemTime};
@@ -59,8 +61,11 @@ pub(super) struct QueueOnServer {
     pub(super) dead_letters: Option<u64>,
     /// Its retries and requeued dead letters; `None` while they cannot be read.
     pub(super) stored_retries: Option<u64>,
+    /// Its jobs; `None` while they cannot be read.
+    pub(super) jobs: Option<Jobs>,
     /// Polled more often than the other warnings, and so kept apart from them.
     dead_letter_warning: Warnings,
+    job_warning: Warnings,
 }
 
 /// A process, and since when it has shown no sign of work.
@@ -153,6 +158,31 @@ impl AppBoard {
         let Some(place) = self.places.get_mut(&listener) else { return Changes::default() };
         place.dead_letters = count;
         place.dead_letter_warning.replace(found.into_iter().collect(), now)
+    }
+
+    /// Notes the jobs that the server of a listener has for the queue.
+    pub(super) fn set_jobs(&mut self, listener: usize, jobs: Option<Jobs>, now: SystemTime) -> Changes {
+        let on = &self.app.on;
+        let found = jobs.iter().filter(|jobs| jobs.failing > 0).map(|jobs| Found {
+            id: "jobs-failing",
+            text: format!("queue {on} has {} that failed for more than an hour", counted(jobs.failing, "job")),
+            cure: format!(
+                "see their last errors with `ssbroker retries` in database {}; by default a job is a dead letter after a \
+                 day of failures",
+                on.database
+            ),
+        });
+        let found = found.collect();
+        let Some(place) = self.places.get_mut(&listener) else { return Changes::default() };
+        place.jobs = jobs;
+        place.job_warning.replace(found, now)
+    }
+
+    /// The highest of these counts of its jobs on any server, if the application runs jobs or has some left.
+    pub(super) fn jobs(&self, count: fn(&Jobs) -> i64) -> Option<u64> {
+        let runs_jobs = self.app.kind.feed().is_some_and(|feed| feed.jobs.is_some());
+        let known = self.places.values().filter_map(|place| place.jobs.as_ref());
+        known.filter(|jobs| runs_jobs || !jobs.queue.is_empty()).map(|jobs| count(jobs).unsigned_abs()).max()
     }
 
     /// The highest count of any listener: two of them may see the same table.
@@ -335,8 +365,9 @@ impl AppBoard {
         let queue = queue.map(|(_, place)| place.queue.clone()).unwrap_or_default();
         let of_places = places.iter().flat_map(|(_, place)| place.warnings.list());
         let dead_letters = places.iter().find_map(|(_, place)| place.dead_letter_warning.list().first());
+        let jobs = places.iter().find_map(|(_, place)| place.job_warning.list().first());
         let own = self.own_warnings_for(audience);
-        let warnings = own.into_iter().chain(of_places.chain(dead_letters).cloned()).collect();
+        let warnings = own.into_iter().chain(of_places.chain(dead_letters).chain(jobs).cloned()).collect();
         let (is_http, running) = (self.app.kind.http().is_some(), self.current_handlers().running);
         let stored = places.iter().filter_map(|(_, place)| place.stored_retries).max();
         let totals = self.totals();
@@ -364,6 +395,8 @@ impl AppBoard {
             next_launch: self.next_launch.map(rfc3339),
             last_success: totals.last_success.map(rfc3339),
             retries_waiting: stored.into_iter().chain(deferred).reduce(u64::saturating_add),
+            jobs_running: self.jobs(|jobs| jobs.running),
+            jobs_waiting: self.jobs(|jobs| jobs.waiting + jobs.due),
             requests: is_http.then(|| totals.requests.clone()),
             retry_after: totals.retry_after(),
             blocking: totals.blocking(audience, is_http),

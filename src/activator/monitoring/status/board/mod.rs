@@ -21,6 +21,7 @@ use crate::activator::launch::{LaunchId, Target};
 use crate::activator::monitoring::readiness::Problem;
 use crate::activator::supervisor::{Record, Supervisor};
 use crate::activator::text::moments::rfc3339;
+use crate::client::inspect::snapshot::Jobs;
 use app::AppBoard;
 use listener::ListenerBoard;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -236,6 +237,17 @@ impl Board {
         if let Some(place) = self.lock().app(app).and_then(|board| board.places.get_mut(&listener)) {
             place.stored_retries = count;
         }
+    }
+
+    /// Notes the jobs that a listener's server has for an application's queue; `None` if they cannot be read.
+    pub(crate) fn set_jobs(&self, listener: usize, app: &str, jobs: Option<Jobs>) {
+        let changes = self.lock().app(app).map(|board| board.set_jobs(listener, jobs, SystemTime::now()));
+        log_app_warnings(app, changes.unwrap_or_default());
+    }
+
+    /// Whether the last poll has found jobs that wait for a handler.
+    pub(crate) fn has_due_jobs(&self, app: &str) -> bool {
+        self.lock().app(app).is_some_and(|board| board.jobs(|jobs| jobs.due).is_some_and(|due| due > 0))
     }
 
     /// Has the running readers of an application take a retry or a requeued dead letter that is due.
@@ -494,6 +506,7 @@ impl State {
     fn lose_sight(&mut self, index: usize) {
         for place in self.apps.iter_mut().filter_map(|app| app.places.get_mut(&index)) {
             (place.queue, place.dead_letters, place.stored_retries) = (QueueStatus::default(), None, None);
+            place.jobs = None;
         }
         if let Some(listener) = self.listeners.get_mut(index) {
             (listener.depth, listener.is_out_of_sight) = (None, true);

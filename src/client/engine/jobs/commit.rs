@@ -1,0 +1,161 @@
+//! Commits a job in one request, together with its replies, its sends and the end of its conversation.
+
+use std::sync::Arc;
+
+use super::super::effects::Effects;
+use super::super::endings::WantedEnd;
+use super::super::failure::{DeadLetterCause, FailedAttempt, PoisonAction};
+use super::super::replies::Undelivered;
+use super::super::shared::Engine;
+use super::board::LeasedRow;
+use crate::client::connect::Session;
+use crate::client::conversation::guard::{self, EndRule};
+use crate::client::conversation::{self, CommitAttempt, Ending};
+use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::runtime::Instant;
+use crate::client::send::dialog_pool::{DialogHold, TransactionSession};
+use crate::client::send::staged::{Sent, Staged, send_staged};
+use crate::client::statements::consuming;
+use crate::client::statements::jobs::Completion;
+use crate::client::values::{Message, Row};
+
+/// What one request commits.
+pub(super) struct Commit<'a> {
+    pub(super) engine: &'a Engine,
+    pub(super) row: &'a LeasedRow,
+    /// What the handler has sent and asked for, unless that is discarded.
+    pub(super) effects: Option<&'a Effects>,
+    /// The cause, the last failure and the number of attempts, if the job becomes a dead letter.
+    pub(super) dead_letter: Option<(DeadLetterCause, &'a FailedAttempt, u32)>,
+}
+
+/// The end of its conversation that a message or its handler calls for.
+pub(super) fn wanted_end(message: &Message, effects: Option<&Effects>) -> Option<WantedEnd> {
+    let asked = effects.into_iter().flat_map(|effects| effects.ends(1)).map(|(.., rule)| WantedEnd::by(rule));
+    WantedEnd::after(message).into_iter().chain(asked).reduce(|mut wanted, other| {
+        wanted.merge(other);
+        wanted
+    })
+}
+
+impl Commit<'_> {
+    /// After success the connection has a new, empty transaction.
+    ///
+    /// # Errors
+    /// `CommitUnknown` if the response was lost. After any other error nothing is committed.
+    pub(super) async fn run(self, session: &mut Session) -> Result<()> {
+        let Self { engine, row, effects, dead_letter } = self;
+        let (message, mut completion) = (&row.message, Completion::new(row.key));
+        let deferred = effects.map(Effects::deferred).unwrap_or_default();
+        let sends: Vec<_> = deferred.iter().map(|reply| (reply.conversation, &reply.message)).collect();
+        conversation::check_bodies(session, sends.iter().map(|(_, message)| *message))?;
+        completion.send(message, &sends);
+        let mut wanted = wanted_end(message, effects);
+        if let Some((cause, failure, attempts)) = dead_letter {
+            completion.dead_letter(cause.as_str(), &failure.reason, attempts);
+            if tells_sender(engine, session, message).await? {
+                wanted = Some(WantedEnd::because_of(&failure.reason));
+            }
+        }
+        // Ending with an error deletes pending messages, and only the commit shows whether the replies are pending.
+        let has_sent = effects.is_some_and(|effects| effects.has_sent_on(message.conversation));
+        if let Some(WantedEnd { rule, .. }) = &wanted {
+            let is_error = matches!(rule, EndRule::WithError { .. });
+            let rule = if has_sent { rule.before_error() } else { rule.clone() };
+            completion.end(
+                (&engine.settings.queue, message.conversation),
+                &rule,
+                is_error && dead_letter.is_none(),
+            );
+        }
+        let forwarded =
+            effects.filter(|_| dead_letter.is_none()).map(|it| it.forwarded(|sent| sent.first(1)));
+        let forwarded = forwarded.transpose().map_err(|(_, error)| error)?.unwrap_or_default();
+        let staged: Vec<&Staged> = forwarded.iter().map(|(_, staged)| &**staged).collect();
+        let rows = commit(session, completion, &staged).await?;
+        note_results(engine, message, wanted, (&rows, has_sent))
+    }
+}
+
+/// Whether the conversation of a dead letter is to be ended with an error.
+async fn tells_sender(engine: &Engine, session: &mut Session, message: &Message) -> Result<bool> {
+    let settings = &engine.settings;
+    if !message.is_user_message() || settings.policy.action() == PoisonAction::EndConversation {
+        return Ok(message.is_user_message());
+    }
+    let statement = consuming::has_carried_one_request(message.conversation);
+    Ok(settings.notifies_sender && session.execute(&statement).await?.first_row().is_some())
+}
+
+/// The connection of a job while its messages are sent through their pools.
+struct Committing<'s> {
+    session: &'s mut Session,
+    completion: Arc<Completion>,
+    rows: Vec<Row>,
+}
+
+impl TransactionSession for Committing<'_> {
+    fn session(&mut self) -> &mut Session {
+        self.session
+    }
+
+    fn completion(&self) -> Option<Arc<Completion>> {
+        Some(Arc::clone(&self.completion))
+    }
+
+    fn note_commit(&mut self, rows: Vec<Row>) {
+        self.rows = rows;
+    }
+}
+
+/// Returns the rows of the completion's steps.
+async fn commit(session: &mut Session, completion: Completion, staged: &[&Staged]) -> Result<Vec<Row>> {
+    let mut committing = Committing { session, completion: Arc::new(completion), rows: Vec::new() };
+    let holds = match send_staged(&mut committing, staged, &[]).await.map_err(|not_sent| not_sent.error)? {
+        Sent::Committed => return Ok(committing.rows),
+        Sent::Open(holds) => holds,
+    };
+    let Committing { session, completion, .. } = committing;
+    let wait = conversation::longest_lock_wait(session);
+    match conversation::send_and_commit(session, (&[], false), wait, Some(&completion)).await? {
+        CommitAttempt::Committed(rows) => {
+            holds.into_iter().for_each(DialogHold::committed);
+            Ok(rows)
+        }
+        _ => Err(Error::new(
+            ErrorKind::TransactionDoomed,
+            "the handler has ended its transaction, or has left a nested one open",
+        )),
+    }
+}
+
+/// Reports the replies that were not sent, and leaves a conversation that is still open to the periodic checks.
+fn note_results(
+    engine: &Engine,
+    message: &Message,
+    wanted: Option<WantedEnd>,
+    (rows, has_sent): (&[Row], bool),
+) -> Result<()> {
+    let (conversation, mut undelivered, mut report) = (message.conversation, Vec::new(), None);
+    for row in rows {
+        match row.columns().first().map(String::as_str) {
+            Some("kept") => {
+                undelivered.push(Undelivered { conversation, is_kept: row.get::<i32>("kept")? == 1 })
+            }
+            _ => report = Some(guard::full_report_in(row)?),
+        }
+    }
+    engine.note_undelivered(&undelivered);
+    let Some(wanted) = wanted else { return Ok(()) };
+    if report.is_some_and(|report| report.is_shared) {
+        engine.note_shared(conversation);
+        return Ok(());
+    }
+    report.into_iter().for_each(|report| engine.note_ending(conversation, report));
+    let is_only_prepared = has_sent && wanted.rule.before_error() != wanted.rule;
+    if is_only_prepared || report.is_none_or(|report| report.ending != Ending::Ended) {
+        engine.state().endings.add(conversation, wanted, Instant::now());
+        engine.changed.notify_waiters();
+    }
+    Ok(())
+}

@@ -1,0 +1,32 @@
+//! Jobs: messages that are stored in `ssbroker.work_items` and handled under a lease, in no order.
+//!
+//! 1. `dispatcher.rs` has the one connection on which a process takes, extends and ends its leases. `board.rs` decides
+//!    what it asks for, and `requesters.rs` keeps it away from the replies to running requesters.
+//! 2. Each handler has a reader (`reader.rs`), which takes a job with its lease (`lease.rs`) from the board. The readers
+//!    run in the engine's usual loop.
+//! 3. `run.rs` calls the handler. Its first statement begins a transaction (`transaction.rs`), and `commit.rs` commits
+//!    that with everything that the handler has sent.
+//! 4. `retries.rs` decides about a failure, and `slowdown.rs` paces the handlers while everything fails.
+//!
+//! `maintenance.rs` turns retries and requeued dead letters into jobs, and ends finished conversations.
+//!
+//! A long worker uses the dispatcher and the readers too. It claims only the first row of each conversation group, and
+//! completes it in a batch.
+
+mod board;
+mod commit;
+mod dispatcher;
+mod lease;
+mod maintenance;
+mod reader;
+mod requesters;
+mod retries;
+mod run;
+mod slowdown;
+mod transaction;
+
+pub(super) use dispatcher::Dispatcher;
+pub(crate) use lease::Job;
+pub(crate) use reader::JobReader;
+pub(crate) use retries::JOB_DELAYS;
+pub(super) use slowdown::Slowdown;

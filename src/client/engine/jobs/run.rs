@@ -1,0 +1,342 @@
+//! One attempt at one job, from the call of its handler to the end of its lease.
+
+use std::pin::pin;
+use std::sync::Arc;
+
+use tokio::sync::oneshot;
+
+use super::super::consumer::{Consumer, Failed, Outcome};
+use super::super::delivery::{DeliveryRef, MessageScope};
+use super::super::effects::Effects;
+use super::super::failure::{DeadLetterCause, Decision, FailedAttempt, FailureKind, HandlerError, Verdict};
+use super::super::shared::Engine;
+use super::super::stats::count;
+use super::board::LeasedRow;
+use super::commit::{Commit, wanted_end};
+use super::lease::{Job, Lease};
+use super::reader::JobReader;
+use super::retries;
+use super::transaction::JobTransaction;
+use crate::client::conversation::guard::EndRule;
+use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::receive::Transaction;
+use crate::client::runtime::{Instant, random_fraction};
+use crate::client::statements::jobs::{Change, DIALOG_IS_SHARED, LEASE_IS_LOST};
+use crate::client::telemetry;
+
+/// How an attempt has ended.
+enum End {
+    Handled,
+    /// The job has failed. `is_retried` is false if it is a dead letter.
+    Failed {
+        failure: FailedAttempt,
+        is_retried: bool,
+        is_counted: bool,
+    },
+    /// Another process has the job, or the server has not said what became of it.
+    Unknown,
+}
+
+struct Attempt<'a, C> {
+    reader: &'a JobReader,
+    engine: &'a Arc<Engine>,
+    consumer: &'a mut C,
+    row: &'a LeasedRow,
+    effects: Arc<Effects>,
+    transaction: JobTransaction<'a>,
+}
+
+/// Has the consumer handle a job, and ends its lease.
+///
+/// # Errors
+/// Why the job cannot be dead-lettered. It is then tried again later.
+pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consumer) -> Result<()> {
+    if consumer.is_stopping() {
+        return Ok(());
+    }
+    let (Job { row, lease }, engine) = (job, &reader.engine);
+    let transaction = JobTransaction::new(&reader.dispatcher.connections);
+    let mut attempt = Attempt { reader, engine, consumer, row: &row, effects: Arc::default(), transaction };
+    let end = attempt.run(lease).await;
+    attempt.transaction.roll_back().await;
+    attempt.report(end.as_ref().unwrap_or(&End::Unknown)).await;
+    end.map(drop)
+}
+
+impl<C: Consumer> Attempt<'_, C> {
+    async fn run(&mut self, lease: Lease) -> Result<End> {
+        let handled = match retries::kills_its_process(self.row) {
+            Some(failure) => Some(Err(failure)),
+            None => self.call_handler(&lease).await,
+        };
+        let failure = match handled {
+            None => {
+                self.consumer.cancelled();
+                self.engine.note_lost_lease(self.row.key.0);
+                return Ok(End::Unknown);
+            }
+            Some(Err(failure)) => failure,
+            Some(Ok(())) if !self.needs_transaction() => return Ok(self.delete(lease).await),
+            Some(Ok(())) => match self.commit(true, None).await {
+                Ok(()) => {
+                    self.note_success();
+                    self.committed(lease);
+                    return Ok(End::Handled);
+                }
+                Err(error) if self.is_beyond_reach(&error) => return Ok(End::Unknown),
+                Err(error) => self.failure_of_commit(error),
+            },
+        };
+        self.fail(lease, failure).await
+    }
+
+    /// Returns `None` if the handler was cancelled because the lease is lost.
+    async fn call_handler(&mut self, lease: &Lease) -> Option<Result<(), FailedAttempt>> {
+        let (row, engine) = (self.row, self.engine);
+        let (transaction, requests, open) = Transaction::on_demand();
+        let scope = MessageScope {
+            transaction,
+            effects: Arc::clone(&self.effects),
+            accepted_replies: Arc::clone(&engine.accepted_replies),
+            max_body: self.reader.sessions.options().max_body.unwrap_or(usize::MAX),
+            queue: Arc::clone(&engine.queue),
+            position: 0,
+            is_job: true,
+        };
+        let earlier = row.attempts.saturating_add(row.lost_leases);
+        let attempt = earlier.saturating_add(engine.uncounted_attempts(&row.message)).saturating_add(1);
+        let handled = {
+            let mut serving = pin!(self.transaction.serve(requests));
+            let mut delivery = DeliveryRef { message: &row.message, attempt, scope: &scope };
+            let handled = tokio::select! {
+                biased;
+                handled = self.consumer.handle(&mut delivery) => handled,
+                // Serving goes on for as long as `open` exists.
+                () = &mut serving => return None,
+                () = lease.lost() => return None,
+            };
+            drop(open);
+            // A statement whose call was cancelled runs to its end. After a failure its connection is closed instead.
+            if handled.is_ok() {
+                serving.await;
+            }
+            handled
+        };
+        self.consumer.after_handlers(&self.effects).await;
+        Some(match handled {
+            Ok(()) if scope.transaction.is_over() => Err(FailedAttempt {
+                is_transient: self.effects.ends_with_transient(),
+                ..FailedAttempt::hidden_rollback()
+            }),
+            Err(failure) if failure.kind == FailureKind::TimedOut && self.transaction.was_waiting() => {
+                Err(FailedAttempt::new(FailureKind::NotNow, "the handler has waited for a connection"))
+            }
+            handled => handled,
+        })
+    }
+
+    fn needs_transaction(&self) -> bool {
+        self.transaction.has_begun()
+            || !self.effects.is_empty()
+            || wanted_end(&self.row.message, Some(&self.effects)).is_some()
+    }
+
+    /// Has the row of a job without a transaction deleted, together with others.
+    async fn delete(&mut self, lease: Lease) -> End {
+        self.note_success();
+        self.engine.state().failed.forget(self.row.message.key());
+        let is_deleted = self.end_lease(lease, Change::Delete, |engine| count(&engine.counters.messages));
+        if is_deleted.await { End::Handled } else { End::Unknown }
+    }
+
+    /// Hands the end of the lease to the dispatcher, which calls `when_made` afterwards. Only a consumer that needs the
+    /// outcome waits for that, and learns whether the change was made.
+    async fn end_lease(&mut self, lease: Lease, change: Change, when_made: fn(&Engine)) -> bool {
+        let (engine, id, valid_until) = (Arc::clone(self.engine), self.row.key.0, lease.valid_until());
+        let (answer, is_made) = oneshot::channel();
+        let notice = move |is_made| {
+            if is_made {
+                when_made(&engine)
+            } else {
+                engine.note_lost_lease(id)
+            }
+            let _ = answer.send(is_made);
+        };
+        lease.end(change, Box::new(notice));
+        match valid_until.filter(|_| self.consumer.needs_outcome()) {
+            Some(until) => matches!(tokio::time::timeout_at(until, is_made).await, Ok(Ok(true))),
+            None => false,
+        }
+    }
+
+    async fn commit(
+        &mut self,
+        keeps_effects: bool,
+        dead_letter: Option<(DeadLetterCause, &FailedAttempt, u32)>,
+    ) -> Result<()> {
+        let effects = Some(&*self.effects).filter(|_| keeps_effects);
+        let commit = Commit { engine: self.engine, row: self.row, effects, dead_letter };
+        let committed = Box::pin(commit.run(self.transaction.session().await?)).await;
+        if committed.is_ok() {
+            self.transaction.committed();
+        }
+        committed
+    }
+
+    fn committed(&self, lease: Lease) {
+        lease.forget();
+        self.engine.state().failed.forget(self.row.message.key());
+        count(&self.engine.counters.batches);
+        count(&self.engine.counters.messages);
+    }
+
+    /// Whether the job may be another process's or be gone after this error of its commit. If it is neither, dropping
+    /// its lease frees it, and a commit that the server has yet to run then finds its lease lost.
+    fn is_beyond_reach(&self, error: &Error) -> bool {
+        let is_lost = error.server_number() == Some(LEASE_IS_LOST);
+        if is_lost {
+            self.engine.note_lost_lease(self.row.key.0);
+        } else if error.kind() == ErrorKind::CommitUnknown {
+            count(&self.engine.counters.troubles);
+            tracing::warn!(queue = &*self.engine.queue, %error, "a job runs again unless its commit has happened");
+        }
+        is_lost || error.kind() == ErrorKind::CommitUnknown
+    }
+
+    fn failure_of_commit(&self, error: Error) -> FailedAttempt {
+        let message = &self.row.message;
+        match wanted_end(message, Some(&self.effects)).map(|wanted| wanted.rule) {
+            Some(EndRule::WithError { code, description })
+                if error.server_number() == Some(DIALOG_IS_SHARED) =>
+            {
+                self.engine.note_shared(message.conversation);
+                HandlerError::refuse(format!("error {code}: {description}")).into()
+            }
+            _ => FailedAttempt {
+                is_transient: error.is_retryable() || error.is_connection_lost(),
+                ..error.into()
+            },
+        }
+    }
+
+    fn note_success(&self) {
+        if self.consumer.proves_health(&self.row.message)
+            && self.engine.state().slowdown.succeeded(Instant::now())
+        {
+            tracing::info!(
+                queue = &*self.engine.queue,
+                "a job has succeeded; the handlers run at full speed again"
+            );
+            self.engine.changed.notify_waiters();
+        }
+    }
+
+    /// Gets the verdict on a failure, and remembers what the row does not hold.
+    fn decide(&self, failure: &FailedAttempt) -> Verdict {
+        let (engine, row, now) = (self.engine, self.row, Instant::now());
+        let (queue, reason, key) = (&*engine.queue, failure.reason.as_str(), row.message.key());
+        let mut state = engine.state();
+        let tries = state.failed.get(key).cloned().unwrap_or_default();
+        let facts = retries::facts(&engine.settings, (row, &tries), failure, random_fraction());
+        let verdict = retries::decide(&engine.settings, facts, row.failing_for, random_fraction());
+        if !failure.kind.is_from_handler() {
+            return verdict;
+        }
+        if !verdict.is_counted {
+            state.failed.record(key, (&facts, &verdict), reason, false, now);
+        }
+        let slows_down = failure.kind != FailureKind::Refused
+            && state.slowdown.failed(reason, retries::shows_outage(failure), now);
+        drop(state);
+        count(&engine.counters.failures);
+        tracing::warn!(queue, conversation = %key.0, sequence = key.1, reason, "a job failed");
+        if slows_down {
+            count(&engine.counters.outages);
+            telemetry::outage(queue);
+            tracing::warn!(
+                queue,
+                reason,
+                "jobs keep failing, so each handler starts one a second until one succeeds"
+            );
+        }
+        verdict
+    }
+
+    async fn fail(&mut self, lease: Lease, failure: FailedAttempt) -> Result<End> {
+        let Verdict { decision, delay, is_counted, attempts, .. } = self.decide(&failure);
+        if let Decision::GiveUp(cause) = decision {
+            return self.dead_letter(lease, failure, (cause, attempts)).await;
+        }
+        let is_reported = failure.kind != FailureKind::NotNow;
+        let reason = is_reported.then(|| failure.reason.clone());
+        let when_made: fn(&Engine) = if is_reported { note_retry } else { |_| {} };
+        let change = Change::Release { delay, attempts: i32::from(is_counted), reason };
+        let is_released = self.end_lease(lease, change, when_made).await;
+        Ok(if is_released && is_reported {
+            End::Failed { failure, is_retried: true, is_counted }
+        } else {
+            End::Unknown
+        })
+    }
+
+    async fn dead_letter(
+        &mut self,
+        lease: Lease,
+        failure: FailedAttempt,
+        (cause, attempts): (DeadLetterCause, u32),
+    ) -> Result<End> {
+        let attempts = attempts.saturating_add(self.row.lost_leases);
+        let mut keeps_effects = failure.keeps_replies;
+        loop {
+            self.transaction.roll_back().await;
+            match self.commit(keeps_effects, Some((cause, &failure, attempts))).await {
+                Ok(()) => break,
+                Err(error) if self.is_beyond_reach(&error) => return Ok(End::Unknown),
+                // A reply that the server rejects must not keep the job from becoming a dead letter.
+                Err(error) if keeps_effects && !error.is_retryable() => keeps_effects = false,
+                Err(error) => {
+                    let (delay, reason) =
+                        (retries::JOB_DELAYS.longest(self.row.attempts), Some(failure.reason));
+                    self.end_lease(lease, Change::Release { delay, attempts: 1, reason }, note_retry).await;
+                    return Err(error.during("moving a job to the dead letters"));
+                }
+            }
+        }
+        self.committed(lease);
+        let (queue, conversation) = (&*self.engine.queue, self.row.message.conversation);
+        self.engine.counters.dead_lettered(queue, 1);
+        let (reason, cause) = (failure.reason.as_str(), cause.as_str());
+        tracing::error!(queue, %conversation, attempts, reason, cause, "a message was moved to the dead letters");
+        Ok(End::Failed { failure, is_retried: false, is_counted: true })
+    }
+
+    async fn report(&mut self, end: &End) {
+        let message = &self.row.message;
+        let failed = match end {
+            End::Failed { failure, is_retried, is_counted } => Some(Failed {
+                message,
+                reason: &failure.reason,
+                is_retried: *is_retried,
+                is_counted: *is_counted,
+            }),
+            End::Handled | End::Unknown => None,
+        };
+        let (is_handled, is_dead) =
+            (matches!(end, End::Handled), failed.as_ref().is_some_and(|it| !it.is_retried));
+        let outcome = Outcome {
+            messages: std::slice::from_ref(message),
+            committed: usize::from(is_handled || is_dead),
+            is_unknown: false,
+            handled: usize::from(is_handled),
+            failed,
+            dead_letters: u64::from(is_dead),
+            is_blocked: false,
+        };
+        self.consumer.settled(&outcome).await;
+    }
+}
+
+fn note_retry(engine: &Engine) {
+    count(&engine.counters.put_off);
+    telemetry::retried(&engine.queue);
+}

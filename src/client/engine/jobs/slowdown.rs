@@ -1,0 +1,64 @@
+//! Whether jobs fail so regularly that the handlers slow down. Pure: the time is passed in.
+//!
+//! This blames nobody and changes no job's schedule. It keeps a large backlog in the queue during an outage.
+
+use std::time::Duration;
+
+use crate::client::runtime::Instant;
+
+/// After so many failures in a row, each handler starts one job in this time until one succeeds.
+const FAILURES_IN_A_ROW: u32 = 1_000;
+pub(super) const PACE: Duration = Duration::from_secs(1);
+/// Without a further failure the slowdown ends by itself. That is longer than any default delay of a retry.
+const FORGET_AFTER: Duration = Duration::from_secs(20 * 60);
+
+#[derive(Debug, Default)]
+pub(in super::super) struct Slowdown {
+    failures: u32,
+    /// The time and the reason of the last failure.
+    last: Option<(Instant, String)>,
+}
+
+impl Slowdown {
+    /// Records a failure, and returns whether that begins a slowdown. `is_outage` says that the failure alone shows one.
+    pub(super) fn failed(&mut self, reason: &str, is_outage: bool, now: Instant) -> bool {
+        let was_active = self.is_active(now);
+        let earlier = if self.recent_reason(now).is_some() { self.failures } else { 0 };
+        self.failures = if is_outage { FAILURES_IN_A_ROW } else { earlier.saturating_add(1) };
+        self.last = Some((now, reason.to_owned()));
+        !was_active && self.is_active(now)
+    }
+
+    /// Records a success, and returns whether that ends a slowdown.
+    pub(super) fn succeeded(&mut self, now: Instant) -> bool {
+        std::mem::take(self).is_active(now)
+    }
+
+    pub(in super::super) fn is_active(&self, now: Instant) -> bool {
+        self.reason(now).is_some()
+    }
+
+    /// The last failure, while the handlers are slowed down.
+    pub(in super::super) fn reason(&self, now: Instant) -> Option<&str> {
+        self.recent_reason(now).filter(|_| self.failures >= FAILURES_IN_A_ROW)
+    }
+
+    fn recent_reason(&self, now: Instant) -> Option<&str> {
+        self.last.as_ref().filter(|(at, _)| now < *at + FORGET_AFTER).map(|(_, reason)| reason.as_str())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_thousandth_failure_in_a_row_slows_down_until_a_success() {
+        let (mut slowdown, now) = (Slowdown::default(), Instant::now());
+        let begins: Vec<u32> = (1..=1_500).filter(|_| slowdown.failed("down", false, now)).collect();
+        assert_eq!((begins, slowdown.reason(now)), (vec![1_000], Some("down")));
+        assert!(!slowdown.is_active(now + FORGET_AFTER));
+        assert!(slowdown.succeeded(now) && !slowdown.failed("down", false, now));
+        assert!(slowdown.failed("cannot connect", true, now));
+    }
+}

@@ -1,0 +1,100 @@
+//! What the engine's loop and its hosts need from a reader: one of a queue, or one of jobs.
+
+use std::future::Future;
+use std::sync::Arc;
+use std::time::Duration;
+
+use super::consumer::Consumer;
+use super::reader::Reader;
+use super::shared::Engine;
+use crate::client::connect::SessionPool;
+use crate::client::error::Result;
+use crate::client::receive::Batch;
+
+/// Finds work for one handler at a time. Only `process` must not be cancelled.
+pub(crate) trait Reading: Sized + Send {
+    /// A batch or a job. Dropping it gives it back.
+    type Work: Send;
+
+    fn open(engine: Arc<Engine>, sessions: SessionPool) -> impl Future<Output = Result<Self>> + Send;
+
+    fn engine(&self) -> &Arc<Engine>;
+
+    /// Finds out without waiting for messages whether the queue can be read.
+    fn check(&mut self) -> impl Future<Output = Result<Option<Self::Work>>> + Send;
+
+    /// Waits for work. Returns `None` once there was none and nothing has come for `limit`.
+    fn next(&mut self, limit: Option<Duration>) -> impl Future<Output = Result<Option<Self::Work>>> + Send;
+
+    /// Has the consumer handle the work, and settles it.
+    fn process(
+        &mut self,
+        work: Self::Work,
+        consumer: &mut impl Consumer,
+    ) -> impl Future<Output = Result<()>> + Send;
+
+    /// Gives back what the reader has taken in advance.
+    fn release(&mut self) -> impl Future<Output = Result<()>> + Send;
+
+    /// Whether another reader of the consumer has yet to find the queue empty.
+    fn any_expects_messages(&self) -> bool {
+        false
+    }
+
+    /// Whether an idle reader may exit. If so, the finished conversations are ended first.
+    fn is_drained(&mut self) -> impl Future<Output = Result<bool>> + Send;
+
+    /// Ends the conversations that have nothing left, for a reader that is about to exit.
+    fn finish(&mut self) -> impl Future<Output = ()> + Send;
+
+    /// Gives back whatever the reader holds, and closes its connections.
+    fn close(self) -> impl Future<Output = ()> + Send;
+}
+
+impl Reading for Reader {
+    type Work = Batch;
+
+    async fn open(engine: Arc<Engine>, sessions: SessionPool) -> Result<Self> {
+        Reader::open(engine, sessions).await
+    }
+
+    fn engine(&self) -> &Arc<Engine> {
+        Reader::engine(self)
+    }
+
+    fn check(&mut self) -> impl Future<Output = Result<Option<Batch>>> + Send {
+        Reader::check(self)
+    }
+
+    fn next(&mut self, limit: Option<Duration>) -> impl Future<Output = Result<Option<Batch>>> + Send {
+        Reader::next(self, limit)
+    }
+
+    fn process(
+        &mut self,
+        batch: Batch,
+        consumer: &mut impl Consumer,
+    ) -> impl Future<Output = Result<()>> + Send {
+        Reader::process(self, batch, consumer)
+    }
+
+    fn release(&mut self) -> impl Future<Output = Result<()>> + Send {
+        Reader::release(self)
+    }
+
+    fn any_expects_messages(&self) -> bool {
+        Reader::any_expects_messages(self)
+    }
+
+    fn is_drained(&mut self) -> impl Future<Output = Result<bool>> + Send {
+        Reader::is_drained(self)
+    }
+
+    fn finish(&mut self) -> impl Future<Output = ()> + Send {
+        Reader::finish(self)
+    }
+
+    fn close(self) -> impl Future<Output = ()> + Send {
+        Reader::close(self)
+    }
+}

@@ -1,0 +1,132 @@
+//! The statements about rows of `ssbroker.work_items` (`sql/11-work-items.sql`), for jobs and the long worker.
+//!
+//! A lease is a random identifier with an end. Whatever its holder does names it, so a holder whose lease was taken
+//! over changes nothing any more. The row of a job has a value in `lost_leases`, and is due when its lease ends. The
+//! statements of a long worker use none of the columns that were added for jobs.
+
+mod completion;
+mod exchange;
+#[cfg(feature = "json")]
+pub(crate) mod overview;
+
+use std::time::Duration;
+
+use uuid::Uuid;
+
+use super::receiving::{HEADER_COLUMNS, LOCKING, RECEIVED_TABLE, REQUEUED, RETRIES, insert_received};
+use super::{Argument, ReceiveSpec, Statement};
+use crate::client::values::{MessageTypeName, QueueName, SqlValue};
+
+pub(crate) use completion::{Completion, DIALOG_IS_SHARED, LEASE_IS_LOST};
+pub(crate) use exchange::{Change, Claim, ItemOrder, SUSPECT_AFTER, Take, exchange};
+
+/// A row and the lease on it.
+pub(crate) type LeaseKey = (i64, Uuid);
+
+/// A condition that holds if the table has the columns for jobs, and this login can see it.
+pub(super) const HAS_JOB_COLUMNS: &str = "COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NOT NULL";
+
+/// The most rows that one request moves from the retries or the dead letters.
+pub(crate) const MAX_ADOPTED: u32 = 200;
+
+impl Statement<'_> {
+    /// A span in milliseconds; more than 24 days are cut.
+    pub(super) fn bind_millis(self, name: &'static str, span: Duration) -> Self {
+        self.bind_int(name, millis(span))
+    }
+
+    pub(super) fn bind_lease(self, id: i64, lease: Uuid) -> Self {
+        self.bind("@id", "bigint", Argument::Value(SqlValue::I64(id))).bind_uuid("@lease", lease)
+    }
+
+    fn bind_uuid(self, name: &'static str, value: Uuid) -> Self {
+        self.bind(name, "uniqueidentifier", Argument::Value(SqlValue::Uuid(value)))
+    }
+
+    fn bind_queue(self, queue: &QueueName) -> Self {
+        self.bind("@queue", "nvarchar(300)", Argument::Value(SqlValue::Text(queue.quoted())))
+    }
+}
+
+fn millis(span: Duration) -> i32 {
+    i32::try_from(span.as_millis()).unwrap_or(i32::MAX)
+}
+
+/// An expression that is 1 if the row `row` ends a conversation whose other rows have to go first, and otherwise 0.
+pub(super) fn waits_for_conversation(row: &str) -> String {
+    let last_types = format!(
+        "(N'{}', N'{}', N'{}')",
+        MessageTypeName::END_DIALOG,
+        MessageTypeName::ERROR,
+        crate::client::values::END_OF_STREAM
+    );
+    format!(
+        "CASE WHEN {row}.message_type_name NOT IN {last_types} THEN 0 WHEN EXISTS (SELECT 1 FROM [ssbroker].[work_items] \
+         AS other WITH (NOLOCK) WHERE other.conversation_handle = {row}.conversation_handle AND (other.id < {row}.id OR \
+         other.message_type_name NOT IN {last_types})) THEN 1 ELSE 0 END"
+    )
+}
+
+/// Waits until the queue has a message, without receiving it. Returns one row: `is_ready`.
+pub(crate) fn wait_for_messages(queue: &QueueName, wait: Duration) -> String {
+    format!(
+        "DECLARE @group uniqueidentifier; WAITFOR (GET CONVERSATION GROUP @group FROM {}), TIMEOUT {}; SELECT CASE WHEN \
+         @group IS NULL THEN 0 ELSE 1 END AS is_ready;",
+        queue.quoted(),
+        millis(wait)
+    )
+}
+
+/// Releases whatever a request whose response was lost has leased. `attempts` is added to the attempts of each row.
+pub(crate) fn release_all(queue: &QueueName, lease: Uuid, attempts: i32) -> Statement<'static> {
+    Statement::new(
+        "UPDATE [ssbroker].[work_items] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET lease = NULL, leased_until = \
+         NULL, due = CASE WHEN due > SYSUTCDATETIME() THEN SYSUTCDATETIME() ELSE due END, attempts = attempts + \
+         @attempts WHERE queue_name = @queue AND lease = @lease;",
+    )
+    .bind_queue(queue)
+    .bind_uuid("@lease", lease)
+    .bind_int("@attempts", attempts)
+}
+
+/// Releases an item of a long worker after a failure, to be claimed again after `delay`. Claiming it counted an
+/// attempt, which is taken back unless `counts`.
+pub(crate) fn release_work_item(
+    (id, lease): LeaseKey,
+    delay: Duration,
+    reason: &str,
+    counts: bool,
+) -> Statement<'static> {
+    Statement::new(
+        "UPDATE [ssbroker].[work_items] SET lease = NULL, leased_until = NULL, due = DATEADD(millisecond, \
+         @delay, SYSUTCDATETIME()), last_reason = @reason, attempts = attempts - @uncounted WHERE id = @id AND \
+         lease = @lease;",
+    )
+    .bind_lease(id, lease)
+    .bind_millis("@delay", delay)
+    .bind_int("@uncounted", i32::from(!counts))
+    .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
+}
+
+/// Returns one row if the queue has a row that is not just being completed.
+pub(crate) fn any_work_item(queue: &QueueName) -> Statement<'static> {
+    Statement::new(
+        "SELECT TOP (1) id FROM [ssbroker].[work_items] WITH (READPAST, READCOMMITTEDLOCK) WHERE queue_name = @queue;",
+    )
+    .bind_queue(queue)
+}
+
+/// Turns due rows of `ssbroker.retries`, or else requeued dead letters, into jobs. Returns one row: `moved`.
+pub(crate) fn adopt_waiting_rows(spec: &ReceiveSpec, from_retries: bool) -> Statement<'static> {
+    let (table, due) = if from_retries { (RETRIES, "due") } else { (REQUEUED, "parked") };
+    Statement::new(format!(
+        "SET NOCOUNT, XACT_ABORT ON; {RECEIVED_TABLE} BEGIN TRANSACTION; WITH taken AS (SELECT TOP ({MAX_ADOPTED}) * \
+         FROM {} AND {due} <= SYSUTCDATETIME() ORDER BY {due}, id) DELETE FROM taken OUTPUT {}, deleted.id INTO \
+         @received ({HEADER_COLUMNS}, message_body, queuing_order); {}; COMMIT TRANSACTION; SELECT COUNT(*) AS moved \
+         FROM @received;",
+        spec.waiting_rows(table, LOCKING),
+        super::receiving::deleted_columns_of(table),
+        insert_received("@queue", "SYSUTCDATETIME()", &[("lost_leases", "0")], "")
+    ))
+    .bind_queue(&spec.queue)
+}

@@ -1,0 +1,58 @@
+//! The requests and connections that jobs need when each request takes 2 ms.
+
+use std::time::Duration;
+
+use ssbroker::{Delivery, Handler};
+use tokio::time::{Instant, sleep};
+
+use super::{QUEUE, seconds, shop, spawn, store};
+use crate::support::poll;
+
+/// Returns the requests for each job, the jobs a second, and the connections.
+async fn measure(handler: impl Handler, (at_once, jobs): (usize, usize)) -> (f64, f64, usize) {
+    let shop = shop().await;
+    shop.send_jobs("job", jobs).await;
+    let (broker, link) = shop.replica_behind_link().await;
+    link.delay(2..=2, 0);
+    link.record();
+    let worker = broker.worker(QUEUE, handler).jobs(at_once);
+    let (handle, _worker) = (worker.handle(), spawn(worker));
+    let until = async |count: usize| {
+        let deadline = Instant::now() + seconds(60);
+        while (handle.stats().messages as usize) < count && Instant::now() < deadline {
+            sleep(Duration::from_millis(1)).await;
+        }
+        (handle.stats().messages as f64, broker.requests_sent() as f64, Instant::now())
+    };
+    let (first, last) = (until(jobs / 5).await, until(jobs / 10 * 9).await);
+    poll(seconds(60), || async { (handle.stats().messages as usize == jobs).then_some(()).ok_or(()) })
+        .await
+        .unwrap();
+    let mut connections: Vec<_> = link.take_recording().iter().map(|it| it.connection).collect();
+    connections.sort_unstable();
+    connections.dedup();
+    let done = last.0 - first.0;
+    ((last.1 - first.1) / done, done / (last.2 - first.2).as_secs_f64(), connections.len())
+}
+
+#[tokio::test(start_paused = true)]
+async fn empty_jobs_share_their_requests() {
+    let (requests, ..) = measure(async |_: Delivery| Ok(()), (16, 1_000)).await;
+    assert!(requests <= 0.1, "{requests}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_job_with_one_statement_takes_two_requests() {
+    let (requests, ..) = measure(store, (16, 1_000)).await;
+    assert!(requests <= 2.1, "{requests}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn two_hundred_calls_at_once_need_no_connections_of_their_own() {
+    let call = async |_: Delivery| {
+        sleep(Duration::from_millis(50)).await;
+        Ok(())
+    };
+    let (_, per_second, connections) = measure(call, (200, 3_000)).await;
+    assert!(per_second >= 3_200.0 && connections <= 4, "{per_second} a second on {connections} connections");
+}

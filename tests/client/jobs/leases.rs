@@ -1,0 +1,124 @@
+//! Leases: heartbeats, shutdowns, crashes, and replicas that freeze or lose their connection.
+
+use ssbroker::client::StopReason;
+use ssbroker::{Delivery, Handler, with_state};
+use tokio::sync::mpsc;
+use tokio::time::sleep;
+
+use super::{Calls, DEAD, DONE, HOUR, JOBS, QUEUE, STORE, drain, seconds, shop, spawn, store, text};
+use crate::support::Loss;
+
+/// Stores its job, and then takes so many seconds.
+fn taking(time: u64, calls: &Calls) -> impl Handler + use<> {
+    with_state(calls.clone(), move |delivery: Delivery, calls: Calls| async move {
+        calls.note(&delivery);
+        delivery.execute(STORE, &[text(&delivery).into()]).await?;
+        sleep(seconds(time)).await;
+        Ok(())
+    })
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_heartbeat_keeps_a_long_job_even_while_its_queue_is_disabled() {
+    let (shop, calls) = (shop().await, Calls::default());
+    shop.send_jobs("long", 1).await;
+    let _first = spawn(shop.replica().await.worker(QUEUE, taking(600, &calls)).jobs(2));
+    let _second = spawn(shop.replica().await.worker(QUEUE, taking(600, &calls)).jobs(2));
+    sleep(seconds(100)).await;
+    shop.run("ALTER QUEUE Orders WITH STATUS = OFF").await;
+    sleep(seconds(100)).await;
+    shop.run("ALTER QUEUE Orders WITH STATUS = ON").await;
+    shop.expect(JOBS, 0, HOUR).await;
+    assert_eq!((calls.attempts(), shop.count(DONE).await), (vec![1], 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_shutdown_finishes_what_it_can_and_frees_the_rest_without_an_attempt() {
+    for (time, done, left) in [(5, 3, 0), (600, 0, 3)] {
+        let (shop, calls) = (shop().await, Calls::default());
+        shop.send_jobs("job", 5).await;
+        let worker = shop.admin.worker(QUEUE, taking(time, &calls)).jobs(3);
+        assert_eq!(worker.run(calls.until(3)).await.unwrap(), StopReason::Shutdown);
+        let free = format!("{JOBS} WHERE lease IS NULL AND attempts = 0 AND lost_leases = 0");
+        assert_eq!(
+            (shop.count("Done").await, shop.count(JOBS).await, shop.count(&free).await),
+            (done, left, left)
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_job_of_a_frozen_replica_takes_effect_once() {
+    let (shop, calls) = (shop().await, Calls::default());
+    let (frozen, link) = shop.replica_behind_link().await;
+    shop.send_jobs("job", 1).await;
+    let _frozen = spawn(frozen.worker(QUEUE, taking(5, &calls)).jobs(2));
+    shop.expect(DONE, 1, seconds(1)).await;
+    link.hold();
+    let _healthy = spawn(shop.replica().await.worker(QUEUE, taking(0, &calls)).jobs(2));
+    shop.expect(JOBS, 0, seconds(40)).await;
+    // The frozen replica's commit arrives now.
+    link.restore();
+    sleep(seconds(10)).await;
+    assert_eq!((calls.attempts(), shop.count("Done").await), (vec![1, 2], 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_lost_response_neither_repeats_a_job_nor_leaves_it_waiting_for_its_lease() {
+    for (request, loss) in ["is_committed", "ssb_before_changes"]
+        .into_iter()
+        .flat_map(|it| [(it, Loss::Request), (it, Loss::Answer)])
+    {
+        let shop = shop().await;
+        let (broker, link) = shop.replica_behind_link().await;
+        shop.send_jobs("job", 20).await;
+        link.cut_at(request, loss);
+        let _worker = spawn(broker.worker(QUEUE, store).jobs(4));
+        sleep(seconds(5)).await;
+        let once = shop.count("(SELECT DISTINCT body FROM Done) AS it").await;
+        assert_eq!((shop.count(JOBS).await, shop.count(DONE).await, once), (0, 20, 20), "{request} {loss:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_job_that_kills_its_process_is_dead_lettered_and_its_neighbours_are_not() {
+    let shop = shop().await;
+    shop.admin.sender("web", "orders").send("DEFAULT", "killer").await.unwrap();
+    shop.send_jobs("neighbour", 7).await;
+    let mut crashes = 0;
+    while shop.count(JOBS).await + shop.count("Orders").await > 0 {
+        let ((broker, link), (kill, mut killed)) =
+            (shop.replica_behind_link().await, mpsc::unbounded_channel());
+        let handler = with_state(kill, async |delivery: Delivery, kill: mpsc::UnboundedSender<()>| {
+            if text(&delivery) == "killer" {
+                sleep(seconds(1)).await;
+                kill.send(()).unwrap();
+            }
+            sleep(seconds(2)).await;
+            store(delivery).await
+        });
+        let mut worker = spawn(broker.worker(QUEUE, handler).drain_then_exit(seconds(1)).jobs(8));
+        tokio::select! {
+            Some(()) = killed.recv() => crashes += 1,
+            ended = &mut worker => assert_eq!(ended.unwrap().unwrap(), StopReason::Idle),
+        }
+        link.cut();
+    }
+    assert_eq!((crashes, shop.count(DONE).await, shop.count(DEAD).await), (5, 7, 1));
+    assert_eq!(shop.letters().await[0].0, "interrupted");
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_transaction_stays_open_once_the_jobs_are_done() {
+    let shop = shop().await;
+    let _worker = spawn(shop.replica().await.worker(QUEUE, store).jobs(4));
+    shop.send_jobs("job", 40).await;
+    shop.expect(DONE, 40, seconds(1)).await;
+    shop.expect(
+        "sys.dm_exec_sessions WHERE open_transaction_count > 0 AND status = 'sleeping'",
+        0,
+        seconds(1),
+    )
+    .await;
+    drain(shop.admin.worker(QUEUE, store).jobs(1)).await;
+}
