@@ -1,6 +1,7 @@
 //! The rows of one table, with its indexes.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::ops::Bound::{Excluded, Unbounded};
 use std::sync::Arc;
 
 use super::definitions::{KeyDef, TableDef};
@@ -75,6 +76,8 @@ pub struct TableData {
     /// Indexes that can be searched by their first columns, or that have many rows for a key. A row is also under
     /// its superseded key, so that a reader finds it and waits for the transaction that may change it back.
     ordered: Vec<(KeyDef, BTreeSet<(RowKey, RowId)>)>,
+    /// The columns of unique keys whose integers have always risen with the row id, as those of an identity do.
+    rising: Vec<usize>,
     next_row: u64,
     last_identity: Option<i64>,
     writes: Writes,
@@ -96,7 +99,9 @@ impl TableData {
         let unfiltered = def.keys.iter().filter(|key| key.options.filter.is_none());
         let ordered = unfiltered.filter(|key| !key.unique || key.columns.len() > 1);
         let ordered = ordered.map(|key| (key.clone(), BTreeSet::new())).collect();
-        TableData { indexes: indexes.collect(), ordered, ..TableData::default() }
+        let simple_keys = def.keys.iter().filter(|key| key.unique && key.columns.len() == 1);
+        let rising = simple_keys.map(|key| key.columns[0]).collect();
+        TableData { indexes: indexes.collect(), ordered, rising, ..TableData::default() }
     }
 
     /// The row of that id, ghost or not.
@@ -107,6 +112,35 @@ impl TableData {
     /// All rows in order of insertion, ghosts among them.
     pub fn iter(&self) -> impl Iterator<Item = (RowId, &Arc<Row>)> {
         self.rows.iter().map(|(id, row)| (*id, row))
+    }
+
+    /// Whether the order of insertion is also the order of this column's values.
+    pub(in crate::engine) fn is_sorted_by(&self, column: usize) -> bool {
+        self.rising.contains(&column)
+    }
+
+    /// The row that follows `after` in the order of insertion or, if `backwards`, in the reverse order.
+    pub(in crate::engine) fn row_after(&self, after: Option<RowId>, backwards: bool) -> Option<RowId> {
+        let bound = after.map_or(Unbounded, Excluded);
+        let found = match backwards {
+            true => self.rows.range((Unbounded, bound)).next_back(),
+            false => self.rows.range((bound, Unbounded)).next(),
+        };
+        found.map(|(id, _)| *id)
+    }
+
+    /// Forgets the rising columns in which this row is out of order.
+    fn check_order(&mut self, id: RowId) {
+        let ids = [self.row_after(Some(id), true), Some(id), self.row_after(Some(id), false)];
+        let rows = ids.map(|id| self.rows.get(&id?));
+        self.rising.retain(|column| {
+            let integers = rows.iter().flatten().map(|row| match row.values.get(*column) {
+                Some(Value::Int(value)) => Some(i64::from(*value)),
+                Some(Value::BigInt(value)) => Some(*value),
+                _ => None,
+            });
+            integers.clone().all(|value| value.is_some()) && integers.is_sorted()
+        });
     }
 
     /// How many rows there are, ghosts among them.
@@ -209,6 +243,9 @@ impl TableData {
                 index.remove(&(old, id));
             }
             index.extend(value.iter().flat_map(|row| row.keys(key)).map(|new| (new, id)));
+        }
+        if value.is_some() && !self.rising.is_empty() {
+            self.check_order(id);
         }
         self.next_row = self.next_row.max(id.0 + 1);
         let Writes { total, last } = self.writes;

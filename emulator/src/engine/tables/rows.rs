@@ -157,6 +157,18 @@ impl Tx<'_> {
         Ok(self.candidates(table, access))
     }
 
+    /// Whether [`row_after`](Tx::row_after) lists the rows in the order of this column. The table is locked as the
+    /// options say.
+    pub(crate) fn is_sorted_by(&mut self, table: TableKey, column: usize, options: ReadOptions) -> Op<bool> {
+        self.lock_for_reading(table, options)?;
+        Ok(self.state().tables.get(&table).is_some_and(|data| data.is_sorted_by(column)))
+    }
+
+    /// The row that follows `after` in the order of insertion or, if `backwards`, in the reverse order.
+    pub(crate) fn row_after(&self, table: TableKey, after: Option<RowId>, backwards: bool) -> Option<RowId> {
+        self.state().tables.get(&table)?.row_after(after, backwards)
+    }
+
     /// One of these rows, unless it is gone or has to be skipped. No lock stays on it: the reader decides
     /// whether it takes the row, and [`keep_locked`](Tx::keep_locked) locks those taken and no others.
     ///

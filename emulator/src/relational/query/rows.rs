@@ -192,6 +192,42 @@ pub(crate) fn scan(
     Ok(Some(taken))
 }
 
+/// The first `limit` rows of a table in the order of a column, as [`scan`] returns them, without reading the others.
+///
+/// `None` unless the table is stored in that order, no index narrows the rows down, and the reader neither waits for
+/// locks nor takes any.
+pub(super) fn scan_in_order(
+    source: &Source,
+    filter: Option<&Predicate>,
+    (column, descending): (usize, bool),
+    limit: usize,
+    outer: Option<&Frame<'_>>,
+    ctx: &mut Context<'_, '_>,
+) -> Op<Option<Vec<Vec<Value>>>> {
+    let Source::Table { key, options, table_lock: None, recomputed, policy: None, .. } = source else {
+        return Ok(None);
+    };
+    let only_looks = matches!(options.hint, ReadHint::NoLock | ReadHint::ReadPast) && options.lock.is_none();
+    let has_index =
+        ctx.tx.table_def(*key).and_then(|table| Seek::best(table, &restrictions(filter))).is_some();
+    if !only_looks || has_index || !recomputed.is_empty() || !ctx.tx.is_sorted_by(*key, column, *options)? {
+        return Ok(None);
+    }
+    let (mut taken, mut last) = (Vec::new(), None);
+    while taken.len() < limit
+        && let Some(id) = ctx.tx.row_after(*key, last, descending)
+    {
+        last = Some(id);
+        ctx.env.note_work()?;
+        let Some(row) = ctx.tx.read_row(*key, id, *options)? else { continue };
+        let row = with_row_id(&row);
+        if satisfies(filter, &row, outer, ctx)? {
+            taken.push(row);
+        }
+    }
+    Ok(Some(taken))
+}
+
 /// Whether the condition, if there is one, is true for a row.
 pub(super) fn satisfies(
     condition: Option<&Predicate>,

@@ -8,7 +8,7 @@ use super::broker_rows::VIEW_HANDLE;
 use super::group::grouped;
 use super::order::{SortColumn, row_order};
 use super::plan::{Body, Plan, SelectPlan, SetPlan, TopPlan};
-use super::rows::{Reading, RowOrder, Sink, each_row, feed, keep_locked, satisfies, scan};
+use super::rows::{Reading, RowOrder, Sink, each_row, feed, keep_locked, satisfies, scan, scan_in_order};
 use super::source::Source;
 use super::window::windowed;
 use crate::engine::{BrokerRows, Op};
@@ -216,6 +216,13 @@ impl SelectPlan {
         outer: Option<&Frame<'_>>,
         ctx: &mut Context<'_, '_>,
     ) -> Op<Vec<Vec<Value>>> {
+        if let [SortColumn { index, descending, .. }] = *order
+            && let Node::Column { level: 0, index: column } = self.items[index].node
+            && let Some(rows) =
+                scan_in_order(&self.source, self.filter.as_ref(), (column, descending), count, outer, ctx)?
+        {
+            return rows.iter().map(|row| self.projected(row, &[], outer, ctx)).collect();
+        }
         let by_handle = matches!(order, [SortColumn { index, descending: false, .. }]
             if self.items[*index].node == Node::Column { level: 0, index: VIEW_HANDLE });
         let is_sorted = by_handle && begins_with_endpoints(&self.source);
