@@ -9,6 +9,8 @@ use crate::printable::shell_word;
 
 /// A retry is overdue this many seconds after it became due.
 const OVERDUE_SECONDS: i64 = 60;
+/// A snapshot counts this many rows of the dead-letter table.
+const COUNTED_DEAD_LETTERS: i64 = 1_000;
 /// Follows a command that lists dead letters.
 const REQUEUE: &str = "This shows why each message failed. Fix the handler, then use ssbroker dlq requeue.";
 
@@ -23,11 +25,12 @@ fn rows(facts: &Facts<'_>, table: &str) -> i64 {
 }
 
 pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
+    let at_least = if rows(facts, "dead_letters") > COUNTED_DEAD_LETTERS { "at least " } else { "" };
     for it in facts.seen.dead_letters.iter().filter(|it| it.count > 0) {
         found.add(
             subject(facts, &it.queue),
             format!(
-                "the dead-letter queue holds {} from this queue, the oldest for {}",
+                "the dead-letter queue holds {at_least}{} from this queue, the oldest for {}",
                 counted(it.count, "failed message"),
                 age(it.seconds)
             ),

@@ -119,10 +119,10 @@ async fn messages_that_fail_again_return_to_the_unsent_table_in_order() {
         );
         server.batch(&insert).await;
     }
-    for (arguments, count) in [(&["1"][..], 1), (&["--all", "--yes"], 3)] {
+    for (arguments, count) in [(&["1"][..], "1 message"), (&["--all", "--yes"], "3 messages")] {
         let resent = server.run(&[&["unsent", "resend"], arguments].concat()).await;
         assert_eq!(resent.code, Some(1), "{resent:?}");
-        assert!(resent.err.contains(&format!("{count} messages failed again")), "{resent:?}");
+        assert!(resent.err.contains(&format!("{count} failed again")), "{resent:?}");
         assert_eq!(server.owner.unsent().list(0, 10).await.unwrap().len(), 3);
     }
     server.batch("ALTER SERVICE [//shop/closed] (ADD CONTRACT [//shop/order])").await;

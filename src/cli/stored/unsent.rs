@@ -8,7 +8,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::server::ServerArguments;
 use crate::cli::{inspect, terminal};
-use crate::client::{Broker, DialogPool, Error, PoolOptions};
+use crate::client::{Broker, DialogPool, Error, PoolOptions, counted};
 
 #[derive(Debug, clap::Subcommand)]
 pub(in crate::cli) enum Command {
@@ -124,8 +124,9 @@ impl Resender {
             terminal::complain(&error);
         }
         Err(CliError::not_well(format!(
-            "{returned} messages failed again and are back in ssbroker.unsent with new numbers; fix the cause that \
-             `ssbroker unsent list` shows"
+            "{} failed again and went back to ssbroker.unsent with a new number; fix the cause that `ssbroker unsent \
+             list` shows",
+            counted(returned, "message")
         )))
     }
 }
