@@ -15,7 +15,8 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 
 const SAMPLES: usize = 21;
-/// A page may take this long, or three times as long as beside a tenth.
+/// A page may take this long, or three times as long as beside a tenth. The list of dead letters may only take
+/// twice as long.
 const QUICK: Duration = Duration::from_millis(200);
 
 const OBJECTS: &str = "CREATE QUEUE web; CREATE SERVICE web ON QUEUE web;
@@ -81,7 +82,10 @@ async fn main() -> Result<ExitCode> {
             times.push(page_times(&connection).await?);
         }
         for ((page, tenth), all) in PAGES.iter().zip(&times[0]).zip(&times[1]) {
-            let is_met = *all < QUICK || *all <= *tenth * 3;
+            let is_met = match *page {
+                "/dead-letters" if what == "dead letters" => *all <= *tenth * 2,
+                _ => *all < QUICK || *all <= *tenth * 3,
+            };
             println!(
                 "{} {page}: {all:.1?}; beside a tenth {tenth:.1?}",
                 if is_met { "met:   " } else { "MISSED:" }

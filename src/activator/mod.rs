@@ -78,7 +78,7 @@ pub use monitoring::control::{ReloadHandle, Reloaded};
 #[cfg(feature = "cli")]
 pub(crate) use monitoring::log_lines::DROPPED_LOG_LINES;
 #[cfg(feature = "console")]
-pub(crate) use monitoring::page::{STYLE, all_warnings, moment, warning};
+pub(crate) use monitoring::page::{STYLE, moment};
 pub use monitoring::{control, status};
 pub use pair::guard;
 #[doc(hidden)]

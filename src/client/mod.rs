@@ -39,6 +39,8 @@ mod work;
 
 #[cfg(feature = "activator")]
 pub(crate) use broker::activator_checks::Ownership;
+#[cfg(feature = "console")]
+pub(crate) use broker::repairs::{RetryCount, StoredTable};
 #[cfg(feature = "cli")]
 pub(crate) use connect::{BatchOutput, OutputListener};
 #[cfg(all(feature = "cli", feature = "emulator"))]

@@ -69,7 +69,7 @@ def a_dead_letter_is_found_edited_requeued_and_handled(page, demo):
     page.get_by_role("searchbox").fill("QUANTITY")
     page.keyboard.press("Enter")
     page.wait_for_url("**/dead-letters?q=QUANTITY")
-    page.get_by_role("link", name="the quantity must be at least 1, but is 0").click()
+    page.get_by_role("row", name="the quantity must be at least 1, but is 0").get_by_role("link").first.click()
     page.get_by_label("Edit the body").fill('{"item": "Teekännchen", "quantity": 4711}')
     page.get_by_role("button", name="Save and requeue").click()
     expect(page.get_by_role("status")).to_contain_text("Requeued 1 dead letter.")
@@ -102,7 +102,7 @@ def an_application_is_paused_and_resumed(page, _demo):
     open_section(page, "Applications")
     page.get_by_role("button", name="Pause").click()
     expect(page.get_by_role("row", name="shipping")).to_contain_text("Paused")
-    page.get_by_role("button", name="Resume").click()
+    page.get_by_role("row", name="shipping").get_by_role("button", name="Resume").click()
     expect(page.get_by_role("button", name="Pause")).to_be_visible()
 
 
@@ -119,12 +119,14 @@ def markup_stays_text_and_a_deletion_asks_first(page, demo):
     page.locator(".node.stuck").click()
     shows_text(f"</pre>{MARKUP}")
     open_section(page, "Dead letters")
-    page.get_by_role("link", name=f'">{MARKUP}').last.click()
+    shows_text(f"</textarea>{MARKUP}")
+    page.get_by_role("row", name=f"</textarea>{MARKUP}").get_by_role("link").first.click()
     shows_text(f'">{MARKUP}')
     expect(page.get_by_label("Edit the body")).to_have_value(f"</textarea>{MARKUP}")
     open_section(page, "Dead letters")
     page.get_by_role("link", name="Delete…").click()
     shows_text("Delete 1 dead letter?")
+    shows_text(f"</textarea>{MARKUP}")
     page.get_by_role("button", name="Delete 1 dead letter").click()
     shows_text("Deleted 1 dead letter.")
 

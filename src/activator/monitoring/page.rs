@@ -71,11 +71,11 @@ fn warnings(status: &Status) -> impl Iterator<Item = (&str, &Warning)> {
         .chain(services.flat_map(|one| one.warnings.iter().map(|warning| (one.service.as_str(), warning))))
 }
 
-pub(crate) fn all_warnings(status: &Status) -> Markup {
+fn all_warnings(status: &Status) -> Markup {
     html! { section aria-label="Warnings" { @for (subject, each) in warnings(status) { (warning(subject, each)) } } }
 }
 
-pub(crate) fn warning(subject: &str, warning: &Warning) -> Markup {
+fn warning(subject: &str, warning: &Warning) -> Markup {
     html! {
         article.finding.warning id=(warning.id) {
             header { h3 { (subject) ": " (warning.text) } span { "since " (moment(&warning.since)) } }

@@ -12,10 +12,11 @@ use axum::http::{HeaderMap, Method, StatusCode};
 
 const SHORTEST_TOKEN: usize = 16;
 
-const NO_TOKEN: &str =
-    "The console needs its token. Open the address that `ssbroker console` printed, with ?token=";
+const NO_TOKEN: &str = "The console needs its token. Open the address that `ssbroker console` printed, or add the parameter token= to this one.";
 const FOREIGN_HOST: &str = "The console does not answer under this host name. Allow the name with --host.";
-const FOREIGN_ORIGIN: &str = "The request does not come from a page of the console.";
+const FOREIGN_ORIGIN: &str = "The request does not come from a page of the console: its Origin header does not match its \
+    Host header.\n\nIf you use a proxy, it must pass on the Host header unchanged, with its port. In nginx, that is \
+    `proxy_set_header Host $http_host;`. Then allow the public name with --host.";
 const READ_ONLY: &str = "The console was started with --read-only.";
 
 pub(super) struct Access {
@@ -61,7 +62,8 @@ impl Access {
         if only_reads && token.is_some_and(|token| self.is_token(token)) {
             let secure = if header("x-forwarded-proto") == Some("https") { "; Secure" } else { "" };
             let (name, token) = (self.cookie_name(), &self.token);
-            return Decision::SignIn(format!("{name}={token}; Path=/; HttpOnly; SameSite=Strict{secure}"));
+            // With `Strict`, a link from another site would arrive without the cookie. A GET changes nothing.
+            return Decision::SignIn(format!("{name}={token}; Path=/; HttpOnly; SameSite=Lax{secure}"));
         }
         if !self.has_cookie(headers) {
             return Decision::Deny(StatusCode::UNAUTHORIZED, NO_TOKEN);
@@ -156,7 +158,7 @@ mod tests {
     fn the_token_in_an_address_only_sets_the_cookie() {
         let host = ("host", "console.example");
         let denied = Decision::Deny(StatusCode::UNAUTHORIZED, NO_TOKEN);
-        let cookie = "ssbroker_console_7000=0123456789abcdef; Path=/; HttpOnly; SameSite=Strict; Secure";
+        let cookie = "ssbroker_console_7000=0123456789abcdef; Path=/; HttpOnly; SameSite=Lax; Secure";
         let decision = decide(&Method::GET, Some(TOKEN), &[host, ("x-forwarded-proto", "https")]);
         assert_eq!(decision, Decision::SignIn(cookie.to_owned()));
         assert_eq!(

@@ -13,6 +13,7 @@ pub(super) const EDITABLE_BYTES: usize = 256 << 10;
 /// Deeper levels are not indented further, which bounds the size of the result.
 const DEEPEST_INDENT: usize = 24;
 const BYTES_PER_LINE: usize = 16;
+const PREVIEW_CHARACTERS: usize = 100;
 
 /// A body as a page shows it.
 #[derive(Debug, PartialEq, Eq)]
@@ -50,6 +51,23 @@ pub(super) fn readable(body: &Body, limit: usize) -> Readable {
     }
 }
 
+/// The start of a body on one line. `start` may end in the middle of a character.
+pub(super) fn preview(start: &Body) -> String {
+    let bytes = start.after_headers();
+    let whole = match str::from_utf8(bytes) {
+        Err(error) if error.error_len().is_none() && bytes.len() > PREVIEW_CHARACTERS => {
+            &bytes[..error.valid_up_to()]
+        }
+        _ => bytes,
+    };
+    let text = detect::read(whole).map_or_else(|| hex_lines(bytes), |text| text.text.into_owned());
+    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
+    match line.char_indices().nth(PREVIEW_CHARACTERS) {
+        Some((end, _)) => format!("{}…", printable::line(&line[..end])),
+        None => printable::line(&line).to_string(),
+    }
+}
+
 /// A body as a form holds it.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Editable {
@@ -66,11 +84,12 @@ pub(super) fn editable(body: &Body) -> Option<Editable> {
     })
 }
 
-/// The body for the text of a form. It keeps the envelope, encoding and line endings of `old`.
+/// The body for the text of a form. It keeps the envelope, encoding and line endings of `old`. JSON and XML
+/// must stay well-formed.
 pub(super) fn edited(old: &Body, text: &str) -> Result<Body, String> {
     let (envelope, content) = open(old);
     let bytes = match editable_text(&content) {
-        Some(like) => encode(text, &like)?,
+        Some(like) => check_format(text, &like.text).and_then(|()| encode(text, &like))?,
         None => hex::decode(text.split_whitespace().collect::<String>())
             .map_err(|error| format!("the body must be pairs of hexadecimal digits: {error}"))?,
     };
@@ -78,6 +97,18 @@ pub(super) fn edited(old: &Body, text: &str) -> Result<Body, String> {
     let new = Envelope::without_headers(Body::bytes(bytes));
     let new = envelope.headers().try_fold(new, |new, (name, value)| new.header(name, value));
     new.map(Body::from).map_err(|error| error.to_string())
+}
+
+fn check_format(new: &str, old: &str) -> Result<(), String> {
+    match indent(old) {
+        Some(("JSON", _)) => serde_json::from_str::<serde::de::IgnoredAny>(new)
+            .map(drop)
+            .map_err(|error| format!("the body was JSON, and this text is not valid JSON: {error}")),
+        Some(_) if !new.contains('<') || indent_xml(new).is_none() => {
+            Err("the body was XML, and this text is not well-formed XML".to_owned())
+        }
+        _ => Ok(()),
+    }
 }
 
 /// Identifies a body's content, so that an edit does not overwrite another one unnoticed.
@@ -231,6 +262,22 @@ mod tests {
         ] {
             let submitted = editable(&body).unwrap().text.replace("\r\n", "\n").replace(['\r', '\n'], "\r\n");
             assert_eq!(edited(&body, &submitted).unwrap(), body);
+        }
+    }
+
+    #[test]
+    fn an_edit_does_not_break_json_or_xml_but_can_repair_them() {
+        assert!(edited(&Body::utf8("{\"a\":1}"), "{\"a\":").unwrap_err().contains("not valid JSON"));
+        assert!(edited(&Body::utf8("<a/>"), "<a>").unwrap_err().contains("not well-formed XML"));
+        assert_eq!(edited(&Body::utf8("{\"a\":"), "{\"a\":1}").unwrap(), Body::utf8("{\"a\":1}"));
+    }
+
+    #[test]
+    fn a_preview_is_one_line_of_a_body_that_was_cut_anywhere() {
+        let whole: Body = Envelope::new(Body::utf8("größe\n".repeat(100))).header("key", "7").unwrap().into();
+        for end in 400..410 {
+            let shown = preview(&Body::bytes(&whole.as_bytes()[..end]));
+            assert!(shown.starts_with("größe größe") && shown.ends_with('…'), "{end}: {shown}");
         }
     }
 

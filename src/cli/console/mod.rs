@@ -1,24 +1,31 @@
 //! `console`: shows a database's Service Broker in a browser, and repairs stored messages.
 //!
-//! `routes` passes each request through `access` to one of the `pages` or `actions`. `poll` takes one snapshot for
-//! all open tabs, and `visit` gives it to a page. Nothing here writes T-SQL or judges a snapshot: that is left to the
-//! functions behind the other commands.
+//! `routes` passes each request through `access` to one of the `pages` or `actions`. `poll` takes one snapshot of a
+//! database for all open tabs, `problems` adds what the activator reports to the findings of `doctor`, and `visit` gives
+//! the result to a page. `databases` keeps an eye on the server's other databases. Nothing here writes T-SQL.
 
 mod access;
 mod actions;
+mod advice;
 mod body;
+mod databases;
 mod depths;
-mod jobs;
+mod ids;
 mod observation;
 mod pages;
 mod poll;
+mod problems;
+mod rates;
+mod reasons;
 mod routes;
 mod stored;
+mod tasks;
 mod visit;
+mod waiting;
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use tokio::net::TcpListener;
 
@@ -32,8 +39,8 @@ use crate::activator::config;
 use crate::client::Broker;
 
 use access::Access;
-use jobs::Jobs;
-use poll::Poll;
+use databases::Databases;
+use tasks::Tasks;
 
 /// The size limit of a token file in bytes.
 const TOKEN_FILE_LIMIT: u64 = 1024;
@@ -98,6 +105,10 @@ fn read_token(file: &Path) -> Result<String, CliError> {
     Ok(token)
 }
 
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
 /// How a console is run.
 pub(super) struct Settings {
     listen: SocketAddr,
@@ -119,11 +130,10 @@ impl Settings {
 
 /// What all requests share.
 struct Console {
-    broker: Broker,
     access: Access,
     state_dir: Option<PathBuf>,
-    poll: Poll,
-    jobs: Jobs,
+    databases: Databases,
+    tasks: Tasks,
 }
 
 /// A console that has its port and its first snapshot.
@@ -149,8 +159,8 @@ impl Server {
             }
         };
         let access = Access { token, address, hosts, is_read_only };
-        let poll = Poll::start(broker.clone(), state_dir.clone()).await?;
-        let console = Arc::new(Console { broker, access, state_dir, poll, jobs: Jobs::default() });
+        let databases = Databases::start(broker, state_dir.clone()).await?;
+        let console = Arc::new(Console { access, state_dir, databases, tasks: Tasks::default() });
         Ok(Self { listener, console, url })
     }
 
@@ -164,7 +174,7 @@ impl Server {
         let serve = axum::serve(self.listener, routes::router(&self.console));
         tokio::select! {
             outcome = serve => outcome.map_err(|error| CliError::not_well("the console has stopped").because(error)),
-            never = self.console.poll.run() => match never {},
+            never = self.console.databases.run() => match never {},
         }
     }
 }

@@ -1,53 +1,41 @@
-//! A snapshot with the rows that the commands make of it, prepared once for all pages. Pure.
+//! A snapshot with the rows that the commands make of it and with its problems, prepared once for all pages. Pure.
 
 use std::collections::HashMap;
+use std::sync::Arc;
 
-use crate::cli::inspect::view::{self, DialogRow, OutboxRow, QueueRow};
+use super::problems::{self, Health, Problem};
+use super::visit::Loaded;
+use super::waiting::{Counts, Source};
+use crate::activator::status::Status;
+use crate::cli::inspect::view::{self, DialogRow, OutboxRow, QueueRow, TRANSMISSION_QUEUE};
 use crate::cli::terminal;
 use crate::cli::watch::{ShownWatch, shown_watches};
+use crate::client::RetryCount;
 use crate::client::inspect::Snapshot;
-use crate::diagnosis::{
-    Finding, LocatedFinding, NotVisible, STUCK_QUEUE, Severity, locate_findings, not_visible,
-};
+use crate::client::inspect::snapshot::HELD_MESSAGES;
+use crate::diagnosis::{NotVisible, not_visible};
 
 /// The schema of the pump, whose queues and services are no part of the user's application.
 const INTERNAL_SCHEMA: &str = "ssbroker_internal";
 
+/// What one poll reads from the server.
+pub(super) struct Reading {
+    pub(super) snapshot: Snapshot,
+    pub(super) waiting: Counts,
+}
+
 pub(super) struct Observation {
     pub(super) snapshot: Snapshot,
-    /// The worst first.
-    pub(super) findings: Vec<LocatedFinding>,
+    pub(super) waiting: Counts,
+    /// The worst first. Notes come last, with [`Health::Good`].
+    pub(super) problems: Vec<Problem>,
     pub(super) not_visible: Vec<NotVisible>,
-    /// The worst first, then by name. Internal queues are left out while they are healthy.
+    /// The worst first, then by name. Internal queues are left out unless they have a problem.
     pub(super) queues: Vec<QueueView>,
     pub(super) dialogs: Vec<DialogRow>,
     pub(super) outbox: Vec<OutboxRow>,
     /// The error says why the login cannot list them.
-    pub(super) watches: Result<Vec<ShownWatch>, String>,
-}
-
-/// How much attention something needs, the most first.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Health {
-    Stuck,
-    Warning,
-    #[default]
-    Good,
-}
-
-impl Health {
-    pub(super) fn of(finding: &Finding) -> Self {
-        match finding.severity {
-            Severity::Error => Self::Stuck,
-            Severity::Warning if STUCK_QUEUE.contains(&finding.id) => Self::Stuck,
-            Severity::Warning => Self::Warning,
-            Severity::Info => Self::Good,
-        }
-    }
-
-    pub(super) fn worst_of<'a>(findings: impl IntoIterator<Item = &'a Finding>) -> Self {
-        findings.into_iter().map(Self::of).min().unwrap_or_default()
-    }
+    pub(super) watches: Loaded<Vec<ShownWatch>>,
 }
 
 pub(super) struct QueueView {
@@ -58,25 +46,65 @@ pub(super) struct QueueView {
     pub(super) services: Vec<String>,
     pub(super) health: Health,
     pub(super) is_internal: bool,
+    /// Whether it belongs to SQL Server.
+    pub(super) is_shipped: bool,
+}
+
+/// A number of messages, as far as the login sees them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Total {
+    pub(super) count: i64,
+    /// If not, there may be more.
+    pub(super) is_complete: bool,
 }
 
 impl Observation {
-    pub(super) fn new(snapshot: Snapshot) -> Self {
-        let findings = locate_findings(&snapshot);
-        Self {
-            queues: queues(&snapshot, &findings),
-            not_visible: not_visible(&snapshot),
+    pub(super) fn new(
+        Reading { snapshot, waiting }: Reading,
+        activator: Option<&Loaded<Arc<Status>>>,
+    ) -> Self {
+        let unread = waiting.unread.iter().map(|(source, reason)| NotVisible {
+            what: format!("the messages that wait for another attempt ({})", source.field()),
+            right: reason.clone(),
+        });
+        let mut seen = Self {
+            problems: Vec::new(),
+            queues: queues(&snapshot),
+            not_visible: not_visible(&snapshot).into_iter().chain(unread).collect(),
             dialogs: view::dialogs(&snapshot),
             outbox: view::outbox(&snapshot),
             watches: shown_watches(&snapshot).map_err(|error| terminal::chain(&error)),
-            findings,
             snapshot,
+            waiting,
+        };
+        seen.problems = problems::find(&seen, activator);
+        for queue in &mut seen.queues {
+            queue.health = seen.problems.iter().map(|it| it.health_of(queue)).fold(queue.health, Health::min);
         }
+        seen.queues.retain(|queue| !queue.is_internal || queue.health.is_problem());
+        seen.queues.sort_by_key(|queue| queue.health);
+        seen
     }
 
-    /// The rows in one of the library's tables, or `None` if the login sees no such table.
-    pub(super) fn rows_in(&self, table: &str) -> Option<i64> {
-        self.snapshot.kept.iter().find(|kept| kept.name == table).map(|kept| kept.rows)
+    /// What this was made of.
+    pub(super) fn reading(&self) -> Reading {
+        Reading { snapshot: self.snapshot.clone(), waiting: self.waiting.clone() }
+    }
+
+    pub(super) fn health(&self) -> Health {
+        let unseen = if self.not_visible.is_empty() { Health::Good } else { Health::Unknown };
+        self.problems.iter().map(|problem| problem.health).fold(unseen, Health::min)
+    }
+
+    /// The other databases of the server in which this login sees services. msdb has those of Database Mail.
+    pub(super) fn other_databases(&self) -> Vec<&str> {
+        let Snapshot { databases, elsewhere, .. } = &self.snapshot;
+        let with_services =
+            databases.iter().filter(|it| elsewhere.iter().any(|service| service.database == it.id));
+        let mut names: Vec<&str> =
+            with_services.map(|it| it.name.as_str()).filter(|name| *name != "msdb").collect();
+        names.sort_unstable();
+        names
     }
 
     /// The queue with this quoted name.
@@ -84,7 +112,17 @@ impl Observation {
         let named = |matches: fn(&str, &str) -> bool| {
             self.queues.iter().find(|queue| matches(&queue.row.queue, quoted))
         };
-        named(|one, other| one == other).or_else(|| named(str::eq_ignore_ascii_case))
+        named(|one, other| one == other)
+            .or_else(|| named(|one, other| one.to_lowercase() == other.to_lowercase()))
+    }
+
+    /// Whether the queue with this quoted name is known not to exist.
+    pub(super) fn lacks_queue(&self, quoted: &str) -> bool {
+        let Snapshot { server, queues, .. } = &self.snapshot;
+        let name = quoted.to_lowercase();
+        server.sees_definitions
+            && !queues.is_empty()
+            && queues.iter().all(|it| it.quoted().to_lowercase() != name)
     }
 
     /// The queue that an activator's status calls `database.schema.queue`, if it is in this database.
@@ -94,32 +132,60 @@ impl Observation {
         self.queues.iter().find(|queue| queue.label.to_lowercase() == label)
     }
 
-    /// The findings about a queue or its services.
-    pub(super) fn findings_of<'a>(&'a self, queue: &'a QueueView) -> impl Iterator<Item = &'a Finding> {
-        let concerns = |located: &&LocatedFinding| {
-            located.queues.contains(&queue.id)
-                || located.services.iter().any(|name| queue.services.contains(name))
-        };
-        self.findings.iter().filter(concerns).map(|located| &located.finding)
+    pub(super) fn queued(&self) -> Total {
+        let depths = self.queues.iter().map(|queue| queue.row.messages);
+        let is_complete =
+            self.snapshot.server.sees_definitions && depths.clone().all(|depth| depth.is_some());
+        Total { count: depths.flatten().sum(), is_complete }
+    }
+
+    pub(super) fn waiting_to_be_sent(&self) -> Total {
+        let transmitting = self.outbox.iter().filter(|row| row.place == TRANSMISSION_QUEUE);
+        let is_cut = transmitting.map(|row| row.messages).sum::<i64>() >= i64::from(HELD_MESSAGES);
+        let is_unread =
+            self.snapshot.unread.iter().any(|it| ["held", "outgoing", "overdue"].contains(&&*it.part));
+        let is_complete = self.snapshot.server.is_owner && !is_cut && !is_unread;
+        Total { count: self.outbox.iter().map(|row| row.messages).sum(), is_complete }
+    }
+
+    /// Requeued letters are not dead.
+    pub(super) fn dead_letters(&self) -> Total {
+        let rows = self.rows("dead_letters");
+        Total { count: (rows.count - sum(&self.waiting.requeued)).max(0), ..rows }
+    }
+
+    pub(super) fn unsent(&self) -> Total {
+        self.rows("unsent")
+    }
+
+    /// The messages that wait in a table for another attempt.
+    pub(super) fn retries(&self) -> Total {
+        let is_unread = |wanted| self.waiting.unread.iter().any(|(source, _)| *source == wanted);
+        let rows = self.rows("retries");
+        let retries = if is_unread(Source::Retries) { rows.count } else { sum(&self.waiting.retries) };
+        let is_complete = rows.is_complete && !is_unread(Source::Requeued);
+        Total { count: retries + sum(&self.waiting.requeued), is_complete }
+    }
+
+    fn rows(&self, table: &str) -> Total {
+        let rows = rows_in(&self.snapshot, table);
+        let is_read = self.snapshot.unread.iter().all(|it| it.part != "kept");
+        let is_complete = rows.is_some() || (self.snapshot.server.sees_definitions && is_read);
+        Total { count: rows.unwrap_or(0), is_complete }
     }
 }
 
-fn queues(snapshot: &Snapshot, findings: &[LocatedFinding]) -> Vec<QueueView> {
-    let mut health: HashMap<i32, Health> = HashMap::new();
-    let queue_of: HashMap<&str, i32> =
-        snapshot.services.iter().map(|it| (it.name.as_str(), it.queue)).collect();
-    for located in findings {
-        let own = Health::of(&located.finding);
-        // A problem of one of its services does not stop the queue itself.
-        let of_services = located
-            .services
-            .iter()
-            .filter_map(|name| Some((*queue_of.get(name.as_str())?, own.max(Health::Warning))));
-        for (queue, new) in located.queues.iter().map(|queue| (*queue, own)).chain(of_services) {
-            let worst = health.entry(queue).or_default();
-            *worst = new.min(*worst);
-        }
-    }
+/// The rows in one of the library's tables, or `None` if the login sees no such table.
+pub(super) fn rows_in(snapshot: &Snapshot, table: &str) -> Option<i64> {
+    snapshot.kept.iter().find(|kept| kept.name == table).map(|kept| kept.rows)
+}
+
+fn sum(counts: &[RetryCount]) -> i64 {
+    counts.iter().map(|it| it.count).sum()
+}
+
+/// Their health says only whether the login can see how long their messages have waited.
+fn queues(snapshot: &Snapshot) -> Vec<QueueView> {
     let mut services: HashMap<i32, Vec<String>> = HashMap::new();
     for service in &snapshot.services {
         services.entry(service.queue).or_default().push(service.name.clone());
@@ -127,17 +193,16 @@ fn queues(snapshot: &Snapshot, findings: &[LocatedFinding]) -> Vec<QueueView> {
     let by_name: HashMap<String, _> = snapshot.queues.iter().map(|queue| (queue.quoted(), queue)).collect();
     let view = |row: QueueRow| {
         let queue = by_name.get(&row.queue)?;
+        let is_seen = queue.depth == Some(0) || snapshot.contents.iter().any(|it| it.queue == queue.id);
         Some(QueueView {
             id: queue.id,
             label: format!("{}.{}", queue.schema, queue.name),
             services: services.remove(&queue.id).unwrap_or_default(),
-            health: health.get(&queue.id).copied().unwrap_or_default(),
+            health: if is_seen { Health::Good } else { Health::Unknown },
             is_internal: queue.schema == INTERNAL_SCHEMA,
+            is_shipped: queue.is_shipped,
             row,
         })
     };
-    let mut queues: Vec<QueueView> = view::queues(snapshot).into_iter().filter_map(view).collect();
-    queues.retain(|queue| !queue.is_internal || queue.health != Health::Good);
-    queues.sort_by_key(|queue| queue.health);
-    queues
+    view::queues(snapshot).into_iter().filter_map(view).collect()
 }

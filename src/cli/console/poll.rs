@@ -1,19 +1,22 @@
-//! The one poll that all open tabs share.
+//! The one poll of a database that all open tabs share.
 //!
 //! While a page is open it takes full snapshots. Otherwise it only reads the depths of the queues, for the charts.
 
-use std::convert::Infallible;
 use std::path::PathBuf;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::depths::Depths;
-use super::observation::Observation;
+use super::lock;
+use super::observation::{Observation, Reading};
+use super::rates::Rates;
+use super::visit::Loaded;
+use super::waiting;
 use crate::activator::control::{Answer, Request, ask};
-use crate::activator::status::Status;
+use crate::activator::status::{AppStatus, Status};
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
 use crate::client::Broker;
@@ -23,11 +26,13 @@ use crate::client::inspect::Snapshot;
 const ACTIVE_PAUSE: Duration = Duration::from_secs(2);
 const IDLE_PAUSE: Duration = Duration::from_secs(10);
 /// The pause after a slow poll is this many times as long as the poll, to limit the load on the server.
-const REST: u32 = 5;
+pub(super) const REST: u32 = 5;
 /// No page counts as open after this time without a request.
-const IDLE_AFTER: Duration = Duration::from_secs(30);
+pub(super) const IDLE_AFTER: Duration = Duration::from_secs(30);
 /// How long a request waits for a new snapshot before it shows the previous one.
-const FRESH_TIMEOUT: Duration = Duration::from_secs(3);
+pub(super) const FRESH_TIMEOUT: Duration = Duration::from_secs(3);
+/// An older snapshot no longer shows the current state.
+const OUTDATED_AFTER: Duration = Duration::from_secs(60);
 /// After this time a poll reports the server as unreachable.
 const POLL_TIMEOUT: Duration = Duration::from_secs(15);
 /// The same for the activator.
@@ -42,8 +47,14 @@ pub(super) struct Polled {
     pub(super) observed: Instant,
     pub(super) failure: Option<Failure>,
     /// The activator's status, or why it is unknown. `None` without `--config`.
-    pub(super) activator: Option<Result<Arc<Status>, String>>,
+    pub(super) activator: Option<Loaded<Arc<Status>>>,
     started: Instant,
+}
+
+impl Polled {
+    pub(super) fn is_current(&self) -> bool {
+        self.failure.is_none() && self.observed.elapsed() < OUTDATED_AFTER
+    }
 }
 
 /// Why the latest poll has no snapshot.
@@ -53,13 +64,25 @@ pub(super) struct Failure {
     pub(super) is_unreachable: bool,
 }
 
+/// What the earlier polls have seen. It is kept in memory only.
+#[derive(Default)]
+pub(super) struct History {
+    pub(super) depths: Depths,
+    /// By queue id.
+    pub(super) depth_rates: Rates<i32>,
+    /// By the start of the activator, which resets the counters, and the application's name.
+    pub(super) handled: Rates<(String, String)>,
+    pub(super) failed: Rates<(String, String)>,
+}
+
 pub(super) struct Poll {
     broker: Broker,
     state_dir: Option<PathBuf>,
     latest: watch::Sender<Polled>,
     wake: Notify,
+    pause: Mutex<Duration>,
     last_request: Mutex<Instant>,
-    depths: Mutex<Depths>,
+    history: Mutex<History>,
     started: Instant,
 }
 
@@ -67,27 +90,35 @@ impl Poll {
     /// Takes the first snapshot.
     pub(super) async fn start(broker: Broker, state_dir: Option<PathBuf>) -> Result<Self, CliError> {
         let started = Instant::now();
-        let (snapshot, activator) = tokio::join!(broker.snapshot(None), activator_status(state_dir.as_ref()));
-        let observation = Arc::new(Observation::new(snapshot?));
-        let latest = Polled {
-            observation: Arc::clone(&observation),
-            observed: started,
-            failure: None,
-            activator,
-            started,
-        };
-        let (latest, last_request) = (watch::Sender::new(latest), Mutex::new(started));
+        let (reading, activator) = tokio::join!(read(&broker), activator_status(state_dir.as_ref()));
+        let observation = Arc::new(Observation::new(reading?, activator.as_ref()));
+        let first = Polled { observation, observed: Instant::now(), failure: None, activator, started };
         let poll = Self {
             broker,
             state_dir,
-            latest,
+            latest: watch::Sender::new(first.clone()),
             wake: Notify::new(),
-            last_request,
-            depths: Mutex::default(),
+            pause: Mutex::new(ACTIVE_PAUSE),
+            last_request: Mutex::new(started),
+            history: Mutex::default(),
             started,
         };
-        poll.record_depths(&observation.snapshot);
+        poll.record_depths(&first.observation.snapshot);
+        poll.record_counters(first.activator.as_ref());
         Ok(poll)
+    }
+
+    pub(super) fn broker(&self) -> &Broker {
+        &self.broker
+    }
+
+    pub(super) fn database(&self) -> String {
+        self.latest.borrow().observation.snapshot.database().to_owned()
+    }
+
+    /// The time since the last request.
+    pub(super) fn idle_time(&self) -> Duration {
+        lock(&self.last_request).elapsed()
     }
 
     /// The latest result. The first request after an idle time waits for a new one.
@@ -104,80 +135,93 @@ impl Poll {
         let asked = Instant::now();
         *lock(&self.last_request) = asked;
         self.wake.notify_one();
-        // A page shows the age of its snapshot, so a slow poll need not be reported here.
+        // A page shows the age of an old snapshot, so a slow poll need not be reported here.
         let _ =
             timeout(FRESH_TIMEOUT, self.latest.subscribe().wait_for(|polled| polled.started >= asked)).await;
     }
 
-    pub(super) fn depths(&self) -> MutexGuard<'_, Depths> {
-        lock(&self.depths)
+    pub(super) fn history(&self) -> MutexGuard<'_, History> {
+        lock(&self.history)
     }
 
-    pub(super) async fn run(&self) -> Infallible {
-        let mut pause = ACTIVE_PAUSE;
-        loop {
-            tokio::select! {
-                () = sleep(pause) => {}
-                () = self.wake.notified() => {}
-            }
-            let started = Instant::now();
-            if lock(&self.last_request).elapsed() < IDLE_AFTER {
-                let has_succeeded = self.poll(started).await;
-                pause =
-                    ACTIVE_PAUSE.max(if has_succeeded { started.elapsed() * REST } else { Duration::ZERO });
-            } else {
-                // A failure leaves a gap in the charts, and the next full poll reports it.
-                if let Ok(Ok(snapshot)) = timeout(POLL_TIMEOUT, self.broker.look_at(&["queues"])).await {
-                    self.record_depths(&snapshot);
-                }
-                pause = IDLE_PAUSE.max(started.elapsed() * REST);
-            }
+    /// Waits until the next poll is due, and polls.
+    pub(super) async fn wait_and_poll(&self) {
+        let pause = *lock(&self.pause);
+        tokio::select! {
+            () = sleep(pause) => {}
+            () = self.wake.notified() => {}
         }
+        let started = Instant::now();
+        let pause = if self.idle_time() < IDLE_AFTER {
+            let has_succeeded = self.poll(started).await;
+            ACTIVE_PAUSE.max(if has_succeeded { started.elapsed() * REST } else { Duration::ZERO })
+        } else {
+            // A failure leaves a gap in the charts, and the next full poll reports it.
+            if let Ok(Ok(snapshot)) = timeout(POLL_TIMEOUT, self.broker.look_at(&["queues"])).await {
+                self.record_depths(&snapshot);
+            }
+            IDLE_PAUSE.max(started.elapsed() * REST)
+        };
+        *lock(&self.pause) = pause;
     }
 
     async fn poll(&self, started: Instant) -> bool {
-        let (snapshot, activator) = tokio::join!(self.snapshot(), activator_status(self.state_dir.as_ref()));
-        let mut polled = Polled { activator, started, failure: None, ..self.latest.borrow().clone() };
-        match snapshot {
-            Ok(snapshot) => {
-                self.record_depths(&snapshot);
-                (polled.observation, polled.observed) =
-                    (Arc::new(Observation::new(snapshot)), Instant::now());
+        let (reading, activator) =
+            tokio::join!(read(&self.broker), activator_status(self.state_dir.as_ref()));
+        self.record_counters(activator.as_ref());
+        let previous = self.latest.borrow().clone();
+        let (reading, observed, failure) = match reading {
+            Ok(reading) => {
+                self.record_depths(&reading.snapshot);
+                (reading, Instant::now(), None)
             }
             Err(error) => {
                 let is_unreachable = error.status() == ExitStatus::Unreachable;
-                polled.failure = Some(Failure { reason: terminal::chain(&error), is_unreachable });
+                let failure = Failure { reason: terminal::chain(&error), is_unreachable };
+                (previous.observation.reading(), previous.observed, Some(failure))
             }
-        }
-        let has_succeeded = polled.failure.is_none();
-        self.latest.send_replace(polled);
+        };
+        let (observation, has_succeeded) =
+            (Arc::new(Observation::new(reading, activator.as_ref())), failure.is_none());
+        self.latest.send_replace(Polled { observation, observed, failure, activator, started });
         has_succeeded
-    }
-
-    async fn snapshot(&self) -> Result<Snapshot, CliError> {
-        match timeout(POLL_TIMEOUT, self.broker.snapshot(None)).await {
-            Ok(snapshot) => Ok(snapshot?),
-            Err(_elapsed) => {
-                Err(CliError::unreachable(format!("no answer within {} seconds", POLL_TIMEOUT.as_secs())))
-            }
-        }
     }
 
     fn record_depths(&self, snapshot: &Snapshot) {
         let depths = snapshot.queues.iter().filter_map(|queue| Some((queue.id, queue.depth?)));
-        self.depths().record(self.started.elapsed(), depths);
+        let (mut history, now) = (self.history(), self.started.elapsed());
+        history.depths.record(now, depths.clone());
+        history.depth_rates.record(now, depths);
+    }
+
+    fn record_counters(&self, activator: Option<&Loaded<Arc<Status>>>) {
+        let Some(Ok(status)) = activator else { return };
+        let counts = |count: fn(&AppStatus) -> Option<u64>| {
+            let key = |app: &AppStatus| (status.started.clone(), app.name.clone());
+            status.apps.iter().filter_map(move |app| Some((key(app), i64::try_from(count(app)?).ok()?)))
+        };
+        let (mut history, now) = (self.history(), self.started.elapsed());
+        history.handled.record(now, counts(|app| app.handled));
+        history.failed.record(now, counts(|app| app.failed));
     }
 }
 
-async fn activator_status(state_dir: Option<&PathBuf>) -> Option<Result<Arc<Status>, String>> {
+/// Reads all that an observation is made of.
+pub(super) async fn read(broker: &Broker) -> Result<Reading, CliError> {
+    let reading = async {
+        let snapshot = broker.snapshot(None).await?;
+        Ok(Reading { waiting: waiting::count(broker, &snapshot).await?, snapshot })
+    };
+    timeout(POLL_TIMEOUT, reading).await.unwrap_or_else(|_elapsed| {
+        Err(CliError::unreachable(format!("no answer within {} seconds", POLL_TIMEOUT.as_secs())))
+    })
+}
+
+async fn activator_status(state_dir: Option<&PathBuf>) -> Option<Loaded<Arc<Status>>> {
     Some(match timeout(ACTIVATOR_TIMEOUT, ask(state_dir?, Request::Status)).await {
         Ok(Ok(Answer::Status(status))) => Ok(Arc::from(status)),
         Ok(Ok(Answer::Error(reason))) => Err(reason),
         Ok(Ok(_)) | Err(_) => Err("the activator did not send its status".to_owned()),
         Ok(Err(error)) => Err(terminal::chain(&error)),
     })
-}
-
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
-    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -12,8 +12,8 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 
 use super::access::Decision;
-use super::pages::{applications, map, overview, queue, stored_list, stored_message, watches};
-use super::visit::Fields;
+use super::pages::{applications, map, overview, queue, retries, stored_list, stored_message, watches};
+use super::visit::{Fields, without_token};
 use super::{Console, actions, body, pages};
 use crate::activator::STYLE;
 
@@ -23,7 +23,7 @@ const ICON: &str = include_str!("assets/icon.svg");
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
     form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// Enough for the largest editable body: a byte can take nine characters in a form.
+/// Enough for the largest editable body, of which a byte can take nine characters in a form, and for the most ids.
 const FORM_LIMIT: usize = 10 * body::EDITABLE_BYTES;
 
 pub(super) fn router(console: &Arc<Console>) -> Router {
@@ -34,17 +34,22 @@ pub(super) fn router(console: &Arc<Console>) -> Router {
         .route("/map", get(map::page))
         .route("/queue", get(queue::page))
         .route("/queue/body", get(queue::download))
-        .route("/queue/dead-letter", post(actions::dead_letter))
+        .route("/queue/dead-letter", post(actions::queue::dead_letter))
+        .route("/queue/enable", post(actions::queue::enable))
+        .route("/queue/free", get(queue::confirm_freeing).post(actions::queue::free))
+        .route("/retries", get(retries::page))
+        .route("/retries/confirm", get(retries::confirm))
+        .route("/retries/change", post(actions::retries::change))
         .route("/watches", get(watches::list))
         .route("/watch", get(watches::one))
         .route("/applications", get(applications::list))
         .route("/application", get(applications::one))
-        .route("/application/pause", post(actions::pause))
-        .route("/application/resume", post(actions::resume))
+        .route("/application/pause", post(actions::application::pause))
+        .route("/application/resume", post(actions::application::resume))
         .route("/{store}", get(stored_list::page))
         .route("/{store}/confirm", get(stored_list::confirm))
-        .route("/{store}/change", post(actions::change))
-        .route("/{store}/message", get(stored_message::page).post(actions::edit))
+        .route("/{store}/change", post(actions::stored::change))
+        .route("/{store}/message", get(stored_message::page).post(actions::stored::edit))
         .route("/{store}/body", get(stored_message::download))
         .route("/console.css", asset("text/css; charset=utf-8", STYLE))
         .route("/console.js", asset("text/javascript; charset=utf-8", SCRIPT))
@@ -59,7 +64,9 @@ async fn guard(State(console): State<Arc<Console>>, request: Request, next: Next
     let query = Fields::of_query(request.uri());
     let response = match console.access.decide(request.method(), query.get("token"), request.headers()) {
         Decision::Allow => next.run(request).await,
-        Decision::SignIn(cookie) => ([(SET_COOKIE, cookie)], Redirect::to("/")).into_response(),
+        Decision::SignIn(cookie) => {
+            ([(SET_COOKIE, cookie)], Redirect::to(&without_token(request.uri()))).into_response()
+        }
         Decision::Deny(status, reason) => (status, format!("{reason}\n")).into_response(),
     };
     let headers = [

@@ -6,11 +6,15 @@ use std::sync::Arc;
 
 use axum::extract::{FromRequestParts, Path};
 use axum::http::request::Parts;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 
+use super::ids::{Ids, MAX_IDS};
+use super::observation::{Observation, Total};
 use super::visit::{Fields, Visit};
-use super::{Console, pages};
-use crate::client::{Body, Broker, DeadLetter, DeadLetterCause, Error, SqlDateTime, UnsentMessage};
+use super::{Console, body, pages, reasons};
+use crate::client::{
+    Body, Broker, DeadLetter, DeadLetterCause, Error, SqlDateTime, StoredTable, UnsentMessage,
+};
 
 /// How many messages one page of a list reads and groups.
 const WINDOW: u32 = 1_000;
@@ -37,8 +41,7 @@ impl FromRequestParts<Arc<Console>> for Store {
         {
             return Ok(store);
         }
-        let Ok(visit) = Visit::from_request_parts(parts, console).await;
-        Err(pages::not_found(visit).await.into_response())
+        Err(pages::not_found(Visit::from_request_parts(parts, console).await?).await)
     }
 }
 
@@ -55,8 +58,12 @@ impl Store {
         self.either("dead letter", "unsent message")
     }
 
-    pub(super) fn table(self) -> &'static str {
-        self.either("dead_letters", "unsent")
+    pub(super) fn table(self) -> StoredTable {
+        self.either(StoredTable::DeadLetters, StoredTable::Unsent)
+    }
+
+    pub(super) fn total(self, seen: &Observation) -> Total {
+        self.either(seen.dead_letters(), seen.unsent())
     }
 
     /// The name of the action that delivers a message again.
@@ -78,59 +85,61 @@ impl Store {
         })
     }
 
-    pub(super) async fn replace_body(self, broker: &Broker, id: i64, body: &Body) -> Result<bool, Error> {
-        match self {
-            Self::DeadLetters => broker.dead_letters().replace_body(id, body).await,
-            Self::Unsent => broker.unsent().replace_body(id, body).await,
-        }
+    /// The start of each body, by id.
+    pub(super) async fn previews(
+        self,
+        broker: &Broker,
+        messages: &[Stored],
+    ) -> Result<HashMap<i64, String>, Error> {
+        let ids: Vec<i64> = messages.iter().map(|message| message.id).collect();
+        let starts = broker.body_starts(self.table(), &ids).await?;
+        Ok(starts.iter().map(|(id, start)| (*id, body::preview(start))).collect())
     }
 
-    pub(super) async fn remove(self, broker: &Broker, id: i64) -> Result<bool, Error> {
-        match self {
-            Self::DeadLetters => broker.dead_letters().remove(id).await,
-            Self::Unsent => broker.unsent().remove(id).await,
-        }
+    /// The matches among the next messages before an id, newest first.
+    pub(super) async fn page(self, broker: &Broker, filter: &Filter, before: i64) -> Result<Found, Error> {
+        self.search(broker, filter, before, if *filter == Filter::default() { WINDOW } else { SEARCHED })
+            .await
     }
 
-    async fn list(self, broker: &Broker, after: i64, limit: u32) -> Result<Vec<Stored>, Error> {
-        Ok(match self {
+    async fn search(self, broker: &Broker, filter: &Filter, before: i64, limit: u32) -> Result<Found, Error> {
+        let mut messages: Vec<Stored> = match self {
             Self::DeadLetters => {
-                broker.dead_letters().list(None, after, limit).await?.into_iter().map(Stored::from).collect()
+                broker.newest_dead_letters(before, limit).await?.into_iter().map(Stored::from).collect()
             }
-            Self::Unsent => broker.unsent().list(after, limit).await?.into_iter().map(Stored::from).collect(),
-        })
-    }
-
-    /// The matches among the next messages after an id.
-    pub(super) async fn page(self, broker: &Broker, filter: &Filter, after: i64) -> Result<Found, Error> {
-        self.search(broker, filter, after, if *filter == Filter::default() { WINDOW } else { SEARCHED }).await
-    }
-
-    async fn search(self, broker: &Broker, filter: &Filter, after: i64, limit: u32) -> Result<Found, Error> {
-        let mut messages = self.list(broker, after, limit).await?;
-        let continues_after =
+            Self::Unsent => {
+                broker.newest_unsent(before, limit).await?.into_iter().map(Stored::from).collect()
+            }
+        };
+        let continues_before =
             messages.last().map(|last| last.id).filter(|_| messages.len() == limit as usize);
         messages.retain(|message| filter.matches(message));
-        Ok(Found { messages, continues_after })
+        Ok(Found { messages, continues_before })
     }
 
-    /// The ids of all matches in the table, in order.
-    pub(super) async fn all_ids(self, broker: &Broker, filter: &Filter) -> Result<Vec<i64>, Error> {
-        let (first, limit) = filter.id.map_or((0, SEARCHED), |id| (id.saturating_sub(1), 1));
-        let (mut ids, mut next) = (Vec::new(), Some(first));
-        while let Some(after) = next {
-            let found = self.search(broker, filter, after, limit).await?;
-            ids.extend(found.messages.iter().map(|message| message.id));
-            next = found.continues_after.filter(|_| filter.id.is_none());
+    /// The newest [`MAX_IDS`] matches in the whole table.
+    pub(super) async fn all(self, broker: &Broker, filter: &Filter) -> Result<Found, Error> {
+        let ids = filter.ids.as_ref().map(Ids::as_slice);
+        let lowest = ids.map_or(i64::MIN, |ids| ids.first().copied().unwrap_or(i64::MAX));
+        let highest = ids.and_then(<[i64]>::last).map_or(i64::MAX, |id| id.saturating_add(1));
+        let limit = if ids.is_some() { WINDOW } else { SEARCHED };
+        let (mut messages, mut next) = (Vec::new(), Some(highest));
+        while let Some(before) = next.filter(|before| *before > lowest && messages.len() <= MAX_IDS) {
+            let found = self.search(broker, filter, before, limit).await?;
+            messages.extend(found.messages);
+            next = found.continues_before;
         }
-        Ok(ids)
+        let continues_before = messages.get(MAX_IDS).map(|left_out: &Stored| left_out.id + 1);
+        messages.truncate(MAX_IDS);
+        Ok(Found { messages, continues_before })
     }
 }
 
 pub(super) struct Found {
+    /// The newest first.
     pub(super) messages: Vec<Stored>,
-    /// The last id that was read, if the table may have more.
-    pub(super) continues_after: Option<i64>,
+    /// The last id that was read, if the table may have older rows.
+    pub(super) continues_before: Option<i64>,
 }
 
 /// A dead letter or an unsent message.
@@ -141,8 +150,10 @@ pub(super) struct Stored {
     pub(super) destination: String,
     pub(super) message_type: String,
     pub(super) reason: String,
-    /// Whether it only waits for a consumer. Lists and their actions leave such a message out.
-    is_requeued: bool,
+    /// The line of the reason that says what went wrong.
+    pub(super) summary: String,
+    /// Whether it only waits for a consumer. It is a live message then, which lists and actions leave out.
+    pub(super) is_requeued: bool,
     /// The other fields, each with its label.
     pub(super) details: Vec<(&'static str, String)>,
     /// `None` in a list.
@@ -161,7 +172,8 @@ impl From<DeadLetter> for Stored {
         ];
         let is_requeued = letter.cause == DeadLetterCause::Requeued;
         let DeadLetter { id, parked, queue, message_type, reason, body, .. } = letter;
-        Self { id, at: parked, destination: queue, message_type, reason, is_requeued, details, body }
+        let summary = reasons::summary(&reason);
+        Self { id, at: parked, destination: queue, message_type, reason, summary, is_requeued, details, body }
     }
 }
 
@@ -170,52 +182,47 @@ impl From<UnsentMessage> for Stored {
         let mut details = vec![("From", message.from), ("Contract", message.contract)];
         details.extend(message.code.map(|code| ("Error code", code.to_string())));
         details.extend(message.conversation.map(|handle| ("Conversation", handle.as_uuid().to_string())));
-        let UnsentMessage { id, noted, to, message_type, reason, body, .. } = message;
-        Self { id, at: noted, destination: to, message_type, reason, is_requeued: false, details, body }
+        let UnsentMessage { id, noted, to, message_type, reason, code, body, .. } = message;
+        let mut summary = reasons::summary(&reason);
+        summary.extend(code.map(|code| format!(" (error {code})")));
+        Self {
+            id,
+            at: noted,
+            destination: to,
+            message_type,
+            reason,
+            summary,
+            is_requeued: false,
+            details,
+            body,
+        }
     }
-}
-
-/// The first line of a reason, with `#` for each word that starts with a digit and for each hexadecimal id. So
-/// "order 17 has no address" and "order 18 has no address" are one group.
-pub(super) fn reason_pattern(reason: &str) -> String {
-    let line = reason.lines().next().unwrap_or_default().trim();
-    let is_separator = |character: char| !character.is_alphanumeric() && character != '-';
-    let mut pattern = String::new();
-    for piece in line.split_inclusive(is_separator) {
-        let word = piece.trim_end_matches(is_separator);
-        let is_number = word.trim_start_matches('-').starts_with(|first: char| first.is_ascii_digit());
-        let is_id = word.len() >= 8 && word.chars().all(|it| it.is_ascii_hexdigit() || it == '-');
-        pattern.push_str(if is_number || is_id { "#" } else { word });
-        // A form changes line breaks and NUL, and the pattern has to come back from one unchanged.
-        pattern.extend(piece[word.len()..].chars().map(|it| if it.is_control() { ' ' } else { it }));
-    }
-    pattern
 }
 
 /// Messages with the same destination and reason.
 pub(super) struct Group<'a> {
     pub(super) pattern: String,
-    pub(super) oldest: &'a Stored,
+    pub(super) newest: &'a Stored,
     pub(super) count: usize,
 }
 
-/// The largest first.
+/// The group with the newest message first. The messages must be in that order too.
 pub(super) fn groups(messages: &[Stored]) -> Vec<Group<'_>> {
     let mut groups: HashMap<(&str, String), Group<'_>> = HashMap::new();
     for message in messages {
-        let pattern = reason_pattern(&message.reason);
+        let pattern = reasons::pattern(&message.summary);
         let key = (message.destination.as_str(), pattern.clone());
-        groups.entry(key).or_insert(Group { pattern, oldest: message, count: 0 }).count += 1;
+        groups.entry(key).or_insert(Group { pattern, newest: message, count: 0 }).count += 1;
     }
     let mut groups: Vec<_> = groups.into_values().collect();
-    groups.sort_by_key(|group| (Reverse(group.count), group.oldest.id));
+    groups.sort_by_key(|group| Reverse(group.newest.id));
     groups
 }
 
 /// The messages that a list shows or an action changes.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Filter {
-    pub(super) id: Option<i64>,
+    pub(super) ids: Option<Ids>,
     pub(super) destination: Option<String>,
     pub(super) pattern: Option<String>,
     /// A text, in lower case, that any field except the body contains.
@@ -224,19 +231,20 @@ pub(super) struct Filter {
 
 impl Filter {
     pub(super) fn from_fields(fields: &Fields) -> Self {
+        let names_rows = fields.get("id").is_some() || fields.get("ticked").is_some();
         Self {
-            // Ids start at 1, so an invalid one selects nothing instead of everything.
-            id: fields.get("id").map(|id| id.parse().unwrap_or(0)),
+            // An invalid id, or a form without a ticked row, selects nothing instead of everything.
+            ids: names_rows.then(|| fields.all("id").filter_map(|id| id.parse().ok()).collect()),
             destination: fields.get("to").map(str::to_owned),
             pattern: fields.get("reason").map(str::to_owned),
             search: Some(fields.text("q").trim().to_lowercase()).filter(|text| !text.is_empty()),
         }
     }
 
+    /// All but the ids.
     pub(super) fn to_fields(&self) -> Vec<(&'static str, String)> {
-        let Self { id, destination, pattern, search } = self.clone();
-        let fields =
-            [("id", id.map(|id| id.to_string())), ("to", destination), ("reason", pattern), ("q", search)];
+        let Self { destination, pattern, search, .. } = self.clone();
+        let fields = [("to", destination), ("reason", pattern), ("q", search)];
         fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
@@ -246,9 +254,10 @@ impl Filter {
             let mut fields = fields.chain(message.details.iter().map(|(_, value)| value));
             fields.any(|field| field.to_lowercase().contains(text))
         };
-        self.id.map_or(!message.is_requeued, |id| id == message.id)
+        !message.is_requeued
+            && self.ids.as_ref().is_none_or(|ids| ids.contains(message.id))
             && self.destination.as_ref().is_none_or(|destination| *destination == message.destination)
-            && self.pattern.as_ref().is_none_or(|pattern| *pattern == reason_pattern(&message.reason))
+            && self.pattern.as_ref().is_none_or(|pattern| *pattern == reasons::pattern(&message.summary))
             && self.search.as_ref().is_none_or(contains)
     }
 }
@@ -258,19 +267,9 @@ mod tests {
     use super::*;
 
     #[test]
-    fn numbers_and_ids_do_not_split_a_group() {
-        for (reason, pattern) in [
-            ("order 17 has quantity -3.\nat line 4", "order # has quantity #."),
-            ("no customer e58ed763-928c-4155-bee9-fdbaaadc15f3 in utf-8", "no customer # in utf-8"),
-            ("Größe\t12ms\0", "Größe # "),
-            ("", ""),
-        ] {
-            assert_eq!(reason_pattern(reason), pattern);
+    fn an_invalid_id_or_no_ticked_row_selects_nothing() {
+        for query in ["id=x", "ticked=1"] {
+            assert_eq!(Filter::from_fields(&Fields::parse(query.as_bytes())).ids, Some(Ids::default()));
         }
-    }
-
-    #[test]
-    fn an_invalid_id_selects_nothing() {
-        assert_eq!(Filter::from_fields(&Fields::parse(b"id=x")).id, Some(0));
     }
 }

@@ -1,6 +1,5 @@
-//! One request for a page: its parameters, the latest snapshot, and reads with a time limit.
+//! One request for a page: its database and parameters, the latest snapshot, its links, and reads with a time limit.
 
-use std::convert::Infallible;
 use std::str::FromStr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -8,10 +7,12 @@ use std::time::Duration;
 use axum::extract::FromRequestParts;
 use axum::http::Uri;
 use axum::http::request::Parts;
+use axum::response::Response;
 
-use super::Console;
 use super::observation::Observation;
-use super::poll::Polled;
+use super::poll::{Poll, Polled};
+use super::tasks::Progress;
+use super::{Console, pages};
 use crate::cli::exit::CliError;
 use crate::cli::terminal;
 use crate::client::Broker;
@@ -20,6 +21,11 @@ use crate::client::Broker;
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
 /// The header with which the script asks for the parts of a page that update by themselves.
 const REFRESH_HEADER: &str = "x-console-refresh";
+/// The parameter that names a database other than that of the connection. It is in every address and not in a
+/// cookie, so that a switch in one tab cannot redirect the actions of another.
+const DATABASE: &str = "database";
+/// The parameter with the number of the action that led to a page.
+pub(super) const TASK: &str = "task";
 
 /// The fields of a query string or a form.
 #[derive(Clone, Debug, Default)]
@@ -34,8 +40,12 @@ impl Fields {
         Self::parse(uri.query().unwrap_or_default().as_bytes())
     }
 
+    pub(super) fn all(&self, name: &str) -> impl Iterator<Item = &str> {
+        self.0.iter().filter(move |(key, _)| key == name).map(|(_, value)| value.as_str())
+    }
+
     pub(super) fn get(&self, name: &str) -> Option<&str> {
-        self.0.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
+        self.all(name).next()
     }
 
     /// A field's value, or an empty text.
@@ -47,21 +57,28 @@ impl Fields {
     pub(super) fn parsed<T: FromStr>(&self, name: &str) -> Option<T> {
         self.get(name)?.parse().ok()
     }
+
+    fn except(&self, names: &[&str]) -> impl Iterator<Item = (&str, &str)> {
+        let fields = self.0.iter().map(|(name, value)| (name.as_str(), value.as_str()));
+        fields.filter(move |(name, _)| !names.contains(name))
+    }
 }
 
-/// An address within the console.
-pub(super) fn link<V: AsRef<str>>(
-    path: &str,
-    fields: impl IntoIterator<Item = (impl AsRef<str>, V)>,
-) -> String {
-    let mut query = form_urlencoded::Serializer::new(String::new());
-    for (name, value) in fields {
-        query.append_pair(name.as_ref(), value.as_ref());
-    }
-    match query.finish() {
-        query if query.is_empty() => path.to_owned(),
-        query => format!("{path}?{query}"),
-    }
+/// The address of the page `to` as seen from the page `from`.
+///
+/// All addresses are relative, so the console works under whatever path a proxy gives it.
+fn address<'a>(from: &str, to: &str, fields: impl IntoIterator<Item = (&'a str, &'a str)>) -> String {
+    let root = match from.matches('/').count() {
+        0 | 1 => "./".to_owned(),
+        depth => "../".repeat(depth - 1),
+    };
+    let query = form_urlencoded::Serializer::new(String::new()).extend_pairs(fields).finish();
+    format!("{root}{}{}{query}", to.trim_start_matches('/'), if query.is_empty() { "" } else { "?" })
+}
+
+/// The address of a request without its token.
+pub(super) fn without_token(uri: &Uri) -> String {
+    address(uri.path(), uri.path(), Fields::of_query(uri).except(&["token"]))
 }
 
 /// What was read for a part of a page, or the explanation to show in its place.
@@ -69,23 +86,39 @@ pub(super) type Loaded<T> = Result<T, String>;
 
 pub(super) struct Visit {
     pub(super) console: Arc<Console>,
+    /// The poll of the database that the page is about.
+    pub(super) poll: Arc<Poll>,
     pub(super) polled: Polled,
     pub(super) query: Fields,
-    path: String,
+    /// The state of the action that led here. It is read first, so a page that reports an outcome shows its result.
+    pub(super) progress: Option<Progress>,
+    pub(super) path: String,
     is_refresh: bool,
 }
 
 impl FromRequestParts<Arc<Console>> for Visit {
-    type Rejection = Infallible;
+    type Rejection = Response;
 
-    async fn from_request_parts(parts: &mut Parts, console: &Arc<Console>) -> Result<Self, Infallible> {
-        Ok(Self {
+    async fn from_request_parts(parts: &mut Parts, console: &Arc<Console>) -> Result<Self, Response> {
+        let query = Fields::of_query(&parts.uri);
+        let progress = query.parsed(TASK).and_then(|number| console.tasks.progress(number));
+        let (poll, problem) = match console.databases.open(query.get(DATABASE)).await {
+            Ok(poll) => (poll, None),
+            Err(error) => (console.databases.home(), Some(terminal::chain(&error))),
+        };
+        let visit = Self {
             console: Arc::clone(console),
-            polled: console.poll.latest().await,
-            query: Fields::of_query(&parts.uri),
+            polled: poll.latest().await,
+            poll,
+            query,
+            progress,
             path: parts.uri.path().to_owned(),
             is_refresh: parts.headers.contains_key(REFRESH_HEADER),
-        })
+        };
+        match problem {
+            None => Ok(visit),
+            Some(problem) => Err(pages::no_database(&visit, &problem)),
+        }
     }
 }
 
@@ -95,17 +128,45 @@ impl Visit {
     }
 
     pub(super) fn broker(&self) -> &Broker {
-        &self.console.broker
+        self.poll.broker()
     }
 
     pub(super) fn can_change(&self) -> bool {
         !self.console.access.is_read_only
     }
 
-    /// The address of this page with one parameter changed or, for `None`, removed.
-    pub(super) fn link_with(&self, name: &str, value: Option<String>) -> String {
-        let others = self.query.0.iter().filter(|(key, _)| key != name && key != "job").cloned();
-        link(&self.path, others.chain(value.map(|value| (name.to_owned(), value))))
+    /// The field that keeps a link or a form in this database.
+    pub(super) fn database_field(&self) -> Option<(&'static str, &str)> {
+        let is_home = Arc::ptr_eq(&self.poll, &self.console.databases.home());
+        (!is_home).then(|| (DATABASE, self.seen().snapshot.database()))
+    }
+
+    /// The address of a page about this database.
+    pub(super) fn to(&self, path: &str) -> String {
+        address(&self.path, path, self.database_field())
+    }
+
+    /// The same with parameters.
+    pub(super) fn link(&self, path: &str, fields: &[(&str, impl AsRef<str>)]) -> String {
+        let fields = fields.iter().map(|(name, value)| (*name, value.as_ref()));
+        address(&self.path, path, fields.chain(self.database_field()))
+    }
+
+    /// The address of this page with these parameters changed or, for `None`, removed.
+    pub(super) fn link_with(&self, changed: &[(&str, Option<String>)]) -> String {
+        let replaced: Vec<&str> = changed.iter().map(|(name, _)| *name).chain([TASK]).collect();
+        let new = changed.iter().filter_map(|(name, value)| Some((*name, value.as_deref()?)));
+        address(&self.path, &self.path, self.query.except(&replaced).chain(new))
+    }
+
+    /// The address of a database's overview.
+    pub(super) fn overview_of(&self, database: &str) -> String {
+        address(&self.path, "/", [(DATABASE, database)])
+    }
+
+    /// The address of the stylesheet, the script or the icon.
+    pub(super) fn asset(&self, path: &str) -> String {
+        address(&self.path, path, [])
     }
 
     /// Reads from the server for a part of the page that does not update by itself. A refresh reads nothing, so an
@@ -125,6 +186,23 @@ impl Visit {
             Err(_elapsed) => {
                 Err(format!("The server did not answer within {} seconds.", READ_TIMEOUT.as_secs()))
             }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::without_token;
+
+    #[test]
+    fn signing_in_keeps_the_path_and_stays_on_the_site() {
+        for (request, location) in [
+            ("/?token=t", "./"),
+            ("/dead-letters/message?id=7&token=t", "../dead-letters/message?id=7"),
+            ("//other.example/?token=t", "../../other.example/"),
+            ("/https:other.example?token=t", "./https:other.example"),
+        ] {
+            assert_eq!(without_token(&request.parse().unwrap()), location);
         }
     }
 }

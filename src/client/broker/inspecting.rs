@@ -162,11 +162,11 @@ impl Broker {
         later::scheduled_retries(self.sessions(), queue, after, limit).await
     }
 
-    /// The first delayed messages for the services of the queue with this object id.
+    /// The first delayed messages, or those for the services of the queue with this object id.
     #[cfg(feature = "console")]
     pub(crate) async fn delayed_messages_for(
         &self,
-        queue: i32,
+        queue: Option<i32>,
         limit: u32,
     ) -> Result<Vec<later::DelayedMessage>> {
         later::delayed_messages(self.sessions(), queue, limit).await

@@ -12,6 +12,8 @@ mod inspecting;
 #[cfg(feature = "activator")]
 mod notification_queue;
 mod receiving;
+#[cfg(feature = "console")]
+pub(super) mod repairs;
 mod requests;
 mod sending;
 mod setting_up;

@@ -56,13 +56,14 @@ pub struct RememberedRequest {
 pub(crate) struct DelayedMessage {
     pub(crate) due: SqlDateTime,
     pub(crate) from: String,
+    pub(crate) to: String,
     pub(crate) message_type: String,
 }
 
 #[cfg(feature = "console")]
 pub(crate) async fn delayed_messages(
     sessions: &SessionPool,
-    queue: i32,
+    queue: Option<i32>,
     limit: u32,
 ) -> Result<Vec<DelayedMessage>> {
     let results = sessions.get().await?.execute(&texts::delayed_messages(queue, limit)).await?;
@@ -70,6 +71,7 @@ pub(crate) async fn delayed_messages(
         Ok(DelayedMessage {
             due: row.get("due")?,
             from: row.get("from_service_name")?,
+            to: row.get("to_service_name")?,
             message_type: row.get("message_type_name")?,
         })
     };
@@ -115,7 +117,7 @@ pub(crate) async fn remembered_requests(
     results.into_rows().iter().map(request).collect()
 }
 
-fn retry(row: &Row) -> Result<ScheduledRetry> {
+pub(crate) fn retry(row: &Row) -> Result<ScheduledRetry> {
     Ok(ScheduledRetry {
         id: row.get("id")?,
         queue: row.get("queue_name")?,

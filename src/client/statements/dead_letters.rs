@@ -49,17 +49,22 @@ pub(crate) fn delete_dead_letter(id: i64) -> Statement<'static> {
 /// Moves one dead letter to the retries, due at once and with its attempts forgotten. Without that table it is
 /// marked as requeued where it is.
 pub(crate) fn hand_back_dead_letter(id: i64) -> Statement<'static> {
-    Statement::new(
+    hand_back_where("id = @id", id)
+}
+
+/// The same with a condition that names the row by `@id`.
+pub(super) fn hand_back_where(row: &str, id: i64) -> Statement<'static> {
+    Statement::new(format!(
         "IF OBJECT_ID(N'ssbroker.retries', N'U') IS NULL UPDATE [ssbroker].[dead_letters] SET cause = \
-         N'requeued', parked = SYSUTCDATETIME() WHERE id = @id; ELSE \
+         N'requeued', parked = SYSUTCDATETIME() WHERE {row}; ELSE \
          DELETE FROM [ssbroker].[dead_letters] OUTPUT deleted.queue_name, SYSUTCDATETIME(), 0, 0, \
          deleted.reason, deleted.conversation_group_id, deleted.conversation_handle, \
          deleted.message_sequence_number, deleted.service_name, deleted.service_contract_name, \
          deleted.message_type_name, N'N', 5, deleted.message_body INTO [ssbroker].[retries] (queue_name, \
          due, attempts, retries, last_reason, conversation_group_id, conversation_handle, \
          message_sequence_number, service_name, service_contract_name, message_type_name, validation, \
-         priority, message_body) WHERE id = @id;",
-    )
+         priority, message_body) WHERE {row};",
+    ))
     .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 

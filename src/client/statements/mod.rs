@@ -28,6 +28,8 @@ mod packed;
 mod pending;
 pub(crate) mod precheck;
 mod receiving;
+#[cfg(feature = "console")]
+pub(crate) mod repairs;
 mod requests;
 #[cfg(feature = "cli")]
 pub(crate) mod send_procedure;

@@ -219,6 +219,17 @@ impl Body {
         }
     }
 
+    /// The bytes after the headers of an envelope whose end may have been cut off, or all bytes of another body.
+    #[cfg(feature = "console")]
+    pub(crate) fn after_headers(&self) -> &[u8] {
+        let Some(rest) = self.as_bytes().strip_prefix(MAGIC) else { return self.as_bytes() };
+        let mut cursor = Cursor(rest);
+        // The version and the number of headers come before their size, and the size of the body after it.
+        let skipped =
+            cursor.take(4).and_then(|_| cursor.number::<4>()).and_then(|size| cursor.take(8 + size));
+        if skipped.is_ok() { cursor.0 } else { &[] }
+    }
+
     /// Wraps the body in an envelope with this trace context, or adds the context to its envelope. An envelope
     /// that has a context already, is full or is damaged stays as it is.
     pub(crate) fn add_trace(&mut self, trace: &TraceContext, trace_replies: bool) {

@@ -194,7 +194,7 @@ impl DeadLetters {
 }
 
 impl DeadLetter {
-    fn from_row(mut row: Row) -> Result<Self> {
+    pub(crate) fn from_row(mut row: Row) -> Result<Self> {
         let body = match row.take("message_body") {
             Ok(SqlValue::Bytes(bytes)) => Some(Body::bytes(bytes)),
             Ok(_) => Some(Body::empty()),

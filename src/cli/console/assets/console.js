@@ -1,12 +1,13 @@
-// Keeps the parts of a page that are marked `data-live` up to date, and runs the copy buttons.
-// Every page and form also works without it.
+// Keeps the parts of a page that are marked `data-live` up to date, runs the copy buttons, and warns
+// before an edit is lost. Every page and form also works without it.
 "use strict";
 
 const REFRESH_MS = 2000;
 
 // Changes a node only where it differs, so that focus, scroll positions and open details stay.
 function patch(node, wanted) {
-  if (node.nodeName !== wanted.nodeName) {
+  // A form is replaced as a whole, so that a click which has begun on one button never sends another's fields.
+  if (node.nodeName !== wanted.nodeName || (node.nodeName === "FORM" && !node.isEqualNode(wanted))) {
     node.replaceWith(wanted);
   } else if (node.nodeType !== Node.ELEMENT_NODE) {
     if (node.nodeValue !== wanted.nodeValue) node.nodeValue = wanted.nodeValue;
@@ -36,6 +37,8 @@ async function update() {
   });
   if (response.status === 401 || response.status === 403) throw new Error("the token is no longer valid");
   const page = new DOMParser().parseFromString(await response.text(), "text/html");
+  // Lists do not update by themselves, and the action that has just ended has changed them.
+  if (document.getElementById("working") && !page.getElementById("working")) return location.reload();
   for (const part of document.querySelectorAll("[data-live]")) {
     const wanted = page.getElementById(part.id);
     if (wanted && !hasSelection(part)) patch(part, wanted);
@@ -62,5 +65,10 @@ document.addEventListener("click", async (event) => {
     getSelection().selectAllChildren(code);
   }
 });
+
+const editor = document.getElementById("editor");
+editor?.addEventListener("input", () => editor.toggleAttribute("data-unsaved", true));
+editor?.addEventListener("submit", () => editor.toggleAttribute("data-unsaved", false));
+addEventListener("beforeunload", (event) => editor?.hasAttribute("data-unsaved") && event.preventDefault());
 
 setTimeout(refresh, REFRESH_MS);

@@ -3,32 +3,38 @@
 use axum::response::Response;
 use maud::{Markup, html};
 
-use super::parts::{self, badge, empty, first_line, known, loaded, number, paged_table, table, tiles};
-use super::{frame, missing, queue};
+use super::parts::{
+    self, badge, empty, first_line, known, loaded, number, paged_table, post_button, properties, table, tiles,
+};
+use super::{frame, missing, problem, queue};
 use crate::activator::control::{Answer, Request};
 use crate::activator::status::{AppStatus, Status};
-use crate::activator::{Run, all_warnings, moment, warning};
-use crate::cli::console::actions::ask_activator;
-use crate::cli::console::observation::Health;
-use crate::cli::console::visit::{Visit, link};
+use crate::activator::{Run, moment};
+use crate::cli::console::actions::application::ask_activator;
+use crate::cli::console::problems::{Health, Page, Problem, health_of_application};
+use crate::cli::console::visit::Visit;
 
-pub(super) fn address(app: &AppStatus) -> String {
-    link("/application", [("name", &app.name)])
+pub(super) fn address(visit: &Visit, app: &AppStatus) -> String {
+    visit.link("/application", &[("name", &app.name)])
 }
 
 pub(super) fn state(app: &AppStatus) -> (Health, &'static str) {
-    match (app.paused, app.warnings.is_empty(), app.running) {
-        (true, ..) => (Health::Warning, "Paused"),
-        (false, false, _) => (Health::Warning, "Warning"),
-        (false, true, 0) => (Health::Good, "Idle"),
-        (false, true, _) => (Health::Good, "Running"),
-    }
+    let health = health_of_application(app);
+    let text = match health {
+        _ if app.paused => "Paused",
+        Health::Stuck => "Stuck",
+        Health::Warning | Health::Unknown => "Warning",
+        Health::Good if app.running == 0 => "Idle",
+        Health::Good => "Running",
+    };
+    (health, text)
 }
 
 pub(in crate::cli::console) async fn list(visit: Visit) -> Response {
     let content = html! {
         header.page { h1 { "Applications" } p { "The activator runs each application's handler when its queue has messages." } }
         div #applications data-live {
+            (cards(&visit, |it| matches!(it.page, Some(Page::Applications | Page::Application(_)))))
             @match &visit.polled.activator {
                 Some(status) => (loaded(status, |status| applications(&visit, status))),
                 None => (empty("No activator is connected", &html! {
@@ -40,21 +46,69 @@ pub(in crate::cli::console) async fn list(visit: Visit) -> Response {
     frame(&visit, "/applications", "Applications", &content)
 }
 
+fn cards(visit: &Visit, is_shown: impl Fn(&Problem) -> bool) -> Markup {
+    let problems = visit.seen().problems.iter().filter(|it| it.health != Health::Good && is_shown(it));
+    html! { @for each in problems.take(parts::PAGE) { (problem::card(visit, each)) } }
+}
+
 fn applications(visit: &Visit, status: &Status) -> Markup {
     let row = |app: &AppStatus| {
-        let (health, text) = state(app);
+        let ((health, text), [handled, failed]) = (state(app), rates(visit, status, app));
         html! {
-            th scope="row" { a href=(address(app)) { (app.name) } }
+            th scope="row" { a href=(address(visit, app)) { (app.name) } }
             td { (badge(health, text)) }
             td { (app.kind) }
             td { (queue_link(visit, app)) }
-            td.number { (app.running) " of " (app.max) }
-            td.number { (known(app.depth)) }
+            td.number data-label="Running" { (app.running) " of " (app.max) }
+            td.number data-label="Waiting" { (known(app.depth)) }
+            td.number data-label="Handled/min" { (handled) }
+            td.number data-label="Failed/min" { (failed) }
             td.actions { (pause_or_resume(visit, app)) }
         }
     };
-    let headings = ["Application", "State", "Kind", "Queue", "#Running", "#Waiting", ""];
-    html! { (all_warnings(status)) (paged_table(visit, "page", &headings, &status.apps, row)) }
+    let headings = [
+        "Application",
+        "State",
+        "Kind",
+        "Queue",
+        "#Running",
+        "#Waiting",
+        "#Handled/min",
+        "#Failed/min",
+        parts::ACTIONS,
+    ];
+    paged_table(visit, "page", &headings, &status.apps, row)
+}
+
+/// The handled and the failed messages in a minute.
+fn rates(visit: &Visit, status: &Status, app: &AppStatus) -> [Markup; 2] {
+    let (history, key) = (visit.poll.history(), (status.started.clone(), app.name.clone()));
+    [&history.handled, &history.failed].map(|rates| match rates.per_minute(&key) {
+        Some(rate) => html! { (number(rate.max(0))) },
+        None if app.handled.is_some() => html! { span.muted title="Still measuring" { "…" } },
+        None => html! { span.muted title="The activator counts messages only for the kinds feed and http" { "–" } },
+    })
+}
+
+/// The counters since the activator started, as `activator status` has them.
+fn counters(app: &AppStatus) -> Markup {
+    let requests = app.requests.as_ref().map(|requests| {
+        let made = requests.iter().filter(|(_, count)| **count > 0);
+        let made: Vec<_> = made.map(|(class, count)| format!("{class}: {}", number(count))).collect();
+        html! { @if made.is_empty() { "none" } @else { (made.join(", ")) } }
+    });
+    let count = |count: Option<u64>| count.map(|count| html! { (number(count)) });
+    let has_processes = app.requests.is_none();
+    let counters = [
+        ("Handled messages", count(app.handled)),
+        ("Failed attempts", count(app.failed)),
+        ("Requests by status", requests),
+        ("Last success (UTC)", app.last_success.as_deref().map(moment)),
+        ("Retries waiting", count(app.retries_waiting)),
+        ("Launches", count(has_processes.then_some(app.launches))),
+        ("Failed runs in a row", count(has_processes.then_some(app.failures.into()))),
+    ];
+    properties(counters.into_iter().filter_map(|(label, value)| Some((label, value?))))
 }
 
 pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
@@ -67,7 +121,8 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     };
     let request = Request::History { app: app.name.clone(), count: parts::PAGE };
     let history = visit.read(ask_activator(visit.console.state_dir.as_deref(), request)).await;
-    let (health, text) = state(app);
+    let ((health, text), [handled, failed]) = (state(app), rates(&visit, status, app));
+    let (own, queue) = (Page::Application(app.name.clone()), visit.seen().queue_of_application(&app.queue));
     let content = html! {
         div #application data-live {
             header.page {
@@ -77,18 +132,23 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
             (tiles([
                 ("Running", html! { (app.running) " of " (app.max) }),
                 ("Waiting", known(app.depth)),
-                ("Launches", html! { (number(app.launches)) }),
-                ("Failures in a row", html! { (number(app.failures)) }),
+                ("Handled per minute", handled),
+                ("Failed per minute", failed),
             ]))
-            @for each in &app.warnings { (warning(&app.name, each)) }
+            (cards(&visit, |it| it.page.as_ref() == Some(&own) || queue.is_some_and(|queue| it.concerns(queue))))
+            h2 { "Since the activator started" }
+            div.card { (counters(app)) }
         }
-        header.section { h2 { "Last runs" } a.button href=(address(app)) { "Reload" } }
-        (loaded(&history, |answer| match answer {
-            Answer::History(runs) if !runs.is_empty() => {
-                table(&["Ended (UTC)", "#Process", "#Took", "Outcome", "Last line on standard error"], runs.iter().map(run))
-            }
-            _ => empty("No runs yet", &html! { "A run appears here when a handler process has exited." }),
-        }))
+        // An endpoint has no processes.
+        @if app.requests.is_none() {
+            header.section { h2 { "Last runs" } a.button href=(address(&visit, app)) { "Reload" } }
+            (loaded(&history, |answer| match answer {
+                Answer::History(runs) if !runs.is_empty() => {
+                    table(&["Ended (UTC)", "#Process", "#Took", "Outcome", "Last line on standard error"], runs.iter().map(run))
+                }
+                _ => empty("No runs yet", &html! { "A run appears here when a handler process has exited." }),
+            }))
+        }
     };
     frame(&visit, "/applications", &app.name, &content)
 }
@@ -105,7 +165,7 @@ fn run(run: &Run) -> Markup {
 
 fn queue_link(visit: &Visit, app: &AppStatus) -> Markup {
     match visit.seen().queue_of_application(&app.queue) {
-        Some(queue) => html! { a href=(queue::address(queue)) { (queue.label) } },
+        Some(queue) => html! { a href=(queue::address(visit, queue)) { (queue.label) } },
         None => html! { (app.queue) },
     }
 }
@@ -113,9 +173,5 @@ fn queue_link(visit: &Visit, app: &AppStatus) -> Markup {
 fn pause_or_resume(visit: &Visit, app: &AppStatus) -> Markup {
     let (label, path) =
         if app.paused { ("Resume", "/application/resume") } else { ("Pause", "/application/pause") };
-    html! {
-        @if visit.can_change() {
-            form.actions method="post" action=(path) { button name="name" value=(app.name) { (label) } }
-        }
-    }
+    post_button(visit, path, &[("name", app.name.clone())], label, false)
 }

@@ -9,11 +9,12 @@ use crate::cli::console::visit::Visit;
 const SIZE: i64 = 100;
 
 pub(super) fn small(visit: &Visit, queue: i32) -> Markup {
-    draw(visit.console.poll.depths().of(queue))
+    draw(visit.poll.history().depths.of(queue))
 }
 
 pub(super) fn large(visit: &Visit, queue: i32) -> Markup {
-    let depths = visit.console.poll.depths();
+    let history = visit.poll.history();
+    let depths = &history.depths;
     html! {
         figure.depth {
             span { "Peak " (number(peak(depths.of(queue)))) }

@@ -1,14 +1,17 @@
 //! The pages, and the frame around them.
 //!
 //! An element with `data-live` and an id updates by itself. It may show only what the poll has read. Maud escapes
-//! every name, reason and body; nothing here uses `PreEscaped`.
+//! every name, reason and body; nothing here uses `PreEscaped`. Every address comes from the [`Visit`].
 
 pub(super) mod applications;
 mod chart;
 pub(super) mod map;
 pub(super) mod overview;
 mod parts;
+mod problem;
 pub(super) mod queue;
+mod queue_table;
+pub(super) mod retries;
 pub(super) mod stored_list;
 pub(super) mod stored_message;
 pub(super) mod watches;
@@ -17,10 +20,11 @@ use axum::http::StatusCode;
 use axum::response::{Html, IntoResponse, Response};
 use maud::{DOCTYPE, Markup, html};
 
-use super::jobs::Progress;
+use super::problems::{Health, health_of_application};
 use super::stored::Store;
+use super::tasks::Progress;
 use super::visit::Visit;
-use parts::{elapsed, empty, number};
+use parts::{class, elapsed, empty, number};
 
 /// A page within the frame. `section` is the address of its entry in the navigation.
 fn frame(visit: &Visit, section: &str, title: &str, content: &Markup) -> Response {
@@ -32,17 +36,17 @@ fn frame(visit: &Visit, section: &str, title: &str, content: &Markup) -> Respons
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) " · " (server.database) " · ssbroker" }
-                link rel="icon" href="/icon.svg";
-                link rel="stylesheet" href="/console.css";
-                script src="/console.js" defer {}
+                link rel="icon" href=(visit.asset("/icon.svg"));
+                link rel="stylesheet" href=(visit.asset("/console.css"));
+                script src=(visit.asset("/console.js")) defer {}
             }
             body.console {
                 a.skip href="#content" { "Skip to the content" }
                 aside #sidebar data-live {
-                    a.brand href="/" { img src="/icon.svg" alt="" width="26" height="26"; "ssbroker" }
+                    a.brand href=(visit.to("/")) { img src=(visit.asset("/icon.svg")) alt="" width="26" height="26"; "ssbroker" }
+                    (databases(visit))
                     (navigation(visit, section))
                     footer {
-                        strong { (server.database) }
                         span { (server.login) " on " (server.name) }
                         @if !visit.can_change() { span.badge { "Read-only" } }
                     }
@@ -60,23 +64,57 @@ fn frame(visit: &Visit, section: &str, title: &str, content: &Markup) -> Respons
     Html(page.into_string()).into_response()
 }
 
+/// The name of the database, which opens a list of the others if there are some.
+fn databases(visit: &Visit) -> Markup {
+    let (name, mut others) = (visit.seen().snapshot.database(), visit.seen().other_databases());
+    let home = visit.console.databases.home().database();
+    if home != name && !others.contains(&home.as_str()) {
+        others.insert(0, &home);
+    }
+    html! {
+        @if others.is_empty() {
+            div.database { small { "Database" } strong { (name) } }
+        } @else {
+            details.database {
+                summary { small { "Database" } strong { (name) } }
+                ul { @for other in others { li { a href=(visit.overview_of(other)) { (other) } } } }
+            }
+        }
+    }
+}
+
 fn navigation(visit: &Visit, section: &str) -> Markup {
-    let stored =
-        |store: Store| (store.path(), store.title(), visit.seen().rows_in(store.table()).unwrap_or(0));
+    let seen = visit.seen();
+    let stored = |store: Store| (store.path(), store.title(), store.total(seen).count, Health::Good);
+    let troubled = |healths: Vec<Health>| {
+        let count = healths.iter().filter(|health| health.is_problem()).count();
+        (i64::try_from(count).unwrap_or(i64::MAX), healths.into_iter().min().unwrap_or_default())
+    };
+    let watches = troubled(seen.watches.iter().flatten().map(watches::health).collect());
+    let applications = troubled(match &visit.polled.activator {
+        Some(Ok(status)) => status.apps.iter().map(health_of_application).collect(),
+        Some(Err(_)) => vec![Health::Stuck],
+        None => Vec::new(),
+    });
     let entries = [
-        ("/", "Overview", 0),
-        ("/map", "Map", 0),
+        ("/", "Overview", 0, Health::Good),
+        ("/map", "Map", 0, Health::Good),
+        ("/retries", retries::TITLE, seen.retries().count, Health::Good),
         stored(Store::DeadLetters),
         stored(Store::Unsent),
-        ("/watches", "Watches", 0),
-        ("/applications", "Applications", 0),
+        ("/watches", "Watches", watches.0, watches.1),
+        ("/applications", "Applications", applications.0, applications.1),
     ];
     html! {
         nav aria-label="Pages" {
-            @for (path, title, count) in entries {
-                a href=(path) aria-current=[(path == section).then_some("page")] {
+            @for (path, title, count, health) in entries {
+                a href=(visit.to(path)) aria-current=[(path == section).then_some("page")] {
                     (title)
-                    @if count > 0 { span.count { (number(count)) } }
+                    @if count > 0 && health.is_problem() {
+                        span class={ "badge " (class(health)) } title="With problems" { (number(count)) }
+                    } @else if count > 0 {
+                        span.count { (number(count)) }
+                    }
                 }
             }
         }
@@ -85,7 +123,6 @@ fn navigation(visit: &Visit, section: &str) -> Markup {
 
 /// A failed poll, and the progress of the action that led to this page.
 fn notices(visit: &Visit) -> Markup {
-    let progress = visit.query.parsed("job").and_then(|number| visit.console.jobs.progress(number));
     html! {
         @if let Some(failure) = &visit.polled.failure {
             p.notice.stuck {
@@ -93,10 +130,17 @@ fn notices(visit: &Visit) -> Markup {
                 " This page shows its state of " (elapsed(visit.polled.observed.elapsed())) " ago. The console keeps trying."
                 small { (failure.reason) }
             }
+        } @else if !visit.polled.is_current() {
+            p.notice.warning { "The server is slow. This page shows its state of " (elapsed(visit.polled.observed.elapsed())) " ago." }
         }
-        @match progress {
-            Some(Progress::Running { done, total }) => p.notice {
-                "Working… " @if total > 0 { (number(done)) " of " (number(total)) " " progress value=(done) max=(total) {} }
+        @match &visit.progress {
+            Some(Progress::Running { done, total }) => p #working .notice {
+                "Working… "
+                @if *total > 0 {
+                    (number(done)) " of " (number(total)) " " progress value=(done) max=(total) aria-label="Progress" {}
+                } @else if *done > 0 {
+                    (number(done)) " so far"
+                }
             },
             Some(Progress::Succeeded(text)) => p.notice.good { (text) },
             Some(Progress::Failed(text)) => p.notice.stuck { strong { "The action failed. " } (text) },
@@ -109,7 +153,19 @@ pub(super) async fn not_found(visit: Visit) -> Response {
     missing(&visit, "", "No such page")
 }
 
+/// The answer for a database that cannot be opened. `visit` is one of the connection's own database.
+pub(super) fn no_database(visit: &Visit, problem: &str) -> Response {
+    not_shown(visit, "", "Cannot open the database", problem)
+}
+
 fn missing(visit: &Visit, section: &str, title: &str) -> Response {
-    let hint = html! { "It may have been removed, or this login may not see it. " a href="/" { "Go to the overview" } "." };
-    (StatusCode::NOT_FOUND, frame(visit, section, title, &empty(title, &hint))).into_response()
+    not_shown(visit, section, title, "It may have been removed, or this login may not see it.")
+}
+
+fn not_shown(visit: &Visit, section: &str, title: &str, reason: &str) -> Response {
+    let content = html! {
+        header.page { h1 { (title) } }
+        (empty(reason, &html! { a href=(visit.to("/")) { "Go to the overview" } }))
+    };
+    (StatusCode::NOT_FOUND, frame(visit, section, title, &content)).into_response()
 }

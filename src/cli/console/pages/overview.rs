@@ -3,114 +3,113 @@
 use axum::response::Response;
 use maud::{Markup, html};
 
-use super::parts::{
-    self, age_or_dash, badge, class, empty, finding, known, number, paged, paged_table, tiles,
-};
-use super::{chart, frame, queue};
-use crate::cli::console::observation::{Health, Observation, QueueView};
+use super::parts::{self, class, empty, paged, paged_table, tiles, total};
+use super::{frame, problem, queue, queue_table};
+use crate::cli::console::problems::{Health, Problem};
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::Visit;
 use crate::client::counted;
-use crate::diagnosis::{CHECKS, Finding, Severity};
+use crate::diagnosis::CHECKS;
 
-/// How many findings the overview shows above the queues.
-const FIRST_FINDINGS: usize = 3;
+/// How many problems the overview shows above the queues.
+const FIRST_PROBLEMS: usize = 4;
 
 pub(in crate::cli::console) async fn overview(visit: Visit) -> Response {
-    let seen = visit.seen();
-    let mut problems: Vec<&Finding> = seen.findings.iter().map(|located| &located.finding).collect();
-    problems.retain(|finding| finding.severity != Severity::Info);
-    problems.sort_by_key(|finding| Health::of(finding));
-    let search = visit.query.text("q").trim().to_lowercase();
-    let queues: Vec<&QueueView> =
-        seen.queues.iter().filter(|queue| queue.label.to_lowercase().contains(&search)).collect();
-    let headings = ["Queue", "State", "#Messages", "#Oldest", "#Readers", "Depth"];
+    let all = all_problems(&visit).await;
+    let problems = &all[..all.partition_point(|problem| problem.health != Health::Good)];
+    let (shown, others) = problems.split_at(problems.len().min(FIRST_PROBLEMS));
     let content = html! {
         div #summary data-live {
-            (verdict(&visit, &problems))
-            (totals(seen))
-            @for problem in problems.iter().take(FIRST_FINDINGS) { (finding(problem)) }
+            (verdict(&visit, &all))
+            (totals(&visit))
+            @for each in shown { (problem::card(&visit, each)) }
+            @if !others.is_empty() {
+                p.more {
+                    a href=(visit.to("/findings")) { (counted(others.len(), "more finding")) } ": "
+                    (others.iter().take(FIRST_PROBLEMS).map(|it| format!("{} ({})", it.subject, it.id)).collect::<Vec<_>>().join(", "))
+                    @if others.len() > FIRST_PROBLEMS { ", …" }
+                }
+            }
         }
         header.section { h2 { "Queues" } (parts::search_form(&visit, "Filter by name", &[])) }
         div #queues data-live {
-            @if seen.queues.is_empty() {
-                (empty("No queues", &html! {
-                    "This database has none, or this login may not see them. " code { "ssbroker activator init" } " writes a first one."
-                }))
-            } @else if queues.is_empty() {
-                (empty("No queue has this name", &html! { a href="/" { "Show all queues" } }))
-            } @else {
-                (paged_table(&visit, "page", &headings, &queues, |queue| row(&visit, queue)))
-            }
-            (queue::waiting_to_be_sent(&visit, &seen.outbox.iter().collect::<Vec<_>>()))
+            (queue_table::table(&visit))
+            (queue::waiting_to_be_sent(&visit, &visit.seen().outbox.iter().collect::<Vec<_>>()))
         }
     };
     frame(&visit, "/", "Overview", &content)
 }
 
-fn verdict(visit: &Visit, problems: &[&Finding]) -> Markup {
+/// Those of this database and of the others, the worst first.
+async fn all_problems(visit: &Visit) -> Vec<Problem> {
+    let mut problems = visit.seen().problems.clone();
+    if visit.polled.failure.is_none() {
+        problems.extend(visit.console.databases.problems_beside(visit.seen()).await);
+    }
+    problems.sort_by_key(|problem| problem.health);
+    problems
+}
+
+fn verdict(visit: &Visit, all: &[Problem]) -> Markup {
     let seen = visit.seen();
-    let (health, title) = match Health::worst_of(problems.iter().copied()) {
-        _ if visit.polled.failure.is_some() => (Health::Stuck, "The current state is unknown"),
-        Health::Stuck => (Health::Stuck, "Something is stuck"),
-        Health::Warning => (Health::Warning, "Something needs attention"),
-        Health::Good if seen.not_visible.is_empty() => (Health::Good, "Everything is flowing"),
-        Health::Good => (Health::Good, "Everything that this login can see is flowing"),
+    let worst = all.iter().map(|problem| problem.health).fold(seen.health(), Health::min);
+    let (health, title) = match worst {
+        _ if !visit.polled.is_current() => (Health::Stuck, "The current state is unknown"),
+        Health::Stuck => (worst, "Something is stuck"),
+        Health::Warning => (worst, "Something needs attention"),
+        Health::Unknown => (worst, "Part of the state is unknown"),
+        Health::Good if seen.queues.is_empty() => (Health::Unknown, "This database has no queues"),
+        Health::Good => (worst, "Everything is flowing"),
     };
-    let notes = seen.findings.len() - problems.len() + seen.not_visible.len();
+    let problems = all.iter().filter(|problem| problem.health.is_problem()).count();
+    let notes = all.iter().filter(|problem| problem.health == Health::Good).count();
+    let others = seen.other_databases().len();
     html! {
         header class={ "verdict " (class(health)) } {
             h1 { (title) }
             p {
-                (CHECKS.len()) " checks found "
-                a href="/findings" {
-                    @if problems.is_empty() { "no problem" } @else { (counted(problems.len(), "problem")) }
+                "The checks of " strong { (seen.snapshot.database()) }
+                @if others > 0 { " and " (counted(others, "other database")) }
+                " found "
+                a href=(visit.to("/findings")) {
+                    @if problems == 0 { "no problem" } @else { (counted(problems, "problem")) }
                     @if notes > 0 { " and " (counted(notes, "note")) }
                 }
                 "."
+                @if !seen.not_visible.is_empty() {
+                    " This login " a href={ (visit.to("/findings")) "#hidden" } { "cannot read everything" } " that they need."
+                }
             }
         }
     }
 }
 
-fn totals(seen: &Observation) -> Markup {
-    let stored = |store: Store| {
-        html! {
-            a href=(store.path()) { (seen.rows_in(store.table()).map_or_else(|| "–".to_owned(), number)) }
-        }
-    };
-    let queued: i64 = seen.queues.iter().filter_map(|queue| queue.row.messages).sum();
-    let unsent: i64 = seen.outbox.iter().map(|row| row.messages).sum();
+fn totals(visit: &Visit) -> Markup {
+    let seen = visit.seen();
+    let linked = |path, count| html! { a href=(visit.to(path)) { (total(count)) } };
     tiles([
-        ("In queues", html! { (number(queued)) }),
-        ("Waiting to be sent", html! { (number(unsent)) }),
-        (Store::DeadLetters.title(), stored(Store::DeadLetters)),
-        (Store::Unsent.title(), stored(Store::Unsent)),
+        ("In queues", total(seen.queued())),
+        ("Waiting to be sent", total(seen.waiting_to_be_sent())),
+        (super::retries::TITLE, linked("/retries", seen.retries())),
+        (Store::DeadLetters.title(), linked(Store::DeadLetters.path(), seen.dead_letters())),
+        (Store::Unsent.title(), linked(Store::Unsent.path(), seen.unsent())),
     ])
 }
 
-fn row(visit: &Visit, queue: &QueueView) -> Markup {
-    html! {
-        th scope="row" { a href=(queue::address(queue)) { (queue.label) } }
-        td { (badge(queue.health, queue::state(queue))) }
-        td.number { (known(queue.row.messages)) }
-        td.number { (age_or_dash(queue.row.oldest_seconds)) }
-        td.number { (queue::readers(queue)) }
-        td.spark { (chart::small(visit, queue.id)) }
-    }
-}
-
 pub(in crate::cli::console) async fn findings(visit: Visit) -> Response {
-    let seen = visit.seen();
-    let (shown, pager) = paged(&visit, "page", &seen.findings, parts::PAGE);
+    let (seen, problems) = (visit.seen(), all_problems(&visit).await);
+    let (shown, pager) = paged(&visit, "page", &problems, parts::PAGE);
     let content = html! {
-        header.page { h1 { "Findings" } p { "The same as " code { "ssbroker doctor" } " reports, the worst first." } }
+        header.page {
+            h1 { "Findings" }
+            p { "The findings of " code { "ssbroker doctor" } ", with backlogs, applications and other databases, the worst first." }
+        }
         div #findings data-live {
-            @if shown.is_empty() { (empty("Nothing found", &html! { "All " (CHECKS.len()) " checks pass." })) }
-            @for located in shown { (finding(&located.finding)) }
+            @if shown.is_empty() { (empty("Nothing found", &html! { "None of the " (CHECKS.len()) " checks found a problem." })) }
+            @for each in shown { (problem::card(&visit, each)) }
             (pager)
             @if !seen.not_visible.is_empty() {
-                h2 { "Not checked, because this login cannot read it" }
+                h2 #hidden { "Not checked, because this login cannot read it" }
                 (paged_table(&visit, "hidden", &["What", "What it needs"], &seen.not_visible, |hidden| html! {
                     td { (hidden.what) } td { (hidden.right) }
                 }))

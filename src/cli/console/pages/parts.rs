@@ -10,14 +10,21 @@ use maud::{Markup, html};
 
 use crate::activator::rfc3339;
 use crate::cli::console::body;
-use crate::cli::console::observation::Health;
+use crate::cli::console::observation::Total;
+use crate::cli::console::problems::Health;
 use crate::cli::console::visit::{Loaded, Visit};
+use crate::cli::input::excerpt;
 use crate::client::{Body, SqlDateTime};
-use crate::diagnosis::{Finding, Severity, age};
+use crate::diagnosis::age;
 use crate::printable;
 
 /// The rows on one page of a list.
 pub(super) const PAGE: usize = 50;
+/// The messages that a confirmation shows.
+pub(super) const SAMPLE: usize = 5;
+/// The headings of the columns with checkboxes and with buttons, which only a screen reader announces.
+pub(super) const TICK: &str = "Select";
+pub(super) const ACTIONS: &str = "Actions";
 
 /// A whole number with commas between its thousands.
 pub(super) fn number(value: impl Display) -> String {
@@ -39,6 +46,17 @@ pub(super) fn known(value: Option<impl Display>) -> Markup {
     }
 }
 
+/// A count that may be incomplete is never shown as 0.
+pub(super) fn total(total: Total) -> Markup {
+    html! {
+        @match total {
+            Total { count, is_complete: true } => (number(count)),
+            Total { count: 0, .. } => span.muted title="Not visible to this login" { "unknown" },
+            Total { count, .. } => span title="There may be more, which the console does not see" { (number(count)) "+" },
+        }
+    }
+}
+
 pub(super) fn age_or_dash(seconds: Option<i64>) -> String {
     seconds.map_or_else(|| "–".to_owned(), age)
 }
@@ -56,10 +74,17 @@ pub(super) fn first_line(text: &str) -> String {
     printable::line(text.lines().next().unwrap_or_default()).to_string()
 }
 
+/// The start of a reason, which is never empty, so that it can be a link.
+pub(super) fn reason(text: &str) -> String {
+    let line = first_line(text);
+    if line.trim().is_empty() { "(no reason)".to_owned() } else { excerpt(&line) }
+}
+
 pub(super) fn class(health: Health) -> &'static str {
     match health {
         Health::Stuck => "stuck",
         Health::Warning => "warning",
+        Health::Unknown => "unknown",
         Health::Good => "good",
     }
 }
@@ -81,13 +106,19 @@ pub(super) fn loaded<T>(outcome: &Loaded<T>, show: impl FnOnce(&T) -> Markup) ->
 }
 
 /// A heading that starts with `#` is that of a column of numbers.
+///
+/// On a phone, the rows of a table with buttons or long texts wrap, so that nothing has to be scrolled into view. A
+/// cell's `data-label` then takes the place of its heading.
 pub(super) fn table(headings: &[&str], rows: impl IntoIterator<Item = Markup>) -> Markup {
+    let is_unseen = |heading: &&str| [TICK, ACTIONS].contains(heading);
     html! {
         div.table tabindex="0" {
             table {
                 thead { tr {
                     @for heading in headings {
-                        th.number[heading.starts_with('#')] scope="col" { (heading.trim_start_matches('#')) }
+                        th.number[heading.starts_with('#')] scope="col" {
+                            @if is_unseen(heading) { span.unseen { (heading) } } @else { (heading.trim_start_matches('#')) }
+                        }
                     }
                 } }
                 tbody { @for row in rows { tr { (row) } } }
@@ -113,10 +144,10 @@ pub(super) fn paged<'a, T>(visit: &Visit, parameter: &str, items: &'a [T], size:
     let pages = items.len().div_ceil(size).max(1);
     let page = visit.query.parsed(parameter).unwrap_or(1).clamp(1, pages);
     let (start, end) = ((page - 1) * size, items.len().min(page * size));
-    let to = |page: usize| visit.link_with(parameter, Some(page.to_string()));
+    let to = |page: usize| visit.link_with(&[(parameter, Some(page.to_string()))]);
     let pager = html! {
         @if pages > 1 {
-            nav.pager aria-label="Pagination" {
+            div.pager {
                 span { (number(start + 1)) "–" (number(end)) " of " (number(items.len())) }
                 @if page > 1 { a.button href=(to(page - 1)) rel="prev" { "Previous" } }
                 @if page < pages { a.button href=(to(page + 1)) rel="next" { "Next" } }
@@ -129,7 +160,7 @@ pub(super) fn paged<'a, T>(visit: &Visit, parameter: &str, items: &'a [T], size:
 pub(super) fn search_form(visit: &Visit, label: &str, kept: &[(&str, String)]) -> Markup {
     html! {
         form.search role="search" {
-            (hidden_fields(kept))
+            (hidden_fields(kept)) (database_field(visit))
             input type="search" name="q" value=(visit.query.text("q")) placeholder=(label) aria-label=(label);
             button { "Search" }
         }
@@ -138,6 +169,92 @@ pub(super) fn search_form(visit: &Visit, label: &str, kept: &[(&str, String)]) -
 
 pub(super) fn hidden_fields(fields: &[(&str, String)]) -> Markup {
     html! { @for (name, value) in fields { input type="hidden" name=(name) value=(value); } }
+}
+
+/// A form that is sent with GET replaces the parameters of its address, so it needs the database as a field.
+fn database_field(visit: &Visit) -> Markup {
+    html! { @if let Some((name, value)) = visit.database_field() { input type="hidden" name=(name) value=(value); } }
+}
+
+/// A button that runs an action without asking. Nothing with `--read-only`.
+pub(super) fn post_button(
+    visit: &Visit,
+    path: &str,
+    fields: &[(&str, String)],
+    label: &str,
+    is_primary: bool,
+) -> Markup {
+    html! {
+        @if visit.can_change() {
+            form method="post" action=(visit.to(path)) { (hidden_fields(fields)) button.primary[is_primary] { (label) } }
+        }
+    }
+}
+
+/// The cell with a row's checkbox. Nothing with `--read-only`.
+pub(super) fn tick(visit: &Visit, name: &str, id: i64) -> Markup {
+    html! {
+        @if visit.can_change() { td.tick { input type="checkbox" name=(name) value=(id) aria-label={ "Select number " (id) }; } }
+    }
+}
+
+/// Puts a table with checkboxes into a form that leads to a confirmation. The second action is the destructive one.
+pub(super) fn ticking(
+    visit: &Visit,
+    confirmation: &str,
+    table: &Markup,
+    actions: [(&str, &str); 2],
+) -> Markup {
+    html! {
+        @if visit.can_change() {
+            form.ticking action=(visit.to(confirmation)) {
+                (table)
+                input type="hidden" name="ticked" value="1";
+                (database_field(visit))
+                @if let Some(queue) = visit.query.get("queue") { input type="hidden" name="queue" value=(queue); }
+                div.actions.ticked {
+                    span.muted { "Selected rows:" }
+                    @for (index, (action, label)) in actions.into_iter().enumerate() {
+                        button.danger[index == 1] name="action" value=(action) { (label) }
+                    }
+                }
+            }
+        } @else {
+            (table)
+        }
+    }
+}
+
+/// The content of a page that asks before an action. `ask` returns `None` if there is nothing to ask about.
+pub(super) fn confirming<T>(counted: &Loaded<T>, ask: impl FnOnce(&T) -> Option<Markup>) -> Markup {
+    let hint =
+        html! { "No message is selected, or another session was faster. Go back, and reload the list." };
+    match counted.as_ref().map(ask) {
+        Ok(Some(question)) => question,
+        Ok(None) => html! { header.page { h1 { "Nothing to do" } } (empty("Nothing matches", &hint)) },
+        Err(_) => html! { header.page { h1 { "Nothing was changed" } } (loaded(counted, |_| html! {})) },
+    }
+}
+
+/// The form that asks. It posts to the first address, and "Cancel" leads to the second.
+pub(super) fn confirmation(
+    request: &str,
+    details: &Markup,
+    buttons: &Markup,
+    (action, back): (String, String),
+) -> Markup {
+    html! {
+        form.card.confirm method="post" action=(action) {
+            h1 { (request) "?" }
+            (details)
+            div.actions { a.button href=(back) { "Cancel" } (buttons) }
+        }
+    }
+}
+
+/// The note below a table that shows only the first of its rows.
+pub(super) fn and_more(rows: usize, shown: usize) -> Markup {
+    html! { @if rows > shown { p.muted { "And " (number(rows - shown)) " more." } } }
 }
 
 /// Figures side by side, each under its label.
@@ -152,18 +269,6 @@ pub(super) fn properties<'a>(properties: impl IntoIterator<Item = (&'a str, Mark
 /// A statement or command with a button that copies it.
 pub(super) fn copyable(text: &str) -> Markup {
     html! { div.code { pre { (printable::lines(text)) } button.copy type="button" { "Copy" } } }
-}
-
-pub(super) fn finding(finding: &Finding) -> Markup {
-    let health = if finding.severity == Severity::Info { "info" } else { class(Health::of(finding)) };
-    html! {
-        article class={ "finding " (health) } {
-            header { span class={ "badge " (health) } { (finding.severity.word()) } h3 { (finding.subject) } code { (finding.id) } }
-            p { (printable::line(&finding.seen)) }
-            (copyable(&finding.cure))
-            details { summary { "Evidence" } p { (printable::line(&finding.evidence)) } }
-        }
-    }
 }
 
 /// A body with its envelope's headers, cut after `limit` characters.

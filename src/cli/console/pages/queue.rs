@@ -4,26 +4,64 @@ use axum::response::Response;
 use maud::{Markup, html};
 
 use super::parts::{
-    self, age_or_dash, attachment, badge, empty, finding, first_line, hidden_fields, known, loaded,
-    message_body, moment, number, paged_table, properties, table, tiles,
+    self, SAMPLE, age_or_dash, attachment, badge, empty, first_line, hidden_fields, known, loaded,
+    message_body, moment, number, paged_table, post_button, properties, reason, table, tiles,
 };
-use super::{chart, frame, missing};
-use crate::cli::console::observation::{Health, QueueView};
+use super::{chart, frame, missing, problem, retries};
+use crate::cli::console::actions::queue::MAX_FREED;
+use crate::cli::console::observation::QueueView;
+use crate::cli::console::problems::Health;
+use crate::cli::console::rates::seconds_until_empty;
+use crate::cli::console::reasons;
 use crate::cli::console::stored::Store;
-use crate::cli::console::visit::{Loaded, Visit, link};
+use crate::cli::console::visit::Visit;
 use crate::cli::inspect::view::{DialogRow, OutboxRow};
 use crate::client::inspect::snapshot::{Blocker, QUEUED_MESSAGES};
-use crate::client::inspect::{DelayedMessage, ScheduledRetry};
 use crate::client::{Error, Message, QueueName, counted};
 use crate::diagnosis::age;
 
-/// The rows of one page of messages, retries or delayed messages.
+/// The messages on one page.
 const SHOWN: u32 = 20;
 /// How many characters of each body are shown.
 const BODY_LIMIT: usize = 2_000;
 
-pub(super) fn address(queue: &QueueView) -> String {
-    link("/queue", [("name", &queue.row.queue)])
+pub(super) fn address(visit: &Visit, queue: &QueueView) -> String {
+    visit.link("/queue", &[("name", &queue.row.queue)])
+}
+
+/// A link to the queue with this quoted name, or any other name as it is.
+pub(super) fn link_or_name(visit: &Visit, name: &str) -> Markup {
+    match visit.seen().queue(name) {
+        Some(queue) => html! { a href=(address(visit, queue)) { (queue.label) } },
+        None => html! { (name) },
+    }
+}
+
+/// The change of its depth in a minute.
+pub(super) fn rate(visit: &Visit, queue: &QueueView) -> Option<i64> {
+    visit.poll.history().depth_rates.per_minute(&queue.id)
+}
+
+pub(super) fn change(rate: Option<i64>) -> Markup {
+    html! {
+        @match rate {
+            None => span.muted title="Not measured yet" { "…" },
+            Some(0) => "0",
+            Some(rate) => { (if rate > 0 { "+" } else { "−" }) (number(rate.unsigned_abs())) },
+        }
+    }
+}
+
+pub(super) fn empty_in(queue: &QueueView, rate: Option<i64>) -> Markup {
+    html! {
+        @match queue.row.messages.filter(|depth| *depth > 0).zip(rate) {
+            Some((depth, rate)) => @match seconds_until_empty(depth, rate) {
+                Some(seconds) => (age(seconds)),
+                None => span.muted { "not draining" },
+            },
+            None => "–",
+        }
+    }
 }
 
 pub(super) fn state(queue: &QueueView) -> &'static str {
@@ -31,6 +69,7 @@ pub(super) fn state(queue: &QueueView) -> &'static str {
         _ if !queue.row.receive => "Disabled",
         Health::Stuck => "Stuck",
         Health::Warning => "Warning",
+        Health::Unknown => "Unknown",
         Health::Good => "Healthy",
     }
 }
@@ -50,10 +89,9 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
         return missing(&visit, "/", "No such queue");
     };
     let after = visit.query.parsed("after").unwrap_or(i64::MIN);
-    let (messages, retries, delayed) = tokio::join!(
+    let (messages, delayed) = tokio::join!(
         visit.read(messages_after(&visit, after, SHOWN + 1)),
-        visit.read(retries(&visit, queue)),
-        visit.read(visit.broker().delayed_messages_for(queue.id, SHOWN + 1)),
+        visit.read(visit.broker().delayed_messages_for(Some(queue.id), retries::DELAYED + 1)),
     );
     let has_service = |names: [&String; 2]| names.iter().any(|name| queue.services.contains(name));
     let outbox: Vec<_> = seen.outbox.iter().filter(|row| has_service([&row.from, &row.to])).collect();
@@ -62,13 +100,12 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let content = html! {
         div #queue data-live {
             (summary(&visit, queue))
-            @for each in seen.findings_of(queue).take(parts::PAGE) { (finding(each)) }
+            @for each in seen.problems.iter().filter(|it| it.concerns(queue)).take(parts::PAGE) { (problem::card(&visit, each)) }
             (blockers(&visit, queue))
         }
-        header.section { h2 { "Next messages" } a.button href=(visit.link_with("after", None)) { "Reload" } }
+        header.section { h2 { "Next messages" } a.button href=(visit.link_with(&[("after", None)])) { "Reload" } }
         (loaded(&messages, |messages| message_list(&visit, queue, messages)))
-        (retry_list(&visit, &retries))
-        (delayed_list(&delayed))
+        (retries::delayed_list(&delayed))
         div #traffic data-live {
             (waiting_to_be_sent(&visit, &outbox))
             (conversations(&visit, &seen.dialogs.iter().filter(is_here).collect::<Vec<_>>()))
@@ -89,31 +126,75 @@ async fn messages_after(visit: &Visit, after: i64, count: u32) -> Result<Vec<(i6
     visit.broker().first_arrivals(&QueueName::new(visit.query.text("name"))?.into(), after, count).await
 }
 
-async fn retries(visit: &Visit, queue: &QueueView) -> Result<Vec<ScheduledRetry>, Error> {
-    if visit.seen().rows_in("retries").unwrap_or(0) == 0 {
-        return Ok(Vec::new());
-    }
-    let after = visit.query.parsed("retries").unwrap_or(0);
-    visit.broker().scheduled_retries(Some(&QueueName::new(&queue.row.queue)?), after, SHOWN + 1).await
-}
-
 fn summary(visit: &Visit, queue: &QueueView) -> Markup {
-    let row = &queue.row;
+    let (row, rate) = (&queue.row, rate(visit, queue));
     let or_none = |names: &[String]| html! { @if names.is_empty() { "none" } @else { (names.join(", ")) } };
-    let mut facts = vec![("Services", or_none(&queue.services)), ("Activation", or_none(&row.started_by()))];
-    if visit.seen().rows_in(Store::DeadLetters.table()).is_some_and(|rows| rows > 0) {
-        let letters = link(Store::DeadLetters.path(), [("to", &row.queue)]);
-        facts.push(("Dead letters", html! { a href=(letters) { "Show those of this queue" } }));
+    let notified =
+        row.notifies.iter().map(|service| format!("an event notification to the service {service}"));
+    let activation: Vec<String> = row.activation.iter().cloned().chain(notified).collect();
+    let mut facts = vec![("Services", or_none(&queue.services)), ("Activation", or_none(&activation))];
+    for (title, path, parameter, total) in [
+        (retries::TITLE, "/retries", "queue", visit.seen().retries()),
+        (Store::DeadLetters.title(), Store::DeadLetters.path(), "to", visit.seen().dead_letters()),
+    ] {
+        if total.count > 0 {
+            facts.push((title, html! { a href=(visit.link(path, &[(parameter, &row.queue)])) { "Show those of this queue" } }));
+        }
     }
     html! {
         header.page { h1 { (queue.label) } (badge(queue.health, state(queue))) }
         (tiles([
             ("Messages", known(row.messages)),
             ("Oldest", html! { (age_or_dash(row.oldest_seconds)) }),
+            ("Change per minute", change(rate)),
+            ("Empty in", empty_in(queue, rate)),
             ("Readers", readers(queue)),
         ]))
         div.columns { (chart::large(visit, queue.id)) div.card { (properties(facts)) } }
     }
+}
+
+/// Lists the failed messages that hold up a queue, as `dlq add --failing` does, and asks.
+pub(in crate::cli::console) async fn confirm_freeing(visit: Visit) -> Response {
+    let Some(queue) = visit.seen().queue(visit.query.text("name")).filter(|_| visit.can_change()) else {
+        return missing(&visit, "/", "No such page");
+    };
+    let list = async {
+        visit.broker().dead_letters().list_failing(&QueueName::new(&queue.row.queue)?, MAX_FREED).await
+    };
+    let content = parts::confirming(&visit.read(list).await, |failing| {
+        let listed: Vec<String> =
+            failing.iter().map(|it| format!("{}/{}", it.conversation, it.sequence)).collect();
+        let messages = counted(failing.len(), "failed message");
+        let rows = failing.iter().take(SAMPLE).map(|it| {
+            html! {
+                th.wide scope="row" { (reason(&reasons::summary(&it.reason))) }
+                td { code { (it.conversation) } }
+                td.number data-label="Behind it" { (number(it.behind)) }
+            }
+        });
+        let details = html! {
+            p {
+                "This moves " (messages) " to the dead letters, so that the later ones of their conversations are handled. "
+                strong { "During an outage, it moves good messages." } " You can requeue them afterwards."
+            }
+            (table(&["Last error", "Conversation", "#Behind it"], rows))
+            (parts::and_more(failing.len(), SAMPLE))
+            p {
+                "If more bad messages follow, it can also move those that fail next, until none has failed for five seconds or "
+                (number(MAX_FREED)) " have moved."
+            }
+            (hidden_fields(&[("name", queue.row.queue.clone()), ("messages", listed.join(" "))]))
+        };
+        let buttons = html! {
+            button name="action" value="failing" { "Also move those that fail next" }
+            button.primary name="action" value="listed" { "Move " (messages) }
+        };
+        let addresses = (visit.to("/queue/free"), address(&visit, queue));
+        (!failing.is_empty())
+            .then(|| parts::confirmation(&format!("Free {}", queue.label), &details, &buttons, addresses))
+    });
+    frame(&visit, "/", &queue.label, &content)
 }
 
 fn blockers(visit: &Visit, queue: &QueueView) -> Markup {
@@ -126,21 +207,17 @@ fn blockers(visit: &Visit, queue: &QueueView) -> Markup {
         ];
         html! {
             td { code { (blocker.conversation.to_lowercase()) } }
-            td.number { (blocker.sequence) }
-            td.number { (blocker.attempts) }
-            td.number { (number(blocker.behind)) }
-            td { (first_line(&blocker.reason)) }
-            td.actions {
-                @if visit.can_change() {
-                    form method="post" action="/queue/dead-letter" { (hidden_fields(&fields)) button { "Move to dead letters" } }
-                }
-            }
+            td.number data-label="Message" { (blocker.sequence) }
+            td.number data-label="Counted attempts" { (blocker.attempts) }
+            td.number data-label="Behind it" { (number(blocker.behind)) }
+            td.wide { (reason(&reasons::summary(&blocker.reason))) }
+            td.actions { (post_button(visit, "/queue/dead-letter", &fields, "Move to dead letters", false)) }
         }
     };
     html! {
         @if !blockers.is_empty() {
             h2 { "Blocked conversations" }
-            (table(&["Conversation", "#Message", "#Attempts", "#Behind it", "Last error", ""], blockers.into_iter().map(row)))
+            (table(&["Conversation", "#Message", "#Counted attempts", "#Behind it", "Last error", parts::ACTIONS], blockers.into_iter().map(row)))
         }
     }
 }
@@ -148,7 +225,7 @@ fn blockers(visit: &Visit, queue: &QueueView) -> Markup {
 fn message_list(visit: &Visit, queue: &QueueView, messages: &[(i64, Message)]) -> Markup {
     let (shown, more) = messages.split_at(messages.len().min(SHOWN as usize));
     let download = |position: &i64| {
-        link("/queue/body", [("name", &queue.row.queue), ("position", &position.to_string())])
+        visit.link("/queue/body", &[("name", &queue.row.queue), ("position", &position.to_string())])
     };
     html! {
         @if shown.is_empty() {
@@ -170,56 +247,8 @@ fn message_list(visit: &Visit, queue: &QueueView, messages: &[(i64, Message)]) -
                 (message_body(&message.body, BODY_LIMIT, &download(position)))
             }
         }
-        (next_page(visit, "after", shown.last().filter(|_| !more.is_empty()).map(|(position, _)| *position)))
-    }
-}
-
-fn next_page(visit: &Visit, parameter: &str, after: Option<i64>) -> Markup {
-    html! {
-        @if let Some(after) = after {
-            nav.pager aria-label="Pagination" {
-                a.button href=(visit.link_with(parameter, Some(after.to_string()))) rel="next" { "Next" }
-            }
-        }
-    }
-}
-
-fn retry_list(visit: &Visit, retries: &Loaded<Vec<ScheduledRetry>>) -> Markup {
-    let row = |retry: &ScheduledRetry| {
-        html! {
-            td { (moment(retry.due)) }
-            td { (retry.message_type) }
-            td.number { (retry.attempts + retry.retries) }
-            td { (first_line(&retry.reason)) }
-        }
-    };
-    html! {
-        @if !retries.as_ref().is_ok_and(Vec::is_empty) {
-            h2 { "Waiting for a retry" }
-            (loaded(retries, |retries| {
-                let (shown, more) = retries.split_at(retries.len().min(SHOWN as usize));
-                html! {
-                    (table(&["Due (UTC)", "Type", "#Attempts", "Last error"], shown.iter().map(row)))
-                    (next_page(visit, "retries", shown.last().filter(|_| !more.is_empty()).map(|retry| retry.id)))
-                }
-            }))
-        }
-    }
-}
-
-fn delayed_list(delayed: &Loaded<Vec<DelayedMessage>>) -> Markup {
-    let row = |message: &DelayedMessage| {
-        html! {
-            td { (moment(message.due)) } td { (message.from) } td { (message.message_type) }
-        }
-    };
-    html! {
-        @if !delayed.as_ref().is_ok_and(Vec::is_empty) {
-            h2 { "Scheduled for later" }
-            (loaded(delayed, |delayed| html! {
-                (table(&["Due (UTC)", "From", "Type"], delayed.iter().take(SHOWN as usize).map(row)))
-                @if delayed.len() > SHOWN as usize { p.muted { "These are the first " (counted(SHOWN, "message")) " that are due." } }
-            }))
+        @if let Some((position, _)) = shown.last().filter(|_| !more.is_empty()) {
+            div.pager { a.button href=(visit.link_with(&[("after", Some(position.to_string()))])) rel="next" { "Next" } }
         }
     }
 }

@@ -1,26 +1,39 @@
 //! The lists of dead letters and unsent messages, and the page that confirms a change to them.
 
+use std::collections::HashMap;
+
 use axum::response::Response;
 use maud::{Markup, html};
 
 use super::parts::{
-    empty, first_line, hidden_fields, loaded, moment, number, paged, paged_table, properties, search_form,
-    table,
+    self, SAMPLE, and_more, empty, hidden_fields, loaded, moment, number, paged, properties, reason,
+    search_form, table, tick,
 };
 use super::{frame, missing, queue};
+use crate::cli::console::ids::{Ids, MAX_IDS};
 use crate::cli::console::stored::{Filter, Found, Group, Store, Stored, groups};
-use crate::cli::console::visit::{Visit, link};
-use crate::cli::input::excerpt;
-use crate::client::counted;
+use crate::cli::console::visit::Visit;
+use crate::cli::exit::CliError;
+use crate::client::{Error, counted};
 
 /// The groups on one page.
 const GROUPS: usize = 10;
 
+/// The start of each shown body, by id.
+type Previews = HashMap<i64, String>;
+
 pub(in crate::cli::console) async fn page(visit: Visit, store: Store) -> Response {
-    let filter = Filter::from_fields(&visit.query);
-    let found =
-        visit.read(store.page(visit.broker(), &filter, visit.query.parsed("after").unwrap_or(0))).await;
+    let filter = Filter { ids: None, ..Filter::from_fields(&visit.query) };
+    let read = async {
+        let found =
+            store.page(visit.broker(), &filter, visit.query.parsed("before").unwrap_or(i64::MAX)).await?;
+        let shown = paged(&visit, "page", &found.messages, parts::PAGE).0;
+        let previews = store.previews(visit.broker(), shown).await?;
+        Ok::<_, Error>((found, previews))
+    };
+    let found = visit.read(read).await;
     let group = Filter { search: None, ..filter.clone() }.to_fields();
+    let pending = visit.seen().waiting_to_be_sent().count;
     let content = html! {
         header.page {
             h1 { (store.title()) }
@@ -30,26 +43,37 @@ pub(in crate::cli::console) async fn page(visit: Visit, store: Store) -> Respons
                 "Messages whose dialog failed before they were delivered.",
             )) }
         }
-        @if filter != Filter::default() {
-            div.card.filter { (describe(store, &filter)) a.button href=(store.path()) { "Show all" } }
+        @if store == Store::Unsent && pending > 0 {
+            p.notice {
+                "The server is still trying to deliver " (counted(number(pending), "other message")) ". They are "
+                a href={ (visit.to("/")) "#waiting" } { "waiting to be sent" } ", and are not listed here."
+            }
         }
-        (loaded(&found, |found| results(&visit, store, &filter, found)))
+        @if filter != Filter::default() {
+            div.card.filter { (describe(store, &filter)) a.button href=(visit.to(store.path())) { "Show all" } }
+        }
+        (loaded(&found, |(found, previews)| results(&visit, store, &filter, found, previews)))
     };
     frame(&visit, store.path(), store.title(), &content)
 }
 
-fn results(visit: &Visit, store: Store, filter: &Filter, found: &Found) -> Markup {
+fn results(visit: &Visit, store: Store, filter: &Filter, found: &Found, previews: &Previews) -> Markup {
     let groups = groups(&found.messages);
     let (shown_groups, group_pager) = paged(visit, "groups", &groups, GROUPS);
+    let (shown, pager) = paged(visit, "page", &found.messages, parts::PAGE);
     let to = store.either("Queue", "To");
-    let is_partial = found.continues_after.is_some() || visit.query.get("after").is_some();
+    let is_partial = found.continues_before.is_some() || visit.query.get("before").is_some();
+    let headings = ["Number", "Reason and body", to, "Type", "Stored (UTC)"];
+    let headings: Vec<&str> = visit.can_change().then_some(parts::TICK).into_iter().chain(headings).collect();
+    let rows = shown.iter().map(|it| html! { (tick(visit, "id", it.id)) (row(visit, store, it, previews)) });
+    let requeue = format!("{}…", store.requeue_label());
     html! {
         @if is_partial {
             p.notice {
                 "This page covers only a part of the table, and counts only that part. An action on a group covers all of it. "
-                @if let Some(last) = found.continues_after {
-                    a href=(link(store.path(), filter.to_fields().into_iter().chain([("after", last.to_string())]))) rel="next" {
-                        "Continue after number " (last)
+                @if let Some(last) = found.continues_before {
+                    a href=(visit.link_with(&[("before", Some(last.to_string())), ("page", None), ("groups", None)])) rel="next" {
+                        "Continue before number " (last)
                     }
                 }
             }
@@ -62,70 +86,61 @@ fn results(visit: &Visit, store: Store, filter: &Filter, found: &Found) -> Marku
             }
         } @else {
             header.section { h2 { "By reason" } div.actions { (change_links(visit, store, filter, " all")) } }
-            (table(&["Reason", to, "#Count", "Oldest (UTC)", ""], shown_groups.iter().map(|it| group_row(visit, store, filter, it))))
+            (table(&["Reason", to, "#Count", "Newest (UTC)", parts::ACTIONS], shown_groups.iter().map(|it| group_row(visit, store, filter, it))))
             (group_pager)
-            h2 { "Messages" }
-            (paged_table(visit, "page", &["Number", "Reason", to, "Type", "Stored (UTC)"], &found.messages, |it| row(visit, store, it)))
+            h2 { "Messages, newest first" }
+            (parts::ticking(
+                visit,
+                &format!("{}/confirm", store.path()),
+                &html! { (table(&headings, rows)) (pager) },
+                [("requeue", &requeue), ("delete", "Delete…")],
+            ))
         }
     }
 }
 
 fn group_row(visit: &Visit, store: Store, filter: &Filter, group: &Group<'_>) -> Markup {
-    let (to, pattern) = (Some(group.oldest.destination.clone()), Some(group.pattern.clone()));
+    let (to, pattern) = (Some(group.newest.destination.clone()), Some(group.pattern.clone()));
     let filter = Filter { destination: to, pattern, ..filter.clone() };
     html! {
-        th.wide scope="row" { a href=(link(store.path(), filter.to_fields())) { (reason(&group.pattern)) } }
-        td.name { (destination(visit, group.oldest)) }
-        td.number { (number(group.count)) }
-        td { (moment(group.oldest.at)) }
+        th.wide scope="row" { a href=(visit.link(store.path(), &filter.to_fields())) { (reason(&group.pattern)) } }
+        td.name { (queue::link_or_name(visit, &group.newest.destination)) }
+        td.number data-label="Count" { (number(group.count)) }
+        td data-label="Newest" { (moment(group.newest.at)) }
         td.actions { (change_links(visit, store, &filter, "")) }
     }
 }
 
-fn row(visit: &Visit, store: Store, message: &Stored) -> Markup {
-    let address = link(&format!("{}/message", store.path()), [("id", message.id.to_string())]);
+fn row(visit: &Visit, store: Store, message: &Stored, previews: &Previews) -> Markup {
+    let address = visit.link(&format!("{}/message", store.path()), &[("id", message.id.to_string())]);
     html! {
         th scope="row" { a href=(address) { (message.id) } }
-        td.wide { a.plain href=(address) tabindex="-1" { (reason(&message.reason)) } }
-        td.name { (destination(visit, message)) }
-        td.name { (message.message_type) }
+        td.wide { (reason(&message.summary)) (preview(message, previews)) }
+        td.name { (queue::link_or_name(visit, &message.destination)) }
+        td.name data-label="Type" { (message.message_type) }
         td { (moment(message.at)) }
     }
 }
 
-/// A message's queue as a link, or the name of its target service.
-pub(super) fn destination(visit: &Visit, message: &Stored) -> Markup {
-    match visit.seen().queue(&message.destination) {
-        Some(queue) => html! { a href=(queue::address(queue)) { (queue.label) } },
-        None => html! { (message.destination) },
-    }
-}
-
-/// The start of a reason, which is never empty, so that it can be a link.
-fn reason(text: &str) -> String {
-    let line = first_line(text);
-    if line.trim().is_empty() { "(no reason)".to_owned() } else { excerpt(&line) }
+fn preview(message: &Stored, previews: &Previews) -> Markup {
+    html! { @if let Some(text) = previews.get(&message.id).filter(|text| !text.is_empty()) { code.preview { (text) } } }
 }
 
 fn change_links(visit: &Visit, store: Store, filter: &Filter, suffix: &str) -> Markup {
+    let confirmation = |action: &str| {
+        let fields = [filter.to_fields(), vec![("action", action.to_owned())]].concat();
+        visit.link(&format!("{}/confirm", store.path()), &fields)
+    };
     html! {
         @if visit.can_change() {
-            a.button href=(confirmation(store, filter, "requeue")) { (store.requeue_label()) (suffix) "…" }
-            a.button.danger href=(confirmation(store, filter, "delete")) { "Delete" (suffix) "…" }
+            a.button href=(confirmation("requeue")) { (store.requeue_label()) (suffix) "…" }
+            a.button.danger href=(confirmation("delete")) { "Delete" (suffix) "…" }
         }
     }
 }
 
-pub(super) fn confirmation(store: Store, filter: &Filter, action: &str) -> String {
-    link(
-        &format!("{}/confirm", store.path()),
-        filter.to_fields().into_iter().chain([("action", action.to_owned())]),
-    )
-}
-
 fn describe(store: Store, filter: &Filter) -> Markup {
     let conditions = [
-        ("Number", filter.id.map(|id| id.to_string())),
         (store.either("Queue", "To"), filter.destination.clone()),
         ("Reason", filter.pattern.as_deref().map(reason)),
         ("Contains", filter.search.clone()),
@@ -133,7 +148,15 @@ fn describe(store: Store, filter: &Filter) -> Markup {
     properties(conditions.into_iter().filter_map(|(label, value)| Some((label, html! { (value?) }))))
 }
 
-/// Counts what a change would affect, and asks. Messages that are stored after the count are not affected.
+/// What a confirmation has counted.
+struct Counted {
+    found: Found,
+    previews: Previews,
+    /// The dead letters that are left out, because no consumer could take them.
+    without_queue: usize,
+}
+
+/// Counts what a change would affect, and asks. The form names those messages, so no other one is affected.
 pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Response {
     let action = visit.query.text("action");
     let (verb, consequence) = match action {
@@ -144,26 +167,63 @@ pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Resp
         ),
         _ => return missing(&visit, store.path(), "No such page"),
     };
-    let filter = Filter::from_fields(&visit.query);
-    let ids = visit.read(store.all_ids(visit.broker(), &filter)).await;
-    let content = loaded(&ids, |ids| {
-        let Some(last) = ids.last() else {
-            return empty("Nothing matches", &html! { a href=(store.path()) { "Back to the list" } });
-        };
-        let request = format!("{verb} {}", counted(number(ids.len()), store.noun()));
-        html! {
-            form.card.confirm method="post" action={ (store.path()) "/change" } {
-                h1 { (request) "?" }
-                (describe(store, &filter))
-                p { (consequence) }
-                (hidden_fields(&filter.to_fields()))
-                (hidden_fields(&[("action", action.to_owned()), ("last", last.to_string())]))
-                div.actions {
-                    a.button href=(store.path()) { "Cancel" }
-                    button.primary.danger[action == "delete"] { (request) }
-                }
+    let counted_now =
+        visit.read(count(&visit, store, action == "requeue" && store == Store::DeadLetters)).await;
+    let content = parts::confirming(&counted_now, |Counted { found, previews, without_queue }| {
+        let request = format!("{verb} {}", counted(number(found.messages.len()), store.noun()));
+        let ids: Ids = found.messages.iter().map(|message| message.id).collect();
+        let details = html! {
+            p {
+                (consequence)
+                @if found.continues_before.is_some() { " These are the newest " (number(MAX_IDS)) ", and the others need another round." }
+                @if *without_queue > 0 { " It leaves out " (counted(number(without_queue), store.noun())) " whose queue does not exist." }
             }
-        }
+            (sample(&visit, store, &found.messages, previews))
+            (hidden_fields(&[("id", ids.to_string())]))
+        };
+        let button =
+            html! { button.primary.danger[action == "delete"] name="action" value=(action) { (request) } };
+        let addresses = (visit.to(&format!("{}/change", store.path())), visit.to(store.path()));
+        (!ids.is_empty()).then(|| parts::confirmation(&request, &details, &button, addresses))
     });
     frame(&visit, store.path(), store.title(), &content)
+}
+
+async fn count(visit: &Visit, store: Store, needs_queue: bool) -> Result<Counted, CliError> {
+    let mut found = store.all(visit.broker(), &Filter::from_fields(&visit.query)).await?;
+    let (matches, mut is_missing) = (found.messages.len(), HashMap::new());
+    found.messages.retain(|Stored { destination, .. }| {
+        !needs_queue
+            || !*is_missing
+                .entry(destination.clone())
+                .or_insert_with(|| visit.seen().lacks_queue(destination))
+    });
+    if matches > 0 && found.messages.is_empty() {
+        return Err(CliError::not_well(
+            "The queue of these dead letters does not exist, so no consumer would take them.",
+        ));
+    }
+    let previews =
+        store.previews(visit.broker(), &found.messages[..found.messages.len().min(SAMPLE)]).await?;
+    Ok(Counted { without_queue: matches - found.messages.len(), found, previews })
+}
+
+/// The reasons of all these messages, and the newest of them.
+fn sample(visit: &Visit, store: Store, messages: &[Stored], previews: &Previews) -> Markup {
+    let groups = groups(messages);
+    let group = |group: &Group<'_>| {
+        html! {
+            th.wide scope="row" { (reason(&group.pattern)) }
+            td.name { (queue::link_or_name(visit, &group.newest.destination)) }
+            td.number data-label="Count" { (number(group.count)) }
+        }
+    };
+    let message = |message: &Stored| {
+        html! { th scope="row" { (message.id) } td.wide { (reason(&message.summary)) (preview(message, previews)) } }
+    };
+    html! {
+        (table(&["Reason", store.either("Queue", "To"), "#Count"], groups.iter().take(GROUPS).map(group)))
+        (and_more(groups.len(), GROUPS))
+        (table(&["Number", "The newest of them"], messages.iter().take(SAMPLE).map(message)))
+    }
 }

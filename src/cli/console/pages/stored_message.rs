@@ -4,29 +4,32 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use maud::{Markup, html};
 
-use super::parts::{attachment, hidden_fields, loaded, message_body, moment, properties};
-use super::{frame, missing, stored_list};
+use super::parts::{attachment, loaded, message_body, moment, properties};
+use super::{frame, missing, queue};
 use crate::cli::console::body;
-use crate::cli::console::stored::{Filter, Store, Stored};
-use crate::cli::console::visit::{Visit, link};
+use crate::cli::console::stored::{Store, Stored};
+use crate::cli::console::visit::Visit;
 use crate::client::Body;
 use crate::printable;
 
 /// How many characters of the body are shown.
 const BODY_LIMIT: usize = 50_000;
 
+/// An edit that could not be saved.
+pub(in crate::cli::console) struct Draft<'a> {
+    pub(in crate::cli::console) text: &'a str,
+    /// The version of the body that it was made from. `None` if the page reports that the body has changed.
+    pub(in crate::cli::console) version: Option<&'a str>,
+    pub(in crate::cli::console) problem: &'a str,
+}
+
 pub(in crate::cli::console) async fn page(visit: Visit, store: Store) -> Response {
     render(&visit, store, None).await
 }
 
 /// The page again, with the text that could not be saved still in its form.
-pub(in crate::cli::console) async fn with_rejected_edit(
-    visit: &Visit,
-    store: Store,
-    text: &str,
-    problem: &str,
-) -> Response {
-    (StatusCode::UNPROCESSABLE_ENTITY, render(visit, store, Some((text, problem))).await).into_response()
+pub(in crate::cli::console) async fn with_draft(visit: &Visit, store: Store, draft: &Draft<'_>) -> Response {
+    (StatusCode::UNPROCESSABLE_ENTITY, render(visit, store, Some(draft)).await).into_response()
 }
 
 pub(in crate::cli::console) async fn download(visit: Visit, store: Store) -> Response {
@@ -34,71 +37,94 @@ pub(in crate::cli::console) async fn download(visit: Visit, store: Store) -> Res
     attachment(message.map(|message| message?.body))
 }
 
-async fn render(visit: &Visit, store: Store, rejected: Option<(&str, &str)>) -> Response {
+async fn render(visit: &Visit, store: Store, draft: Option<&Draft<'_>>) -> Response {
     let id = visit.query.parsed("id").unwrap_or(0);
     let message = match visit.read(store.get(visit.broker(), id)).await.transpose() {
         Some(message) => message,
-        None if rejected.is_some() => Err("The message is no longer there.".to_owned()),
+        None if draft.is_some() => Err("The message is no longer there.".to_owned()),
         None => return missing(visit, store.path(), &format!("No such {}", store.noun())),
     };
     let title = format!("{} {id}", store.either("Dead letter", "Unsent message"));
-    let content = html! {
-        header.page { h1 { (title) } @if visit.can_change() && message.is_ok() { (actions(store, id)) } }
-        @if let Some((text, problem)) = rejected {
-            p.notice.stuck role="alert" { strong { "Not saved. " } (problem) }
-            @if message.is_err() { textarea aria-label="Your text" readonly { "\n" (text) } }
+    let content = message.as_ref().ok().and_then(|message| message.body.clone()).unwrap_or_default();
+    let can_change = visit.can_change() && message.as_ref().is_ok_and(|message| !message.is_requeued);
+    let editable = body::editable(&content).filter(|_| can_change);
+    let page = html! {
+        header.page { h1 { (title) } @if can_change { (actions(visit, store, id, editable.is_some())) } }
+        @if let Some(draft) = draft {
+            p.notice.stuck role="alert" { strong { "Not saved: " } (draft.problem) }
+            @if editable.is_none() { textarea aria-label="Your text" readonly { "\n" (draft.text) } }
         }
-        (loaded(&message, |message| {
-            let content = message.body.clone().unwrap_or_default();
-            let download = link(&format!("{}/body", store.path()), [("id", id.to_string())]);
-            html! {
-                (details(visit, store, message))
-                h2 { "Body" }
-                div.card { (message_body(&content, BODY_LIMIT, &download)) }
-                @if visit.can_change() { (editor(store, id, &content, rejected.map(|(text, _)| text))) }
+        (loaded(&message, |message| html! {
+            @if message.is_requeued {
+                p.notice { "This message is requeued, and waits for a consumer among the " a href=(visit.to("/retries")) { "retries" } "." }
             }
+            (details(visit, store, message))
+            h2 { "Body" }
+            div.card { (message_body(&content, BODY_LIMIT, &address(visit, store, "body", id))) }
         }))
+        @if let Some(editable) = &editable {
+            (editor(&address(visit, store, "message", id), store, &content, editable, draft))
+        } @else if can_change {
+            p.muted {
+                "A body above " (indicatif::HumanBytes(body::EDITABLE_BYTES as u64)) " cannot be edited here."
+                @if store == Store::DeadLetters { " Use " code { "ssbroker dlq edit " (id) " --file FILE" } "." }
+            }
+        }
     };
-    frame(visit, store.path(), &title, &content)
+    frame(visit, store.path(), &title, &page)
 }
 
-fn actions(store: Store, id: i64) -> Markup {
-    let filter = Filter { id: Some(id), ..Filter::default() };
+fn address(visit: &Visit, store: Store, page: &str, id: i64) -> String {
+    visit.link(&format!("{}/{page}", store.path()), &[("id", id.to_string())])
+}
+
+/// The button that requeues belongs to the editor if there is one, so it never discards an edit.
+fn actions(visit: &Visit, store: Store, id: i64, has_editor: bool) -> Markup {
+    let confirmation = |action: &str| {
+        visit.link(
+            &format!("{}/confirm", store.path()),
+            &[("id", id.to_string()), ("action", action.to_owned())],
+        )
+    };
     html! {
-        form.actions method="post" action={ (store.path()) "/change" } {
-            (hidden_fields(&filter.to_fields()))
-            button name="action" value="requeue" { (store.requeue_label()) }
-            a.button.danger href=(stored_list::confirmation(store, &filter, "delete")) { "Delete…" }
+        div.actions.end {
+            @if has_editor {
+                button form="editor" name="action" value="requeue" { (store.requeue_label()) }
+            } @else {
+                a.button href=(confirmation("requeue")) { (store.requeue_label()) "…" }
+            }
+            a.button.danger href=(confirmation("delete")) { "Delete…" }
         }
     }
 }
 
 fn details(visit: &Visit, store: Store, message: &Stored) -> Markup {
     let first = [
-        (store.either("Queue", "To"), stored_list::destination(visit, message)),
+        (store.either("Queue", "To"), queue::link_or_name(visit, &message.destination)),
         ("Type", html! { (message.message_type) }),
         ("Stored (UTC)", moment(message.at)),
     ];
     let others = message.details.iter().map(|(label, value)| (*label, html! { (value) }));
     html! {
-        article.finding.warning { h3 { "Reason" } pre { (printable::lines(&message.reason)) } }
+        article.finding.warning { h2 { "Reason" } pre { (printable::lines(&message.reason)) } }
         div.card { (properties(first.into_iter().chain(others))) }
     }
 }
 
-fn editor(store: Store, id: i64, content: &Body, draft: Option<&str>) -> Markup {
-    let Some(editable) = body::editable(content) else {
-        return html! { p.muted {
-            "A body above " (indicatif::HumanBytes(body::EDITABLE_BYTES as u64)) " cannot be edited here."
-            @if store == Store::DeadLetters { " Use " code { "ssbroker dlq edit " (id) " --file FILE" } "." }
-        } };
-    };
+fn editor(
+    address: &str,
+    store: Store,
+    content: &Body,
+    editable: &body::Editable,
+    draft: Option<&Draft<'_>>,
+) -> Markup {
+    let version = draft.and_then(|draft| draft.version).map_or_else(|| body::version(content), str::to_owned);
     html! {
-        form.editor method="post" action=(link(&format!("{}/message", store.path()), [("id", id.to_string())])) {
+        form #editor method="post" action=(address) data-unsaved[draft.is_some()] {
             h2 { label for="body" { "Edit the body" @if editable.is_hex { ", as hexadecimal bytes" } } }
             // HTML drops a line break at the start of a textarea, so the body's own first one needs another before it.
-            textarea #body name="body" rows="8" spellcheck="false" { "\n" (draft.unwrap_or(&editable.text)) }
-            input type="hidden" name="version" value=(body::version(content));
+            textarea #body name="body" rows="8" spellcheck="false" { "\n" (draft.map_or(editable.text.as_str(), |draft| draft.text)) }
+            input type="hidden" name="version" value=(version);
             div.actions {
                 button name="action" value="save" { "Save" }
                 button.primary name="action" value="requeue" { "Save and " (store.requeue_label().to_lowercase()) }

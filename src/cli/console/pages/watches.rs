@@ -3,15 +3,15 @@
 use axum::response::Response;
 use maud::{Markup, html};
 
-use super::parts::{self, badge, copyable, empty, finding, loaded, number, paged_table, properties, table};
-use super::{frame, missing, queue};
-use crate::cli::console::observation::Health;
-use crate::cli::console::visit::{Visit, link};
+use super::parts::{self, badge, copyable, empty, loaded, number, paged_table, properties, table};
+use super::{frame, missing, problem, queue};
+use crate::cli::console::problems::{Health, Problem};
+use crate::cli::console::visit::Visit;
 use crate::cli::watch::{Backlog, ShownWatch, definition_lines};
-use crate::diagnosis::age;
+use crate::diagnosis::{Finding, age};
 
-pub(super) fn address(name: &str) -> String {
-    link("/watch", [("name", name)])
+pub(super) fn address(visit: &Visit, name: &str) -> String {
+    visit.link("/watch", &[("name", name)])
 }
 
 pub(super) fn health(watch: &ShownWatch) -> Health {
@@ -21,7 +21,7 @@ pub(super) fn health(watch: &ShownWatch) -> Health {
 pub(in crate::cli::console) async fn list(visit: Visit) -> Response {
     let row = |watch: &ShownWatch| {
         html! {
-            th scope="row" { a href=(address(&watch.name)) { (watch.name) } }
+            th scope="row" { a href=(address(&visit, &watch.name)) { (watch.name) } }
             td { (watch.table) }
             td { (watch.capture) }
             td { (badge(health(watch), &watch.state)) }
@@ -56,7 +56,7 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     let content = html! {
         div #watch data-live {
             header.page { h1 { "Watch " (watch.name) } (badge(health(watch), &watch.state)) }
-            @for each in watch.findings.iter().take(parts::PAGE) { (finding(each)) }
+            @for each in watch.findings.iter().take(parts::PAGE) { (problem::card(&visit, &as_on_the_overview(&visit, each))) }
             (table(&["Queue", "State", "#Unread", "#Waiting", "#Lag"], std::iter::once(own).chain(subscribers)))
         }
         h2 { "Definition" }
@@ -71,11 +71,17 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     frame(&visit, "/watches", &watch.name, &content)
 }
 
+/// The overview's problem has the buttons, and knows that the watch is stale.
+fn as_on_the_overview(visit: &Visit, finding: &Finding) -> Problem {
+    let is_same = |it: &&Problem| it.subject == finding.subject && it.seen.first() == Some(&finding.seen);
+    visit.seen().problems.iter().find(is_same).cloned().unwrap_or_else(|| finding.into())
+}
+
 fn consumer(visit: &Visit, waiting: &Backlog, health: Health, state: &str) -> Markup {
     html! {
         th scope="row" {
             @match visit.seen().queues.iter().find(|queue| queue.services.contains(&waiting.service)) {
-                Some(queue) => a href=(queue::address(queue)) { (waiting.queue) },
+                Some(queue) => a href=(queue::address(visit, queue)) { (waiting.queue) },
                 None => (waiting.queue),
             }
         }

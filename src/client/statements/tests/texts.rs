@@ -338,13 +338,15 @@ fn table_texts() -> Vec<String> {
         get_unsent(1, true),
         replace_unsent_body(1, &no_body),
         #[cfg(feature = "console")]
-        later::delayed_messages(1, 20),
+        later::delayed_messages(Some(1), 20),
         delete_unsent(1),
         purge_unsent(Duration::from_secs(1), 1000),
     ];
     let mut texts: Vec<String> = statements.iter().map(|statement| statement.text().to_owned()).collect();
     texts.push(format!("BEGIN TRANSACTION; {}", take_cause(&queue, handle)));
     texts.extend([PENDING_RIGHTS, NEXT_DUE].map(str::to_owned));
+    #[cfg(feature = "console")]
+    texts.extend(repairs::examples().iter().map(|statement| statement.text().to_owned()));
     texts
 }
 

@@ -394,6 +394,8 @@ impl AppBoard {
             failures: self.failures,
             next_launch: self.next_launch.map(rfc3339),
             last_success: totals.last_success.map(rfc3339),
+            handled: deferred.map(|_| totals.handled),
+            failed: deferred.map(|_| totals.retried + totals.dead_lettered),
             retries_waiting: stored.into_iter().chain(deferred).reduce(u64::saturating_add),
             jobs_running: self.jobs(|jobs| jobs.running),
             jobs_waiting: self.jobs(|jobs| jobs.waiting + jobs.due),

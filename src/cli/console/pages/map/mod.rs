@@ -1,8 +1,9 @@
 //! A picture of the services, the conversations between them, the watches and the activator's applications.
 //!
-//! `model` says what is on the map, `graph` where it stands, and this file draws it.
+//! `model` says what is on the map, `graph` where it stands, `labels` what it is called, and this file draws it.
 
 mod graph;
+mod labels;
 mod model;
 
 use axum::response::Response;
@@ -20,8 +21,6 @@ const HEIGHT: usize = 52;
 const COLUMN: usize = WIDTH + 52;
 const ROW: usize = HEIGHT + 20;
 const MARGIN: usize = 12;
-/// How many characters fit into a node.
-const LABEL: usize = 20;
 /// A map with up to this many columns shrinks to fit the window. A wider one scrolls.
 const SHRUNK_COLUMNS: usize = 6;
 /// The most nodes that are drawn.
@@ -72,6 +71,8 @@ fn picture(map: &Map) -> Markup {
     let (width, height) = cells.iter().map(|cell| corner(*cell)).fold((0, 0), |(width, height), (x, y)| {
         (width.max(x + WIDTH + MARGIN), height.max(y + HEIGHT + MARGIN))
     });
+    let names = labels::labels(map.nodes.iter().map(|node| node.name.as_str()));
+    let captions = labels::labels(map.nodes.iter().map(|node| node.caption.as_str()));
     html! {
         svg.fit[width <= SHRUNK_COLUMNS * COLUMN] width=(width) height=(height) viewBox={ "0 0 " (width) " " (height) } role="group" aria-label="Services and their conversations" {
             defs {
@@ -79,7 +80,7 @@ fn picture(map: &Map) -> Markup {
                     markerUnits="userSpaceOnUse" orient="auto" { path d="M0 0L8 4L0 8z" {} }
             }
             @for edge in &map.edges { (arrow(map, edge, cells[edge.from], cells[edge.to])) }
-            @for (each, cell) in map.nodes.iter().zip(&cells) { (node(each, *cell)) }
+            @for (each, cell) in map.nodes.iter().zip(&cells) { (node(each, [&names[each.name.as_str()], &captions[each.caption.as_str()]], *cell)) }
         }
     }
 }
@@ -124,30 +125,20 @@ fn arrow(map: &Map, edge: &Edge, from: Cell, to: Cell) -> Markup {
     }
 }
 
-fn node(node: &Node, cell: Cell) -> Markup {
+fn node(node: &Node, [name, caption]: [&str; 2], cell: Cell) -> Markup {
     let (x, y) = corner(cell);
     html! {
         a class={ "node " (node.kind) " " (class(node.health)) } href=(node.address) {
             title { (node.name) " (" (node.caption) ")" }
             rect x=(x) y=(y) width=(WIDTH) height=(HEIGHT) rx="9" {}
-            text x=(x + 12) y=(y + 22) { (fitted(&node.name)) }
-            text.caption x=(x + 12) y=(y + 40) { (fitted(&node.caption)) }
+            text x=(x + 12) y=(y + 22) { (name) }
+            text.caption x=(x + 12) y=(y + 40) { (caption) }
             @if node.waiting > 0 {
                 rect.waiting x=(x + WIDTH - 46) y=(y - 9) width="40" height="18" rx="9" {}
                 text.waiting x=(x + WIDTH - 26) y=(y + 4) { (short(node.waiting)) }
             }
         }
     }
-}
-
-/// The end of a name, which is where the names of services usually differ.
-fn fitted(name: &str) -> String {
-    let length = name.chars().count();
-    if length <= LABEL {
-        return name.to_owned();
-    }
-    let end: String = name.chars().skip(length - LABEL + 1).collect();
-    format!("…{}", &end[end.find(['/', '.']).filter(|start| *start < LABEL / 2).unwrap_or(0)..])
 }
 
 fn short(count: i64) -> String {

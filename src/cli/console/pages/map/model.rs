@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use super::super::{applications, queue, watches};
-use crate::cli::console::observation::{Health, Observation};
+use crate::cli::console::problems::Health;
 use crate::cli::console::visit::Visit;
 use crate::client::counted;
 
@@ -49,10 +49,10 @@ impl Map {
     pub(super) fn of(visit: &Visit) -> Self {
         let seen = visit.seen();
         let mut map = Self::default();
-        let mut services = map.add_services(seen);
-        map.add_traffic(seen, &mut services);
+        let mut services = map.add_services(visit);
+        map.add_traffic(visit, &mut services);
         for watch in seen.watches.iter().flatten() {
-            let (address, health) = (watches::address(&watch.name), watches::health(watch));
+            let (address, health) = (watches::address(visit, &watch.name), watches::health(watch));
             let (name, caption) = (watch.table.clone(), format!("watch {}", watch.name));
             let from =
                 map.add(Node { kind: "watch", name, caption, address: address.clone(), health, waiting: 0 });
@@ -66,7 +66,7 @@ impl Map {
         }
         for app in visit.polled.activator.iter().flatten().flat_map(|status| &status.apps) {
             let Some(queue) = seen.queue_of_application(&app.queue) else { continue };
-            let ((health, state), address) = (applications::state(app), applications::address(app));
+            let ((health, state), address) = (applications::state(app), applications::address(visit, app));
             let (name, caption) = (app.name.clone(), format!("application, {}", state.to_lowercase()));
             let to = map.add(Node {
                 kind: "application",
@@ -90,11 +90,13 @@ impl Map {
     }
 
     /// Adds the services of this database, those with problems first, and returns their indexes by name.
-    fn add_services<'a>(&mut self, seen: &'a Observation) -> HashMap<&'a str, usize> {
+    fn add_services<'a>(&mut self, visit: &'a Visit) -> HashMap<&'a str, usize> {
+        let seen = visit.seen();
         let mut indexes = HashMap::new();
         for queue in seen.queues.iter().filter(|queue| !queue.is_internal) {
             for service in &queue.services {
-                let (name, caption, address) = (service.clone(), queue.label.clone(), queue::address(queue));
+                let (name, caption, address) =
+                    (service.clone(), queue.label.clone(), queue::address(visit, queue));
                 let (health, waiting) = (queue.health, queue.row.messages.unwrap_or(0));
                 indexes.insert(
                     service.as_str(),
@@ -106,7 +108,8 @@ impl Map {
     }
 
     /// Adds an edge for each pair of services with conversations or waiting messages.
-    fn add_traffic<'a>(&mut self, seen: &'a Observation, services: &mut HashMap<&'a str, usize>) {
+    fn add_traffic<'a>(&mut self, visit: &'a Visit, services: &mut HashMap<&'a str, usize>) {
+        let seen = visit.seen();
         let local: HashSet<&str> =
             seen.snapshot.services.iter().map(|service| service.name.as_str()).collect();
         let mut pairs: BTreeMap<(&str, &str), Traffic> = BTreeMap::new();
@@ -129,7 +132,8 @@ impl Map {
         for ((from, to), traffic) in pairs {
             let own = [from, to].iter().find_map(|name| services.get(name).filter(|_| local.contains(name)));
             let anchor = if traffic.waiting > 0 { "#waiting" } else { "#conversations" };
-            let address = own.map_or("/", |index| &self.nodes[*index].address).to_owned() + anchor;
+            let address =
+                own.map_or_else(|| visit.to("/"), |index| self.nodes[*index].address.clone()) + anchor;
             let [from, to] = [from, to].map(|name| {
                 let (caption, address) = ("not in this database".to_owned(), address.clone());
                 let remote = Node {

@@ -4,41 +4,43 @@
 //! its number, so no address can put a text of its own on a page.
 
 use std::collections::VecDeque;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::Mutex;
 
 use tokio::sync::watch;
+
+use super::lock;
 
 /// How many actions are remembered.
 const REMEMBERED: usize = 100;
 
 #[derive(Clone, Debug)]
 pub(super) enum Progress {
-    Running { done: usize, total: usize },
+    /// `total` is 0 if it is not known.
+    Running {
+        done: usize,
+        total: usize,
+    },
     Succeeded(String),
     Failed(String),
 }
 
 #[derive(Default)]
-pub(super) struct Jobs(Mutex<VecDeque<(u64, watch::Receiver<Progress>)>>);
+pub(super) struct Tasks(Mutex<VecDeque<(u64, watch::Receiver<Progress>)>>);
 
-impl Jobs {
+impl Tasks {
     /// Returns the number of a new action, and the sender for its progress.
     pub(super) fn add(&self) -> (u64, watch::Sender<Progress>) {
         let (sender, receiver) = watch::channel(Progress::Running { done: 0, total: 0 });
-        let mut jobs = self.lock();
-        let number = jobs.back().map_or(1, |(last, _)| last + 1);
-        if jobs.len() == REMEMBERED {
-            jobs.pop_front();
+        let mut tasks = lock(&self.0);
+        let number = tasks.back().map_or(1, |(last, _)| last + 1);
+        if tasks.len() == REMEMBERED {
+            tasks.pop_front();
         }
-        jobs.push_back((number, receiver));
+        tasks.push_back((number, receiver));
         (number, sender)
     }
 
     pub(super) fn progress(&self, number: u64) -> Option<Progress> {
-        self.lock().iter().find(|(each, _)| *each == number).map(|(_, progress)| progress.borrow().clone())
-    }
-
-    fn lock(&self) -> MutexGuard<'_, VecDeque<(u64, watch::Receiver<Progress>)>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        lock(&self.0).iter().find(|(each, _)| *each == number).map(|(_, progress)| progress.borrow().clone())
     }
 }

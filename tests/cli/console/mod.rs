@@ -1,4 +1,7 @@
-//! `ssbroker console` over HTTP. `tests/browser/console.py` covers what needs a browser.
+//! `ssbroker console` over HTTP. `tests/browser` covers what needs a browser.
+
+mod headline;
+mod stale_pages;
 
 use std::process::Stdio;
 
@@ -14,8 +17,34 @@ use super::stored::start_with_tables;
 use crate::support::{Link, eventually, within};
 
 const ORDER_QUEUE: &str = "/queue?name=%5Bdbo%5D.%5BOrderQueue%5D";
-const PAGES: [&str; 8] =
-    ["/", "/findings", "/map", ORDER_QUEUE, "/dead-letters", "/unsent", "/watches", "/applications"];
+const PAGES: [&str; 9] = [
+    "/",
+    "/findings",
+    "/map",
+    ORDER_QUEUE,
+    "/retries",
+    "/dead-letters",
+    "/unsent",
+    "/watches",
+    "/applications",
+];
+const ACTIONS: [&str; 9] = [
+    "/dead-letters/change",
+    "/dead-letters/message?id=1",
+    "/unsent/change",
+    "/retries/change",
+    "/queue/dead-letter",
+    "/queue/enable",
+    "/queue/free",
+    "/application/pause",
+    "/application/resume",
+];
+const CONFIRMATIONS: [&str; 3] = [
+    "/dead-letters/confirm?id=1&action=delete",
+    "/retries/confirm?action=run",
+    "/queue/free?name=%5Bdbo%5D.%5BOrderQueue%5D",
+];
+const RETRIES: &str = "Retries";
 const LETTERS: &str = "SELECT COUNT(*) FROM ssbroker.dead_letters";
 
 /// A console, and a client that has signed in.
@@ -56,7 +85,7 @@ impl Console {
         let (host, path) = line.strip_prefix("listening on http://").unwrap().split_once('/').unwrap();
         let mut console = Self { _process: process, host: host.to_owned(), cookie: String::new() };
         let signed_in = console.request(&format!("GET /{path}{query}"), &[], "").await;
-        assert_eq!((signed_in.status, signed_in.header("location")), (303, "/"));
+        assert_eq!((signed_in.status, signed_in.header("location")), (303, "./"));
         console.cookie = signed_in.header("set-cookie").split(';').next().unwrap().to_owned();
         console
     }
@@ -86,7 +115,8 @@ impl Console {
     }
 
     async fn get(&self, path: &str) -> Response {
-        self.request(&format!("GET {path}"), &[], "").await
+        // The console's own addresses are relative, and lead back to its root first.
+        self.request(&format!("GET /{}", path.trim_start_matches(['.', '/'])), &[], "").await
     }
 
     /// Waits until a page has all these texts, and returns it.
@@ -147,7 +177,11 @@ async fn every_request_needs_the_token_and_a_change_needs_a_post_from_the_consol
     let console = Console::start(&server).await;
     let reads = PAGES.iter().chain(&["/dead-letters/body?id=1", "/console.js", "/nothing", "/?token=wrong"]);
     let delete = "POST /dead-letters/change".to_owned();
-    for line in reads.map(|path| format!("GET {path}")).chain([delete.clone()]) {
+    for line in reads
+        .chain(&CONFIRMATIONS)
+        .map(|path| format!("GET {path}"))
+        .chain(ACTIONS.map(|path| format!("POST {path}")))
+    {
         for (header, status) in [
             (("Cookie", ""), 401),
             (("Host", "other.example"), 403),
@@ -159,7 +193,9 @@ async fn every_request_needs_the_token_and_a_change_needs_a_post_from_the_consol
         }
     }
     assert_eq!(console.request(&delete, &[("Origin", "")], "id=1&action=delete").await.status, 403);
-    assert_eq!(console.get("/dead-letters/change?id=1&action=delete").await.status, 405);
+    for path in ["/dead-letters/change?id=1&action=delete", "/retries/change", "/queue/enable"] {
+        assert_eq!(console.get(path).await.status, 405, "{path}");
+    }
     console.submit("/dead-letters/change", &[("action", "delete")], "the form is incomplete").await;
     assert_eq!(number(&server, LETTERS).await, 1);
     assert!(console.get("/").await.header("content-security-policy").starts_with("default-src 'none'; "));
@@ -191,15 +227,18 @@ async fn another_address_needs_a_token_file_whose_token_is_never_printed() {
 async fn read_only_shows_no_action_and_accepts_none() {
     let server = start_with_tables().await;
     add_letters(&server, "SELECT N'no'").await;
+    add_letters(&server, "SELECT N'again'").await;
+    server.owner.dead_letters().hand_back(2).await.unwrap();
+    server.batch("ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF;").await;
     let console = Console::run(server.command(&["console", "--read-only"]), "").await;
     for path in PAGES.iter().chain(&["/dead-letters/message?id=1"]) {
         let page = console.shows(path, &["Read-only"]).await;
         assert!(!page.contains("method=\"post\"") && !page.contains("/confirm"), "{page}");
     }
-    assert_eq!(console.get("/dead-letters/confirm?id=1&action=delete").await.status, 404);
-    for path in
-        ["/dead-letters/change", "/dead-letters/message?id=1", "/queue/dead-letter", "/application/pause"]
-    {
+    for path in CONFIRMATIONS {
+        assert_eq!(console.get(path).await.status, 404, "{path}");
+    }
+    for path in ACTIONS {
         assert_eq!(console.post(path, &[("id", "1"), ("action", "delete")]).await.status, 403, "{path}");
     }
     assert_eq!(number(&server, LETTERS).await, 1);
@@ -299,19 +338,36 @@ async fn a_group_is_counted_first_and_later_messages_are_left_alone() {
     add_letters(&server, &reasons).await;
     add_letters(&server, "VALUES (N'Out of STOCK'), (N'Out of STOCK')").await;
     let console = Console::start(&server).await;
-    console.shows("/dead-letters", &["order # is late", "1–50 of 1,000", "Continue after number 1000"]).await;
+    console
+        .shows(
+            "/dead-letters",
+            &[
+                "Out of STOCK",
+                "00 00 00 2a",
+                "order # is late",
+                "1–50 of 1,000",
+                "Continue before number 334",
+            ],
+        )
+        .await;
+    console.shows("/dead-letters?before=334", &["1–50 of 333"]).await;
     let found = console.shows("/dead-letters?q=stock", &["Out of STOCK"]).await;
     assert!(!found.contains("is late"));
 
     let confirmation = "/dead-letters/confirm?reason=order+%23+is+late&action=delete";
     let question = console.shows(confirmation, &["Delete 1,331 dead letters?"]).await;
     add_letters(&server, "SELECT N'order 5 is late'").await;
-    let fields = ["reason", "action", "last"].map(|name| (name, field(&question, name)));
+    let fields = ["id", "action"].map(|name| (name, field(&question, name)));
     console.submit("/dead-letters/change", &fields, "Deleted 1331 dead letters.").await;
     assert_eq!(number(&server, LETTERS).await, 3);
-    let fields = [("q", "stock"), ("action", "requeue"), ("last", "2000")];
-    console.submit("/dead-letters/change", &fields, "Requeued 2 dead letters.").await;
-    console.shows(ORDER_QUEUE, &["Waiting for a retry", "Out of STOCK"]).await;
+    console
+        .submit(
+            "/dead-letters/change",
+            &[("id", "1332-1333"), ("action", "requeue")],
+            "Requeued 2 dead letters.",
+        )
+        .await;
+    console.shows("/retries", &["2 waiting", "Out of STOCK"]).await;
     assert_eq!(number(&server, LETTERS).await, 1);
 }
 
@@ -324,9 +380,8 @@ async fn a_requeued_letter_that_waits_in_the_table_is_not_deleted_with_the_other
     let console = Console::start(&server).await;
     assert!(!console.shows("/dead-letters", &["hopeless"]).await.contains("repaired"));
     console.shows("/dead-letters/confirm?action=delete", &["Delete 2 dead letters?"]).await;
-    console
-        .submit("/dead-letters/change", &[("action", "delete"), ("last", "2")], "Deleted 1 dead letter.")
-        .await;
+    let fields = [("action", "delete"), ("id", "1-2")];
+    console.submit("/dead-letters/change", &fields, "Deleted 1 dead letter, and skipped 1").await;
 
     let preview = server.run(&["dlq", "purge", "--older-than=0s"]).await;
     assert_eq!(preview.err.trim(), "would remove 1; add --yes to confirm");

@@ -1,0 +1,90 @@
+//! Splits a suggested fix into sentences to read and a command or T-SQL batch to copy. Pure.
+//!
+//! `doctor` and the activator write a fix as one text that can be pasted, with the explanation in a comment.
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) struct Advice<'a> {
+    /// What to consider before running the code, or the whole advice if there is no code.
+    pub(super) before: Option<String>,
+    pub(super) code: Option<&'a str>,
+    pub(super) after: Option<String>,
+}
+
+pub(super) fn split(cure: &str) -> Advice<'_> {
+    let commented = cure.strip_prefix("/* ").and_then(|rest| rest.split_once(" */ "));
+    let (before, rest) = commented.unwrap_or(("", cure));
+    let keyword = rest.split(' ').next().unwrap_or_default();
+    let is_sql =
+        keyword.len() > 1 && keyword.bytes().all(|byte| byte.is_ascii_uppercase()) && rest.contains(';');
+    let comment = match keyword {
+        "ssbroker" if !rest.contains('`') => comment_in(rest, " # ", false),
+        _ if is_sql => comment_in(rest, " -- ", true),
+        _ => return Advice { before: sentence(before), code: None, after: sentence(rest) },
+    };
+    let (code, after) = comment.unwrap_or((rest, ""));
+    Advice { before: sentence(before), code: Some(code.trim_end()), after: sentence(after) }
+}
+
+/// The code and the comment at its end. A marker within a quoted name or a literal does not start a comment.
+fn comment_in<'a>(text: &'a str, marker: &str, is_sql: bool) -> Option<(&'a str, &'a str)> {
+    let (mut closing, mut characters) = (None, text.char_indices().peekable());
+    while let Some((index, character)) = characters.next() {
+        match (closing, character) {
+            (None, '\'') => closing = Some('\''),
+            (None, '[') if is_sql => closing = Some(']'),
+            (None, '\\') if !is_sql => _ = characters.next(),
+            // T-SQL doubles a bracket or a quote to keep it in the name.
+            (Some(end), _) if end == character => {
+                let is_doubled = is_sql && characters.next_if(|(_, next)| *next == end).is_some();
+                closing = closing.filter(|_| is_doubled);
+            }
+            (None, _) => match text[index..].strip_prefix(marker) {
+                Some(comment) if !comment.contains('\n') => return Some((&text[..index], comment)),
+                _ => {}
+            },
+            (Some(_), _) => {}
+        }
+    }
+    None
+}
+
+/// The text with a capital letter and a full stop. `None` if it is empty.
+fn sentence(text: &str) -> Option<String> {
+    let text = text.trim();
+    let mut characters = text.chars();
+    let end = if text.ends_with(['.', ';', '?']) { "" } else { "." };
+    Some(format!("{}{}{end}", characters.next()?.to_uppercase(), characters.as_str()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::split;
+
+    #[test]
+    fn only_commands_and_statements_are_code() {
+        for (cure, before, code, after) in [
+            ("Start the queue's reader.", None, None, Some("Start the queue's reader.")),
+            ("see the log; run `ssbroker doctor`", None, None, Some("See the log; run `ssbroker doctor`.")),
+            (
+                "ssbroker peek 'a # '\\''b'  # This shows it.",
+                None,
+                Some("ssbroker peek 'a # '\\''b'"),
+                Some("This shows it."),
+            ),
+            (
+                "/* First wait. */ USE [a]] -- b]; KILL 7;",
+                Some("First wait."),
+                Some("USE [a]] -- b]; KILL 7;"),
+                None,
+            ),
+            ("PRINT 'it''s -- x'; -- it's done", None, Some("PRINT 'it''s -- x';"), Some("It's done.")),
+            ("", None, None, None),
+        ] {
+            let advice = split(cure);
+            assert_eq!(
+                (advice.before.as_deref(), advice.code, advice.after.as_deref()),
+                (before, code, after)
+            );
+        }
+    }
+}

@@ -1,0 +1,84 @@
+//! A problem as a card, with its advice, the link to its page and the button that fixes it.
+
+use maud::{Markup, html};
+
+use super::parts::{class, copyable, post_button};
+use crate::cli::console::advice;
+use crate::cli::console::problems::{Health, Page, Problem, Remedy};
+use crate::cli::console::stored::Store;
+use crate::cli::console::visit::Visit;
+use crate::printable;
+
+pub(super) fn card(visit: &Visit, problem: &Problem) -> Markup {
+    let (tone, word) = match problem.health {
+        Health::Stuck => (class(problem.health), "Stuck"),
+        Health::Warning => (class(problem.health), "Warning"),
+        Health::Unknown => (class(problem.health), "Unknown"),
+        Health::Good => ("info", "Note"),
+    };
+    let advice = advice::split(&problem.cure);
+    let remedy = problem.remedy.as_ref().filter(|_| visit.can_change()).map(|it| remedy(visit, it));
+    let link = problem.page.as_ref().and_then(|page| link(visit, page));
+    html! {
+        article class={ "finding " (tone) } {
+            header { span class={ "badge " (tone) } { (word) } h2 { (problem.subject) } code { (problem.id) } }
+            @for line in &problem.seen { p { (printable::line(line)) } }
+            (sentence(advice.before.as_deref()))
+            @if let Some(code) = advice.code { (copyable(code)) }
+            (sentence(advice.after.as_deref()))
+            footer {
+                @if let Some(remedy) = remedy { (remedy) }
+                @if let Some((label, address)) = link { a.button href=(address) { (label) } }
+                @if !problem.evidence.is_empty() {
+                    details { summary { "Evidence" } p { (printable::line(&problem.evidence)) } }
+                }
+            }
+        }
+    }
+}
+
+/// Text between backticks is set as code.
+fn sentence(text: Option<&str>) -> Markup {
+    html! {
+        @if let Some(text) = text {
+            p.advice {
+                @for (index, piece) in printable::line(text).to_string().split('`').enumerate() {
+                    @if index % 2 == 1 { code { (piece) } } @else { (piece) }
+                }
+            }
+        }
+    }
+}
+
+fn remedy(visit: &Visit, remedy: &Remedy) -> Markup {
+    let post = |path, name: &String, label| {
+        post_button(visit, path, &[("name", name.clone()), ("back", visit.path.clone())], label, true)
+    };
+    let ask = |address: String, label: &str| html! { a.button.primary href=(address) { (label) } };
+    match remedy {
+        Remedy::EnableQueue(queue) => post("/queue/enable", queue, "Enable the queue"),
+        Remedy::ResumeApplication(name) => post("/application/resume", name, "Resume"),
+        Remedy::FreeQueue(queue) => ask(visit.link("/queue/free", &[("name", queue)]), "Free the queue…"),
+        Remedy::RunRetries(queue) => {
+            ask(visit.link("/retries/confirm", &[("queue", queue.as_str()), ("action", "run")]), "Run now…")
+        }
+    }
+}
+
+/// The label and address of a page. `None` on that page itself.
+fn link(visit: &Visit, page: &Page) -> Option<(&'static str, String)> {
+    let (label, path, field) = match page {
+        Page::Database(name) => return Some(("Open the database", visit.overview_of(name))),
+        Page::Queue(name) => ("Open the queue", "/queue", Some(("name", name))),
+        Page::DeadLetters(queue) => {
+            ("Open the dead letters", Store::DeadLetters.path(), queue.as_ref().map(|it| ("to", it)))
+        }
+        Page::Unsent => ("Open the unsent messages", Store::Unsent.path(), None),
+        Page::Retries(queue) => ("Open the retries", "/retries", queue.as_ref().map(|it| ("queue", it))),
+        Page::Watch(name) => ("Open the watch", "/watch", Some(("name", name))),
+        Page::Application(name) => ("Open the application", "/application", Some(("name", name))),
+        Page::Applications => ("Open the applications", "/applications", None),
+    };
+    let is_here = visit.path == path && field.is_none_or(|(name, value)| visit.query.text(name) == value);
+    (!is_here).then(|| (label, visit.link(path, field.as_slice())))
+}

@@ -1,0 +1,96 @@
+//! The overview's table of queues, which sorts by any column.
+
+use std::cmp::Reverse;
+
+use maud::{Markup, html};
+
+use super::parts::{self, age_or_dash, badge, empty, known, paged};
+use super::{chart, queue};
+use crate::cli::console::observation::QueueView;
+use crate::cli::console::rates::seconds_until_empty;
+use crate::cli::console::visit::Visit;
+
+/// A queue with the change of its depth in a minute.
+type Row<'a> = (&'a QueueView, Option<i64>);
+
+/// A column's name in an address, its heading, and its number. The first two columns hold text.
+type Column = (&'static str, &'static str, Option<fn(&Row<'_>) -> Option<i64>>);
+
+const COLUMNS: [Column; 7] = [
+    ("name", "Queue", None),
+    ("state", "State", None),
+    ("messages", "Messages", Some(|(queue, _)| queue.row.messages)),
+    ("oldest", "Oldest", Some(|(queue, _)| queue.row.oldest_seconds)),
+    ("change", "Per minute", Some(|(_, rate)| *rate)),
+    ("empty", "Empty in", Some(|(queue, rate)| seconds_until_empty(queue.row.messages?, (*rate)?))),
+    ("readers", "Readers", Some(|(queue, _)| queue.row.readers().map(i64::from))),
+];
+
+pub(super) fn table(visit: &Visit) -> Markup {
+    let (seen, search) = (visit.seen(), visit.query.text("q").trim().to_lowercase());
+    let queues = seen.queues.iter().filter(|queue| queue.label.to_lowercase().contains(&search));
+    let mut rows: Vec<Row<'_>> = queues.map(|queue| (queue, queue::rate(visit, queue))).collect();
+    let column = COLUMNS.iter().find(|(name, ..)| *name == visit.query.text("sort")).unwrap_or(&COLUMNS[1]);
+    let is_reversed = visit.query.get("reverse").is_some();
+    sort(&mut rows, column, is_reversed);
+    let (shown, pager) = paged(visit, "page", &rows, parts::PAGE);
+    html! {
+        @if seen.queues.is_empty() {
+            (empty("No queues", &html! {
+                "This database has none, or this login may not see them. " code { "ssbroker activator init" } " writes a first one."
+            }))
+        } @else if rows.is_empty() {
+            (empty("No queue has this name", &html! { a href=(visit.to("/")) { "Show all queues" } }))
+        } @else {
+            div.table.queues tabindex="0" {
+                table {
+                    thead { tr {
+                        @for each in &COLUMNS { (heading(visit, each, (each.0 == column.0).then_some(is_reversed))) }
+                        th.spark scope="col" { "Depth" }
+                    } }
+                    tbody { @for each in shown { tr { (row(visit, each)) } } }
+                }
+            }
+            (pager)
+        }
+    }
+}
+
+/// Numbers sort the largest first. Queues with problems stay on top, unless the column is their state.
+fn sort(rows: &mut [Row<'_>], (name, _, number): &Column, is_reversed: bool) {
+    rows.sort_by_cached_key(|(queue, _)| queue.label.to_lowercase());
+    match number {
+        Some(number) => rows.sort_by_key(|row| Reverse(number(row))),
+        None if *name == "state" => rows.sort_by_key(|(queue, _)| queue.health),
+        None => {}
+    }
+    if is_reversed {
+        rows.reverse();
+    }
+    if *name != "state" {
+        rows.sort_by_key(|(queue, _)| !queue.health.is_problem());
+    }
+}
+
+/// `is_reversed` is `None` unless the table is sorted by this column.
+fn heading(visit: &Visit, (name, label, number): &Column, is_reversed: Option<bool>) -> Markup {
+    let order = is_reversed
+        .map(|is_reversed| if is_reversed == number.is_some() { "ascending" } else { "descending" });
+    let reverse = (is_reversed == Some(false)).then(|| "1".to_owned());
+    let address =
+        visit.link_with(&[("sort", Some((*name).to_owned())), ("reverse", reverse), ("page", None)]);
+    html! { th.number[number.is_some()] scope="col" aria-sort=[order] { a href=(address) { (label) } } }
+}
+
+fn row(visit: &Visit, (queue, rate): &Row<'_>) -> Markup {
+    html! {
+        th scope="row" { a href=(queue::address(visit, queue)) { (queue.label) } }
+        td { (badge(queue.health, queue::state(queue))) }
+        td.number { (known(queue.row.messages)) }
+        td.number { (age_or_dash(queue.row.oldest_seconds)) }
+        td.number { (queue::change(*rate)) }
+        td.number { (queue::empty_in(queue, *rate)) }
+        td.number { (queue::readers(queue)) }
+        td.spark { (chart::small(visit, queue.id)) }
+    }
+}

@@ -1,0 +1,172 @@
+//! What the activator reports, as problems.
+
+use std::sync::Arc;
+
+use super::{Health, Page, Problem, Remedy};
+use crate::activator::status::{AppStatus, PairRole, Status, Warning};
+use crate::cli::console::observation::{Observation, QueueView};
+use crate::cli::console::visit::Loaded;
+use crate::client::counted;
+use crate::printable::shell_word;
+
+/// The warnings about one outage, the most telling first.
+const OUTAGE: [&str; 3] = ["endpoint-gone", "consumer-paused", "endpoint-unreachable"];
+/// The findings about a queue that only follow from an outage or a pause of its application.
+const CONSEQUENCES: [&str; 4] =
+    ["conversation-blocked", "poison-suspected", "queue-unread", "retries-overdue"];
+/// The other warnings which mean that no message is handled.
+const STUCK: [&str; 11] = [
+    "broker-disabled",
+    "cannot-launch",
+    "cannot-receive",
+    "consumer-blocked",
+    "crash-loop",
+    "database-missing",
+    "database-offline",
+    "given-up",
+    "not-listening",
+    "queue-disabled",
+    "queue-missing",
+];
+/// Warnings that repeat a finding about their queue in other words.
+const REPEATED: [(&str, &str); 4] = [
+    ("dead-letters", "dead-letters"),
+    ("queue-disabled", "queue-off"),
+    ("queue-off", "queue-off"),
+    ("cannot-receive", "queue-off"),
+];
+
+pub(in crate::cli::console) fn health_of_application(app: &AppStatus) -> Health {
+    let own = match app.depth {
+        _ if !app.paused => Health::Good,
+        Some(0) => Health::Warning,
+        _ => Health::Stuck,
+    };
+    app.warnings.iter().map(health_of_warning).fold(own, Health::min)
+}
+
+fn health_of_warning(warning: &Warning) -> Health {
+    let id = warning.id.as_str();
+    if OUTAGE.contains(&id) || STUCK.contains(&id) { Health::Stuck } else { Health::Warning }
+}
+
+pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation, status: &Loaded<Arc<Status>>) {
+    let status = match status {
+        Ok(status) => status,
+        Err(reason) => return problems.push(unreachable(reason)),
+    };
+    problems.extend(standby(status));
+    for app in &status.apps {
+        add_application(problems, app, seen.queue_of_application(&app.queue));
+    }
+    let of_listeners = status.listeners.iter().flat_map(|listener| {
+        listener
+            .warnings
+            .iter()
+            .map(|warning| (format!("notification service {}", listener.service), warning))
+    });
+    for (subject, warning) in
+        status.warnings.iter().map(|it| ("activator".to_owned(), it)).chain(of_listeners)
+    {
+        if !problems.iter().any(|problem| has_same_text(problem, warning)) {
+            problems.push(of_warning(subject, warning));
+        }
+    }
+}
+
+fn add_application(problems: &mut Vec<Problem>, app: &AppStatus, queue: Option<&QueueView>) {
+    let is_of_queue = |problem: &Problem| queue.is_some_and(|queue| problem.queues.contains(&queue.id));
+    let located = |problem: Problem| Problem {
+        subject: format!("application {}", app.name),
+        page: Some(Page::Application(app.name.clone())),
+        queues: queue.iter().map(|queue| queue.id).collect(),
+        ..problem
+    };
+    let is_repeated = |warning: &Warning| {
+        let repeats = |problem: &Problem| REPEATED.contains(&(warning.id.as_str(), problem.id.as_str()));
+        problems.iter().any(|it| is_of_queue(it) && (repeats(it) || has_same_text(it, warning)))
+    };
+    let others = app.warnings.iter().filter(|it| !OUTAGE.contains(&it.id.as_str()) && !is_repeated(it));
+    let others: Vec<Problem> = others.map(|warning| located(of_warning(String::new(), warning))).collect();
+    if let Some(outage) = outage(app, queue) {
+        problems.retain(|problem| !(is_of_queue(problem) && CONSEQUENCES.contains(&problem.id.as_str())));
+        problems.push(located(outage));
+    }
+    problems.extend(others);
+}
+
+/// The one problem of an application that is paused, or whose messages all fail.
+fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
+    let warning = OUTAGE.iter().find_map(|id| app.warnings.iter().find(|warning| warning.id == *id));
+    let is_held = app.paused || app.retry_after.is_some();
+    let resume = is_held.then(|| Remedy::ResumeApplication(app.name.clone()));
+    let waiting = app
+        .depth
+        .filter(|depth| *depth > 0)
+        .map(|depth| format!("its queue holds {}", counted(depth, "message")));
+    match warning {
+        Some(warning) if !app.paused || warning.id == "endpoint-gone" => {
+            // The activator suggests this only if it cannot rule out that the messages are to blame.
+            let freed = queue.filter(|_| warning.cure.contains("--failing"));
+            let remedy = resume.or_else(|| freed.map(|queue| Remedy::FreeQueue(queue.row.queue.clone())));
+            let seen = [warning.text.clone()].into_iter().chain(waiting).collect();
+            Some(Problem { seen, remedy, ..of_warning(String::new(), warning) })
+        }
+        _ => app.paused.then(|| Problem {
+            health: health_of_application(app),
+            id: "paused".to_owned(),
+            seen: ["it is paused, so it handles no messages".to_owned()].into_iter().chain(waiting).collect(),
+            cure: format!("ssbroker activator resume {}", shell_word(&app.name)),
+            remedy: resume,
+            ..Problem::default()
+        }),
+    }
+}
+
+fn of_warning(subject: String, warning: &Warning) -> Problem {
+    Problem {
+        health: health_of_warning(warning),
+        id: warning.id.clone(),
+        subject,
+        seen: vec![warning.text.clone()],
+        evidence: format!("the activator has reported this since {}", warning.since),
+        cure: warning.cure.clone(),
+        page: Some(Page::Applications),
+        ..Problem::default()
+    }
+}
+
+/// The activator runs some checks of `doctor`, and puts the subject before their text.
+fn has_same_text(problem: &Problem, warning: &Warning) -> bool {
+    problem.seen.first().is_some_and(|seen| warning.text == format!("{}: {seen}", problem.subject))
+}
+
+fn unreachable(reason: &str) -> Problem {
+    Problem {
+        health: Health::Stuck,
+        id: "activator-unreachable".to_owned(),
+        subject: "activator".to_owned(),
+        seen: vec!["the activator does not answer, so its applications may not be running".to_owned()],
+        evidence: reason.to_owned(),
+        cure: "Start the activator. If it is running, run the console as the same user and with the same --config."
+            .to_owned(),
+        page: Some(Page::Applications),
+        ..Problem::default()
+    }
+}
+
+fn standby(status: &Status) -> Option<Problem> {
+    let pair = status.pair.as_ref().filter(|pair| pair.role == PairRole::Standby)?;
+    let active = if pair.active_on.is_empty() { "another machine" } else { &pair.active_on };
+    Some(Problem {
+        health: Health::Unknown,
+        id: "activator-standby".to_owned(),
+        subject: "activator".to_owned(),
+        seen: vec![
+            "this activator is the standby of a pair, so the state of the applications is unknown".to_owned(),
+        ],
+        cure: format!("Run the console beside the active one, on {active}."),
+        page: Some(Page::Applications),
+        ..Problem::default()
+    })
+}

@@ -1,0 +1,85 @@
+//! The findings of `doctor` as problems.
+
+use super::{Health, Page, Problem, Remedy};
+use crate::cli::console::advice;
+use crate::cli::console::observation::Observation;
+use crate::diagnosis::{Finding, LocatedFinding, STUCK_QUEUE, Severity, locate_findings};
+
+impl Health {
+    fn of(finding: &Finding) -> Self {
+        match finding.severity {
+            Severity::Error => Self::Stuck,
+            Severity::Warning if STUCK_QUEUE.contains(&finding.id) => Self::Stuck,
+            Severity::Warning => Self::Warning,
+            Severity::Info => Self::Good,
+        }
+    }
+
+    pub(in crate::cli::console) fn worst_of(findings: &[Finding]) -> Self {
+        findings.iter().map(Self::of).min().unwrap_or_default()
+    }
+}
+
+impl From<&Finding> for Problem {
+    fn from(finding: &Finding) -> Self {
+        Self {
+            health: Health::of(finding),
+            id: finding.id.to_owned(),
+            subject: finding.subject.clone(),
+            seen: vec![finding.seen.clone()],
+            evidence: finding.evidence.clone(),
+            cure: finding.cure.clone(),
+            ..Self::default()
+        }
+    }
+}
+
+/// Findings that the same statement or command fixes become one problem, such as a disabled queue and the messages
+/// that cannot be delivered to it.
+pub(super) fn of_doctor(seen: &Observation) -> Vec<Problem> {
+    let mut all: Vec<Problem> =
+        locate_findings(&seen.snapshot).into_iter().map(|it| problem(seen, it)).collect();
+    // The one with the button leads.
+    all.sort_by_key(|problem| (problem.health, problem.remedy.is_none()));
+    let mut problems: Vec<Problem> = Vec::new();
+    for problem in all {
+        let has_code = advice::split(&problem.cure).code.is_some();
+        match problems.iter_mut().find(|other| has_code && other.cure == problem.cure) {
+            Some(first) => {
+                first.seen.push(format!("{}: {}", problem.subject, problem.seen.join("; ")));
+                first.queues.extend(problem.queues);
+                first.services.extend(problem.services);
+            }
+            None => problems.push(problem),
+        }
+    }
+    problems
+}
+
+fn problem(seen: &Observation, LocatedFinding { finding, queues, services }: LocatedFinding) -> Problem {
+    let mut problem = Problem { queues, services, ..Problem::from(&finding) };
+    let own = seen.queues.iter().find(|queue| problem.queues.contains(&queue.id));
+    let nearest = own.or_else(|| seen.queues.iter().find(|queue| problem.concerns(queue)));
+    let queue = own.map(|queue| queue.row.queue.clone());
+    let mut watches = seen.watches.iter().flatten();
+    let watch = watches.find(|watch| finding.id.starts_with("watch-") && watch.findings.contains(&finding));
+    if watch.is_some_and(|watch| watch.stale) && problem.health.is_problem() {
+        problem.health = Health::Stuck;
+    }
+    (problem.page, problem.remedy) = match finding.id {
+        "queue-off" => (queue.clone().map(Page::Queue), queue.map(Remedy::EnableQueue)),
+        "conversation-blocked" => (queue.clone().map(Page::Queue), queue.map(Remedy::FreeQueue)),
+        "retries-overdue" => (Some(Page::Retries(queue)), None),
+        "messages-unsent" => (Some(Page::Unsent), None),
+        "dead-letters" => {
+            // A snapshot counts the oldest letters only, so the newest ones may be those of another queue.
+            let counted: i64 = seen.snapshot.dead_letters.iter().map(|it| it.count).sum();
+            (Some(Page::DeadLetters(queue.filter(|_| counted >= seen.dead_letters().count))), None)
+        }
+        _ => match watch {
+            Some(watch) => (Some(Page::Watch(watch.name.clone())), None),
+            None => (nearest.map(|queue| Page::Queue(queue.row.queue.clone())), None),
+        },
+    };
+    problem
+}

@@ -1,0 +1,127 @@
+//! Everything that keeps the overview from being green, each with its page and the action that fixes it. Pure.
+//!
+//! `findings` has the findings of `doctor`, `applications` what the activator reports, and `backlogs` the messages
+//! that wait without either of them saying why. A problem replaces those that are only its consequences.
+
+mod applications;
+mod backlogs;
+mod findings;
+
+use std::sync::Arc;
+
+use super::observation::{Observation, QueueView};
+use super::visit::Loaded;
+use crate::activator::status::Status;
+use crate::client::counted;
+
+pub(super) use applications::health_of_application;
+
+/// How much attention something needs, the most first.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Health {
+    Stuck,
+    Warning,
+    /// The console cannot see whether it works.
+    Unknown,
+    #[default]
+    Good,
+}
+
+impl Health {
+    pub(super) fn is_problem(self) -> bool {
+        self < Self::Unknown
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct Problem {
+    /// [`Health::Good`] for a note.
+    pub(super) health: Health,
+    /// The id of its check or warning.
+    pub(super) id: String,
+    pub(super) subject: String,
+    /// What is wrong, and then what follows from it.
+    pub(super) seen: Vec<String>,
+    pub(super) evidence: String,
+    /// The suggested fix, as the commands print it.
+    pub(super) cure: String,
+    pub(super) page: Option<Page>,
+    pub(super) remedy: Option<Remedy>,
+    /// The ids of the queues that it is about.
+    pub(super) queues: Vec<i32>,
+    pub(super) services: Vec<String>,
+}
+
+/// The page that shows more of a problem. Queues are named as T-SQL quotes them.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Page {
+    Queue(String),
+    DeadLetters(Option<String>),
+    Unsent,
+    Retries(Option<String>),
+    Watch(String),
+    Application(String),
+    Applications,
+    Database(String),
+}
+
+/// The action that fixes a problem.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Remedy {
+    EnableQueue(String),
+    FreeQueue(String),
+    RunRetries(String),
+    ResumeApplication(String),
+}
+
+/// The worst first, and among equally bad ones those that a button fixes.
+pub(super) fn find(seen: &Observation, activator: Option<&Loaded<Arc<Status>>>) -> Vec<Problem> {
+    let mut problems = findings::of_doctor(seen);
+    if let Some(status) = activator {
+        applications::add(&mut problems, seen, status);
+    }
+    backlogs::add(&mut problems, seen);
+    problems.sort_by_key(|problem| (problem.health, problem.remedy.is_none()));
+    problems
+}
+
+impl Problem {
+    pub(super) fn concerns(&self, queue: &QueueView) -> bool {
+        self.queues.contains(&queue.id) || self.services.iter().any(|name| queue.services.contains(name))
+    }
+
+    /// What it means for a queue. A problem of one of its services does not stop the queue itself.
+    pub(super) fn health_of(&self, queue: &QueueView) -> Health {
+        match self.concerns(queue) {
+            true if self.queues.contains(&queue.id) => self.health,
+            true => self.health.max(Health::Warning),
+            false => Health::Good,
+        }
+    }
+
+    /// Sums up another database. `None` if everything is flowing there.
+    pub(super) fn of_database(seen: &Observation) -> Option<Self> {
+        let name = seen.snapshot.database();
+        let problems: Vec<&Self> = seen.problems.iter().filter(|it| it.health.is_problem()).collect();
+        let Some(worst) = problems.first() else {
+            let hidden = seen.not_visible.first()?;
+            return Some(Self::of_unknown_database(name, &format!("this login cannot read {}", hidden.what)));
+        };
+        let mut lines = vec![format!("{}: {}", worst.subject, worst.seen.join("; "))];
+        lines.extend(
+            (problems.len() > 1).then(|| format!("it has {}", counted(problems.len() - 1, "more problem"))),
+        );
+        Some(Self { health: worst.health, seen: lines, ..Self::of_unknown_database(name, "") })
+    }
+
+    pub(super) fn of_unknown_database(name: &str, reason: &str) -> Self {
+        Self {
+            health: Health::Unknown,
+            id: "other-database".to_owned(),
+            subject: format!("database {name}"),
+            seen: vec![format!("its state is unknown: {reason}")],
+            page: Some(Page::Database(name.to_owned())),
+            ..Self::default()
+        }
+    }
+}

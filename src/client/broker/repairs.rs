@@ -1,0 +1,117 @@
+//! The methods of [`Broker`] with which the console reads and changes stored messages.
+//!
+//! Each change returns false, and does nothing, if its row is gone or is no longer in the state that the change is for.
+
+use super::Broker;
+use crate::client::error::{Error, Result};
+use crate::client::inspect::{ScheduledRetry, later};
+use crate::client::send::UnsentMessage;
+pub(crate) use crate::client::statements::repairs::StoredTable;
+use crate::client::statements::{Statement, repairs as texts};
+use crate::client::values::{Body, QueueName, Row};
+use crate::client::work::DeadLetter;
+
+/// The messages of one queue that wait in a table for another attempt.
+#[derive(Clone, Debug)]
+pub(crate) struct RetryCount {
+    /// Quoted as in T-SQL.
+    pub(crate) queue: String,
+    pub(crate) count: i64,
+    /// The last error of one of them.
+    pub(crate) reason: String,
+}
+
+impl Broker {
+    /// The dead letters with an id below `before`, newest first and without their bodies.
+    pub(crate) async fn newest_dead_letters(&self, before: i64, limit: u32) -> Result<Vec<DeadLetter>> {
+        self.rows_of(&texts::newest(StoredTable::DeadLetters, before, limit), DeadLetter::from_row).await
+    }
+
+    /// The same for unsent messages.
+    pub(crate) async fn newest_unsent(&self, before: i64, limit: u32) -> Result<Vec<UnsentMessage>> {
+        self.rows_of(&texts::newest(StoredTable::Unsent, before, limit), UnsentMessage::from_row).await
+    }
+
+    /// The first bytes of the bodies of these rows, each with its id.
+    pub(crate) async fn body_starts(&self, table: StoredTable, ids: &[i64]) -> Result<Vec<(i64, Body)>> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let start = |row: Row| {
+            Ok((row.get("id")?, Body::bytes(row.get::<Option<Vec<u8>>>("start")?.unwrap_or_default())))
+        };
+        self.rows_of(&texts::previews(table, ids), start).await
+    }
+
+    /// Counts the rows of `ssbroker.retries` for each queue.
+    pub(crate) async fn count_retries(&self) -> Result<Vec<RetryCount>> {
+        self.rows_of(&texts::count_retries(), retry_count).await
+    }
+
+    /// Counts the requeued letters in `ssbroker.dead_letters` for each queue. This reads the whole table.
+    pub(crate) async fn count_requeued(&self) -> Result<Vec<RetryCount>> {
+        self.rows_of(&texts::count_requeued(), retry_count).await
+    }
+
+    /// Lists those letters as [`scheduled_retries`](Self::scheduled_retries) lists the retries.
+    pub(crate) async fn requeued_letters(
+        &self,
+        queue: Option<&QueueName>,
+        after: i64,
+        limit: u32,
+    ) -> Result<Vec<ScheduledRetry>> {
+        let queue = queue.map(QueueName::quoted);
+        self.rows_of(&texts::requeued(queue.as_deref(), after, limit), |row| later::retry(&row)).await
+    }
+
+    /// Requeues a dead letter as `dlq requeue` does, unless it is requeued already.
+    pub(crate) async fn requeue_dead_letter(&self, id: i64) -> Result<bool> {
+        self.change_row(&texts::requeue(id)).await
+    }
+
+    /// Deletes a row, unless it was requeued.
+    pub(crate) async fn delete_stored(&self, table: StoredTable, id: i64) -> Result<bool> {
+        self.change_row(&texts::delete(table, id)).await
+    }
+
+    /// Replaces a body, unless it was requeued or differs from `old`.
+    pub(crate) async fn replace_stored_body(
+        &self,
+        table: StoredTable,
+        id: i64,
+        old: &Body,
+        new: &Body,
+    ) -> Result<bool> {
+        self.change_row(&texts::replace_body(table, id, old, new)).await
+    }
+
+    pub(crate) async fn run_retry_now(&self, id: i64) -> Result<bool> {
+        self.change_row(&texts::run_retry_now(id)).await
+    }
+
+    pub(crate) async fn run_requeued_now(&self, id: i64) -> Result<bool> {
+        self.change_row(&texts::run_requeued_now(id)).await
+    }
+
+    pub(crate) async fn dead_letter_retry(&self, id: i64) -> Result<bool> {
+        self.change_row(&texts::dead_letter_retry(id)).await
+    }
+
+    pub(crate) async fn dead_letter_requeued(&self, id: i64) -> Result<bool> {
+        self.change_row(&texts::dead_letter_requeued(id)).await
+    }
+
+    async fn rows_of<T>(&self, statement: &Statement<'_>, read: fn(Row) -> Result<T>) -> Result<Vec<T>> {
+        self.session().await?.execute(statement).await?.into_rows().into_iter().map(read).collect()
+    }
+
+    async fn change_row(&self, statement: &Statement<'_>) -> Result<bool> {
+        let results = self.session().await?.execute(statement).await.map_err(Error::into_commit_outcome)?;
+        Ok(results.row_counts().iter().sum::<u64>() > 0)
+    }
+}
+
+fn retry_count(row: Row) -> Result<RetryCount> {
+    let reason = row.get::<Option<String>>("reason")?.unwrap_or_default();
+    Ok(RetryCount { queue: row.get("queue_name")?, count: row.get("count")?, reason })
+}

@@ -1,0 +1,187 @@
+//! The texts with which the console reads and changes dead letters, unsent messages and retries.
+//!
+//! An operator decides on a page that may be minutes old. So each change names the state that the row had then, and
+//! changes nothing if another session has requeued or edited the row since.
+
+use super::{Argument, Statement};
+use crate::client::values::{Body, SqlValue};
+
+/// How many bytes of a body a preview reads.
+const PREVIEW_BYTES: usize = 4096;
+
+/// A table that keeps messages until an operator deals with them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum StoredTable {
+    DeadLetters,
+    Unsent,
+}
+
+impl StoredTable {
+    fn name(self) -> &'static str {
+        match self {
+            Self::DeadLetters => "[ssbroker].[dead_letters]",
+            Self::Unsent => "[ssbroker].[unsent]",
+        }
+    }
+
+    /// The row `@id`, unless it is a requeued dead letter, which belongs to its consumer.
+    fn row(self) -> &'static str {
+        match self {
+            Self::DeadLetters => "id = @id AND cause <> N'requeued'",
+            Self::Unsent => "id = @id",
+        }
+    }
+}
+
+fn bigint(value: i64) -> Argument<'static> {
+    Argument::Value(SqlValue::I64(value))
+}
+
+fn with_id(text: String, id: i64) -> Statement<'static> {
+    Statement::new(text).bind("@id", "bigint", bigint(id))
+}
+
+/// The rows with an id below `before`, newest first and without their bodies.
+pub(crate) fn newest(table: StoredTable, before: i64, limit: u32) -> Statement<'static> {
+    let columns = match table {
+        StoredTable::DeadLetters => {
+            "parked, queue_name, service_name, service_contract_name, conversation_group_id, attempts, cause"
+        }
+        StoredTable::Unsent => "noted, from_service_name, to_service_name, contract_name, error_code",
+    };
+    Statement::look(format!(
+        "SELECT TOP (@limit) id, {columns}, message_type_name, conversation_handle, message_sequence_number, reason, \
+         DATALENGTH(message_body) AS body_length FROM {} WITH (READPAST, READCOMMITTEDLOCK) WHERE id < @before ORDER \
+         BY id DESC;",
+        table.name()
+    ))
+    .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
+    .bind("@before", "bigint", bigint(before))
+}
+
+/// The `id` and the `start` of the body of these rows. There must be at least one.
+pub(crate) fn previews(table: StoredTable, ids: &[i64]) -> Statement<'static> {
+    let names: Vec<String> = (0..ids.len()).map(|index| format!("@i{index}")).collect();
+    let statement = Statement::look(format!(
+        "SELECT m.id, SUBSTRING(m.message_body, 1, {PREVIEW_BYTES}) AS start FROM (VALUES ({})) AS wanted (id) JOIN \
+         {} AS m WITH (READPAST, READCOMMITTEDLOCK) ON m.id = wanted.id;",
+        names.join("), ("),
+        table.name()
+    ));
+    names
+        .into_iter()
+        .zip(ids)
+        .fold(statement, |statement, (name, id)| statement.bind(name, "bigint", bigint(*id)))
+}
+
+pub(crate) fn delete(table: StoredTable, id: i64) -> Statement<'static> {
+    with_id(format!("DELETE FROM {} WHERE {};", table.name(), table.row()), id)
+}
+
+pub(crate) fn requeue(id: i64) -> Statement<'static> {
+    super::dead_letters::hand_back_where(StoredTable::DeadLetters.row(), id)
+}
+
+/// Replaces a body that is still `old`. The length is compared too, because `=` ignores trailing zero bytes.
+pub(crate) fn replace_body<'a>(table: StoredTable, id: i64, old: &'a Body, new: &'a Body) -> Statement<'a> {
+    let bytes =
+        |body: &'a Body| if body.is_empty() { Argument::NoBytes } else { Argument::Bytes(body.as_bytes()) };
+    let text = format!(
+        "UPDATE {} SET message_body = @new WHERE {} AND ISNULL(message_body, 0x) = ISNULL(@old, 0x) AND \
+         ISNULL(DATALENGTH(message_body), 0) = ISNULL(DATALENGTH(@old), 0);",
+        table.name(),
+        table.row()
+    );
+    Statement::new(text).bind("@id", "bigint", bigint(id)).bind("@old", "varbinary(max)", bytes(old)).bind(
+        "@new",
+        "varbinary(max)",
+        bytes(new),
+    )
+}
+
+/// For each queue, the `count` of its retries and the greatest of their last errors as an example `reason`.
+pub(crate) fn count_retries() -> Statement<'static> {
+    Statement::look(
+        "SELECT queue_name, COUNT_BIG(*) AS count, MAX(last_reason) AS reason FROM [ssbroker].[retries] WITH \
+         (READPAST, READCOMMITTEDLOCK) GROUP BY queue_name;",
+    )
+}
+
+/// The same for the requeued letters that wait in the dead-letter table.
+pub(crate) fn count_requeued() -> Statement<'static> {
+    Statement::look(
+        "SELECT queue_name, COUNT_BIG(*) AS count, MAX(reason) AS reason FROM [ssbroker].[dead_letters] WITH \
+         (READPAST, READCOMMITTEDLOCK) WHERE cause = N'requeued' GROUP BY queue_name;",
+    )
+}
+
+/// A page of those letters, with the columns of [`retries`](super::later::retries).
+pub(crate) fn requeued(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
+    Statement::look(
+        "SELECT TOP (@limit) id, queue_name, parked AS due, attempts, 0 AS retries, reason AS last_reason, \
+         service_name, message_type_name, conversation_handle, message_sequence_number, DATALENGTH(message_body) AS \
+         body_length FROM [ssbroker].[dead_letters] WITH (READPAST, READCOMMITTEDLOCK) WHERE cause = N'requeued' AND \
+         id > @after AND (@queue IS NULL OR queue_name = @queue) ORDER BY id;",
+    )
+    .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
+    .bind("@after", "bigint", bigint(after))
+    .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
+}
+
+/// Makes a retry due, unless a consumer is trying it. One that is due already keeps its place.
+pub(crate) fn run_retry_now(id: i64) -> Statement<'static> {
+    let text = "UPDATE [ssbroker].[retries] WITH (READPAST, READCOMMITTEDLOCK) SET due = CASE WHEN due < \
+                SYSUTCDATETIME() THEN due ELSE SYSUTCDATETIME() END WHERE id = @id;";
+    with_id(text.to_owned(), id)
+}
+
+/// The same for a requeued letter, whose column `parked` holds the time at which it is due.
+pub(crate) fn run_requeued_now(id: i64) -> Statement<'static> {
+    let text = "UPDATE [ssbroker].[dead_letters] WITH (READPAST, READCOMMITTEDLOCK) SET parked = CASE WHEN parked < \
+                SYSUTCDATETIME() THEN parked ELSE SYSUTCDATETIME() END WHERE id = @id AND cause = N'requeued';";
+    with_id(text.to_owned(), id)
+}
+
+/// Moves a retry to the dead letters, unless a consumer is trying it.
+pub(crate) fn dead_letter_retry(id: i64) -> Statement<'static> {
+    let text = "DELETE FROM [ssbroker].[retries] WITH (READPAST, READCOMMITTEDLOCK) OUTPUT SYSUTCDATETIME(), \
+                deleted.queue_name, deleted.service_name, deleted.service_contract_name, deleted.message_type_name, \
+                deleted.conversation_handle, deleted.conversation_group_id, deleted.message_sequence_number, \
+                deleted.attempts + deleted.retries, N'refused', LEFT(N'an operator has moved it to the dead letters' + \
+                ISNULL(N'; its last error: ' + deleted.last_reason, N''), 2000), deleted.message_body INTO \
+                [ssbroker].[dead_letters] (parked, queue_name, service_name, service_contract_name, message_type_name, \
+                conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason, \
+                message_body) WHERE id = @id;";
+    with_id(text.to_owned(), id)
+}
+
+/// Makes a requeued letter that waits in the dead-letter table a dead letter again, unless a consumer is trying it.
+pub(crate) fn dead_letter_requeued(id: i64) -> Statement<'static> {
+    let text = "UPDATE [ssbroker].[dead_letters] WITH (READPAST, READCOMMITTEDLOCK) SET cause = N'refused', parked = \
+                SYSUTCDATETIME() WHERE id = @id AND cause = N'requeued';";
+    with_id(text.to_owned(), id)
+}
+
+#[cfg(test)]
+pub(super) fn examples() -> Vec<Statement<'static>> {
+    let body = Body::empty();
+    let of_table = |table| {
+        [
+            newest(table, 9, 50),
+            previews(table, &[1, 2]),
+            delete(table, 1),
+            replace_body(table, 1, &body, &body).into_owned(),
+        ]
+    };
+    let others = [
+        requeue(1),
+        requeued(None, 0, 50),
+        count_retries(),
+        count_requeued(),
+        run_retry_now(1),
+        run_requeued_now(1),
+        dead_letter_retry(1),
+        dead_letter_requeued(1),
+    ];
+    [StoredTable::DeadLetters, StoredTable::Unsent].into_iter().flat_map(of_table).chain(others).collect()
+}
