@@ -1,0 +1,225 @@
+#!/usr/bin/env python3
+"""Causes incidents, and handles them in Chromium from the console's overview, as an operator on call would.
+
+usage: incidents.py PROGRAM CHROMIUM [PART OF A TEST'S NAME]
+"""
+
+import re
+import sys
+
+from playwright.sync_api import Locator, Page, expect, sync_playwright
+from stage import PASSWORD, TIMEOUT_SECONDS, Stage, dead_letters, dialogs, until
+
+GREEN = "Everything is flowing"
+MAX_CLICKS = 3
+
+
+def headline(page: Page) -> Locator:
+    return page.get_by_role("heading", level=1)
+
+
+def names_cause(page: Page, cause: str) -> Locator:
+    """Waits until the overview is not green and has a finding with this text, which it returns."""
+    finding = page.locator("#summary .finding", has_text=re.compile(cause, re.IGNORECASE))
+    expect(finding.first).to_be_visible()
+    expect(page.locator(".verdict")).to_have_class(re.compile("stuck|warning"))
+    return finding
+
+
+def solve(page: Page, outcome: str, *clicks: Locator) -> None:
+    assert len(clicks) <= MAX_CLICKS
+    for target in clicks:
+        target.click()
+    expect(page.get_by_role("status")).to_contain_text(outcome)
+
+
+def turns_green(page: Page) -> None:
+    page.get_by_role("link", name="Overview").click()
+    expect(headline(page)).to_have_text(GREEN)
+
+
+def a_disabled_queue_is_one_finding_and_is_enabled(page: Page, stage: Stage) -> None:
+    stage.start_activator()
+    page.goto(stage.start_console())
+    expect(headline(page)).to_have_text(GREEN)
+    stage.sql("ALTER QUEUE dbo.Orders WITH STATUS = OFF;", dialogs(4))
+    finding = names_cause(page, "the queue is disabled.*web to orders")
+    expect(page.locator("#summary .finding")).to_have_count(1)
+    expect(finding.locator("pre")).to_have_text("USE [Shop]; ALTER QUEUE [dbo].[Orders] WITH STATUS = ON;")
+    solve(page, "Enabled the queue", finding.get_by_role("button", name="Enable the queue"))
+    until("the orders arrive", lambda: len(stage.delivered) == 4)
+    turns_green(page)
+
+
+def a_paused_application_is_resumed(page: Page, stage: Stage) -> None:
+    stage.status_for = lambda _body: 410
+    stage.start_activator()
+    stage.sql(dialogs(25))
+    page.goto(stage.start_console())
+    finding = names_cause(page, "checkout is paused because")
+    expect(finding.get_by_role("button", name="Copy")).to_have_count(0)
+    expect(page.get_by_role("row", name="dbo.Orders")).to_contain_text("Stuck")
+    stage.status_for = lambda _body: 204
+    solve(page, "checkout", finding.get_by_role("button", name="Resume"))
+    until("the orders arrive", lambda: len(stage.delivered) == 25)
+    turns_green(page)
+    page.get_by_role("link", name="Applications").click()
+    expect(page.locator("[data-label='Handled/min']")).to_have_text(re.compile(r"^[1-9]"))
+
+
+def a_blocked_queue_is_one_finding_and_is_freed(page: Page, stage: Stage) -> None:
+    stage.status_for = lambda body: 503 if body == b"bad" else 204
+    stage.start_activator()
+    stage.sql("""
+        DECLARE @dialog uniqueidentifier, @sent int = 0;
+        WHILE @sent < 6 BEGIN
+            BEGIN DIALOG @dialog FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;
+            SEND ON CONVERSATION @dialog ('bad'); SEND ON CONVERSATION @dialog ('bad'); SEND ON CONVERSATION @dialog ('good');
+            SET @sent += 1;
+        END;""")
+    page.goto(stage.start_console())
+    finding = names_cause(page, "application checkout.*failed messages block.*503")
+    expect(page.locator("#summary .finding")).to_have_count(1)
+    free = finding.get_by_role("link", name="Free the queue")
+    solve(page, "Moved 12 messages", free, page.get_by_role("button", name="Also move those that fail next"))
+    until("the good orders arrive", lambda: len(stage.delivered) == 6)
+
+
+def dead_letters_of_one_cause_among_three_are_requeued(page: Page, stage: Stage) -> None:
+    traceback = (
+        "N'Traceback (most recent call last):' + NCHAR(10) + N'  File \"a.py\"' + NCHAR(10) + N'KeyError: price'"
+    )
+    stage.sql(*(dead_letters(30, f"CONCAT(N'order ', @n, N' got code {code}')") for code in (4001, 5003)))
+    stage.sql(dead_letters(20, traceback))
+    stage.start_activator()
+    page.goto(stage.start_console())
+    letters = names_cause(page, "holds 80 failed messages").get_by_role("link", name="Open the dead letters")
+    group = page.get_by_role("row", name="order # got code 5003").get_by_role("link", name="Requeue")
+    solve(page, "Requeued 30 dead letters.", letters, group, page.get_by_role("button", name="Requeue 30 dead letters"))
+    expect(page.get_by_role("link", name="KeyError: price")).to_be_visible()
+    expect(page.get_by_text("code 5003")).to_have_count(0)
+    until("they are handled", lambda: len(stage.delivered) == 30)
+    assert "Requeue the dead letters with the ids 31-60." in (stage.folder / "console.log").read_text()
+
+
+def ticked_rows_are_deleted_and_the_upper_button_keeps_an_edit(page: Page, stage: Stage) -> None:
+    stage.sql(dead_letters(5, "N'no price'"))
+    page.goto(stage.start_console().replace("/?", "/dead-letters?"))
+    page.get_by_role("button", name="Delete…").click()
+    expect(headline(page)).to_have_text("Nothing to do")
+    page.go_back()
+    for number in (2, 4):
+        page.get_by_label(f"Select number {number}").check()
+    solve(page, "Deleted 2", page.get_by_role("button", name="Delete…"), page.get_by_role("button", name="Delete 2"))
+    assert stage.count("ssbroker.dead_letters WHERE id IN (1, 3, 5)") == stage.count("ssbroker.dead_letters") == 3
+
+    page.get_by_role("link", name="3", exact=True).click()
+    page.get_by_label("Edit the body").fill('{"order": "edited"')
+    page.get_by_role("button", name="Requeue", exact=True).click()
+    expect(page.get_by_role("alert")).to_contain_text("not valid JSON")
+    page.get_by_label("Edit the body").press("End")
+    page.keyboard.type("}")
+    with page.expect_event("dialog") as asked:
+        page.once("dialog", lambda dialog: dialog.dismiss())
+        page.get_by_role("link", name="Delete…").click(no_wait_after=True)
+    assert asked.value.type == "beforeunload"
+    solve(page, "Requeued 1", page.get_by_role("button", name="Requeue", exact=True))
+    assert '{\\"order\\": \\"edited\\"}' in stage.run("receive", "dbo.Orders", "--wait", "10s", "--max", "1")
+
+
+def a_list_is_reloaded_when_a_slow_action_ends(page: Page, stage: Stage) -> None:
+    stage.sql(dead_letters(3, "N'no price'"))
+    stage.sql("CREATE TRIGGER slow ON ssbroker.dead_letters AFTER DELETE AS WAITFOR DELAY '00:00:01';")
+    page.goto(stage.start_console().replace("/?", "/dead-letters?"))
+    solve(page, "Deleted 3", page.get_by_role("link", name="Delete all"), page.get_by_role("button", name="Delete 3"))
+    expect(page.get_by_text("No dead letters")).to_be_visible()
+
+
+def undeliverable_messages_and_leaked_conversations_are_named(page: Page, stage: Stage) -> None:
+    stage.sql(dialogs(3, to="ordres"), dialogs(2, encryption="ON"))
+    page.goto(stage.start_console())
+    names_cause(page, "ordres")
+    names_cause(page, "master key")
+    page.get_by_role("navigation", name="Pages").get_by_role("link", name="Unsent messages").click()
+    expect(page.get_by_text("still trying to deliver 5 other messages")).to_be_visible()
+    page.get_by_role("link", name="Overview").click()
+    stage.sql(
+        dialogs(1500).replace("SET @sent", "END CONVERSATION @dialog; SET @sent"),
+        "DECLARE @body varbinary(max); WHILE 1 = 1 BEGIN RECEIVE @body = message_body FROM dbo.Orders; IF @@ROWCOUNT = 0 BREAK; END;",
+    )
+    names_cause(page, "1500 conversations")
+
+
+def a_stale_watch_and_a_killed_activator_are_named(page: Page, stage: Stage) -> None:
+    stage.sql("CREATE TABLE dbo.Prices (id int PRIMARY KEY, price money);")
+    stage.run("watch", "add", "dbo.Prices", "--capture", "trigger", "--yes")
+    activator = stage.start_activator()
+    page.goto(stage.start_console())
+    expect(headline(page)).to_have_text(GREEN)
+    stage.sql("ALTER TABLE dbo.Prices ADD currency char(3);")
+    expect(names_cause(page, "watch refresh Prices")).to_have_class(re.compile("stuck"))
+    activator.kill()
+    names_cause(page, "the activator does not answer")
+    stage.emulator.kill()
+    expect(headline(page)).to_have_text("The current state is unknown")
+
+
+def another_database_is_named_and_its_queue_is_enabled(page: Page, stage: Stage) -> None:
+    stage.sql(*(f"CREATE QUEUE dbo.Region{number:03};" for number in range(200)))
+    stage.sql("ALTER QUEUE dbo.Region171 WITH STATUS = OFF;")
+    page.goto(stage.start_console(connection=stage.connection("master")))
+    database = names_cause(page, "database Shop.*Region171").get_by_role("link", name="Open the database")
+    solve(page, "Enabled the queue", database, page.get_by_role("button", name="Enable the queue"))
+    expect(headline(page)).to_have_text(GREEN)
+    page.locator("summary", has_text="Shop").click()
+    page.get_by_role("link", name="master").click()
+    expect(page).to_have_title(re.compile("master"))
+
+
+def a_backlog_without_a_consumer_is_named_and_is_seen_to_drain(page: Page, stage: Stage) -> None:
+    """The backlog was sent when the first test began. The login lacks VIEW SERVER STATE."""
+    page.goto(stage.start_console(connection=stage.connection(user="owner")))
+    names_cause(page, "a backlog of 300 messages")
+    row = page.get_by_role("row", name="dbo.Orders")
+    expect(row).to_contain_text("not draining")
+    stage.run("receive", "dbo.Orders", "--max", "100")
+    expect(row).to_contain_text(re.compile(r"−[\d,]+\d+ (s|min)"))
+    stage.run("receive", "dbo.Orders", "--max", "200")
+    expect(headline(page)).to_have_text("Part of the state is unknown")
+
+
+TESTS = (
+    a_disabled_queue_is_one_finding_and_is_enabled,
+    a_paused_application_is_resumed,
+    a_blocked_queue_is_one_finding_and_is_freed,
+    dead_letters_of_one_cause_among_three_are_requeued,
+    ticked_rows_are_deleted_and_the_upper_button_keeps_an_edit,
+    a_list_is_reloaded_when_a_slow_action_ends,
+    undeliverable_messages_and_leaked_conversations_are_named,
+    a_stale_watch_and_a_killed_activator_are_named,
+    another_database_is_named_and_its_queue_is_enabled,
+    a_backlog_without_a_consumer_is_named_and_is_seen_to_drain,
+)
+
+
+def main(program: str, chromium: str, wanted: str = "") -> None:
+    expect.set_options(timeout=TIMEOUT_SECONDS * 1000)
+    with sync_playwright() as playwright, Stage(program) as aging:
+        owner = (
+            f"CREATE LOGIN owner WITH PASSWORD = '{PASSWORD}'; CREATE USER owner; ALTER ROLE db_owner ADD MEMBER owner;"
+        )
+        aging.sql(owner, dialogs(300))
+        browser = playwright.chromium.launch(executable_path=chromium)
+        for test in (test for test in TESTS if wanted in test.__name__):
+            with browser.new_page() as page, aging if test is TESTS[-1] else Stage(program) as stage:
+                page.set_default_timeout(TIMEOUT_SECONDS * 1000)
+                try:
+                    test(page, stage)
+                except Exception:
+                    print(page.locator("main").inner_text(), file=sys.stderr)
+                    raise
+            print("passed:", test.__name__.replace("_", " "), flush=True)
+
+
+if __name__ == "__main__":
+    main(*sys.argv[1:])
