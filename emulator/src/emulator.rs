@@ -4,7 +4,7 @@ use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::path::PathBuf;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 
 use rand::RngExt;
 use tokio::io::DuplexStream;
@@ -20,6 +20,7 @@ use crate::engine::{BrokerCounters, CoreOptions, IdSource, Secret};
 use crate::error::SqlError;
 use crate::faults::Faults;
 use crate::instance::Instance;
+use crate::network;
 use crate::request::{DEFAULT_TOKEN_AUTHORITY, Keytab};
 use crate::server::{Encryption, ServerCounters, ServerOptions};
 use crate::session::Logins;
@@ -30,6 +31,8 @@ use crate::value::NamedCollation;
 
 /// Characters of a password that nobody has chosen.
 const PASSWORD_LENGTH: usize = 24;
+/// The length of a `sysname`, which `@@SERVERNAME` is.
+const MAX_SERVER_NAME: usize = 128;
 
 /// A running emulator (embedded broker): a TDS 7.4 server with Service Broker.
 ///
@@ -288,6 +291,67 @@ impl EmulatorBuilder {
         emulator.accept(listener);
         Ok(emulator)
     }
+
+    /// Starts one server for each name, in that order. They exchange messages by their routes and endpoints.
+    ///
+    /// The host of a route, such as `TCP://db2:4022`, is looked up among these names only, and no socket is opened for
+    /// it. The servers share the clock, the password and the other settings. A fixed port counts upwards.
+    ///
+    /// ```
+    /// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+    /// let servers = ssbroker_emulator::Emulator::builder().start_servers(&["db1", "db2"]).await?;
+    /// println!("db2 listens on {}", servers[1].address());
+    /// # Ok(()) }
+    /// ```
+    ///
+    /// # Errors
+    /// As [`start`](EmulatorBuilder::start), and [`StartError::ServerName`] for a name that is repeated or is not a host
+    /// name.
+    pub async fn start_servers(self, names: &[impl AsRef<str>]) -> Result<Vec<Emulator>, StartError> {
+        let names: Vec<&str> = names.iter().map(AsRef::as_ref).collect();
+        check_server_names(&names)?;
+        let password = self.password.unwrap_or_else(random_password);
+        let ids = SharedIds(Arc::new(Mutex::new(self.ids)));
+        let (mut emulators, mut servers) = (Vec::new(), Vec::new());
+        for (index, name) in names.into_iter().enumerate() {
+            let builder = EmulatorBuilder {
+                listen: nth_address(self.listen, index).map_err(StartError::Listen)?,
+                password: Some(password.clone()),
+                clock: self.clock.clone(),
+                ids: Box::new(ids.clone()),
+                core: CoreOptions { server_name: name.to_owned(), ..self.core.clone() },
+                keytab: self.keytab.clone(),
+                token_authority: self.token_authority.clone(),
+                size_limit: self.size_limit,
+                collation: self.collation.clone(),
+            };
+            let emulator = builder.start().await?;
+            let (instance, stop) = (Arc::downgrade(&emulator.instance), emulator.stop.clone());
+            servers.push(network::Server { name: name.to_owned(), instance, stop });
+            emulators.push(emulator);
+        }
+        network::start(servers, self.clock);
+        Ok(emulators)
+    }
+}
+
+fn check_server_names(names: &[&str]) -> Result<(), StartError> {
+    for (index, name) in names.iter().enumerate() {
+        let is_host = (1..=MAX_SERVER_NAME).contains(&name.len())
+            && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.".contains(&byte));
+        if !is_host || names[..index].iter().any(|other| other.eq_ignore_ascii_case(name)) {
+            return Err(StartError::ServerName((*name).to_owned()));
+        }
+    }
+    Ok(())
+}
+
+/// The address of the server with this index. Port 0 stays, so that the system chooses each port.
+fn nth_address(first: SocketAddr, index: usize) -> io::Result<SocketAddr> {
+    let port = if first.port() == 0 { Ok(0) } else { u16::try_from(usize::from(first.port()) + index) };
+    let port =
+        port.map_err(|_| io::Error::new(io::ErrorKind::InvalidInput, "the ports would exceed 65535"))?;
+    Ok(SocketAddr::new(first.ip(), port))
 }
 
 impl Emulator {
@@ -324,6 +388,8 @@ pub enum StartError {
     Keytab(ssbroker_kerberos::Failure),
     /// The collation does not exist or is not supported.
     Collation(SqlError),
+    /// This name of a server is repeated, or is not a host name.
+    ServerName(String),
 }
 
 impl fmt::Display for StartError {
@@ -333,6 +399,13 @@ impl fmt::Display for StartError {
             StartError::Certificate(_) => "the server's certificate cannot be made",
             StartError::Keytab(_) => "the keytab cannot be used",
             StartError::Collation(_) => "the collation cannot be used",
+            StartError::ServerName(name) => {
+                return write!(
+                    f,
+                    "the server name {name:?} must be unique and have 1 to {MAX_SERVER_NAME} letters, digits, dots, \
+                     hyphens or underscores"
+                );
+            }
         })
     }
 }
@@ -344,6 +417,7 @@ impl std::error::Error for StartError {
             StartError::Certificate(cause) => Some(cause),
             StartError::Keytab(cause) => Some(cause),
             StartError::Collation(cause) => Some(cause),
+            StartError::ServerName(_) => None,
         }
     }
 }
@@ -355,6 +429,16 @@ impl IdSource for RandomIds {
     fn uuid(&mut self) -> Uuid {
         // The system's own source costs a call of the system each time.
         uuid::Builder::from_random_bytes(rand::random()).into_uuid()
+    }
+}
+
+/// One source of identifiers for several servers, so that a seeded source never gives two of them the same broker id.
+#[derive(Clone)]
+struct SharedIds(Arc<Mutex<Box<dyn IdSource + Send>>>);
+
+impl IdSource for SharedIds {
+    fn uuid(&mut self) -> Uuid {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).uuid()
     }
 }
 

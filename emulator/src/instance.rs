@@ -7,11 +7,11 @@
 use std::collections::HashMap;
 use std::future::pending;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, Weak};
 use std::time::Duration;
 
 use tokio::runtime::{Handle, RuntimeFlavor};
-use tokio::sync::Notify;
+use tokio::sync::{Notify, mpsc};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
 use crate::activation;
@@ -42,6 +42,8 @@ pub struct Instance {
     activation: CancellationToken,
     timer: Arc<Timer>,
     _timer_task: DropGuard,
+    /// Wakes the task that carries packets to other servers, if there are any.
+    network: OnceLock<mpsc::Sender<()>>,
 }
 
 /// What the timer task sleeps towards, and how it is told of an earlier deadline.
@@ -83,6 +85,7 @@ impl Instance {
             activation: CancellationToken::new(),
             timer: Arc::clone(&timer),
             _timer_task: stop.clone().drop_guard(),
+            network: OnceLock::new(),
         });
         tokio::spawn(run_timers(Arc::downgrade(&instance), clock, timer, stop));
         instance
@@ -105,6 +108,12 @@ impl Instance {
 
     pub(crate) fn error_log(&self) -> &ErrorLog {
         &self.error_log
+    }
+
+    /// From now on, messages can leave for other servers. `wake` is signalled when there are packets to take.
+    pub(crate) fn join_network(&self, wake: mpsc::Sender<()>) {
+        self.network.get_or_init(|| wake);
+        self.call(|core| core.has_network = true);
     }
 
     /// Saves the state and the planned faults for [`reset`](Instance::reset).
@@ -172,6 +181,10 @@ impl Instance {
             let mut core = self.core();
             let outcome = operation(&mut core);
             self.is_call_long.store(false, Ordering::Relaxed);
+            if let Some(network) = self.network.get().filter(|_| core.has_packets()) {
+                // A full channel means that the task will run anyway.
+                let _ = network.try_send(());
+            }
             (outcome, core.take_wakes(), core.take_activations(), core.next_deadline())
         };
         self.wake(&wakes);

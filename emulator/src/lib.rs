@@ -52,6 +52,7 @@ mod event_types;
 mod interpreter;
 mod json;
 mod name_text;
+mod network;
 mod relational;
 mod size_limit;
 mod stack;

@@ -151,7 +151,7 @@ fn endpoint_row(it: &Endpoint) -> Vec<Value> {
         it.inbound.security.map_or(far_owner, |security| security.far_principal.0).into(),
         key(|security| security.outbound_key),
         key(|security| security.inbound_key),
-        it.inbound.purge_after.map_or_else(unset_datetime, datetime),
+        it.security_timestamp().map_or_else(unset_datetime, datetime),
         it.inbound.timer.map_or_else(unset_datetime, datetime),
         it.own.send_sequence.into(),
         transaction_id(it),

@@ -31,6 +31,8 @@ mod testing;
 pub use broker::activation::{ActivationRequest, MonitorRow, MonitorState, TaskEnd, TaskRow};
 pub use broker::begin_dialog::{BeginDialog, Related};
 pub use broker::conversation::End;
+pub(crate) use broker::delivery::remote::handshake::ConnectionFault;
+pub(crate) use broker::delivery::remote::packet::{Outgoing, Packet};
 pub use broker::event_notifications::{NewNotification, NotifyOn};
 pub use broker::held_events::EventFault;
 pub use broker::receive::{Filter, Receive, Waiting};

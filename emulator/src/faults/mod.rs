@@ -54,8 +54,8 @@ impl Faults {
         self.instance.faults().add(trigger, fault, self.instance.clock().now())
     }
 
-    /// Forgets everything planned that has not struck, lets acknowledgements come that were withheld, and sends
-    /// logins to the primary.
+    /// Forgets everything planned that has not struck, lets acknowledgements come that were withheld, restores the
+    /// links to other servers, and sends logins to the primary.
     pub fn clear(&self) {
         self.send_logins_to_secondary(false);
         self.instance.faults().clear();
@@ -63,6 +63,8 @@ impl Faults {
         self.instance.call(|core| {
             core.set_event_fault(EventFault::None);
             core.withhold_acknowledgements(false, now);
+            core.transport().delay = Duration::ZERO;
+            core.transport().is_cut = false;
         });
     }
 
@@ -147,11 +149,23 @@ impl Faults {
     }
 
     /// Messages of applications reach their targets from now on, and stay in the sender's transmission queue:
-    /// their acknowledgements come with [`clear`](Faults::clear) only. Between two servers that happens by
-    /// itself.
+    /// their acknowledgements come with [`clear`](Faults::clear) only. The acknowledgements of other
+    /// servers are lost, so the messages are sent again; a reply still acknowledges the messages before it.
     pub fn withhold_acknowledgements(&self) {
         let now = self.instance.clock().now();
         self.instance.call(|core| core.withhold_acknowledgements(true, now));
+    }
+
+    /// Messages and acknowledgements between this server and the others take this much longer in each direction, until
+    /// [`clear`](Faults::clear). See [`start_servers`](crate::EmulatorBuilder::start_servers).
+    pub fn delay_server_links(&self, by: Duration) {
+        self.instance.call(|core| core.transport().delay = by);
+    }
+
+    /// Disconnects this server from the others until [`clear`](Faults::clear). What is in flight is lost, and is sent
+    /// again with backoff. Clients are not affected.
+    pub fn cut_server_links(&self) {
+        self.instance.call(|core| core.transport().is_cut = true);
     }
 
     fn set_queue_status(&self, database: &str, queue: &str, on: bool) -> Result<(), SqlError> {

@@ -10,6 +10,7 @@ use uuid::Uuid;
 
 use super::activation::{Monitor, Tasks};
 use super::delivery::late_errors::LateError;
+use super::delivery::remote::Transport;
 use super::held_events::HeldEvents;
 use super::subscriptions::Subscriptions;
 use crate::engine::instance::core::Core;
@@ -96,6 +97,8 @@ pub(crate) struct BrokerState {
     pub(crate) subscriptions: Subscriptions,
     /// Whether a fault plan holds acknowledgements back.
     pub(crate) withholds_acknowledgements: bool,
+    /// Traffic to other servers.
+    pub(crate) transport: Transport,
     /// Version of the catalogs that monitors and waiting messages were last compared with.
     pub(crate) seen_catalog: u64,
     /// When waiting messages were last tried.
@@ -117,6 +120,7 @@ pub(crate) struct Remembered {
     counters: BrokerCounters,
     overdue: BTreeSet<Uuid>,
     late_errors: usize,
+    packets: usize,
 }
 
 impl BrokerState {
@@ -126,6 +130,7 @@ impl BrokerState {
             counters: self.counters,
             overdue: self.overdue.clone(),
             late_errors: self.late_errors.len(),
+            packets: self.transport.outbox.len(),
         }
     }
 
@@ -134,6 +139,7 @@ impl BrokerState {
         self.counters = remembered.counters;
         self.overdue = remembered.overdue;
         self.late_errors.truncate(remembered.late_errors);
+        self.transport.outbox.truncate(remembered.packets);
     }
 
     /// Takes over from `other` what belongs to its stored queues and conversations, and drops the subscriptions and

@@ -25,6 +25,7 @@ impl Core {
             self.late_error_deadline(),
             self.certificate_deadline(),
             self.subscription_deadline(),
+            self.broker.transport.schedule.next_retry(),
         ];
         others.into_iter().chain([self.state.endpoints.next_deadline()]).flatten().min()
     }
@@ -51,6 +52,7 @@ impl Core {
         self.release_events(now);
         self.expire_subscriptions(now);
         self.retry_tasks(now);
+        self.broker.transport.schedule.mark_due(now);
         if self.certificate_deadline().is_some_and(|due| due <= now) {
             self.broker.catalog_changed = true;
         }

@@ -94,10 +94,7 @@ impl Tx<'_> {
     fn fail_conversations(&mut self, database: DatabaseId) {
         for endpoint in self.conversations_of(database) {
             self.push_fault(&endpoint, &DeliveryFailure::database_restored());
-            let peer = self.state().endpoints.side(endpoint.conversation_id, !endpoint.is_initiator).cloned();
-            if let Some(peer) = peer.filter(|peer| peer.database != database) {
-                self.push_fault(&peer, &DeliveryFailure::remote_database_restored());
-            }
+            self.push_peer_fault(&endpoint, &DeliveryFailure::remote_database_restored(), Some(database));
         }
     }
 

@@ -11,10 +11,10 @@ use crate::engine::errors;
 use crate::engine::instance::tx::{Op, Tx};
 use crate::engine::state::UndoableEntity;
 use crate::engine::state::definitions::{
-    BrokerPriority, Contract, ContractUsage, Effect, Endpoint, MessageType, Permission, Securable, Service,
-    Validation,
+    BrokerPriority, Contract, ContractUsage, Effect, Endpoint, MessageType, Permission, Reach, Securable,
+    Service, Validation,
 };
-use crate::engine::state::ids::{ContractId, MessageTypeId, SchemaCollectionId};
+use crate::engine::state::ids::{ContractId, DatabaseId, MessageTypeId, SchemaCollectionId};
 use crate::error::SqlError;
 
 /// First id of user-made message types, contracts and services; lower ones are the system's (spec 1.1).
@@ -120,11 +120,32 @@ impl Tx<'_> {
         let open: Vec<Arc<Endpoint>> = endpoints.filter(|it| it.contract == contract).cloned().collect();
         for endpoint in open {
             self.push_fault(&endpoint, &DeliveryFailure::remote_contract_dropped());
-            let peer = self.state().endpoints.side(endpoint.conversation_id, !endpoint.is_initiator).cloned();
             // A peer in this database is in the list itself.
-            if let Some(peer) = peer.filter(|peer| peer.database != endpoint.database) {
-                self.push_fault(&peer, &DeliveryFailure::remote_contract_dropped());
+            self.push_peer_fault(
+                &endpoint,
+                &DeliveryFailure::remote_contract_dropped(),
+                Some(endpoint.database),
+            );
+        }
+    }
+
+    /// Leaves an Error for the peer of an endpoint, unless the peer is in the database `except`.
+    pub(super) fn push_peer_fault(
+        &mut self,
+        endpoint: &Endpoint,
+        fault: &DeliveryFailure,
+        except: Option<DatabaseId>,
+    ) {
+        match self.state().endpoints.side(endpoint.conversation_id, !endpoint.is_initiator).cloned() {
+            Some(peer) if Some(peer.database) != except => self.push_fault(&peer, fault),
+            None if endpoint.inbound.reach != Reach::Local => {
+                self.push_effect(Effect::FailRemotePeer(
+                    endpoint.handle,
+                    fault.code,
+                    fault.text.as_str().into(),
+                ));
             }
+            _ => {}
         }
     }
 

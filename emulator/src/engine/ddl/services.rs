@@ -102,7 +102,7 @@ impl Tx<'_> {
         for endpoint in self.endpoints_of(&old) {
             self.lock_group(endpoint.group)?;
             if !is_finished(endpoint.state()) {
-                self.fail_peer(&endpoint, &DeliveryFailure::remote_service_dropped());
+                self.push_peer_fault(&endpoint, &DeliveryFailure::remote_service_dropped(), None);
             }
             self.push_effect(Effect::Remove(endpoint.handle, queue));
         }
@@ -130,15 +130,8 @@ impl Tx<'_> {
                 && dropped.contains(&endpoint.contract)
                 && !is_finished(endpoint.state())
             {
-                self.fail_peer(&endpoint, &DeliveryFailure::remote_service_altered());
+                self.push_peer_fault(&endpoint, &DeliveryFailure::remote_service_altered(), None);
             }
-        }
-    }
-
-    fn fail_peer(&mut self, endpoint: &Endpoint, fault: &DeliveryFailure) {
-        let peer = self.state().endpoints.side(endpoint.conversation_id, !endpoint.is_initiator).cloned();
-        if let Some(peer) = peer {
-            self.push_fault(&peer, fault);
         }
     }
 

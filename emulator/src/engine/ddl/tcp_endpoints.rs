@@ -1,6 +1,6 @@
 //! CREATE, ALTER and DROP ENDPOINT FOR SERVICE_BROKER.
 //!
-//! An endpoint is a definition: nobody listens at its port. This file must not know what the numbers of its
+//! No socket is opened for an endpoint's port. This file must not know what the numbers of its
 //! settings mean.
 
 use std::sync::Arc;

@@ -13,9 +13,13 @@ use crate::value::Timestamp;
 impl Core {
     /// Holds acknowledgements of application messages back from now on, or lets all that were held back come.
     pub(crate) fn withhold_acknowledgements(&mut self, withhold: bool, now: Timestamp) {
-        self.broker.withholds_acknowledgements = withhold;
+        let was_withholding = std::mem::replace(&mut self.broker.withholds_acknowledgements, withhold);
         if withhold {
             return;
+        }
+        if was_withholding {
+            // Other servers acknowledge again when they get a message again.
+            self.broker.transport.schedule.retry_all();
         }
         let rows = self.state().transmission.iter().filter(|row| row.arrived);
         for row in rows.cloned().collect::<Vec<_>>() {

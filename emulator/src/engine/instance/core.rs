@@ -68,6 +68,8 @@ pub struct Core {
     pub(in crate::engine) options: CoreOptions,
     pub(crate) size_limit: SizeLimit,
     pub(crate) conditions: Conditions,
+    /// Whether somebody carries its packets to other servers.
+    pub(crate) has_network: bool,
     pub(in crate::engine) state: State,
     pub(in crate::engine) ids: Box<dyn IdSource + Send>,
     pub(in crate::engine) locks: LockManager,
@@ -95,6 +97,7 @@ impl Core {
             options,
             size_limit: SizeLimit::DEFAULT,
             conditions: Conditions::default(),
+            has_network: false,
             state: State::default(),
             ids,
             locks: LockManager::default(),

@@ -39,6 +39,16 @@ impl Transmission {
         range.filter_map(|(_, order)| self.rows.get(order))
     }
 
+    /// The rows sent on a handle after the row of that order, oldest first.
+    pub(crate) fn of_handle_after(
+        &self,
+        handle: Uuid,
+        order: i64,
+    ) -> impl Iterator<Item = &Arc<TransmissionRow>> {
+        let range = self.by_handle.range((handle, order + 1)..=(handle, i64::MAX));
+        range.filter_map(|(_, order)| self.rows.get(order))
+    }
+
     /// The rows that wait for a queue to be switched on, oldest first.
     pub fn waiting_for(&self, queue: QueueKey) -> impl Iterator<Item = &Arc<TransmissionRow>> {
         let range = self.by_queue.range((queue, i64::MIN)..=(queue, i64::MAX));

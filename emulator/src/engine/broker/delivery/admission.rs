@@ -6,8 +6,6 @@
 
 use std::sync::Arc;
 
-use uuid::Uuid;
-
 use super::dialog_security::Initiator;
 use super::failure_texts::DeliveryFailure;
 use super::routing::{self, Destination, Host, Located};
@@ -21,28 +19,23 @@ use crate::engine::state::definitions::{
 use crate::engine::state::ids::{ContractId, DatabaseId};
 
 impl Tx<'_> {
-    /// Finds the database of the target service of a conversation that begins.
-    pub(super) fn locate_target(&self, sender: &Endpoint) -> Located {
+    /// Finds the database of a service.
+    pub(super) fn locate(&self, to: Destination<'_>) -> Located {
         let databases = self.state().databases.values();
         let hosts: Vec<Host> = databases
             .map(|database| Host {
                 database: database.def.id,
                 broker: database.def.broker_guid,
                 available: takes_part(database),
-                has_service: database.services.find(&*sender.far_service).is_some(),
+                has_service: database.services.find(to.service).is_some(),
             })
             .collect();
-        let home = self.state().database(sender.database);
-        let routes: Vec<&Route> =
-            home.into_iter().flat_map(|home| home.routes.iter()).map(|route| &**route).collect();
-        let instance = sender.inbound.far_broker_instance.as_deref();
-        let to = Destination {
-            service: &sender.far_service,
-            instance: instance.and_then(|text| Uuid::try_parse(text).ok()),
-            conversation: sender.conversation_id,
-            home: sender.database,
-        };
-        routing::locate(&routes, &hosts, to, self.now())
+        routing::locate(&self.routes_of(to.home), &hosts, to, self.now())
+    }
+
+    pub(super) fn routes_of(&self, database: DatabaseId) -> Vec<&Route> {
+        let database = self.state().database(database);
+        database.into_iter().flat_map(|it| it.routes.iter()).map(|route| &**route).collect()
     }
 
     /// Whether a service takes a new conversation, and on which of its contracts (spec 4.4).

@@ -23,6 +23,8 @@ use crate::value::Timestamp;
 pub(super) enum Initiator {
     /// Its own owner: there is no dialog security.
     Owner,
+    /// `public`: the dialog comes from another server without dialog security.
+    Public,
     /// The dialog is secured.
     Secured {
         /// The user at the target: the owner of the initiator's certificate, or `public`.
@@ -30,6 +32,17 @@ pub(super) enum Initiator {
         /// The user of the remote service binding, in the initiator's database.
         target: PrincipalId,
     },
+}
+
+/// The certificates with which an initiator begins a secured dialog.
+#[derive(Debug)]
+pub(super) struct Credentials {
+    /// Its own; `None` if the binding is anonymous.
+    own: Option<Arc<Certificate>>,
+    /// That of the binding's user.
+    far: Arc<Certificate>,
+    /// The binding's user.
+    pub(super) target: PrincipalId,
 }
 
 impl Tx<'_> {
@@ -40,13 +53,11 @@ impl Tx<'_> {
         database: DatabaseId,
         service: &Service,
     ) -> Result<Initiator, Arc<str>> {
-        let has_owner = |id| self.state().logins.get(self.database_state(id).def.owner).is_some();
-        if !has_owner(sender.database) || !has_owner(database) {
-            return Err(Held::OwnerUnknown.status().into());
-        }
+        self.require_database_owner(sender.database)?;
+        self.require_database_owner(database)?;
         let binding = self.binding_of(sender).filter(|_| sender.database != database && !sender.is_system);
         if let Some(binding) = binding {
-            return self.authenticate(sender, &binding, database, service);
+            return self.authenticate(&self.credentials(sender, &binding)?, database, service);
         }
         if sender.encryption && sender.database != database {
             return Err(SecurityFault::NoBinding.status().into());
@@ -55,6 +66,32 @@ impl Tx<'_> {
             return Ok(Initiator::Owner);
         }
         Err(Held::SenderNotTrusted.status().into())
+    }
+
+    /// The initiator's half of [`Tx::identify`] for a dialog to another server: its certificates, if it is secured.
+    pub(super) fn remote_credentials(&self, sender: &Endpoint) -> Result<Option<Credentials>, Arc<str>> {
+        self.require_database_owner(sender.database)?;
+        match self.binding_of(sender) {
+            Some(binding) => self.credentials(sender, &binding).map(Some),
+            None if sender.encryption => Err(SecurityFault::NoBinding.status().into()),
+            None => Ok(None),
+        }
+    }
+
+    /// The target's half of it.
+    pub(super) fn identify_remote(
+        &self,
+        credentials: Option<&Credentials>,
+        database: DatabaseId,
+        service: &Service,
+    ) -> Result<Initiator, Arc<str>> {
+        self.require_database_owner(database)?;
+        credentials.map_or(Ok(Initiator::Public), |it| self.authenticate(it, database, service))
+    }
+
+    fn require_database_owner(&self, database: DatabaseId) -> Result<(), Arc<str>> {
+        let owner = self.state().logins.get(self.database_state(database).def.owner);
+        owner.map(drop).ok_or_else(|| Held::OwnerUnknown.status().into())
     }
 
     /// Whether the initiator may send to the target service; the broker itself always may.
@@ -67,6 +104,7 @@ impl Tx<'_> {
     ) -> bool {
         let principal = match initiator {
             Initiator::Secured { user, .. } => local(database, user),
+            Initiator::Public => local(database, User::PUBLIC),
             Initiator::Owner if sender.is_system => return true,
             Initiator::Owner => {
                 let own = self.state().entry::<Service>(sender.database, sender.service);
@@ -83,13 +121,11 @@ impl Tx<'_> {
         bindings.iter().find(|it| it.remote_service == sender.far_service).cloned()
     }
 
-    fn authenticate(
+    fn credentials(
         &self,
         sender: &Endpoint,
         binding: &RemoteServiceBinding,
-        database: DatabaseId,
-        service: &Service,
-    ) -> Result<Initiator, Arc<str>> {
+    ) -> Result<Credentials, Arc<str>> {
         if !self.state().has_server_key(sender.database) {
             return Err(Held::NoMasterKey.status().into());
         }
@@ -100,12 +136,22 @@ impl Tx<'_> {
             _ => None,
         };
         let far = self.certificate_of(sender.database, binding.user, false)?;
+        Ok(Credentials { own, far, target: binding.user })
+    }
+
+    fn authenticate(
+        &self,
+        credentials: &Credentials,
+        database: DatabaseId,
+        service: &Service,
+    ) -> Result<Initiator, Arc<str>> {
+        let Credentials { own, far, target } = credentials;
         if !self.state().has_server_key(database) {
             let name = self.database_state(database).def.name.to_string();
             return Err(SecurityFault::TargetWithoutMasterKey(name).status().into());
         }
         // What is encrypted for the target has to be meant for this service.
-        let known = self.same_certificate(database, &far);
+        let known = self.same_certificate(database, far);
         let known = known.filter(|it| matches!(it.key, PrivateKey::ByMasterKey)).ok_or_else(unknown)?;
         let service_id = Securable::Service(database, service.id);
         if !has_permission(self.state(), &local(database, known.owner), Permission::Control, service_id) {
@@ -113,14 +159,14 @@ impl Tx<'_> {
             return Err(fault.status().into());
         }
         let Some(own) = own else {
-            return Ok(Initiator::Secured { user: User::PUBLIC, target: binding.user });
+            return Ok(Initiator::Secured { user: User::PUBLIC, target: *target });
         };
-        let user = self.same_certificate(database, &own).ok_or_else(unknown)?.owner;
+        let user = self.same_certificate(database, own).ok_or_else(unknown)?.owner;
         let whole = Securable::Database(database);
         if !has_permission(self.state(), &local(database, user), Permission::Connect, whole) {
             return Err(Held::SenderNotTrusted.status().into());
         }
-        Ok(Initiator::Secured { user, target: binding.user })
+        Ok(Initiator::Secured { user, target: *target })
     }
 
     fn same_certificate(&self, database: DatabaseId, wanted: &Certificate) -> Option<Arc<Certificate>> {

@@ -13,18 +13,19 @@ use super::Arrival;
 use super::admission::takes_part;
 use super::dialog_security::Initiator;
 use super::failure_texts::{DeliveryFailure, Held};
-use super::routing::Located;
+use super::remote::Departure;
+use super::routing::{Destination, Located};
 use crate::engine::broker::begin_dialog::instance_text;
 use crate::engine::instance::locks::Resource;
 use crate::engine::instance::tx::Tx;
 use crate::engine::state::definitions::{
     Contract, DialogSecurity, Endpoint, EndpointState, Group, Inbound, MessageKind, MessageType, OwnSide,
-    PeerSide, PendingSend, Service, TransmissionRow,
+    PeerSide, PendingSend, Reach, Service, TransmissionRow,
 };
 use crate::engine::state::ids::{DatabaseId, QueueKey};
 
 /// What is to be done with a message.
-enum Decision {
+pub(super) enum Decision {
     /// It waits, for the queue if one is given.
     Hold(Arc<str>, Option<QueueKey>),
     /// Its sender gets an Error, and it waits with the rest until the conversation is ended (spec 4.5).
@@ -40,19 +41,21 @@ enum Decision {
     Open(Opening),
     /// The peer has ended too: both sides are through.
     BothEnded(Arc<Endpoint>),
+    /// It goes to another server, and waits until that acknowledges it.
+    Transmit(Departure),
 }
 
 /// What a target endpoint is made of.
-struct Opening {
+pub(super) struct Opening {
     database: DatabaseId,
-    service: Arc<Service>,
+    pub(super) service: Arc<Service>,
     contract: Arc<Contract>,
-    message_type: Arc<MessageType>,
+    pub(super) message_type: Arc<MessageType>,
     initiator: Initiator,
 }
 
 /// A message that waits for that reason, for the queue if one is given.
-fn held(reason: Held, waits_for: Option<QueueKey>) -> Decision {
+pub(super) fn held(reason: Held, waits_for: Option<QueueKey>) -> Decision {
     Decision::Hold(reason.status().into(), waits_for)
 }
 
@@ -65,6 +68,7 @@ impl Tx<'_> {
         let ahead = self.state().transmission.of_handle(send.handle).find(|row| !row.arrived);
         let ahead = ahead.map(|row| (Arc::clone(&row.status), row.waits_for));
         if let Some((status, waits_for)) = ahead {
+            self.core.broker.transport.schedule.note_change(send.handle);
             return self.hold(&sender, send, status, waits_for);
         }
         match self.decide(&sender, send) {
@@ -77,6 +81,10 @@ impl Tx<'_> {
                 self.hold(&sender, send, Held::PeerFailed.status().into(), None);
                 self.fail(peer.handle, &fault);
                 self.refuse(&sender, DeliveryFailure::remote_endpoint_gone())
+            }
+            Decision::Transmit(_) => {
+                self.hold(&sender, send, "".into(), None);
+                self.core.broker.transport.schedule.mark_ready(send.handle)
             }
             decision => self.carry_out(&sender, send, decision),
         }
@@ -95,18 +103,22 @@ impl Tx<'_> {
         }
     }
 
-    fn urgency(&self, row: &TransmissionRow) -> u8 {
+    pub(super) fn urgency(&self, row: &TransmissionRow) -> u8 {
         let honored = self.state().database(row.database).is_some_and(|database| database.def.honor_priority);
         if honored { row.priority } else { 0 }
     }
 
-    fn retry_conversation(&mut self, handle: Uuid) {
+    pub(super) fn retry_conversation(&mut self, handle: Uuid) {
         while let Some(row) = self.first_waiting(handle) {
             let sender = self.state().endpoints.get(handle).cloned();
             let Some(sender) = sender else { return self.drop_pending(handle) };
             let send = sent_again(&row);
             match self.decide(&sender, &send) {
-                Decision::Hold(status, waits_for) => return self.restate(&row, status, waits_for),
+                Decision::Hold(status, waits_for) => {
+                    self.core.broker.transport.schedule.forget(handle);
+                    return self.restate(&row, status, waits_for);
+                }
+                Decision::Transmit(_) => return self.core.broker.transport.schedule.mark_ready(handle),
                 Decision::Refuse(fault) => {
                     self.restate(&row, Held::PeerFailed.status().into(), None);
                     return self.refuse(&sender, fault);
@@ -125,7 +137,7 @@ impl Tx<'_> {
         }
     }
 
-    fn first_waiting(&self, handle: Uuid) -> Option<Arc<TransmissionRow>> {
+    pub(super) fn first_waiting(&self, handle: Uuid) -> Option<Arc<TransmissionRow>> {
         self.state().transmission.of_handle(handle).find(|row| !row.arrived).cloned()
     }
 
@@ -138,17 +150,22 @@ impl Tx<'_> {
         }
     }
 
-    fn restate(&mut self, row: &TransmissionRow, status: Arc<str>, waits_for: Option<QueueKey>) {
-        if row.status == status && row.waits_for == waits_for {
+    /// Changes why a message waits, and with it those behind it: the status is the conversation's (spec 4.2).
+    pub(super) fn restate(&mut self, first: &TransmissionRow, status: Arc<str>, waits_for: Option<QueueKey>) {
+        if first.status == status && first.waits_for == waits_for {
             return;
         }
-        let changed = TransmissionRow { status, waits_for, ..row.clone() };
-        self.put_transmission(row.order, Some(Arc::new(changed)));
+        let rows = self.state().transmission.of_handle(first.handle).filter(|row| !row.arrived);
+        for row in rows.cloned().collect::<Vec<_>>() {
+            let changed =
+                TransmissionRow { status: Arc::clone(&status), waits_for, ..TransmissionRow::clone(&row) };
+            self.put_transmission(row.order, Some(Arc::new(changed)));
+        }
     }
 
     fn carry_out(&mut self, sender: &Endpoint, send: &PendingSend, decision: Decision) {
         match decision {
-            Decision::Hold(..) | Decision::Refuse(_) | Decision::Break(..) => {}
+            Decision::Hold(..) | Decision::Refuse(_) | Decision::Break(..) | Decision::Transmit(_) => {}
             Decision::Discard => self.acknowledge(sender, send, None),
             Decision::BothEnded(peer) => {
                 self.acknowledge(sender, send, Some(peer.database));
@@ -161,12 +178,16 @@ impl Tx<'_> {
             Decision::Open(opening) => {
                 let ids = send.target.unwrap_or_else(|| (self.new_uuid(), self.new_uuid()));
                 let (near, far) = self.exchange_keys(opening.initiator);
-                let inbound = Inbound { security: near, ..sender.inbound.clone() };
+                // The routes may have led to another server before.
+                let is_changed = near.is_some() || sender.inbound.reach != Reach::Local;
+                let inbound = Inbound { security: near, reach: Reach::Local, ..sender.inbound.clone() };
                 let sender = Endpoint { inbound, ..sender.clone() };
-                if near.is_some() {
+                if is_changed {
                     self.put_endpoint(sender.handle, Some(Arc::new(sender.clone())));
                 }
-                let peer = self.open_target(&sender, ids, &opening, far);
+                let far_broker_instance = self.instance_of(sender.database);
+                let inbound = Inbound { far_broker_instance, security: far, ..Inbound::default() };
+                let peer = self.open_target(&sender, ids, &opening, inbound);
                 self.acknowledge_arrival(&sender, send, opening.database);
                 let queue = QueueKey::new(opening.database, opening.service.queue);
                 self.arrive(queue, &peer, opening.message_type, send)
@@ -174,7 +195,7 @@ impl Tx<'_> {
         }
     }
 
-    fn decide(&self, sender: &Endpoint, send: &PendingSend) -> Decision {
+    pub(super) fn decide(&self, sender: &Endpoint, send: &PendingSend) -> Decision {
         let is_user = send.kind == MessageKind::User;
         match sender.inbound.peer {
             PeerSide::Ended if is_user => return held(Held::PeerEnded, None),
@@ -193,9 +214,11 @@ impl Tx<'_> {
         if own_queue.is_some() && !is_user {
             return held(Held::TargetQueueOff, own_queue);
         }
-        match self.state().endpoints.side(sender.conversation_id, !sender.is_initiator).cloned() {
+        let peer = self.state().endpoints.side(sender.conversation_id, !sender.is_initiator);
+        match peer.filter(|peer| peer.inbound.reach == Reach::Local).cloned() {
             Some(peer) => self.decide_known(sender, peer, send),
             None if sender.is_initiator && send.sequence == 0 => self.decide_first(sender, send),
+            None if sender.inbound.reach != Reach::Local => self.decide_remote(sender, false),
             None if is_user => Decision::Refuse(DeliveryFailure::remote_endpoint_gone()),
             None => Decision::Discard,
         }
@@ -230,18 +253,17 @@ impl Tx<'_> {
         self.core.locks.is_contended(self.transaction(), &Resource::Group(endpoint.group))
     }
 
-    fn has_started_endpoint(&self) -> bool {
-        self.database_state(DatabaseId(1)).tcp_endpoints.iter().any(|endpoint| endpoint.state == 0)
-    }
-
     fn decide_first(&self, sender: &Endpoint, send: &PendingSend) -> Decision {
-        let database = match self.locate_target(sender) {
+        let database = match self.locate(Destination::peer_of(sender)) {
             Located::At(database) => database,
             Located::Missing => {
                 return Decision::Refuse(DeliveryFailure::remote_service_missing(&sender.far_service));
             }
             Located::Delayed(Held::NoTransport) if !self.state().has_server_key(sender.database) => {
                 return held(Held::NoMasterKey, None);
+            }
+            Located::Delayed(Held::NoTransport) if self.core.has_network => {
+                return self.decide_remote(sender, true);
             }
             Located::Delayed(Held::NoTransport) if self.has_started_endpoint() => {
                 return held(Held::NoNetwork, None);
@@ -250,10 +272,21 @@ impl Tx<'_> {
         };
         let service = self.state().service(database, &sender.far_service).cloned();
         let Some(service) = service else { return held(Held::NoLocalService, None) };
-        let initiator = match self.identify(sender, database, &service) {
-            Ok(initiator) => initiator,
-            Err(status) => return Decision::Hold(status, None),
-        };
+        match self.identify(sender, database, &service) {
+            Ok(initiator) => self.decide_opening(sender, initiator, database, service, send),
+            Err(status) => Decision::Hold(status, None),
+        }
+    }
+
+    /// Decides about a first message whose sender is known.
+    pub(super) fn decide_opening(
+        &self,
+        sender: &Endpoint,
+        initiator: Initiator,
+        database: DatabaseId,
+        service: Arc<Service>,
+        send: &PendingSend,
+    ) -> Decision {
         let queue = QueueKey::new(database, service.queue);
         if !self.state().takes_messages(queue) {
             return held(Held::TargetQueueOff, Some(queue));
@@ -274,12 +307,12 @@ impl Tx<'_> {
         (Some(near), Some(far))
     }
 
-    fn open_target(
+    pub(super) fn open_target(
         &mut self,
         sender: &Endpoint,
         (group, handle): (Uuid, Uuid),
         opening: &Opening,
-        security: Option<DialogSecurity>,
+        inbound: Inbound,
     ) -> Arc<Endpoint> {
         let (database, service, contract) = (opening.database, &*opening.service, &*opening.contract);
         let is_system = sender.is_system;
@@ -302,18 +335,14 @@ impl Tx<'_> {
             encryption: sender.encryption,
             priority: self.priority_of(database, contract, service, &sender.service_name),
             own: OwnSide::default(),
-            inbound: Inbound {
-                far_broker_instance: self.instance_of(sender.database),
-                security,
-                ..Inbound::default()
-            },
+            inbound,
         };
         let peer = Arc::new(peer);
         self.put_endpoint(handle, Some(Arc::clone(&peer)));
         peer
     }
 
-    fn arrive(
+    pub(super) fn arrive(
         &mut self,
         queue: QueueKey,
         peer: &Endpoint,
@@ -334,7 +363,7 @@ impl Tx<'_> {
     }
 
     /// The end of one side reaches another that has ended already (spec 3.2).
-    fn meet_ended_peer(&mut self, peer: &Endpoint, send: &PendingSend) {
+    pub(super) fn meet_ended_peer(&mut self, peer: &Endpoint, send: &PendingSend) {
         if send.kind == MessageKind::Error
             && let Some(queue) = self.state().queue_of(peer)
         {

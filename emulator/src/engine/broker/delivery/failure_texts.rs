@@ -33,7 +33,7 @@ pub(crate) enum Held {
     NoMasterKey,
     /// A network route; this server has no transport (9666).
     NoTransport,
-    /// A network route on a server with a started endpoint, through which SQL Server would send the message.
+    /// A network route on a server with a started endpoint, in an emulator that runs no other servers.
     NoNetwork,
     /// The peer ended the conversation (9779).
     PeerEnded,

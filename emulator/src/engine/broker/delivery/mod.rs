@@ -9,6 +9,7 @@ mod dialog_security;
 pub(in crate::engine) mod dispatch;
 pub(in crate::engine) mod failure_texts;
 pub(super) mod late_errors;
+pub(in crate::engine) mod remote;
 mod routing;
 
 use std::sync::Arc;
@@ -19,7 +20,7 @@ use uuid::Uuid;
 use super::system_messages::{error_body, names};
 use crate::engine::instance::tx::Tx;
 use crate::engine::state::definitions::{
-    Effect, Endpoint, EndpointState, Inbound, MessageKind, MessageStatus, MessageType, PeerSide,
+    Effect, Endpoint, EndpointState, Inbound, MessageKind, MessageStatus, MessageType, PeerSide, Reach,
     StoredMessage,
 };
 use crate::engine::state::ids::QueueKey;
@@ -47,6 +48,9 @@ impl Tx<'_> {
             Effect::Received(queue, orders) => self.settle_received(*queue, orders),
             Effect::Fail(handle, code, text) => {
                 self.fail(*handle, &DeliveryFailure { code: *code, text: text.to_string() })
+            }
+            Effect::FailRemotePeer(handle, code, text) => {
+                self.fail_remote_peer(*handle, DeliveryFailure { code: *code, text: text.to_string() })
             }
             Effect::Remove(handle, queue) => self.remove_endpoint(*handle, *queue),
             Effect::MoveMessages(service, from, to) => self.move_messages(*service, *from, *to),
@@ -81,6 +85,7 @@ impl Tx<'_> {
                 ..inbound
             });
         }
+        self.core.broker.transport.schedule.note_change(handle);
         let message_id = self.new_uuid();
         let body = Some(error_body(fault.code, &fault.text));
         let arrival = Arrival {
@@ -146,7 +151,9 @@ impl Tx<'_> {
             return self.remove_endpoint(handle, queue);
         }
         // U-50: a closed target is kept for a fixed time from now, so that nothing can begin the dialog anew.
-        let purge_after = Some(self.now().plus(self.core.options.endpoint_retention));
+        // An initiator on another server that has no acknowledgement can try that for the whole lifetime (spec 3.6).
+        let from = if endpoint.inbound.reach == Reach::Unconfirmed { endpoint.expires } else { self.now() };
+        let purge_after = Some(from.plus(self.core.options.endpoint_retention));
         self.change_inbound(&endpoint, |inbound| Inbound { purge_after, timer: None, ..inbound })
     }
 

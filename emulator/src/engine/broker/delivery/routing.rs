@@ -4,10 +4,12 @@
 //! Pure: it is given the routes of the database that began the conversation and what the databases of the
 //! instance host. Later messages follow the endpoints. It must not know messages or queues.
 
+use std::sync::Arc;
+
 use uuid::Uuid;
 
 use super::failure_texts::Held;
-use crate::engine::state::definitions::Route;
+use crate::engine::state::definitions::{Endpoint, Route};
 use crate::engine::state::ids::DatabaseId;
 use crate::value::Timestamp;
 
@@ -35,6 +37,27 @@ pub(crate) struct Destination<'a> {
     pub(crate) conversation: Uuid,
     /// The database that began it.
     pub(crate) home: DatabaseId,
+}
+
+impl<'a> Destination<'a> {
+    /// The other side of an endpoint's conversation.
+    pub(crate) fn peer_of(sender: &'a Endpoint) -> Self {
+        Destination {
+            service: &sender.far_service,
+            instance: sender.far_broker(),
+            conversation: sender.conversation_id,
+            home: sender.database,
+        }
+    }
+}
+
+/// The servers that a message is given to.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct NextHops {
+    /// The broker instance that the dialog or the routes name.
+    pub(crate) broker: Option<Uuid>,
+    /// Their addresses.
+    pub(crate) addresses: Vec<Arc<str>>,
 }
 
 /// Outcome of routing.
@@ -66,6 +89,23 @@ pub(crate) fn locate(routes: &[&Route], hosts: &[Host], to: Destination<'_>, now
         Some(delayed) => delayed,
         None => Located::Delayed(Held::NoRoute),
     }
+}
+
+/// The network addresses of the matching routes; `None` if no route matches. Mirrored routes come before plain
+/// addresses, and those before TRANSPORT, which takes the address from the service's name.
+pub(crate) fn next_hops(routes: &[&Route], to: Destination<'_>, now: Timestamp) -> Option<NextHops> {
+    let usable: Vec<&Route> = routes.iter().copied().filter(|route| is_current(route, now)).collect();
+    let matching = matching(&usable, to);
+    let broker = route_instance(matching.first()?).or(to.instance);
+    let is_tcp = |address: &str| address.get(..6).is_some_and(|start| start.eq_ignore_ascii_case("TCP://"));
+    let has_mirror = matching.iter().any(|route| route.mirror_address.is_some());
+    let chosen = matching.iter().filter(|route| route.mirror_address.is_some() == has_mirror);
+    let all = chosen.flat_map(|route| std::iter::once(&route.address).chain(&route.mirror_address));
+    let mut addresses: Vec<Arc<str>> = all.filter(|address| is_tcp(address)).cloned().collect();
+    if addresses.is_empty() && is_tcp(to.service) && matching.iter().any(|route| !is_local(route)) {
+        addresses.push(to.service.into());
+    }
+    Some(NextHops { broker, addresses })
 }
 
 /// The routes of the first matching step that yields any.

@@ -87,6 +87,18 @@ pub enum PeerSide {
     Failed,
 }
 
+/// Where the other side is.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub(crate) enum Reach {
+    /// On this server, or not known yet.
+    #[default]
+    Local,
+    /// On another server, and the initiator may send its first message again.
+    Unconfirmed,
+    /// On another server, and the initiator has heard from the target.
+    Confirmed,
+}
+
 /// What one side of a secured dialog knows of the other. The keys are names only: nothing is encrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DialogSecurity {
@@ -123,6 +135,8 @@ pub struct Inbound {
     pub held_error: Option<(i32, Arc<str>)>,
     /// `security_timestamp`: earliest purge of a closed target; `None` shows as 1900-01-01.
     pub purge_after: Option<Timestamp>,
+    /// Where the other side is.
+    pub(crate) reach: Reach,
 }
 
 /// One side of a conversation (`sys.conversation_endpoints`, spec 3.4). Columns that never vary here have no
@@ -180,6 +194,16 @@ impl Endpoint {
             }
             (false, PeerSide::Open) => EndpointState::Conversing,
         }
+    }
+
+    /// The broker instance of the other side, once it is known.
+    pub(crate) fn far_broker(&self) -> Option<Uuid> {
+        self.inbound.far_broker_instance.as_deref().and_then(|text| Uuid::try_parse(text).ok())
+    }
+
+    /// `security_timestamp`. It stays unset while the first message can come again (spec 3.6).
+    pub(crate) fn security_timestamp(&self) -> Option<Timestamp> {
+        self.inbound.purge_after.filter(|_| self.inbound.reach != Reach::Unconfirmed)
     }
 
     /// When the clock has to look at this endpoint: its timer, its lifetime, or its purge.
@@ -404,6 +428,8 @@ pub(crate) enum Effect {
     Received(QueueKey, Vec<i64>),
     /// A broker-made Error for the application at this endpoint: code and description.
     Fail(Uuid, i32, Arc<str>),
+    /// The same for the peer of this endpoint, which is on another server.
+    FailRemotePeer(Uuid, i32, Arc<str>),
     /// The endpoint goes without a word to its application, and its messages leave the queue (DROP SERVICE,
     /// NEW_BROKER).
     Remove(Uuid, QueueKey),

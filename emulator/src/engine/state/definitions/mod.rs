@@ -26,6 +26,7 @@ pub use broker::{
 };
 pub use certificates::{Certificate, PrivateKey, X509};
 pub use change_tracking::{ChangeRetention, RetentionUnit};
+pub(crate) use conversation::Reach;
 pub use conversation::{
     Body, DialogSecurity, Endpoint, EndpointState, Group, Inbound, MessageKind, MessageStatus, OwnSide,
     PeerSide, QueuedMessage, StoredMessage, TransmissionRow,

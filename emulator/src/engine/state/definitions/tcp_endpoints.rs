@@ -1,4 +1,4 @@
-//! Endpoints that other instances would come in by: definitions only, since nobody listens there.
+//! Endpoints that other servers connect to. No socket is opened for them.
 
 use std::sync::Arc;
 
