@@ -22,7 +22,13 @@ pub(super) struct Arguments {
     /// Address to listen on; port 0 lets the system choose
     #[arg(long, value_name = "HOST:PORT", default_value = "127.0.0.1:14330")]
     listen: SocketAddr,
-    /// Write the server's certificate (PEM) to this file, for clients that check it
+    /// Run a server with this name, which routes use as its host; can be repeated
+    ///
+    /// The servers exchange messages inside this process. Each listens on a port of its own, counting upwards from
+    /// that of --listen. The other options apply to each server.
+    #[arg(long, value_name = "NAME")]
+    server: Vec<String>,
+    /// Write the certificate (PEM) of each server to this file, for clients that check it
     #[arg(long, value_name = "FILE")]
     certificate: Option<PathBuf>,
     /// Keytab for checking the Kerberos tickets of Windows logins [default: KRB5_KTNAME]
@@ -62,36 +68,58 @@ pub(super) async fn run(arguments: Arguments, environment: &Environment) -> Resu
     if let Some(keytab) = &arguments.keytab {
         builder = builder.keytab(keytab);
     }
-    let emulator = builder.start().await.map_err(|error| cannot_start(&arguments, error))?;
+    let started = match arguments.server.is_empty() {
+        true => builder.start().await.map(|emulator| vec![emulator]),
+        false => builder.start_servers(&arguments.server).await,
+    };
+    let emulators = started.map_err(|error| cannot_start(&arguments, error))?;
+    let outcome = serve(&emulators, &arguments, given.is_none(), &mut signals).await;
+    for emulator in emulators {
+        emulator.shutdown().await;
+    }
+    outcome
+}
+
+async fn serve(
+    emulators: &[Emulator],
+    arguments: &Arguments,
+    shows_password: bool,
+    signals: &mut StopSignals,
+) -> Result<ExitStatus, CliError> {
     if let Some(file) = &arguments.certificate {
-        std::fs::write(file, emulator.certificate_pem())
+        std::fs::write(file, emulators.iter().map(Emulator::certificate_pem).collect::<String>())
             .map_err(|error| CliError::usage(format!("cannot write {}", file.display())).because(error))?;
     }
-    let tokens = emulator.access_tokens();
+    let tokens: Vec<_> = emulators.iter().map(Emulator::access_tokens).collect();
     arguments.tokens.write(&tokens)?;
-    if let Err(error) = prepare(&emulator, &arguments).await {
-        emulator.shutdown().await;
-        return Err(error);
+    for emulator in emulators {
+        prepare(emulator, arguments).await?;
     }
-    for (trigger, fault) in &arguments.fault {
-        emulator.faults().plan(trigger.clone(), fault.clone());
+    for emulator in emulators {
+        for (trigger, fault) in &arguments.fault {
+            emulator.faults().plan(trigger.clone(), fault.clone());
+        }
+        emulator.save_state();
     }
-    emulator.save_state();
-    if given.is_none() {
+    if let Some(emulator) = emulators.first().filter(|_| shows_password) {
         terminal::remark(format_args!("user sa, password {}", emulator.password()));
     }
-    terminal::say(format_args!("listening on {}", emulator.address()));
-    let outcome = tokio::select! {
+    for emulator in emulators {
+        terminal::say(format_args!("listening on {}", emulator.address()));
+    }
+    tokio::select! {
         _ = signals.next() => Ok(ExitStatus::Done),
         Err(error) = arguments.tokens.renew(&tokens) => Err(error),
-    };
-    emulator.shutdown().await;
-    outcome
+    }
 }
 
 fn cannot_start(arguments: &Arguments, error: StartError) -> CliError {
     let what = match (&error, &arguments.keytab) {
         (StartError::Keytab(_), Some(keytab)) => format!("cannot use the keytab {}", keytab.display()),
+        (StartError::ServerName(_), _) => "cannot use --server".to_owned(),
+        _ if arguments.server.len() > 1 => {
+            format!("cannot listen on {} and the ports after it", arguments.listen)
+        }
         _ => format!("cannot listen on {}", arguments.listen),
     };
     CliError::usage(what).because(error)

@@ -47,19 +47,22 @@ fn parse_lifetime(text: &str) -> Result<Duration, String> {
 }
 
 impl TokenArguments {
-    /// Writes a new token into each file.
-    pub(super) fn write(&self, tokens: &AccessTokens) -> Result<(), CliError> {
+    /// Writes a new token into each file. All servers accept it.
+    pub(super) fn write(&self, servers: &[AccessTokens]) -> Result<(), CliError> {
+        let Some((first, others)) = servers.split_first() else { return Ok(()) };
         self.token_file.iter().try_for_each(|TokenFile { login, path }| {
-            replace_private_file(path, tokens.issue(login, self.token_lifetime).as_bytes())
+            let token = first.issue(login, self.token_lifetime);
+            others.iter().for_each(|other| other.accept(&token, login, self.token_lifetime));
+            replace_private_file(path, token.as_bytes())
                 .map_err(|error| CliError::usage(format!("cannot write {}", path.display())).because(error))
         })
     }
 
     /// Renews the tokens until a file cannot be written.
-    pub(super) async fn renew(&self, tokens: &AccessTokens) -> Result<Infallible, CliError> {
+    pub(super) async fn renew(&self, servers: &[AccessTokens]) -> Result<Infallible, CliError> {
         loop {
             tokio::time::sleep(self.token_lifetime / 2).await;
-            self.write(tokens)?;
+            self.write(servers)?;
         }
     }
 }
