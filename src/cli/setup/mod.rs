@@ -14,7 +14,7 @@ mod upgrade;
 
 pub(super) use installation::Installation;
 pub(super) use print::{quoted_text, render};
-pub(super) use topology::check_name;
+pub(super) use topology::{check_address, check_name};
 pub(super) use upgrade::run as upgrade;
 
 use super::environment::Environment;

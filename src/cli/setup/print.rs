@@ -45,12 +45,21 @@ pub(in crate::cli) struct Arguments {
     /// Expiry date of the certificates [default: in one year]
     #[arg(long, value_name = "YYYY-MM-DD", value_parser = date)]
     expires: Option<String>,
+    /// For transport-security: make the endpoint use the renewed certificate, once the other servers know it
+    #[arg(long)]
+    switch: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum SideName {
     From,
     To,
+}
+
+impl Arguments {
+    fn peer_is_windows(&self) -> bool {
+        self.peer.as_ref().is_some_and(|peer| peer.contains('\\'))
+    }
 }
 
 /// Prints the script.
@@ -62,6 +71,9 @@ pub(super) fn run(arguments: &Arguments) -> Result<ExitStatus, CliError> {
 fn script(arguments: &Arguments) -> Result<String, CliError> {
     let topology = arguments.topology.topology()?;
     let topic = arguments.topic;
+    if arguments.switch && (topic != Topic::TransportSecurity || arguments.peer_is_windows()) {
+        return Err(CliError::usage("--switch is for the script transport-security with a certificate"));
+    }
     let Some(template) = topic.template() else { return Ok(Table::script_of_all()) };
     let mut missing = topic.missing(&topology);
     if topic == Topic::TransportTrust && arguments.peer.is_none() {
@@ -107,7 +119,8 @@ fn values(arguments: &Arguments, topology: &Topology) -> Value {
         anonymous => arguments.anonymous,
         instance => arguments.instance.clone(),
         peer => arguments.peer.clone(),
-        peer_is_windows => arguments.peer.as_ref().is_some_and(|peer| peer.contains('\\')),
+        peer_is_windows => arguments.peer_is_windows(),
+        switch => arguments.switch,
         port => arguments.port,
         roles => ROLES_SCRIPT,
         expires => arguments.expires.clone(),

@@ -230,14 +230,7 @@ impl Topology {
 impl Location {
     fn check(&self) -> Result<(), CliError> {
         for address in [Some(&self.address), self.mirror.as_ref()].into_iter().flatten() {
-            let port =
-                address.get(6..).and_then(|it| it.rsplit_once(':')).map(|(_, port)| port.parse::<u16>());
-            let starts = address.get(..6).is_some_and(|start| start.eq_ignore_ascii_case("tcp://"));
-            if !starts || !matches!(port, Some(Ok(1..))) || address.chars().any(char::is_control) {
-                return Err(CliError::usage(format!(
-                    "'{address}' is not a valid address: write TCP://HOST:PORT"
-                )));
-            }
+            check_address(address)?;
         }
         match &self.broker {
             Some(broker) if uuid::Uuid::parse_str(broker).is_err() => Err(CliError::usage(format!(
@@ -249,6 +242,16 @@ impl Location {
             _ => Ok(()),
         }
     }
+}
+
+/// The address of a Service Broker endpoint.
+pub(in crate::cli) fn check_address(address: &str) -> Result<(), CliError> {
+    let port = address.get(6..).and_then(|it| it.rsplit_once(':')).map(|(_, port)| port.parse::<u16>());
+    let starts = address.get(..6).is_some_and(|start| start.eq_ignore_ascii_case("tcp://"));
+    if !starts || !matches!(port, Some(Ok(1..))) || address.chars().any(char::is_control) {
+        return Err(CliError::usage(format!("'{address}' is not a valid address: write TCP://HOST:PORT")));
+    }
+    Ok(())
 }
 
 /// A name that an identifier of the server can be.

@@ -1,11 +1,12 @@
-{% from "shared" import in_database, user, owner, master_key, new_certificate, show_certificate %}
+{% from "shared" import in_database, user, owner, master_key, new_certificate, import_certificate, show_certificate %}
 {% set from_certificate = from.user ~ "Certificate" ~ (expires or "") %}
 {% set to_certificate = to.user ~ "Certificate" ~ (expires or "") %}
 -- Dialog security: keys, users and certificates, so that each side knows the other.
 --
 -- Needs CONTROL on the databases. $(MasterKeyPassword) comes from the environment or from :setvar and is used where a
 -- database has no master key; keep it, restoring the database elsewhere needs it. Begin dialogs WITH ENCRYPTION = ON.
-{% macro own(side, certificate, with_certificate) %}
+-- To renew the certificates, print this script again with a later --expires.
+{% macro own(side, certificate, with_certificate, deferred) %}
 {{ in_database(side.database) }}
 {{ master_key() }}
 {{ user(side.user, side.login) }}
@@ -13,30 +14,24 @@ GO
 {{ owner(side.service, side.user) }}
 GO
 {% if with_certificate %}
-{{ new_certificate(certificate, side.user, expires) }}
+{{ new_certificate(certificate, side.user, expires, deferred) }}
 {% endif %}
 {% endmacro %}
 {% macro copied(certificate, owner, source) %}
-DECLARE @certificate varbinary(max), @statement nvarchar(max);
-IF NOT EXISTS (SELECT 1 FROM sys.certificates WHERE name = {{ certificate|text }})
-BEGIN
-    EXEC {{ source|name }}.sys.sp_executesql
-        N'SELECT @certificate = CERTENCODED(certificate_id) FROM sys.certificates WHERE name = @name',
-        N'@name sysname, @certificate varbinary(max) OUTPUT', {{ certificate|text }}, @certificate OUTPUT;
-    SET @statement = {{ ("CREATE CERTIFICATE " ~ certificate|name|plain ~ " AUTHORIZATION " ~ owner|name|plain ~ " FROM BINARY = ")|text }}
-        + CONVERT(nvarchar(max), @certificate, 1);
-    EXEC (@statement);
-END;
-GO
+DECLARE @certificate varbinary(max);
+EXEC {{ source|name }}.sys.sp_executesql
+    N'SELECT @certificate = CERTENCODED(certificate_id) FROM sys.certificates WHERE name = @name',
+    N'@name sysname, @certificate varbinary(max) OUTPUT', {{ certificate|text }}, @certificate OUTPUT;
+{{ import_certificate(certificate, owner) }}
 {% endmacro %}
 {% if at_from %}
-{{ own(from, from_certificate, not anonymous) }}
+{{ own(from, from_certificate, not anonymous, not one_server) }}
 {% if not one_server and not anonymous %}
 {{ show_certificate(from_certificate) }}
 {% endif %}
 {% endif %}
 {% if at_to %}
-{{ own(to, to_certificate, true) }}
+{{ own(to, to_certificate, true, false) }}
 {% if not one_server %}
 {{ show_certificate(to_certificate) }}
 {% endif %}

@@ -1,19 +1,28 @@
-{% from "shared" import in_database, user %}
+{% from "shared" import in_database, user, other_certificate %}
 -- Dialog security between two servers, second step: takes the certificate that dialog-security has printed on the other server.
 --
 -- Needs CONTROL on the database. Put the certificate (0x3082..) into $(OtherCertificate), in the environment or with -v. Take it
--- from a source you trust: whoever has its private key can act as this user.
-{% macro taken(certificate, owner) %}
-IF NOT EXISTS (SELECT 1 FROM sys.certificates WHERE name = {{ certificate|text }})
-    EXEC ({{ ("CREATE CERTIFICATE " ~ certificate|name|plain ~ " AUTHORIZATION " ~ owner|name|plain ~ " FROM BINARY = ")|text }} + N'$(OtherCertificate)');
-GO
-{% endmacro %}
+-- from a source you trust: whoever has its private key can act as this user. When you renew certificates, run --side to first.
 {% if at_from %}
 {{ in_database(from.database) }}
 {{ user(to.user, none) }}
 GO
-{{ taken(to.user ~ "Certificate" ~ (expires or ""), to.user) }}
+{{ other_certificate(to.user ~ "Certificate" ~ (expires or ""), to.user) }}
 {% include "binding" %}
+-- A renewed certificate of this side has waited until the other side knows it.
+DECLARE @renewed sysname = (
+    SELECT TOP (1) CASE WHEN is_active_for_begin_dialog = 0 THEN name END FROM sys.certificates
+    WHERE principal_id = USER_ID({{ from.user|text }}) AND pvt_key_encryption_type = 'MK' ORDER BY expiry_date DESC
+);
+IF @renewed = {{ (from.user ~ "Certificate")|text }} + RIGHT(@renewed, 8) AND EXISTS (
+    SELECT 1 FROM sys.certificates WHERE principal_id = USER_ID({{ from.user|text }}) AND is_active_for_begin_dialog = 1
+)
+BEGIN
+    DECLARE @activate nvarchar(max) = N'ALTER CERTIFICATE ' + QUOTENAME(@renewed) + N' WITH ACTIVE FOR BEGIN_DIALOG = ON';
+    EXEC (@activate);
+    PRINT N'New dialogs now use the certificate ' + QUOTENAME(@renewed) + N'.';
+END;
+GO
 {% else %}
 {{ in_database(to.database) }}
 {% if anonymous %}
@@ -25,6 +34,6 @@ GO
 -- Before the certificate is here: what waits is refused for good when its sender is known and may not send.
 GRANT SEND ON SERVICE::{{ to.service|name }} TO {{ from.user|name }};
 GO
-{{ taken(from.user ~ "Certificate" ~ (expires or ""), from.user) }}
+{{ other_certificate(from.user ~ "Certificate" ~ (expires or ""), from.user) }}
 {% endif %}
 {% endif %}

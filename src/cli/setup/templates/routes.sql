@@ -3,6 +3,7 @@
 --
 -- Needs CREATE ROUTE and ALTER ANY ROUTE. With several servers for one service each new conversation goes to one of them, and
 -- stays there; that needs the broker guid of each. A mirror address is used while its partner does not answer.
+-- Routes that an earlier run created, and that the topology no longer has, are removed.
 {% if at_from %}
 {{ in_database(from.database) }}
 {{ route(to.service, to.brokers) }}

@@ -1,4 +1,4 @@
-{% from "shared" import user %}
+{% from "shared" import user, other_certificate, fail %}
 -- Lets another server connect to the endpoint.
 --
 {% if peer_is_windows %}
@@ -25,13 +25,13 @@ END;
 GO
 {{ user(peer, peer) }}
 GO
-IF NOT EXISTS (SELECT 1 FROM sys.certificates WHERE name = {{ certificate|text }})
-    EXEC ({{ ("CREATE CERTIFICATE " ~ certificate|name|plain ~ " AUTHORIZATION " ~ peer|name|plain ~ " FROM BINARY = ")|text }} + N'$(OtherCertificate)');
-GO
+{{ other_certificate(certificate, peer) }}
 {% endif %}
 DECLARE @statement nvarchar(max) = (
     SELECT N'GRANT CONNECT ON ENDPOINT::' + QUOTENAME(name) + {{ (" TO " ~ peer|name|plain)|text }}
     FROM sys.service_broker_endpoints
 );
+IF @statement IS NULL
+    {{ fail("This server has no Service Broker endpoint. Run transport-security here, and then this script again.") }}
 EXEC (@statement);
 GO
