@@ -8,6 +8,7 @@ mod objects;
 mod plot;
 mod push;
 mod receiving;
+mod remote;
 mod report;
 mod sending;
 mod server;
@@ -63,6 +64,8 @@ pub(super) struct PushArguments {
     #[arg(long)]
     json: bool,
     #[command(flatten)]
+    remote: remote::RemoteArguments,
+    #[command(flatten)]
     server: ServerArguments,
 }
 
@@ -81,10 +84,14 @@ async fn push(
 ) -> Result<ExitStatus, CliError> {
     let earlier =
         arguments.against.as_deref().map(|file| report::read(file, &arguments.input)).transpose()?;
-    let stage = server::Stage::set(&arguments.server, environment).await?;
+    let target = arguments.remote.target(&arguments.server, environment)?;
+    let mut stage = server::Stage::set(&arguments.server, environment).await?;
     let mut runs: Vec<Report> = Vec::new();
     let outcome = tokio::select! {
         outcome = async {
+            if let Some(target) = target {
+                stage.move_target(target).await?;
+            }
             for _ in 0..arguments.runs {
                 runs.push(push::run(&stage, &arguments.knobs).await?);
             }

@@ -13,7 +13,7 @@ use crate::cli::exit::CliError;
 use crate::cli::progress;
 
 pub(super) async fn run(stage: &Stage, knobs: &Knobs) -> Result<Report, CliError> {
-    let (source, target) = (stage.connect().await?, stage.connect().await?);
+    let (source, target) = (stage.connect().await?, stage.connect_to_target().await?);
     let bar = progress::bar(knobs.messages);
     let readers = receiving::start(&target, knobs, &bar).await?;
     let (before_sending, before_receiving) = (source.requests_sent(), target.requests_sent());

@@ -104,6 +104,10 @@ impl Reader {
                 batch.end_if_finished(message.conversation).await?;
                 continue;
             }
+            // The probe that checks the link to another server.
+            if message.body.as_bytes().is_empty() {
+                continue;
+            }
             if !self.work.is_zero() {
                 tokio::time::sleep(self.work).await;
             }

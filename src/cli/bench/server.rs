@@ -7,6 +7,7 @@ use std::process::{Child, Command, Stdio};
 use uuid::Uuid;
 
 use super::objects::{MAKE, REMOVE};
+use super::remote::Target;
 use crate::activator::own_program;
 use crate::cli::environment::Environment;
 use crate::cli::exit::CliError;
@@ -18,6 +19,8 @@ use crate::client::{Broker, BrokerOptions};
 pub(super) struct Stage {
     options: BrokerOptions,
     owner: Broker,
+    /// The server that receives, if it is another one.
+    target: Option<(BrokerOptions, Broker)>,
     _embedded: Option<Embedded>,
 }
 
@@ -43,7 +46,7 @@ impl Stage {
         let owner = connect(options.clone()).await?;
         script::run(&owner, "remove.sql", REMOVE).await?;
         script::run(&owner, "make.sql", MAKE).await?;
-        Ok(Self { options, owner, _embedded: embedded })
+        Ok(Self { options, owner, target: None, _embedded: embedded })
     }
 
     /// A broker whose requests are counted from zero.
@@ -51,9 +54,27 @@ impl Stage {
         connect(self.options.clone()).await
     }
 
+    /// The same for the server that receives.
+    pub(super) async fn connect_to_target(&self) -> Result<Broker, CliError> {
+        connect(self.target.as_ref().map_or(&self.options, |(options, _)| options).clone()).await
+    }
+
+    /// Lets another server receive, and checks that a message gets there.
+    pub(super) async fn move_target(&mut self, target: Target) -> Result<(), CliError> {
+        let owner = connect(target.options.clone()).await?;
+        self.target = Some((target.options.clone(), owner.clone()));
+        script::run(&owner, "remove.sql", REMOVE).await?;
+        script::run(&owner, "make.sql", MAKE).await?;
+        target.link(&self.owner, &owner).await
+    }
+
     /// Removes the objects.
     pub(super) async fn clear(&self) -> Result<(), CliError> {
-        script::run(&self.owner, "remove.sql", REMOVE).await
+        let source = script::run(&self.owner, "remove.sql", REMOVE).await;
+        if let Some((_, target)) = &self.target {
+            script::run(target, "remove.sql", REMOVE).await?;
+        }
+        source
     }
 }
 
