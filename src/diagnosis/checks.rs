@@ -7,7 +7,7 @@ use super::finding::Severity::{self, Error, Info, Warning};
 use super::finding::{Finding, Sighting, Sightings};
 use super::{
     activation, availability, conversations, database, installation, neighbours, notifications, outbox, pump,
-    queues, routes, security, services, sessions, stored, table_changes, waits,
+    queues, routes, security, servers, services, sessions, stored, table_changes, waits,
 };
 
 /// One problem that `doctor` looks for.
@@ -624,6 +624,34 @@ pub const CHECKS: &[Check] = &[
         routes::transport_stopped,
     ),
     check(
+        "transport-certificate-expired",
+        Error,
+        "The endpoint's certificate has expired",
+        "error 28036",
+        servers::certificate_expired,
+    ),
+    check(
+        "transport-certificate-expiring",
+        Warning,
+        "The endpoint's certificate expires within 30 days",
+        "sys-certificates-transact-sql",
+        servers::certificate_expiring,
+    ),
+    check(
+        "return-route-missing",
+        Error,
+        "No route leads back to a sender on another server",
+        "C107",
+        servers::no_return_route,
+    ),
+    check(
+        "sender-not-trusted",
+        Warning,
+        "A secured service knows no sender's certificate",
+        "team blog Securing a dialog with certificates",
+        servers::no_trusted_sender,
+    ),
+    check(
         "incoming-route-missing",
         Error,
         "msdb has no route for incoming messages",
@@ -661,6 +689,16 @@ pub const CHECKS: &[Check] = &[
     held("held-no-access", "Not sent: the target database denies access", "M091, C098"),
     held("held-no-transport", "Not sent: the server has no endpoint", "errors 9666 and 9748"),
     held("held-emulator", "Not sent: the emulator cannot reach other servers", "the emulator's status text"),
+    held("held-endpoint-certificate", "Not sent: an endpoint's certificate is unusable", "error 28036"),
+    held("held-endpoint-trust", "Not sent: an endpoint's certificate is not trusted", "error 28035"),
+    held(
+        "held-endpoint-login",
+        "Not sent: a server may not connect to the endpoint",
+        "errors 28034 and 9751",
+    ),
+    held("held-handshake", "Not sent: the endpoints' handshake fails", "errors 28026 to 28039"),
+    held("held-port-refused", "Not sent: the other server refuses the port", "error 9754"),
+    held("held-unknown-host", "Not sent: the route's host is unknown", "DNS error 11001"),
     held("held-unreachable", "Not sent: the other server is unreachable", "errors 9751 to 9759"),
     held("held-peer-ended", "Not sent: the peer has ended the conversation", "error 9779"),
     held("held-peer-failed", "Not sent: the conversation has failed", "M093"),

@@ -241,6 +241,11 @@ impl<'a> Facts<'a> {
         explain(&self.seen.routes, &self.hosts(service), Wanted { service, broker })
     }
 
+    /// Whether a route of this database leads to another server.
+    pub(super) fn has_remote_route(&self) -> bool {
+        !self.seen.routes.iter().all(super::routing::is_local)
+    }
+
     /// Whether a broker is one of this server.
     pub(super) fn database_of(&self, broker: &str) -> Option<&'a Database> {
         self.seen.databases.iter().find(|it| it.broker.eq_ignore_ascii_case(broker))

@@ -80,6 +80,10 @@ pub(super) fn usable_master_key(facts: &Facts<'_>, database: &str) -> String {
     );
     let (statements, note) = match facts.has_master_key(database) {
         Some(true) => (open, "Replace <password> with the master key's password."),
+        Some(false) if facts.has_remote_route() || !facts.seen.bindings.is_empty() => (
+            CREATE.to_owned(),
+            "Replace <password> with a new password. The script of ssbroker setup print dialog-security also creates the key.",
+        ),
         Some(false) => (
             CREATE.to_owned(),
             "Replace <password> with a new password. Dialogs that begin WITH ENCRYPTION = OFF need no key.",

@@ -1,6 +1,7 @@
 //! The reasons for which a message stays in the transmission queue, recognised by its `transmission_status`.
 
 use super::finding::with_safe_order;
+use super::servers::RENEW_ENDPOINT;
 
 /// One reason.
 #[derive(Clone, Copy, Debug)]
@@ -51,6 +52,56 @@ const REASONS: &[Reason] = &[
         "Give the database an owner that exists on this server: ALTER AUTHORIZATION ON DATABASE::<name> TO sa;",
     ),
     because(
+        "held-endpoint-certificate",
+        "28036, 28037, 28022, 28023, 9762",
+        &[
+            "certificate used by this endpoint",
+            "initializing the private key",
+            "associated with this SQL Server instance",
+        ],
+        "the certificate of this server's endpoint, or of the other server's, has expired or cannot be used",
+        RENEW_ENDPOINT,
+    ),
+    because(
+        "held-endpoint-trust",
+        "28035, 28045",
+        &["certificate used by the peer"],
+        "one of the two servers does not accept the certificate of the other one's endpoint",
+        "On each server, import the current certificate of the other one's endpoint. ssbroker setup print \
+         transport-trust writes the script.",
+    ),
+    because(
+        "held-endpoint-login",
+        "28034, 9751, 9752",
+        &["CONNECT permission on the endpoint", "Authentication failed", "not permitted to log in"],
+        "one of the two servers has no login that may connect to its endpoint for the other one",
+        "On each server, grant the other one's login CONNECT on the endpoint. ssbroker setup print transport-trust \
+         writes the script.",
+    ),
+    because(
+        "held-handshake",
+        "28026 to 28039",
+        &["Connection handshake failed"],
+        "the handshake between the endpoints of the two servers fails",
+        "Compare AUTHENTICATION and ENCRYPTION in sys.service_broker_endpoints on both servers, and change one \
+         endpoint with ALTER ENDPOINT so that they agree. The error logs have the details.",
+    ),
+    because(
+        "held-port-refused",
+        "9754 with 10061",
+        &["'10061"],
+        "the other server refuses connections on the port of the route",
+        "Give the route the port of the other server's Service Broker endpoint, and start that endpoint. If there is \
+         none, run the script of ssbroker setup print transport-security there.",
+    ),
+    because(
+        "held-unknown-host",
+        "DNS error 11001",
+        &["DNS lookup failed"],
+        "the server cannot resolve the host name of the route",
+        "Correct the host in the route's ADDRESS, or add it to DNS. ssbroker routes explain shows the route.",
+    ),
+    because(
         "held-broker-off",
         "9791",
         &["broker is disabled in the sender's database"],
@@ -69,7 +120,8 @@ const REASONS: &[Reason] = &[
         "9793, 9796",
         &["target service name could not be found", "service name matched a LOCAL route"],
         "no service of that name is in a database with Service Broker enabled",
-        "Correct the name, which is case-sensitive, create the service, or create a route to its server.",
+        "Correct the name, which is case-sensitive, create the service, or create a route to its server (ssbroker \
+         setup print routes).",
     ),
     because(
         "held-no-instance",
@@ -99,14 +151,16 @@ const REASONS: &[Reason] = &[
         "9727",
         &["no remote service binding"],
         "the dialog uses encryption (the default), and the target service has no remote service binding",
-        "Begin the dialog WITH ENCRYPTION = OFF, or run CREATE REMOTE SERVICE BINDING for the target service.",
+        "Begin the dialog WITH ENCRYPTION = OFF, or run CREATE REMOTE SERVICE BINDING for the target service. ssbroker \
+         setup print dialog-security writes the script for both sides; two servers then need dialog-trust.",
     ),
     because(
         "held-no-certificate",
         "9731",
         &["no security certificate bound"],
         "a user has no certificate to secure the dialog with",
-        "Create a certificate that this user owns, and install its public key in the peer's database.",
+        "Create a certificate that this user owns, and install its public key in the peer's database. ssbroker setup \
+         print dialog-security and dialog-trust write the scripts.",
     ),
     because(
         "held-no-private-key",
@@ -127,7 +181,8 @@ const REASONS: &[Reason] = &[
         "28024, 28025",
         &["not yet valid", "has expired"],
         "a certificate has expired or is not valid yet",
-        "Create a new certificate for the same user, and install its public key in the peer's database.",
+        "Create a new certificate for the same user, and install its public key in the peer's database: run \
+         ssbroker setup print dialog-security with a later --expires, and then dialog-trust.",
     ),
     because(
         "held-certificate-unknown",
@@ -155,9 +210,9 @@ const REASONS: &[Reason] = &[
         "held-no-key",
         "28050, 28051, 15581",
         &["master key"],
-        "the dialog uses encryption (the default), and the database has no master key that the server can open",
-        "Begin the dialog WITH ENCRYPTION = OFF, or run CREATE MASTER KEY. If the key exists, open it and run ALTER \
-         MASTER KEY ADD ENCRYPTION BY SERVICE MASTER KEY.",
+        "the database has no master key that the server can open",
+        "Run CREATE MASTER KEY. If the key exists, open it and run ALTER MASTER KEY ADD ENCRYPTION BY SERVICE MASTER \
+         KEY. Only a dialog within one server can do without it, if it begins WITH ENCRYPTION = OFF.",
     ),
     because(
         "held-no-access",
@@ -179,7 +234,8 @@ const REASONS: &[Reason] = &[
         "none",
         &["emulator has no transport"],
         "the route leads to another server, and the emulator has no transport",
-        "Put both services on one emulator and route to LOCAL, or test this route on SQL Server.",
+        "Run both servers in one emulator, with ssbroker emulator --server NAME for each, and use those names as the \
+         hosts of the routes.",
     ),
     because(
         "held-no-transport",
@@ -190,8 +246,8 @@ const REASONS: &[Reason] = &[
     ),
     because(
         "held-unreachable",
-        "9736, 9751 to 9759, 9783, 9785, 28026 to 28039",
-        &["unreachable", "onnection", "Authentication failed", "DNS", "address"],
+        "9736, 9753 to 9759, 9783, 9785",
+        &["unreachable", "onnection", "DNS", "address"],
         "the other server is unreachable or rejects the connection",
         "Check the route's host and port, the firewalls, and the CONNECT permission on the other server's endpoint.",
     ),

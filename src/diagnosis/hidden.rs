@@ -38,6 +38,11 @@ pub(crate) fn not_visible(snapshot: &Snapshot) -> Vec<NotVisible> {
         "Service Broker endpoints and database owners",
         "VIEW ANY DEFINITION".to_owned(),
     );
+    hide(
+        snapshot.transport_certificates.iter().any(|it| it.name.is_none()),
+        "the certificate of the Service Broker endpoint",
+        "VIEW DEFINITION on database [master]".to_owned(),
+    );
     let queues = snapshot.queues.iter().filter(|queue| !queue.is_shipped && !queue.can_select);
     let queues: Vec<String> = queues.map(|queue| format!("{}.{}", queue.schema, queue.name)).collect();
     hide(

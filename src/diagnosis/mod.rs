@@ -35,6 +35,7 @@ mod queues;
 mod routes;
 mod routing;
 mod security;
+mod servers;
 mod services;
 mod sessions;
 mod stored;

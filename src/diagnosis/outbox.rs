@@ -6,6 +6,7 @@ use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
 use super::held_reasons::{Reason, by_id, reason};
 use super::neighbours::USE_CERTIFICATES;
+use super::routing::RouteEnd;
 use super::{fix, queues};
 use crate::client::counted;
 use crate::client::inspect::snapshot::{Database, Held};
@@ -53,7 +54,15 @@ pub(super) fn explain(facts: &Facts<'_>, it: Undelivered<'_>) -> Explanation {
     };
     let user = user_in(it.status).map(|user| format!(" ({})", facts.user(user))).unwrap_or_default();
     let cure = exact_fix(facts, reason, it, target).unwrap_or_else(|| reason.cure.to_owned());
-    Explanation { reason: Some(reason), cause: format!("{}{user}", reason.means), cure }
+    let leaves =
+        || facts.way_to(it.to, it.broker).choices.iter().any(|choice| choice.end == RouteEnd::Leaves);
+    let means = match reason.id {
+        "held-no-key" if leaves() => {
+            "a dialog to another server needs a master key that the server can open, and the database has none"
+        }
+        _ => reason.means,
+    };
+    Explanation { reason: Some(reason), cause: format!("{means}{user}"), cure }
 }
 
 /// The server says that it cannot find a service when Service Broker is disabled in the service's database.
@@ -172,7 +181,8 @@ pub(super) fn unacknowledged(facts: &Facts<'_>, found: &mut Sightings) {
             Subject::pair(&it.from_service, &it.to_service),
             format!("{}: the peer has not acknowledged them", waiting(it)),
             "rows of sys.transmission_queue with an empty transmission_status",
-            "Run ssbroker doctor on the other server, which may lack a return route. Do not send the messages again.",
+            "Run ssbroker doctor on the other server. It may lack a return route (ssbroker setup print routes) or this \
+             side's current certificate (dialog-trust --side to), or its queue may be disabled. Do not send the messages again.",
         );
     }
 }

@@ -21,13 +21,31 @@ fn of_binding(binding: &Binding) -> Subject {
 fn renew(it: &Certificate) -> String {
     format!(
         "Create a new certificate for the same user, install its public key in the peer's database, and then drop \
-         certificate {}.",
+         certificate {}. ssbroker setup print dialog-security with a later --expires, and then dialog-trust, write the \
+         scripts.",
         quote(&it.name)
     )
 }
 
+/// The certificates whose dates matter. The server uses the one of a user that expires last, so a renewed certificate
+/// replaces the old one. The endpoint's certificate has its own checks.
+fn in_use<'a>(facts: &Facts<'a>) -> impl Iterator<Item = &'a Certificate> {
+    let (seen, is_master) = (facts.seen, facts.here.name == "master");
+    seen.certificates.iter().filter(move |old| {
+        let replaces = |new: &Certificate| {
+            let is_usable = new.is_active && new.hours_to_start <= 0;
+            is_usable
+                && (new.owner, &new.private_key) == (old.owner, &old.private_key)
+                && new.hours_left > old.hours_left
+        };
+        let is_of_endpoint =
+            is_master && seen.transport_certificates.iter().any(|it| it.name.as_ref() == Some(&old.name));
+        !is_of_endpoint && !seen.certificates.iter().any(replaces)
+    })
+}
+
 pub(super) fn expired(facts: &Facts<'_>, found: &mut Sightings) {
-    for it in facts.seen.certificates.iter().filter(|it| it.hours_left <= 0) {
+    for it in in_use(facts).filter(|it| it.hours_left <= 0) {
         let days = -it.hours_left / 24;
         found.add(
             of(it),
@@ -39,7 +57,7 @@ pub(super) fn expired(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn expiring(facts: &Facts<'_>, found: &mut Sightings) {
-    for it in facts.seen.certificates.iter().filter(|it| (1..SOON).contains(&it.hours_left)) {
+    for it in in_use(facts).filter(|it| (1..SOON).contains(&it.hours_left)) {
         let days = it.hours_left / 24;
         found.add(
             of(it),

@@ -7,7 +7,7 @@ use super::routing::RouteEnd;
 use crate::client::quote;
 
 /// Class of a service in `sys.database_permissions` (M026).
-const SERVICE: i32 = 17;
+pub(super) const SERVICE: i32 = 17;
 /// What the manual prints where the server has `http:`.
 const WITH_S: &str = "https://schemas.microsoft.com/SQL/";
 

@@ -121,6 +121,42 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
         push(it, "permissions", json!({ "class": 17, "on": service, "to": 9, "name": "SEND", "state": "G" }));
     }),
     ("transport-stopped", |it| endpoint(it, "STOPPED")),
+    ("transport-certificate-expired", |it| endpoint_certificate(it, -1)),
+    ("transport-certificate-expiring", |it| endpoint_certificate(it, 1)),
+    ("return-route-missing", |it| {
+        endpoint(it, "STARTED");
+        let (service, broker) =
+            (row(it, "services", "name", "//orders")["id"].clone(), "0F8FAD5B-D9CB-469F-A165-70867728950E");
+        let target = json!({ "service": service, "state": "CO", "far_service": "//x", "far_broker": broker, "count": 1 });
+        push(it, "conversations", target);
+    }),
+    ("sender-not-trusted", |it| {
+        endpoint(it, "STARTED");
+        network(it);
+        certificate(it, &json!({ "owner": 1 }));
+    }),
+    ("held-endpoint-certificate", |it| {
+        held(
+            it,
+            "An error occurred while looking up the public key certificate associated with this SQL Server instance: The certificate has expired.",
+        )
+    }),
+    ("held-endpoint-trust", |it| {
+        held(it, "Connection handshake failed. The certificate used by the peer is invalid.")
+    }),
+    ("held-endpoint-login", |it| {
+        held(
+            it,
+            "Connection handshake failed. The login 'security' does not have CONNECT permission on the endpoint.",
+        )
+    }),
+    ("held-handshake", |it| {
+        held(it, "Connection handshake failed. The handshake verification failed. State 36.")
+    }),
+    ("held-port-refused", |it| {
+        held(it, "Connection attempt failed with error: '10061(Connection refused)'.")
+    }),
+    ("held-unknown-host", |it| held(it, "DNS lookup failed with error: '11001(No such host is known.)'.")),
     ("incoming-route-missing", |it| {
         endpoint(it, "STARTED");
         it["incoming_routes"] = json!([]);
@@ -284,6 +320,16 @@ pub(super) fn network(it: &mut Value) {
 
 pub(super) fn endpoint(it: &mut Value, state: &str) {
     push(it, "transports", json!({ "name": "Broker", "state": state, "forwards": false }));
+}
+
+fn endpoint_certificate(it: &mut Value, seconds_left: i64) {
+    endpoint(it, "STARTED");
+    network(it);
+    push(
+        it,
+        "transport_certificates",
+        json!({ "endpoint": "Broker", "name": "c", "seconds_left": seconds_left }),
+    );
 }
 
 pub(super) fn held(it: &mut Value, status: &str) {

@@ -224,6 +224,11 @@ pub(crate) const INCOMING_ROUTES: &str = "SELECT r.name AS name, r.remote_servic
      r.broker_instance AS broker, r.address AS address, r.mirror_address AS mirror, DATEDIFF(minute, \
      GETUTCDATE(), r.lifetime) AS minutes_left FROM msdb.sys.routes AS r WITH (NOLOCK);";
 
+/// The certificate of the Service Broker endpoint.
+pub(crate) const TRANSPORT_CERTIFICATES: &str = "SELECT e.name AS endpoint, c.name AS name, DATEDIFF_BIG(second, \
+     GETUTCDATE(), c.expiry_date) AS seconds_left FROM sys.service_broker_endpoints AS e WITH (NOLOCK) LEFT JOIN \
+     master.sys.certificates AS c WITH (NOLOCK) ON c.certificate_id = e.certificate_id WHERE e.certificate_id > 0;";
+
 /// The services of another database, one row for each of their contracts. Without a final semicolon, so that
 /// several can be joined by UNION ALL.
 pub(crate) fn services_in(id: i32, database: &str) -> String {

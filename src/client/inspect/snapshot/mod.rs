@@ -21,8 +21,8 @@ pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Blocker, Certificate, Contents, Contract, Controller, Conversation,
     Conversations, Database, Held, HostedService, Installed, Jobs, Kept, MasterKey, Membership, MessageType,
     Monitor, Notification, Offer, Outgoing, Ownership, Permission, Principal, Priority, Procedure, Pump,
-    Queue, QueueSession, Route, Server, Service, Session, Stored, Transport, Unread, Wait, WatchQueue,
-    WatchState,
+    Queue, QueueSession, Route, Server, Service, Session, Stored, Transport, TransportCertificate, Unread,
+    Wait, WatchQueue, WatchState,
 };
 
 /// The form of a saved snapshot. Fields may be added to it; it counts up when one changes its meaning.
@@ -52,6 +52,7 @@ pub struct Snapshot {
     /// Those of msdb, for messages that come from other servers.
     pub(crate) incoming_routes: Vec<Route>,
     pub(crate) transports: Vec<Transport>,
+    pub(crate) transport_certificates: Vec<TransportCertificate>,
     /// The services of other databases of the server.
     pub(crate) elsewhere: Vec<HostedService>,
     pub(crate) conversations: Vec<Conversations>,

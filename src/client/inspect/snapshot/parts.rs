@@ -274,6 +274,9 @@ parts! {
 
     Transport { name: String, state: String, forwards: bool, }
 
+    /// The certificate in master that an endpoint authenticates with. `name` is `None` if the login cannot see it.
+    TransportCertificate { endpoint: String, name: Option<String>, seconds_left: i64, }
+
     /// A service of another database, with one of its contracts.
     HostedService { database: i32, service: String, contract: Option<String>, }
 

@@ -232,7 +232,11 @@ impl<'a> Taking<'a> {
             .take(AT_MOST)
             .map(|database| (services_part(&database.name), texts::services_in(database.id, &database.name)));
         self.united("elsewhere", selects.collect()).await?;
-        self.several(&[("incoming_routes", texts::INCOMING_ROUTES)]).await
+        let mut parts = vec![("incoming_routes", texts::INCOMING_ROUTES)];
+        if !seen.transports.is_empty() {
+            parts.push(("transport_certificates", texts::TRANSPORT_CERTIFICATES));
+        }
+        self.several(&parts).await
     }
 
     /// Reads one conversation, and counts its unread messages if the login may.
