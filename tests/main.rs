@@ -41,6 +41,7 @@ mod released;
 #[cfg(test)]
 #[cfg(unix)]
 mod samples;
+mod servers;
 #[cfg(test)]
 mod support;
 #[cfg(test)]

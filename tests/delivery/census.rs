@@ -62,13 +62,13 @@ impl Census {
             let handle =
                 if matches!(place, Place::Delayed | Place::PumpLog) { "NULL" } else { "conversation_handle" };
             let sql = format!("SELECT message_body, {handle} FROM {table} WITH (NOLOCK)");
-            for row in world.query(&sql).await.into_rows() {
+            for row in world.query_all(&sql).await {
                 census.add_row(&row, place.clone());
             }
         }
         let stored =
             "SELECT message_body, conversation_handle, consumer FROM dbo.stored WITH (NOLOCK) ORDER BY id";
-        for row in world.query(stored).await.into_rows() {
+        for row in world.query_all(stored).await {
             census.add_row(&row, Place::Stored(row.get(2).unwrap()));
         }
         consumers::read_output(world, &mut census);
@@ -133,5 +133,5 @@ pub(super) async fn endpoints(world: &World) -> Vec<Endpoint> {
             producer: (0..world.scenario.producers.len()).find(|index| service(*index) == name),
         }
     };
-    world.query(&sql).await.into_rows().iter().map(read).collect()
+    world.query_all(&sql).await.iter().map(read).collect()
 }

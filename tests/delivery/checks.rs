@@ -28,6 +28,7 @@ impl Audit<'_> {
             describe("sent on another dialog than its key", self.on_another_dialog()),
             describe("dead-lettered without a failure", self.wrongly_dead_lettered()),
             describe("not delivered", self.undelivered()),
+            describe("confirmed before its delivery", &self.ledger.falsely_confirmed),
             describe("taken from a waiting request by a worker", self.taken_from_requests()),
             describe("conversations left open", self.left_open()),
             describe("sends that failed without a fault", self.unexplained_send_errors()),
@@ -61,8 +62,18 @@ impl Audit<'_> {
             self.ledger.excused.contains(&id)
                 || self.may_be_discarded(id)
                 || self.is_undeliverable_request(id)
+                || self.was_ended_unacknowledged(id)
         };
         self.accepted().filter(|id| !self.census.contains(*id) && !is_excused(*id)).collect()
+    }
+
+    /// Service Broker drops what is pending on a dialog that its sender has ended, if the target then fails or ends it.
+    /// Between servers, a plain END CONVERSATION can come before the acknowledgements. A pool must wait for them.
+    fn was_ended_unacknowledged(&self, id: MessageId) -> bool {
+        let (scenario, producer) = (self.scenario, self.scenario.producer_of(id));
+        let ends = producer.kind == ProducerKind::Script
+            || (producer.kind == ProducerKind::Dialog && producer.closes);
+        scenario.is_remote() && matches!(id, MessageId::Order(_)) && ends && !scenario.keeps_dialogs()
     }
 
     /// A request that could not be delivered and has returned that error. It is kept only in `ssbroker.unsent`.
@@ -70,7 +81,8 @@ impl Audit<'_> {
         let (scenario, MessageId::Order(number)) = (self.scenario, id) else { return false };
         let undeliverable = scenario.orders[number].malformed
             || scenario.producer_of(id).rejected
-            || scenario.has_fault(Fault::DisableQueue);
+            || scenario.has_fault(Fault::DisableQueue)
+            || scenario.is_remote();
         undeliverable && self.ledger.refused.contains(&number) && scenario.tables != Tables::All
     }
 
@@ -97,7 +109,8 @@ impl Audit<'_> {
         for sighting in self.census.sightings.iter().filter(|each| !matches!(each.place, Place::Written(_))) {
             places.entry(sighting.id).or_default().push(&sighting.place);
         }
-        let repeated = places.into_iter().filter(|(_, places)| places.len() > 1);
+        let repeated =
+            places.into_iter().filter(|(id, places)| places.len() > 1 && !self.ledger.in_doubt.contains(id));
         repeated.map(|(id, places)| format!("{id} in {places:?}")).collect()
     }
 
@@ -297,6 +310,7 @@ mod tests {
             seed: 0,
             mode: Mode::Virtual,
             max_delay: 1,
+            server_delay: None,
             tables: Tables::All,
             settings: None,
             producers: vec![Producer { kind, queue: Queue::Replies, closes: true, rejected: false }],

@@ -9,7 +9,7 @@ use ssbroker_emulator::Trigger;
 use super::census::{Census, Place, endpoints};
 use super::consumers::{Stop, expire_leases, outage_file};
 use super::run::Run;
-use super::scenario::{Fault, MessageId, Order, Outage, Queue, Tables};
+use super::scenario::{Action, Fault, MessageId, Order, Outage, Queue, Tables};
 use super::world::{APPLICATION, DATABASE, World, queue_name};
 
 /// The error of a dialog that has exceeded its lifetime.
@@ -17,7 +17,8 @@ const LIFETIME_EXCEEDED: u32 = 8489;
 
 pub(super) async fn inject(run: &mut Run, fault: Fault) {
     let world = run.world();
-    let faults = world.emulator().faults();
+    let faults = world.site_of(Queue::Orders).emulator().faults();
+    let everywhere = || world.sites().iter().map(|site| site.emulator().faults());
     match fault {
         Fault::ExpireLifetime => expire_lifetimes(&world).await,
         Fault::Restore => restore(&world).await,
@@ -45,23 +46,35 @@ pub(super) async fn inject(run: &mut Run, fault: Fault) {
             run.start_consumers();
         }
         // Half of the failovers leave idle connections on a read-only replica.
-        Fault::FailOver if world.scenario.orders.len() % 2 == 1 => faults.fail_over_leaving_secondary(),
-        Fault::FailOver => faults.fail_over(),
+        Fault::FailOver if world.scenario.orders.len() % 2 == 1 => {
+            everywhere().for_each(|it| it.fail_over_leaving_secondary())
+        }
+        Fault::FailOver => everywhere().for_each(|it| it.fail_over()),
         Fault::CutCommit { nth, committed } => {
             let cut = if committed {
                 ssbroker_emulator::Fault::CutAfter
             } else {
                 ssbroker_emulator::Fault::CutBefore
             };
-            faults.plan(Trigger::commit().of_application(APPLICATION).nth(nth), cut);
+            for faults in everywhere() {
+                faults.plan(Trigger::commit().of_application(APPLICATION).nth(nth), cut.clone());
+            }
         }
         Fault::CutLink { seconds } => {
             world.link.cut();
-            run.restore_link_after(seconds);
+            run.restore_after(seconds, |world| world.link.restore());
         }
         Fault::HoldLink { seconds } => {
             world.link.hold();
-            run.restore_link_after(seconds);
+            run.restore_after(seconds, |world| world.link.restore());
+        }
+        Fault::CutServers { seconds } => {
+            faults.cut_server_links();
+            run.restore_after(seconds, reconnect_servers);
+        }
+        Fault::LoseAcknowledgements { seconds, at } => {
+            world.site_of(at).emulator().faults().withhold_acknowledgements();
+            run.restore_after(seconds, reconnect_servers);
         }
         Fault::Shutdown => {
             run.stop_consumers(Stop::Graceful).await;
@@ -69,7 +82,7 @@ pub(super) async fn inject(run: &mut Run, fault: Fault) {
         }
         Fault::Kill => {
             // A dropped worker still returns its batch in good order. A killed one loses its connections.
-            faults.fail_over();
+            everywhere().for_each(|it| it.fail_over());
             run.stop_consumers(Stop::Kill).await;
             expire_leases(&world).await;
             run.start_consumers();
@@ -79,11 +92,16 @@ pub(super) async fn inject(run: &mut Run, fault: Fault) {
 
 /// Removes planned faults, and enables the queues, which five rollbacks in a row may have disabled.
 pub(super) fn repair(world: &World) {
-    let faults = world.emulator().faults();
-    faults.clear();
     for queue in [Queue::Orders, Queue::Replies] {
+        let faults = world.site_of(queue).emulator().faults();
+        faults.clear();
         faults.enable_queue(DATABASE, queue_name(queue)).unwrap();
     }
+}
+
+fn reconnect_servers(world: &World) {
+    world.sites().iter().for_each(|site| site.emulator().faults().clear());
+    world.delay_servers();
 }
 
 /// Pooled dialogs have no lifetime by default, so the emulator is asked for the error itself.
@@ -99,19 +117,39 @@ async fn expire_lifetimes(world: &World) {
     endpoints.retain(|endpoint| matches!(endpoint.state.as_str(), "CO" | "DO" | "DI"));
     endpoints.sort_by_key(|endpoint| endpoint.is_initiator);
     for endpoint in endpoints {
-        world.emulator().fail_conversation(
+        let site = world.site_of(if endpoint.is_initiator { Queue::Replies } else { Queue::Orders });
+        site.emulator().fail_conversation(
             endpoint.handle,
             LIFETIME_EXCEEDED,
             "The dialog exceeded its LIFETIME.",
         );
     }
+    note_in_doubt(world, &census).await;
 }
 
 async fn restore(world: &World) {
     before_all_dialogs_fail(world).await;
-    let master = Broker::connect(&world.emulator().connection_string("master")).await.unwrap();
+    let census = Census::take(world).await;
+    let site = world.site_of(if world.scenario.seed % 4 < 2 { Queue::Replies } else { Queue::Orders });
+    let master = Broker::connect(&site.emulator().connection_string("master")).await.unwrap();
     let sql = format!("ALTER DATABASE {DATABASE} SET ERROR_BROKER_CONVERSATIONS WITH ROLLBACK IMMEDIATE");
     master.batch(&sql).await.unwrap();
+    note_in_doubt(world, &census).await;
+}
+
+/// A dialog that fails at its own server cannot learn which of its pending messages have arrived. Call this just after
+/// the failure, with a census from just before it.
+async fn note_in_doubt(world: &World, before: &Census) {
+    if world.scenario.is_remote() {
+        let after = Census::take(world).await;
+        let sightings = before.sightings.iter().chain(&after.sightings);
+        let pending = sightings.filter(|each| matches!(each.place, Place::TransmissionQueue | Place::Unsent));
+        // An order that arrives twice gets two replies.
+        world
+            .ledger()
+            .in_doubt
+            .extend(pending.flat_map(|each| [each.id, MessageId::Reply(each.id.number())]));
+    }
 }
 
 async fn before_all_dialogs_fail(world: &World) {
@@ -142,10 +180,13 @@ async fn excuse_pending_of_ended_dialogs(world: &World, fails: impl Fn(usize) ->
 /// A later reply must be kept in `ssbroker.unsent`. It is excused if that table does not exist, or if a running
 /// handler can send it while the initiator ends (`racing`), because Service Broker then drops it.
 pub(super) async fn excuse_future_replies(world: &World, orders: Vec<&Order>, racing: bool) {
-    if world.scenario.tables == Tables::All && !racing {
+    // Between servers, a handler can reply and end its side before the initiator's end has arrived.
+    let crosses = world.scenario.is_remote() && world.scenario.has_action(Action::End);
+    if world.scenario.tables == Tables::All && !racing && !crosses {
         return;
     }
     let census = Census::take(world).await;
+    let is_in_transit = |id| crosses && census.places_of(id).eq([&Place::TransmissionQueue]);
     let replies = orders.into_iter().map(|order| MessageId::Reply(order.number));
-    world.ledger().excused.extend(replies.filter(|reply| !census.contains(*reply)));
+    world.ledger().excused.extend(replies.filter(|reply| !census.contains(*reply) || is_in_transit(*reply)));
 }

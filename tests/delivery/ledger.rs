@@ -27,6 +27,10 @@ pub(super) struct Ledger {
     pub(super) failed: BTreeMap<MessageId, i64>,
     /// Messages that Service Broker may drop, or that the product may only log.
     pub(super) excused: BTreeSet<MessageId>,
+    /// Messages that were pending when their dialog failed. Another server may have them, so they can arrive twice.
+    pub(super) in_doubt: BTreeSet<MessageId>,
+    /// Orders that were still missing at the target when `flush` or `close` reported success.
+    pub(super) falsely_confirmed: BTreeSet<MessageId>,
     /// Producers that closed successfully while no reply could be unread.
     pub(super) closed: BTreeSet<usize>,
     /// The errors that consumers of the scenario stopped with.

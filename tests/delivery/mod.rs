@@ -7,6 +7,9 @@
 //! `isolation` has scenarios of its own for the second invariant, that one message's trouble does not spread. `sharing` has
 //! scenarios for the third, that the users of a shared dialog cannot harm each other.
 //!
+//! Seeds from one million on put the target service on another server, behind a link that delays and loses messages and
+//! acknowledgements.
+//!
 //! In virtual time, a seed replays the same run: the same bytes cross the link at the same times. The run on real
 //! threads adds feeds, HTTP delivery and the command line. There the seed fixes only the scenario, so a race may need
 //! several runs of its seed.
@@ -38,7 +41,7 @@ mod world;
 
 use std::ops::Range;
 
-use scenario::{Mode, Scenario};
+use scenario::{FIRST_REMOTE_SEED, Mode, Scenario};
 use seeds::Selection;
 
 /// How many of the seeds on virtual time `cargo test` plays.
@@ -56,8 +59,20 @@ fn further_seeds_lose_no_accepted_message() {
 }
 
 #[test]
+fn a_target_on_another_server_loses_no_accepted_message() {
+    simulate(Mode::Virtual, FIRST_REMOTE_SEED..FIRST_REMOTE_SEED + QUICK, runtime::run);
+}
+
+#[test]
+#[ignore = "slow"]
+fn further_seeds_with_another_server_lose_no_accepted_message() {
+    simulate(Mode::Virtual, FIRST_REMOTE_SEED + QUICK..FIRST_REMOTE_SEED + 100, runtime::run);
+}
+
+#[test]
 fn a_seed_replays_the_same_run() {
     simulate(Mode::Virtual, 0..4, seeds::run_twice);
+    simulate(Mode::Virtual, FIRST_REMOTE_SEED..FIRST_REMOTE_SEED + 2, seeds::run_twice);
 }
 
 #[test]

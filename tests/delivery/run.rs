@@ -8,12 +8,14 @@ use futures_util::future::join_all;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
-use super::census::Census;
+use super::census::{Census, Place};
 use super::checks::Audit;
 use super::consumers::{self, Consumer, Stop};
 use super::faults::{self, excuse_future_replies};
-use super::producers::Producer;
-use super::scenario::{ConsumerKind, Fault, Mode, Order, ProducerKind, Queue, Scenario, Step, Tables};
+use super::producers::{Producer, replicas};
+use super::scenario::{
+    ConsumerKind, Fault, MessageId, Mode, Order, ProducerKind, Queue, Scenario, Step, Tables,
+};
 use super::world::{PUMP_LOG, World, poll, queue_name};
 use crate::support::{Embedded, Transfer};
 
@@ -26,6 +28,11 @@ const LONGEST_CLOSE: Duration = Duration::from_secs(3);
 const LONGEST_SETTLE: Duration = Duration::from_secs(15);
 /// How long a healthy worker may go without progress in one round of draining.
 const LONGEST_DRAIN: Duration = Duration::from_secs(8);
+/// A server sends a pending message again within this time.
+const LONGEST_BACKOFF: Duration = Duration::from_secs(70);
+/// The pending messages that can still reach the other server.
+const IN_TRANSIT: &str = "(SELECT 1 AS one FROM sys.transmission_queue WITH (NOLOCK) \
+                          WHERE transmission_status NOT LIKE '%will be held%') AS in_transit";
 /// The milliseconds before each round of draining. A violation counts if the last round still finds it.
 const AUDIT_PAUSES: [u64; 5] = [0, 0, 50, 500, 2000];
 
@@ -45,13 +52,13 @@ pub(super) struct Run {
     consumers: Vec<Consumer>,
     /// Whether `Step::StartConsumers` has happened.
     started: bool,
-    /// Restores the link after its fault.
-    link_outage: Option<JoinHandle<()>>,
+    /// Each restores a link after its fault.
+    outages: Vec<JoinHandle<()>>,
 }
 
-pub(super) async fn play(scenario: Scenario, server: Embedded) -> Outcome {
+pub(super) async fn play(scenario: Scenario, server: Embedded, remote: Option<Embedded>) -> Outcome {
     let limit = if scenario.mode == Mode::Virtual { STUCK_IN_VIRTUAL_TIME } else { STUCK };
-    let world = Arc::new(World::create(scenario, server).await);
+    let world = Arc::new(World::create(scenario, server, remote).await);
     let producers =
         join_all((0..world.scenario.producers.len()).map(|index| Producer::open(&world, index))).await;
     let mut run = Run {
@@ -59,7 +66,7 @@ pub(super) async fn play(scenario: Scenario, server: Embedded) -> Outcome {
         producers,
         consumers: Vec::new(),
         started: false,
-        link_outage: None,
+        outages: Vec::new(),
     };
     let mut stage = String::new();
     let playing = async {
@@ -105,7 +112,7 @@ impl Run {
             }
             Step::Wait { minutes } => tokio::time::sleep(Duration::from_secs(60 * minutes)).await,
             Step::Settle => {
-                if let Some(outage) = self.link_outage.take() {
+                for outage in std::mem::take(&mut self.outages) {
                     outage.await.unwrap();
                 }
                 self.settle().await;
@@ -113,11 +120,11 @@ impl Run {
         }
     }
 
-    pub(super) fn restore_link_after(&mut self, seconds: u64) {
-        let link = self.world.link.clone();
-        self.link_outage = Some(tokio::spawn(async move {
+    pub(super) fn restore_after(&mut self, seconds: u64, restore: fn(&World)) {
+        let world = self.world();
+        self.outages.push(tokio::spawn(async move {
             tokio::time::sleep(Duration::from_secs(seconds)).await;
-            link.restore();
+            restore(&world);
         }));
     }
 
@@ -151,6 +158,9 @@ impl Run {
             producer.send(&orders).await;
             if scenario.retires_dialogs() {
                 let _ = tokio::time::timeout(LONGEST_CLOSE, producer.retire_idle()).await;
+            } else if scenario.is_remote() && scenario.seed % 4 == 0 && wave == 0 {
+                let flushed = tokio::time::timeout(LONGEST_CLOSE, producer.flush()).await == Ok(true);
+                check_confirmed(world, index, flushed).await;
             }
         });
         join_all(sends).await;
@@ -164,6 +174,7 @@ impl Run {
             }
             excuse_future_replies(world, scenario.orders_of(index).collect(), self.started).await;
             let closed = tokio::time::timeout(LONGEST_CLOSE, producer.close()).await == Ok(true);
+            check_confirmed(world, index, closed).await;
             let may_have_unread =
                 self.started && scenario.orders_of(index).any(|order| order.reply.is_some());
             if closed && !may_have_unread {
@@ -182,7 +193,10 @@ impl Run {
         if self.world.scenario.tables == Tables::All {
             places.extend(["ssbroker.work_items", "ssbroker.retries"]);
         }
-        self.world.count(&places).await
+        if self.world.scenario.is_remote() {
+            places.push(IN_TRANSIT);
+        }
+        self.world.count_all(&places).await
     }
 
     /// Waits briefly for a handler to run, so that the next fault hits work in progress.
@@ -215,6 +229,30 @@ impl Run {
     }
 }
 
+/// Once `flush` or `close` of a pool has succeeded, none of the accepted orders may be only on their way.
+async fn check_confirmed(world: &World, producer: usize, is_confirmed: bool) {
+    let (scenario, kind) = (&world.scenario, world.scenario.producers[producer].kind);
+    // A process that has replaced another one does not know all of its dialogs.
+    if !(is_confirmed && scenario.is_remote() && kind.uses_pool() && kind != ProducerKind::Delayed)
+        || replicas::restart(scenario)
+    {
+        return;
+    }
+    let census = Census::take(world).await;
+    let mut ledger = world.ledger();
+    let accepted = ledger.accepted().filter(|number| scenario.orders[*number].producer == producer);
+    let is_pending = |id: &MessageId| census.places_of(*id).eq([&Place::TransmissionQueue]);
+    let pending: Vec<MessageId> = accepted.map(MessageId::Order).filter(is_pending).collect();
+    ledger.falsely_confirmed.extend(pending);
+}
+
+/// Waits until the servers have exchanged all that they can, which may take a retry.
+async fn await_servers(world: &World) {
+    if world.scenario.is_remote() {
+        poll(LONGEST_BACKOFF, async || world.count_all(&[IN_TRANSIT]).await == 0).await;
+    }
+}
+
 /// A census can miss a message that a requester is just handing over, and ending one side of a conversation creates
 /// work for the other. So the audit is repeated: a real violation does not go away.
 async fn drain_and_audit(world: &Arc<World>) -> Outcome {
@@ -222,14 +260,17 @@ async fn drain_and_audit(world: &Arc<World>) -> Outcome {
     for pause in AUDIT_PAUSES {
         tokio::time::sleep(Duration::from_millis(pause)).await;
         faults::repair(world);
+        await_servers(world).await;
         if world.scenario.has_producer(ProducerKind::Procedure) {
             poll(LONGEST_SETTLE, async || world.count(&[PUMP_LOG]).await == 0).await;
         }
+        await_servers(world).await;
         world.ledger().drain_errors.clear();
         for queue in [Queue::Orders, Queue::Replies] {
             if let Err(error) = drain_while_progressing(world, queue).await {
                 world.ledger().drain_errors.push(error.to_string());
             }
+            await_servers(world).await;
         }
         let census = Census::take(world).await;
         let ledger = world.ledger().clone();
@@ -246,7 +287,8 @@ async fn drain_and_audit(world: &Arc<World>) -> Outcome {
 async fn drain_while_progressing(world: &Arc<World>, queue: Queue) -> ssbroker::Result<()> {
     let mut drain = std::pin::pin!(consumers::drain(world, queue));
     // Error and EndDialog messages reach no handler, so only the queue shows progress on them.
-    let progress = async || (world.count(&[queue_name(queue)]).await, world.ledger().handler_calls);
+    let progress =
+        async || (world.site_of(queue).count(&[queue_name(queue)]).await, world.ledger().handler_calls);
     loop {
         let before = progress().await;
         match tokio::time::timeout(LONGEST_DRAIN, &mut drain).await {

@@ -5,36 +5,44 @@ use std::time::{Duration, UNIX_EPOCH};
 use fastrand::Rng;
 use ssbroker::client::test_hooks::Simulation;
 use ssbroker_emulator::value::Timestamp;
-use ssbroker_emulator::{Clock, IdSource};
+use ssbroker_emulator::{Clock, EmulatorBuilder, IdSource};
 use tokio::runtime::Builder;
 use uuid::Uuid;
 
 use super::run::{Outcome, play};
 use super::scenario::{Mode, Scenario};
-use crate::support::{Embedded, builder};
+use crate::support::{Embedded, builder, linked_servers};
 
 /// Virtual time starts on 1 January 2030.
 const START: Duration = Duration::from_secs(1_893_456_000);
 
 pub(super) fn run(scenario: Scenario) -> Outcome {
     match scenario.mode {
-        Mode::Virtual => on_virtual_time(scenario.seed, async |server| play(scenario, server).await),
+        Mode::Virtual if scenario.is_remote() => seeded(scenario.seed, async |emulator| {
+            let [server, remote] = linked_servers(emulator, ["db1", "db2"]).await;
+            play(scenario, server, Some(remote)).await
+        }),
+        Mode::Virtual => on_virtual_time(scenario.seed, async |server| play(scenario, server, None).await),
         Mode::Real => {
             let runtime = Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
-            runtime.block_on(async { play(scenario, Embedded::start().await).await })
+            runtime.block_on(async { play(scenario, Embedded::start().await, None).await })
         }
     }
 }
 
 /// Fixes the time of day and the random numbers of the client and the emulator.
 pub(super) fn on_virtual_time<T>(seed: u64, play: impl AsyncFnOnce(Embedded) -> T) -> T {
+    seeded(seed, async |emulator| play(Embedded::with(emulator).await).await)
+}
+
+fn seeded<T>(seed: u64, play: impl AsyncFnOnce(EmulatorBuilder) -> T) -> T {
     let runtime = Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
     runtime.block_on(async {
         let mut random = Rng::with_seed(seed);
         let clock = Clock::tokio(Timestamp::from_unix_ticks(0).plus(START));
         let emulator = builder().clock(clock).ids(SeededIds(Rng::with_seed(!seed))).password("simulation");
         let _client = Simulation::enter(UNIX_EPOCH + START, move || random.u128(..));
-        play(Embedded::with(emulator).await).await
+        play(emulator).await
     })
 }
 

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::{Mutex, MutexGuard};
 use std::time::Duration;
 
-use ssbroker::client::{Broker, Results, Table};
+use ssbroker::client::{Broker, Results, Row, Table};
 use ssbroker_emulator::Emulator;
 use tempfile::TempDir;
 
@@ -31,37 +31,42 @@ const OBJECTS: &str = "
     CREATE CONTRACT [retired] ([order] SENT BY INITIATOR, [reply] SENT BY TARGET);
     CREATE QUEUE dbo.Orders;
     CREATE QUEUE dbo.Replies;
-    CREATE SERVICE [orders] ON QUEUE dbo.Orders ([current]);
     CREATE TABLE dbo.stored (id int IDENTITY PRIMARY KEY, message_body varbinary(200) NOT NULL,
         conversation_handle uniqueidentifier NOT NULL, consumer nvarchar(20) NOT NULL);";
+const TARGET_SERVICE: &str = "CREATE SERVICE [orders] ON QUEUE dbo.Orders ([current]);";
+/// What the producers' server and the target's server need to reach each other.
+const TO_TARGET: &str = "CREATE MASTER KEY ENCRYPTION BY PASSWORD = 'Key-pass-123';
+    CREATE ROUTE there WITH SERVICE_NAME = 'orders', ADDRESS = 'TCP://db2:4022';";
+const TO_PRODUCERS: &str =
+    "GRANT SEND ON SERVICE::orders TO public; CREATE ROUTE back WITH ADDRESS = 'TCP://db1:4022';";
 
 pub(super) struct World {
     pub(super) scenario: Scenario,
-    server: Embedded,
-    /// In virtual time, the code under test connects through this link. The observer does not.
+    /// The producers' server, and the target's if that is another one.
+    sites: Vec<Site>,
+    /// In virtual time, the code under test connects to the producers' server through this link. The observer does not.
     pub(super) link: Link,
     /// Producers and workers share this broker, as the parts of one application do.
     pub(super) application: Broker,
-    observer: Broker,
     ledger: Mutex<Ledger>,
     folder: TempDir,
 }
 
-impl World {
-    pub(super) async fn create(scenario: Scenario, server: Embedded) -> Self {
+/// One server with its database.
+pub(super) struct Site {
+    server: Embedded,
+    /// The broker of the workers on this server.
+    pub(super) application: Broker,
+    observer: Broker,
+}
+
+impl Site {
+    async fn create(scenario: &Scenario, server: Embedded, services: &str, application: &str) -> Self {
         let (emulator, mode) = (&server.emulator, scenario.mode);
-        let link = Link::to(emulator).await;
-        link.delay(scenario.max_delay.min(1)..=scenario.max_delay, scenario.seed);
-        link.record();
         let master = Broker::connect(&direct(emulator, "master", mode)).await.unwrap();
         master.batch(&format!("CREATE DATABASE {DATABASE}")).await.unwrap();
         let observer = Broker::connect(&direct(emulator, DATABASE, mode)).await.unwrap();
-        let mut objects = OBJECTS.to_owned();
-        for (index, producer) in scenario.producers.iter().enumerate() {
-            objects +=
-                &format!("CREATE SERVICE [{}] ON QUEUE {};", service(index), queue_name(producer.queue));
-        }
-        observer.batch(&objects).await.unwrap();
+        observer.batch(&format!("{OBJECTS}{services}")).await.unwrap();
         let tables: &[Table] = match scenario.tables {
             Tables::None => &[],
             Tables::DeadLetters => &[Table::DeadLetters],
@@ -73,17 +78,85 @@ impl World {
         if scenario.has_producer(ProducerKind::Procedure) {
             observer.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
         }
-        let application = Broker::connect(&connection_string(emulator, &link, mode)).await.unwrap();
-        let folder = TempDir::new().unwrap();
-        Self { scenario, server, link, application, observer, ledger: Mutex::default(), folder }
+        Self { application: Broker::connect(application).await.unwrap(), server, observer }
+    }
+
+    pub(super) fn emulator(&self) -> &Emulator {
+        &self.server.emulator
+    }
+
+    /// Runs an idempotent statement of the test itself. Retries, because faults also cut the observer's connections.
+    pub(super) async fn query(&self, sql: &str) -> Results {
+        let mut failures = 0;
+        loop {
+            match self.observer.execute(sql, &[]).await {
+                Ok(results) => return results,
+                Err(error) => assert!(failures < 10, "{sql}: {error:?}"),
+            }
+            failures += 1;
+        }
+    }
+
+    /// Counts the rows of queues, tables and subqueries without waiting for locks.
+    pub(super) async fn count(&self, places: &[&str]) -> i32 {
+        let count = |place: &&str| {
+            let hint = if place.starts_with('(') { "" } else { " WITH (NOLOCK)" };
+            format!(" + (SELECT COUNT(*) FROM {place}{hint})")
+        };
+        let counts: String = places.iter().map(count).collect();
+        self.query(&format!("SELECT 0{counts}")).await.first_row().unwrap().get(0).unwrap()
+    }
+}
+
+impl World {
+    /// `remote` is the target's server, if that is another one.
+    pub(super) async fn create(scenario: Scenario, server: Embedded, remote: Option<Embedded>) -> Self {
+        let link = Link::to(&server.emulator).await;
+        link.delay(scenario.max_delay.min(1)..=scenario.max_delay, scenario.seed);
+        link.record();
+        let mut services = if remote.is_some() { TO_TARGET } else { TARGET_SERVICE }.to_owned();
+        for (index, producer) in scenario.producers.iter().enumerate() {
+            services +=
+                &format!("CREATE SERVICE [{}] ON QUEUE {};", service(index), queue_name(producer.queue));
+        }
+        let connection = connection_string(&server.emulator, &link, scenario.mode);
+        let mut sites = vec![Site::create(&scenario, server, &services, &connection).await];
+        if let Some(remote) = remote {
+            let connection = direct(&remote.emulator, DATABASE, scenario.mode);
+            let connection = format!("{connection};Application Name={APPLICATION}");
+            sites.push(
+                Site::create(&scenario, remote, &format!("{TARGET_SERVICE}{TO_PRODUCERS}"), &connection)
+                    .await,
+            );
+        }
+        let (application, folder) = (sites[0].application.clone(), TempDir::new().unwrap());
+        let world = Self { scenario, sites, link, application, ledger: Mutex::default(), folder };
+        world.delay_servers();
+        world
+    }
+
+    /// Gives the link between the servers the delay of the scenario.
+    pub(super) fn delay_servers(&self) {
+        let delay = Duration::from_millis(self.scenario.server_delay.unwrap_or(0));
+        self.emulator().faults().delay_server_links(delay);
+    }
+
+    pub(super) fn sites(&self) -> &[Site] {
+        &self.sites
+    }
+
+    /// The server on which messages arrive in this queue.
+    pub(super) fn site_of(&self, queue: Queue) -> &Site {
+        &self.sites[if queue == Queue::Orders { self.sites.len() - 1 } else { 0 }]
     }
 
     pub(super) fn connection_string(&self) -> String {
         connection_string(self.emulator(), &self.link, self.scenario.mode)
     }
 
+    /// The producers' server.
     pub(super) fn emulator(&self) -> &Emulator {
-        &self.server.emulator
+        self.sites[0].emulator()
     }
 
     pub(super) fn ledger(&self) -> MutexGuard<'_, Ledger> {
@@ -109,23 +182,32 @@ impl World {
         command
     }
 
-    /// Runs an idempotent statement of the test itself. Retries, because faults also cut the observer's connections.
+    /// Runs a statement of the test itself on the producers' server.
     pub(super) async fn query(&self, sql: &str) -> Results {
-        let mut failures = 0;
-        loop {
-            match self.observer.execute(sql, &[]).await {
-                Ok(results) => return results,
-                Err(error) => assert!(failures < 10, "{sql}: {error:?}"),
-            }
-            failures += 1;
-        }
+        self.sites[0].query(sql).await
     }
 
-    /// Counts the rows of queues and tables without waiting for locks.
+    /// Runs it on all servers, and returns their rows.
+    pub(super) async fn query_all(&self, sql: &str) -> Vec<Row> {
+        let mut rows = Vec::new();
+        for site in &self.sites {
+            rows.extend(site.query(sql).await.into_rows());
+        }
+        rows
+    }
+
+    /// Counts rows on the producers' server.
     pub(super) async fn count(&self, places: &[&str]) -> i32 {
-        let counts: String =
-            places.iter().map(|place| format!(" + (SELECT COUNT(*) FROM {place} WITH (NOLOCK))")).collect();
-        self.query(&format!("SELECT 0{counts}")).await.first_row().unwrap().get(0).unwrap()
+        self.sites[0].count(places).await
+    }
+
+    /// Counts rows on all servers.
+    pub(super) async fn count_all(&self, places: &[&str]) -> i32 {
+        let mut count = 0;
+        for site in &self.sites {
+            count += site.count(places).await;
+        }
+        count
     }
 }
 

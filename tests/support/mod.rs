@@ -7,6 +7,7 @@
 mod link;
 mod log;
 mod named_server;
+mod servers;
 mod time;
 #[cfg(unix)]
 mod unprivileged;
@@ -22,6 +23,7 @@ use ssbroker_emulator::{Clock, Emulator, EmulatorBuilder, ManualClock};
 pub(crate) use link::{Link, Loss, Transfer};
 pub(crate) use log::Log;
 pub(crate) use named_server::{NamedServer, OwnDatabase};
+pub(crate) use servers::linked_servers;
 pub(crate) use time::{in_real_time, is_paused};
 #[cfg(unix)]
 pub(crate) use unprivileged::Unprivileged;

@@ -91,6 +91,11 @@ impl Producer {
         join_all(self.processes.iter().map(Process::retire_idle)).await;
     }
 
+    /// Returns whether all processes have confirmed the delivery of their messages.
+    pub(super) async fn flush(&self) -> bool {
+        join_all(self.processes.iter().map(Process::flush)).await.into_iter().all(|flushed| flushed)
+    }
+
     /// Returns whether all processes succeeded. The last one ends the dialogs that they share.
     pub(super) async fn close(&mut self) -> bool {
         join_all(self.processes.iter_mut().map(Process::close)).await.into_iter().all(|closed| closed)
@@ -144,6 +149,16 @@ impl Process {
         };
         // A dialog that cannot be retired stays open, which the audit allows.
         let _ = pool.retire_idle(Duration::ZERO).await;
+    }
+
+    async fn flush(&self) -> bool {
+        match &self.state {
+            State::Sender(sender) | State::Transaction(sender) | State::Handler(sender) => {
+                sender.flush().await.is_ok()
+            }
+            State::Outbox(pool) => pool.flush().await.is_ok(),
+            _ => false,
+        }
     }
 
     /// Ends the producer's dialogs. Returns whether that succeeded.

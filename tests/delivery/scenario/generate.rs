@@ -6,8 +6,8 @@
 
 use super::random::Random;
 use super::{
-    Action, Consumer, ConsumerKind, Fault, Mode, Order, Outage, Poison, Producer, ProducerKind, Queue,
-    Scenario, Settings, Step, Tables,
+    Action, Consumer, ConsumerKind, FIRST_REMOTE_SEED, Fault, Mode, Order, Outage, Poison, Producer,
+    ProducerKind, Queue, Scenario, Settings, Step, Tables,
 };
 
 /// More than the first batch of a default worker (64), and sometimes more than that of `ssbroker receive` (100).
@@ -28,6 +28,7 @@ impl Scenario {
             seed,
             mode,
             max_delay: 0,
+            server_delay: None,
             tables: random.pick(&[Tables::None, Tables::DeadLetters, Tables::All, Tables::All]),
             settings: None,
             producers: Vec::new(),
@@ -52,6 +53,9 @@ impl Scenario {
         if mode == Mode::Virtual {
             generator.add_link_faults();
             generator.add_wait();
+            if seed >= FIRST_REMOTE_SEED {
+                generator.move_target();
+            }
         }
         generator.scenario
     }
@@ -251,6 +255,25 @@ impl Generator {
             let seconds = self.random.pick(&[1, 20, 45, 120]);
             let fault = self.random.pick(&[Fault::CutLink { seconds }, Fault::HoldLink { seconds }]);
             let position = self.random.between(1, self.position(Step::Settle));
+            self.scenario.steps.insert(position, Step::Inject(fault));
+        }
+    }
+
+    /// Puts the target on another server. Its queue is then out of the producers' reach.
+    fn move_target(&mut self) {
+        self.scenario.server_delay = Some(self.random.pick(&[0, 3, 3, 40, 700]));
+        for producer in &mut self.scenario.producers {
+            producer.queue = Queue::Replies;
+        }
+        if self.random.chance(60) {
+            let (seconds, at) = (
+                self.random.pick(&[1, 5, 40]),
+                self.random.pick(&[Queue::Replies, Queue::Replies, Queue::Orders]),
+            );
+            let fault = self
+                .random
+                .pick(&[Fault::CutServers { seconds }, Fault::LoseAcknowledgements { seconds, at }]);
+            let position = self.random.between(0, self.position(Step::Settle));
             self.scenario.steps.insert(position, Step::Inject(fault));
         }
     }

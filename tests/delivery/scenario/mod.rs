@@ -10,6 +10,9 @@ use std::fmt;
 use super::producers::replicas;
 pub(crate) use message::{Action, MessageId, Order};
 
+/// From this seed on, scenarios in virtual time have their target on another server.
+pub(crate) const FIRST_REMOTE_SEED: u64 = 1_000_000;
+
 /// How a scenario is played.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Mode {
@@ -25,6 +28,8 @@ pub(crate) struct Scenario {
     pub(crate) mode: Mode,
     /// The link delays each request by at least 1 and at most this many milliseconds. Only in virtual time.
     pub(crate) max_delay: u64,
+    /// If the target is on another server: how many milliseconds a message or an acknowledgement takes.
+    pub(crate) server_delay: Option<u64>,
     pub(crate) tables: Tables,
     /// `None` leaves every setting of the product at its default.
     pub(crate) settings: Option<Settings>,
@@ -162,6 +167,15 @@ pub(crate) enum Fault {
     HoldLink {
         seconds: u64,
     },
+    /// The two servers cannot reach each other, while the next steps go on.
+    CutServers {
+        seconds: u64,
+    },
+    /// The server of this queue gets no acknowledgements, while the next steps go on.
+    LoseAcknowledgements {
+        seconds: u64,
+        at: Queue,
+    },
     /// The consumers stop gracefully and start again.
     Shutdown,
     /// The consumers die and start again.
@@ -189,6 +203,10 @@ impl ProducerKind {
 impl Scenario {
     pub(crate) fn poison(&self) -> Poison {
         self.settings.map_or(Poison::Default, |settings| settings.poison)
+    }
+
+    pub(crate) fn is_remote(&self) -> bool {
+        self.server_delay.is_some()
     }
 
     pub(crate) fn retires_dialogs(&self) -> bool {
@@ -288,6 +306,9 @@ impl fmt::Display for Scenario {
         let settings =
             self.settings.map_or("default settings".to_owned(), |settings| format!("{settings:?}"));
         writeln!(f, "  tables: {:?}; {settings}; requests take up to {} ms", self.tables, self.max_delay)?;
+        if let Some(delay) = self.server_delay {
+            writeln!(f, "  the target is on another server, {delay} ms away")?;
+        }
         for index in 0..self.producers.len() {
             writeln!(f, "  producer {index}: {}", self.describe_producer(index))?;
         }
