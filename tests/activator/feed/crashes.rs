@@ -37,7 +37,7 @@ async fn an_exit_between_messages_costs_neither_an_attempt_nor_a_backoff() {
         }
         let leaves = handler(&format!("say(id=i, done=True); sys.exit({code})"));
         let daemon = stage.python(&leaves, &format!("{NO_RELAUNCH}\nfeed = {{ attempts = 1 }}"));
-        daemon.launched(5).await;
+        daemon.launched(4).await;
         stage.until(&stage.waiting_sql(), 0).await;
         assert_eq!(fed(&stage), ["bad 1"; 4]);
         assert!(stage.dead_letters().await.is_empty());

@@ -98,7 +98,7 @@ async fn a_run_of_bad_messages_is_not_called_an_outage_and_one_command_removes_t
     let paused = warning(&stage.state(), APP, "consumer-paused").await;
     let said = ["6 conversations", "or these messages are bad", "answered 500"];
     assert!(said.iter().all(|it| paused.text.contains(it)) && !paused.text.contains("down"), "{paused:?}");
-    assert!(paused.cure.contains("--failing") && paused.cure.contains("retry_schedule"), "{paused:?}");
+    assert!(paused.cure.contains("--failing") && paused.cure.contains("jobs = true"), "{paused:?}");
 
     let listed = stage.command("dlq add dbo.Hooks --failing").await;
     assert_eq!(

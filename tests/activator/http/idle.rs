@@ -75,7 +75,7 @@ async fn idle_applications_share_the_session_query_and_keep_one_connection_each(
     let before = counters.connections_open.load(Ordering::Relaxed);
     let daemon = stage.site.daemon_as(&stage.state(), &tap.connection, &apps);
     until(&stage.state(), APP, |app| app.depth).await;
-    support::until("the readers", || tap.count("AS requeued;") >= APPS as usize).await;
+    support::until("the readers", || tap.count("AS requeued,") >= APPS as usize).await;
 
     let (session_queries, polls) = (tap.count("AS runs_here"), tap.count("AS contract FROM"));
     assert!((1..=polls).contains(&session_queries), "{session_queries} session queries in {polls} polls");
