@@ -1,4 +1,4 @@
-# SQL Server in containers, for the tests that run on a real server: docs/contributing/real-servers.md. One of them, or all:
+# SQL Server in containers, for the tests that run on a real server: contributing/real-servers.md. One of them, or all:
 #
 #   docker compose up --wait sqlserver-2022
 #

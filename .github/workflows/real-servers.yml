@@ -1,5 +1,5 @@
 # `ssbroker verify` and the tests that need only a server, on every SQL Server that has an image. The run keeps
-# verified.tsv and answers.tsv, for tests/conformance. See docs/contributing/real-servers.md.
+# verified.tsv and answers.tsv, for tests/conformance. See contributing/real-servers.md.
 name: real servers
 
 on:

@@ -1,6 +1,6 @@
 //! The table of all checks. A check is a pure function over the facts; its source says where the rule comes
-//! from: pages of the manual by their names, measured facts as M-numbers of `docs/contributing/measured.md`, articles of
-//! the Service Broker team's blog and of rusanu.com by their titles, cases of `docs/contributing/reports.md` as C-numbers.
+//! from: pages of the manual by their names, measured facts as M-numbers of `contributing/measured.md`, articles of
+//! the Service Broker team's blog and of rusanu.com by their titles, cases of `contributing/reports.md` as C-numbers.
 
 use super::facts::Facts;
 use super::finding::Severity::{self, Error, Info, Warning};

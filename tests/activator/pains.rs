@@ -1,4 +1,4 @@
-//! The table of complaints in `docs/contributing/complaints.md`: every number has a row, and every test named
+//! The table of complaints in `contributing/complaints.md`: every number has a row, and every test named
 //! there exists.
 
 use std::collections::BTreeSet;
@@ -11,7 +11,7 @@ const COUNT: usize = 38;
 #[test]
 fn every_complaint_has_a_row_and_every_test_named_in_it_exists() {
     let root = Path::new(env!("CARGO_MANIFEST_DIR"));
-    let page = fs::read_to_string(root.join("docs/contributing/complaints.md")).unwrap();
+    let page = fs::read_to_string(root.join("contributing/complaints.md")).unwrap();
     let rows: Vec<Vec<&str>> = page.lines().filter_map(row).collect();
     let numbers: Vec<usize> = rows.iter().map(|row| row[0].parse().unwrap()).collect();
     assert_eq!(numbers, (1..=COUNT).collect::<Vec<_>>());

@@ -1,6 +1,6 @@
 //! What comments and names of tests cite is in the repository: sections, scenarios and open questions of
-//! `docs/contributing/service-broker.md`, facts of `docs/contributing/measured.md`, reports of `docs/contributing/reports.md`, promises of `docs/contributing/promises.md`, and
-//! the complaints of `docs/contributing/complaints.md`.
+//! `contributing/service-broker.md`, facts of `contributing/measured.md`, reports of `contributing/reports.md`,
+//! promises of `contributing/promises.md`, and the complaints of `contributing/complaints.md`.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,20 +9,20 @@ use super::{relative, root, rust_files};
 
 /// Numbers by their letter, how many digits they have, and the page that has a row or a line for each.
 const NUMBERED: &[(&str, std::ops::RangeInclusive<usize>, &str)] = &[
-    ("U-", 2..=2, "docs/contributing/service-broker.md"),
-    ("V-", 2..=2, "docs/contributing/service-broker.md"),
-    ("M", 3..=3, "docs/contributing/measured.md"),
-    ("C", 3..=3, "docs/contributing/reports.md"),
-    ("L", 1..=2, "docs/contributing/promises.md"),
-    ("P", 1..=2, "docs/contributing/promises.md"),
-    ("D", 1..=2, "docs/contributing/promises.md"),
+    ("U-", 2..=2, "contributing/service-broker.md"),
+    ("V-", 2..=2, "contributing/service-broker.md"),
+    ("M", 3..=3, "contributing/measured.md"),
+    ("C", 3..=3, "contributing/reports.md"),
+    ("L", 1..=2, "contributing/promises.md"),
+    ("P", 1..=2, "contributing/promises.md"),
+    ("D", 1..=2, "contributing/promises.md"),
 ];
 
 #[test]
 fn everything_that_is_cited_is_in_the_repository() {
     let (mut seen, mut missing) = (0, BTreeSet::new());
     let pages: Vec<String> = NUMBERED.iter().map(|(_, _, page)| read(page)).collect();
-    let sections = sections(&read("docs/contributing/service-broker.md"));
+    let sections = sections(&read("contributing/service-broker.md"));
     let places = ["src", "emulator/src", "tests", "samples", "benches"];
     // What the first version taught stands as it was written.
     let files = places.iter().flat_map(|place| rust_files(&root().join(place)));

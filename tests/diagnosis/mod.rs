@@ -49,7 +49,7 @@ fn every_check_has_a_fault_that_it_finds() {
 #[test]
 fn sources_that_are_cited_by_number_can_be_read() {
     let page = |name: &str| {
-        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("docs/contributing").join(name);
+        let path = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("contributing").join(name);
         std::fs::read_to_string(path).unwrap()
     };
     let (measured, reports) = (page("measured.md"), page("reports.md"));

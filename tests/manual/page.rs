@@ -6,8 +6,8 @@ use std::path::Path;
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag, TagEnd};
 
 /// Directories whose pages are checked, besides those in the root of the repository.
-const DIRECTORIES: [&str; 7] =
-    ["docs", "samples", "sql", "activator-config", "emulator", "kerberos", "packaging"];
+const DIRECTORIES: [&str; 8] =
+    ["docs", "contributing", "samples", "sql", "activator-config", "emulator", "kerberos", "packaging"];
 
 #[derive(Default)]
 pub(super) struct Page {

@@ -34,7 +34,7 @@ const GLOSSARY: &[(&[&str], &str)] = &[
 const ALLOWED: [&str; 2] = ["emulator embedded broker", "connection refused"];
 
 fn user_pages() -> impl Iterator<Item = Page> {
-    pages().into_iter().filter(|page| !page.path.starts_with("docs/contributing/"))
+    pages().into_iter().filter(|page| !page.path.starts_with("contributing/"))
 }
 
 fn words(text: &str) -> Vec<&str> {
