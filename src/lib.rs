@@ -1,5 +1,5 @@
-//! SQL Server Service Broker from outside the server: send and receive on dialogs, work on queues, activate
-//! programs.
+//! SQL Server Service Broker from outside the server: send messages, handle them as jobs or in order, and launch
+//! handler programs. ssbroker is tested on its emulator, and has not run on a real SQL Server.
 //!
 //! Everything starts from a [`Broker`]. Send:
 //!
@@ -48,15 +48,15 @@
 //! ```
 //!
 //! Create the services and queues with a script, or [declare them in your program](#creating-objects). Without
-//! SQL Server, use the emulator (embedded broker) in the crate `ssbroker-emulator`. The manual in `docs/` has a
-//! guide to each topic below.
+//! SQL Server, use the emulator (embedded broker) in the crate `ssbroker-emulator`. The manual in the repository
+//! has a guide to each topic below.
 //!
 //! # Sending
 //!
-//! A [`Sender`] keeps dialogs for many messages; messages with the same [key](Sender::key) stay in order,
-//! across restarts and replicas. It also [delays](Sender::delay) messages and makes [requests](Sender::request). A
-//! [`DialogPool`](client::DialogPool) with options of its own lets the target end dialogs, so that none is
-//! left behind, and [`Broker::dialog`] begins a single one.
+//! A [`Sender`] keeps dialogs for many messages; messages with the same [key](Sender::key) stay in order
+//! across restarts and replicas, as long as their dialog lives. It also [delays](Sender::delay) messages and makes
+//! [requests](Sender::request). A [`DialogPool`](client::sending::DialogPool) takes further options, such as the
+//! number of dialogs, and [`Broker::dialog`] begins a single dialog.
 //!
 //! # Transactions
 //!
@@ -96,11 +96,13 @@
 //! # Workers
 //!
 //! A [`Worker`] hands each message to a closure or a [`Handler`]. It retries failed messages, pauses during an
-//! outage, and ends conversations once they are finished. `docs/library/failure-handling.md` describes every state of a message.
+//! outage, and ends conversations once they are finished. It keeps the order of each conversation. If the order does
+//! not matter, use [`Worker::jobs`], so that a failing message holds up no other. "Jobs" and "Failure handling" in the
+//! manual have the rules.
 //!
 //! [`with_state`] and [`try_handler`] adapt functions with shared state or another error type.
 //! Messages of one type can have a handler of their own ([`Worker::on`]), and
-//! [`UnknownType`](client::UnknownType) says what happens to the others. A handler that returns
+//! [`UnknownType`](client::workers::UnknownType) says what happens to the others. A handler that returns
 //! [`HandlerError::retry_after`] gets its message again later. [`HandlerError::refuse`] dead-letters the message
 //! immediately, as does a body that is not in the form that the handler asks for. Delivery is at least once;
 //! [`Worker::skip_repeated`] adds deduplication. For handlers that run too long for an open transaction there
@@ -108,14 +110,14 @@
 //!
 //! A message that fails all its attempts moves to the dead-letter table, which
 //! `broker.ensure_tables(&[Table::DeadLetters])` creates and [`Broker::dead_letters`] reads and requeues from.
-//! Without the table, the worker ends the message's conversation with an error if it has carried no other
-//! message. Otherwise the message stays in the queue and the worker stops with an error.
+//! Without the table, the worker ends the message's conversation with an error if it is not shared and has
+//! carried no other message. Otherwise the message stays in the queue and the worker stops with an error.
 //!
 //! # Request and reply
 //!
 //! Each request has a dialog of its own. The callers in one process share a reader that takes only their
-//! replies, so replicas and workers can use the same queue. A [`Requester`](client::Requester) gives late
-//! replies to a handler, exactly once, and with [`remember_as`](client::RequesterBuilder::remember_as) its
+//! replies, so replicas and workers can use the same queue. A [`Requester`](client::requests::Requester) gives
+//! late replies to a handler, and with [`remember_as`](client::requests::RequesterBuilder::remember_as) its
 //! requests survive a restart of the program.
 //!
 //! # Activation
@@ -125,15 +127,15 @@
 //!
 //! # Creating objects
 //!
-//! The library creates nothing unless you ask it to. [`Broker::ensure_objects`] creates the missing objects of a
-//! [`Topology`](client::Topology), and reports every other difference with the statement that fixes it.
+//! The library creates no objects unless you ask it to. [`Broker::ensure_objects`] creates the missing objects of a
+//! [`Topology`](client::setup::Topology), and reports every other difference with the statement that fixes it.
 //!
 //! ```
 //! # use ssbroker_emulator::Emulator;
 //! # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
 //! # let emulator = Emulator::start().await?;
-//! # let broker = ssbroker::client::Broker::connect(&emulator.connection_string("msdb")).await?;
-//! use ssbroker::client::{QueueSettings, SentBy, Topology, Validation};
+//! # let broker = ssbroker::Broker::connect(&emulator.connection_string("msdb")).await?;
+//! use ssbroker::client::setup::{QueueSettings, SentBy, Topology, Validation};
 //!
 //! let topology = Topology::new()
 //!     .message_type("//shop/new-order", Validation::None)
@@ -150,13 +152,13 @@
 //!
 //! The library logs through `tracing`. The SQL driver logs every server error at ERROR, including those that
 //! ssbroker handles; the filter `info,tiberius=off` silences it. With the feature `metrics`, the library records
-//! the metrics in [`client::telemetry`]. `docs/library/observability.md` lists all spans, metrics and labels.
+//! the metrics in [`client::telemetry`]. "Metrics and tracing" in the manual lists all spans, metrics and labels.
 //!
 //! # Features
 //!
-//! The default features `activator`, `cli`, `emulator`, `entra`, `metrics` and `scaler` build the whole program.
-//! With `default-features = false` only [`client`] remains, and `json` adds typed JSON bodies to it.
-//! `docs/reference/features.md` describes every feature.
+//! The default features `activator`, `cli`, `console`, `emulator`, `entra`, `metrics` and `scaler` build the whole
+//! program. With `default-features = false` only [`client`] remains, and `json` adds typed JSON bodies to it.
+//! "Cargo features" in the manual describes every feature.
 
 // The activator and the client hold helpers that only the command line calls. Builds of the whole program and builds without
 // the activator still report unused code.
@@ -206,6 +208,8 @@ mod pages {
     struct Recipes;
     #[doc = include_str!("../docs/getting-started.md")]
     struct GettingStarted;
+    #[doc = include_str!("../docs/jobs.md")]
+    struct Jobs;
     #[doc = include_str!("../docs/activator/handlers.md")]
     struct Handlers;
     #[doc = include_str!("../docs/library/connecting.md")]

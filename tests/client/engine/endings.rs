@@ -1,4 +1,4 @@
-//! Rules 1, 4 and 5: when a worker ends a conversation, and replies to a peer that has ended.
+//! When a worker ends a conversation, and replies to a peer that has ended.
 
 use std::time::Duration;
 

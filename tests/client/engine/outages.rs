@@ -1,4 +1,4 @@
-//! Rule 3: evidence decides who is to blame.
+//! How a consumer distinguishes a bad message from an outage.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};

@@ -1,4 +1,4 @@
-//! Rule 2: a failure costs only its own message. Also the way back from the dead letters.
+//! A failure costs only its own message. Also the way back from the dead letters.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

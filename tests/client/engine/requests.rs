@@ -1,4 +1,4 @@
-//! Rule 6: a requester takes only its own replies, and other readers leave them alone.
+//! A requester takes only its own replies, and other readers leave them alone.
 
 use std::time::Duration;
 
