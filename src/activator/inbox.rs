@@ -86,9 +86,9 @@ impl EventSender {
         }
     }
 
-    /// Reports what became of an earlier event, whose receipt is passed on.
+    /// Reports the outcome of an earlier event, whose receipt is passed on.
     pub(crate) async fn report(&self, event: impl Into<AnyEvent>, receipt: Receipt) {
-        // A loop that has ended has no use for reports; the journal tells its successor.
+        // After the loop has ended, the next daemon learns this from the journal.
         let _ = self.inputs.send(Input { event: event.into(), receipt }).await;
     }
 }
@@ -139,8 +139,7 @@ impl Inbox {
     }
 }
 
-/// A promise to tell the sender of an event that it is acted on; shared by everything that the event leads
-/// to.
+/// Notifies the sender of an event once it has been processed. All work that the event causes shares it.
 ///
 /// Dropping any part without giving it fails the whole receipt.
 #[derive(Debug, Clone)]
@@ -175,7 +174,7 @@ impl Receipt {
         let last = self.sender.take().and_then(Arc::into_inner);
         let sender = last.and_then(|shared| shared.into_inner().unwrap_or_else(PoisonError::into_inner));
         if let Some(sender) = sender {
-            // Who has gone needs no receipt.
+            // The sender may have stopped waiting.
             let _ = sender.send(());
         }
     }

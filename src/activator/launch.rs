@@ -1,4 +1,4 @@
-//! What names a launch, what it is for and how it ends; the same in the log, the journal and the handler's
+//! The id, the reason and the outcome of a launch, as they appear in the log, the journal and the handler's
 //! environment.
 //!
 //! Plain values without IO. The code that builds the supervisor generates the ids; pure code never does.
@@ -106,8 +106,7 @@ impl fmt::Display for Target {
     }
 }
 
-/// What identifies a process for as long as the machine exists: its id is used again, the three together are
-/// not.
+/// Identifies a process across reboots. A process id is reused, but the combination of these three fields is not.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Process {
     /// Process id.

@@ -1,4 +1,4 @@
-//! The external activator: a daemon that hears of waiting messages and keeps between min and max handler
+//! The external activator: a daemon that is notified of waiting messages and keeps between min and max handler
 //! processes running for each queue.
 //!
 //! # Theory of operation
@@ -22,7 +22,7 @@
 //!
 //! # Modules
 //!
-//! From the bottom up; each names only those before it, which `tests/architecture` checks.
+//! The modules from the bottom up. Each imports only earlier ones, which `tests/architecture` checks.
 //!
 //! | module | contents |
 //! |---|---|
@@ -45,7 +45,7 @@
 //! | `daemon` | puts the rest together: the loop, the start, a changed configuration, the stop |
 //!
 //! Handlers survive the daemon and are adopted after a restart. The daemon reaches servers only through
-//! [`client`](crate::client), and knows neither the command line nor the emulator.
+//! [`client`](crate::client), and depends on neither the command line nor the emulator.
 
 mod alerts;
 pub mod config;

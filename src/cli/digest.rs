@@ -1,5 +1,5 @@
-//! The demo's messages: a request is an identifier and bytes, a reply names the identifier, the digest and
-//! who made it.
+//! The demo's messages. A request has an identifier and bytes. A reply has the identifier, the digest and the process
+//! that computed it.
 
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -55,7 +55,7 @@ mod tests {
     }
 
     #[test]
-    fn the_digest_is_that_of_the_standard() {
+    fn sha256_is_written_in_lowercase_hexadecimal() {
         let empty = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855";
         assert_eq!(sha256(b""), empty);
     }

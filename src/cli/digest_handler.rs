@@ -1,5 +1,5 @@
-//! The demo's handler: a program as an activator launches it. It receives in batches, answers each request
-//! with its digest, ends dialogs when asked to, and goes when the queue stays empty.
+//! The demo's handler, which the activator launches. It receives in batches, answers each request with its digest,
+//! ends dialogs on request, and exits when the queue stays empty.
 
 use std::collections::HashMap;
 use std::time::Duration;

@@ -1,6 +1,6 @@
 //! The command line: one file for each subcommand, and what they share.
 //!
-//! Reads no environment and never exits: `main.rs` passes the one in and does the other.
+//! It neither reads the environment nor exits the process. `main.rs` does both.
 
 mod activator;
 mod arguments;
@@ -167,7 +167,7 @@ pub fn run_command_line(command_line: &[OsString], environment: Environment) -> 
     }
 }
 
-/// Runs what the arguments say and answers how it ended. Errors are printed, one line with their causes.
+/// Runs the command and returns its exit status. An error is printed on one line with its causes.
 #[must_use]
 pub fn run(arguments: Arguments, environment: Environment) -> ExitStatus {
     run_and_report(arguments, &environment, &Words::default())
@@ -267,7 +267,7 @@ fn log_warnings() {
     let _ = crate::logging::start(&settings);
 }
 
-/// The same for work that only looks or asks: a stop signal ends it at once.
+/// The same for work that only reads: a stop signal ends it at once.
 fn block_on_until_interrupted<T>(work: impl Future<Output = Result<T, CliError>>) -> Result<T, CliError> {
     block_on(async {
         let mut signals = stop::StopSignals::listen()?;

@@ -1,4 +1,4 @@
-//! How far long work is: on a terminal only, so that pipes and logs get nothing of it.
+//! Progress bars for long work. They appear only on a terminal, so pipes and logs stay clean.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub(super) fn bar(whole: u64) -> ProgressBar {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn the_templates_are_some() {
+    fn creating_a_counter_and_a_bar_does_not_panic() {
         super::counter("messages").inc(1);
         super::bar(2).inc(1);
     }

@@ -1,4 +1,4 @@
-//! `scaler`: tells KEDA when queues have messages, until a signal ends it.
+//! `scaler`: reports the backlog of queues to KEDA, until a signal ends it.
 
 use std::net::SocketAddr;
 

@@ -1,4 +1,4 @@
-//! The wish to stop, for commands: SIGTERM and SIGINT (Ctrl-C).
+//! Stop signals for commands: SIGTERM and SIGINT (Ctrl-C).
 
 use super::exit::CliError;
 use crate::activator::platform;

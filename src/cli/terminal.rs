@@ -1,5 +1,5 @@
-//! What a command says: results on standard output, everything else on standard error, which for a service is its event
-//! log. Control characters are escaped here, in JSON too. A closed pipe is no failure.
+//! The output of a command: results go to standard output, and everything else to standard error, or to the event log
+//! in a service. Control characters are escaped here, in JSON too. A closed pipe is not an error.
 
 use crate::activator::platform::{self, Severity};
 use crate::printable;

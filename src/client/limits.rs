@@ -1,5 +1,4 @@
-//! Every bound of the library in one place, to be read by people and checked by tests. The values live where
-//! they are used; this file only shows them.
+//! The limits of the library in one place, for readers and tests. Each value is defined where it is used.
 
 use std::time::Duration;
 
@@ -10,17 +9,17 @@ use super::send::dialog_pool;
 use super::values::Backoff;
 use super::{engine, receive, request, statements, work};
 
-/// What bounds a [`Broker`](crate::Broker) and everything made from it. Nothing in the library grows without one of these.
+/// The limits of a [`Broker`](crate::Broker) and of everything created from it.
 ///
-/// The library's tables need cleaning up.Workers remove old rows of the attempts and of the messages handled
-/// by themselves, a bounded number at a time. Other rows stay until the program removes them, in bounded
-/// batches too: dead letters ([`DeadLetters::purge`](super::DeadLetters::purge)), unsent messages
+/// The library's tables need cleaning up. Workers remove old attempts and deduplication records, a bounded number at
+/// a time. Other rows stay until the program removes them, in bounded batches too: dead letters
+/// ([`DeadLetters::purge`](super::DeadLetters::purge)), unsent messages
 /// ([`UnsentMessages::purge`](super::UnsentMessages::purge)), identifiers of messages sent
 /// ([`Broker::forget_sent`](crate::Broker::forget_sent)) and remembered requests
 /// ([`Broker::forget_requests`](crate::Broker::forget_requests)).
 ///
-/// Those of the connection come from its [`BrokerOptions`]; the others are defaults that the builders named
-/// change, or fixed.
+/// The limits of the connection come from its [`BrokerOptions`]. The others are either fixed, or defaults that the
+/// linked builder methods change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Limits {
@@ -34,8 +33,8 @@ pub struct Limits {
     pub acquire_timeout: Duration,
     /// One request, [`BrokerOptions::with_command_timeout`]; `None` if there is no limit.
     pub command_timeout: Option<Duration>,
-    /// Retries of one connection for the pool, [`BrokerOptions::with_connect_retries`]; `None`: as the
-    /// acquire timeout lets.
+    /// Retries of one connection for the pool, [`BrokerOptions::with_connect_retries`]; `None`: limited only by the
+    /// acquire timeout.
     pub connect_retries: Option<u32>,
     /// The longest pause between two attempts to reconnect. Receivers go on trying at this pace.
     pub longest_reconnect_pause: Duration,
@@ -43,7 +42,7 @@ pub struct Limits {
     pub messages_per_request: usize,
     /// Body bytes of one request that sends, unless one message is larger.
     pub bytes_per_request: usize,
-    /// Bytes of one body that is sent, [`BrokerOptions::with_max_body`]; `None`: as the server takes.
+    /// Bytes of one body that is sent, [`BrokerOptions::with_max_body`]; `None`: the server's limit.
     pub sent_body_bytes: Option<usize>,
     /// Conversations of one [`Broker::send_on`](crate::Broker::send_on).
     pub conversations_per_send: usize,
@@ -80,7 +79,7 @@ pub struct Limits {
 }
 
 impl Limits {
-    /// Those of these options, with the defaults of everything else.
+    /// The limits that follow from these options, with defaults for everything else.
     #[must_use]
     pub fn of(options: &BrokerOptions) -> Self {
         Self {

@@ -4,21 +4,21 @@
 //!
 //! | to | see |
 //! |---|---|
-//! | say how to reach a server | [`connection`] |
-//! | send over pools of dialogs or single ones, once, later, and learn what became of it | [`sending`] |
+//! | configure a connection | [`connection`] |
+//! | use dialog pools or single dialogs, deduplicate or delay sends, and check delivery | [`sending`] |
 //! | send in a transaction on a connection of your own | [`outbox`] |
-//! | say how a queue is read and worked on | [`workers`] |
+//! | configure receivers and workers | [`workers`] |
 //! | set how often a message is tried, and read the dead letters | [`dead_letters`] |
-//! | ask, share a reply, survive a restart | [`requests`] |
+//! | share a reply, or resume requests after a restart | [`requests`] |
 //! | run statements | [`sql`] |
-//! | create what a program needs | [`setup`] |
-//! | look at queues without touching a message | [`inspect`] |
-//! | know an error number, a metric | [`server_codes`], [`telemetry`] |
+//! | create services, queues and tables | [`setup`] |
+//! | inspect queues without receiving | [`inspect`] |
+//! | look up an error number or a metric | [`server_codes`], [`telemetry`] |
 
 #![warn(clippy::disallowed_types)]
 
-// The rooms, and what they must not know: the client knows neither the activator, nor the command line, nor
-// the emulator. Only `connect` and `send/outbox` name the SQL driver; only `statements` holds T-SQL.
+// The client depends on neither the activator, the command line nor the emulator. Only `connect` and `send/outbox`
+// name the SQL driver, and only `statements` contains T-SQL.
 mod broker;
 mod connect;
 pub(crate) mod conversation;
@@ -93,8 +93,8 @@ pub mod connection {
     pub use super::values::Backoff;
 }
 
-/// Sending beyond a [`Sender`]: pools of dialogs with options of their own, single dialogs,
-/// messages that are sent once or later, envelopes, and what became of what was sent.
+/// Sending beyond a [`Sender`]: dialog pools, single dialogs, deduplicated and delayed sends, envelopes, and delivery
+/// status.
 pub mod sending {
     pub use super::conversation::SendOutcome;
     pub use super::send::{
@@ -130,8 +130,8 @@ pub mod dead_letters {
     pub use super::work::{DeadLetter, DeadLetters};
 }
 
-/// Requests beyond [`Broker::request`](crate::Broker::request): requesters that remember, give late replies
-/// to a handler, or share their queue with other processes.
+/// Requests beyond [`Broker::request`](crate::Broker::request): requesters that survive a restart or pass late
+/// replies to a handler.
 pub mod requests {
     pub use super::request::{
         DiscardReplies, FurtherMessage, PendingReply, Requester, RequesterBuilder, RequesterStats,
@@ -148,7 +148,7 @@ pub mod changes {
 #[doc(hidden)]
 pub use changes::Change;
 
-/// Leases: of several programs one is the active one.
+/// Leases, by which one of several programs becomes the active one.
 #[doc(hidden)]
 pub mod leases {
     pub use super::values::{Lease, NewHolder};

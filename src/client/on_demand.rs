@@ -1,5 +1,5 @@
-//! What a broker opens by itself when it is first asked: dialogs for its senders, readers for the replies to
-//! its requests.
+//! The resources that a broker opens on first use: dialogs for its senders, and readers for the replies to its
+//! requests.
 
 use std::sync::{Arc, OnceLock};
 

@@ -1,7 +1,7 @@
 //! Helpers for testing your own code against the emulator. Feature `emulator`.
 //!
 //! ```
-//! use ssbroker::client::{QueueSettings, Topology};
+//! use ssbroker::client::setup::{QueueSettings, Topology};
 //! use ssbroker::testing::{Decision, TestBroker};
 //! use ssbroker::{Delivery, HandlerResult};
 //!

@@ -216,7 +216,7 @@ vectors! {
 }
 
 #[test]
-fn every_vector_of_the_specification_is_played_once() {
+fn the_vectors_are_numbered_without_gaps_or_repetitions() {
     let ids: Vec<&&str> = ALL.iter().filter(|id| id.starts_with("V-")).collect();
     let expected: Vec<String> = (1..=43).map(|number| format!("V-{number:02}")).collect();
     assert!(ids.into_iter().eq(expected.iter()), "the list has gaps, repetitions or another order");

@@ -1,7 +1,7 @@
-//! The emulator answers the questions of `ssbroker verify` as every server that was asked.
+//! Compares the emulator's answers to the questions of `ssbroker verify` with saved answers.
 //!
-//! `answers/` holds one file of `ssbroker verify --save` for each server. `embedded.tsv` is what the emulator answers,
-//! and what the product is written for.
+//! `answers/` holds one file of `ssbroker verify --save` for each server. So far that is only `embedded.tsv`, the
+//! emulator's own recording, so this test detects regressions and says nothing about SQL Server.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -24,7 +24,7 @@ fn answers(path: &Path) -> BTreeMap<String, String> {
 
 #[tokio::test]
 #[ignore = "slow"]
-async fn the_emulator_answers_as_every_server_that_was_asked() {
+async fn the_emulators_answers_match_the_saved_answers() {
     let server = Embedded::start().await;
     server.emulator.faults().set_time_zone(540);
     let saved = tempfile::NamedTempFile::new().unwrap();

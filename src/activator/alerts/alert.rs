@@ -1,4 +1,4 @@
-//! Which warnings stand, and which of them are news. Pure.
+//! Tracks which warnings are active, and which of them have just begun or ended. Pure.
 
 use crate::activator::monitoring::status::{ListenerState, ListenerStatus, Status, Warning};
 use serde::Serialize;

@@ -1,7 +1,6 @@
 //! Hands one alert to the program and to the address that the configuration names.
 //!
-//! A failure is tried again a few times and then logged. Decides nothing about warnings, and never logs the
-//! address.
+//! A failed delivery is retried a few times and then logged. The address is never logged.
 
 use super::alert::Alert;
 use crate::activator::config::{AlertCommand, AlertSettings, AlertUrl};

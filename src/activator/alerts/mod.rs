@@ -1,8 +1,7 @@
-//! Tells people when a warning begins and when it ends.
+//! Sends an alert when a warning begins and when it ends.
 //!
-//! One task looks at the board every few seconds. What it finds at two looks one after the other has begun,
-//! what it does not find has ended; so a connection that is back within seconds wakes nobody. Knows nothing
-//! of how warnings are found.
+//! One task polls the status board every few seconds. A warning begins when two polls in a row find it, and ends when
+//! it is no longer found. So a connection that returns within seconds causes no alert.
 
 mod alert;
 mod hook;
@@ -17,7 +16,7 @@ use tokio::time::MissedTickBehavior;
 /// How often the board is looked at.
 const LOOK: Duration = Duration::from_secs(5);
 
-/// Looks and tells until dropped.
+/// Polls the board and sends alerts until dropped.
 pub(crate) async fn run(board: Board, hook: Hook) {
     let (mut told, mut looks) = (Told::default(), tokio::time::interval(LOOK));
     looks.set_missed_tick_behavior(MissedTickBehavior::Delay);

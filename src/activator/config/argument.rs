@@ -1,6 +1,6 @@
 //! The arguments of a handler: templates with the four macros.
 //!
-//! Pure; starts nothing and knows no file format.
+//! Pure, and independent of the file format.
 
 use crate::activator::launch::Target;
 use std::fmt;
@@ -33,8 +33,8 @@ impl Target {
 
 /// One argument of a handler, with macros still to be filled in.
 ///
-/// A value is always within one argument, whatever characters it holds: arguments are taken apart first and
-/// filled afterwards, so a queue name with a space or a quote can neither split nor join arguments.
+/// A value is always within one argument, whatever characters it holds: arguments are split first and substituted
+/// afterwards, so a queue name with a space or a quote can neither split nor join arguments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ArgumentTemplate {
     parts: Vec<Part>,

@@ -1,4 +1,4 @@
-//! What is wrong with a configuration file, and where; and the report in which all of it is collected.
+//! The errors of a configuration file with their positions, and the report that collects them.
 //!
 //! Independent of the file format. A reader never stops at the first error, so that users can fix all errors at once.
 
@@ -17,7 +17,7 @@ pub struct Fault {
     pub file: PathBuf,
     /// Line, counted from 1.
     pub line: u32,
-    /// What is wrong and, where that is not plain, what to write instead. Never holds a secret.
+    /// The error and, unless that is obvious, how to fix it. It never contains a secret.
     pub message: String,
 }
 

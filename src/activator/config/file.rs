@@ -1,4 +1,4 @@
-//! A configuration file together with how it is read, to be read again and again.
+//! A configuration file and the options for reading it, kept for reloads.
 
 use super::fault::LoadError;
 use super::reading::Reading;

@@ -1,4 +1,4 @@
-//! Programs, folders and files as a configuration names them: absolute, or made so.
+//! Turns the paths of programs, folders and files in a configuration into absolute paths.
 //!
 //! Pure: it looks at the text of a path only, never at the file system.
 

@@ -1,7 +1,7 @@
-//! Quantities as they are written in `activator.toml`: durations (`30s`), sizes (`512MiB`), rates (`10/s`),
-//! file mode masks (`"027"`) and accounts; and the same written out again.
+//! Quantities as they are written in `activator.toml`: durations (`30s`), sizes (`512MiB`), rates (`10/s`), file mode
+//! masks (`"027"`) and accounts. This module parses and formats them.
 //!
-//! Pure; knows nothing of the keys that hold them.
+//! Pure.
 
 use super::model::{Account, Rate};
 use std::time::Duration;

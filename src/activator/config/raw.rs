@@ -1,13 +1,13 @@
-//! A configuration as it was written, every value with its line: what both file formats are read into.
+//! A configuration as it was written, with the line of every value. Both file formats are parsed into these types.
 //!
-//! Nothing here has been judged. A value that is `None` was not written; if it had to be, the reader has
-//! already put that into the report.
+//! Nothing here is validated yet. A value that is `None` was not written. If it is required, the parser has already
+//! reported that.
 
 use super::model::{Account, BodyEncoding, DeadLetter, HttpFormat, LogFormat, LogLevel, LogRotation, Rate};
 use std::net::SocketAddr;
 use std::time::Duration;
 
-/// A value and the line it stands on.
+/// A value with its line number.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Located<T> {
     /// The value.
@@ -57,7 +57,7 @@ pub(crate) struct RawConfig {
 pub(crate) struct RawPair {
     /// Name of the notification service whose database has the lease.
     pub(crate) lease: Option<Located<String>>,
-    /// Longest time until the other one has taken over.
+    /// The longest time until the standby has taken over.
     pub(crate) takeover: Option<Located<Duration>>,
 }
 
@@ -132,7 +132,7 @@ pub(crate) struct RawApplication {
     pub(crate) environment: Vec<(Located<String>, Located<String>)>,
     /// Whether the handler is given the connection string.
     pub(crate) pass_connection: Option<Located<bool>>,
-    /// Whether its queue is switched on again.
+    /// Whether its queue is re-enabled.
     pub(crate) reenable: Option<Located<RawReenable>>,
 }
 
@@ -142,7 +142,7 @@ impl std::fmt::Debug for RawApplication {
     }
 }
 
-/// When a queue is switched on again.
+/// When a queue is re-enabled.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RawReenable {
     /// How long it stays off.

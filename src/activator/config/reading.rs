@@ -1,6 +1,6 @@
 //! How strictly a file is read.
 //!
-//! Plain values; knows no file format.
+//! Plain values.
 
 /// How strictly a file is read. The default is strict: an unknown setting is an error.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]

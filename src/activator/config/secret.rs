@@ -1,6 +1,6 @@
 //! Connection strings, which never print, and the `${env:NAME}` and `${file:PATH}` references in them.
 //!
-//! Reads neither environment nor files by itself: that is done by the [`Resolver`] the caller passes in.
+//! The caller's [`Resolver`] reads the environment and the files.
 
 use std::fmt;
 use std::io;
@@ -165,7 +165,7 @@ fn look_up(reference: &str, folder: &Path, resolver: &dyn Resolver) -> Result<St
                 Err(error) => Err(format!("cannot read secret file '{}': {error}", path.display())),
             }
         }
-        // What stands there is not repeated: it may be part of a password.
+        // The text is not repeated, because it may be part of a password.
         _ => Err("a '${...}' is not understood; write ${env:NAME} or ${file:PATH}".to_owned()),
     }
 }

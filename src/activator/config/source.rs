@@ -56,7 +56,7 @@ pub fn doubt_about_secret(path: &Path) -> Option<String> {
     Some(format!("secret file '{}' can be read by {readers}", path.display()))
 }
 
-/// A pipe would make the reader wait for ever, and a folder is no file.
+/// A pipe would block the reader indefinitely, and a folder is not a file.
 fn open(path: &Path) -> io::Result<(File, Metadata)> {
     let metadata = std::fs::metadata(path)?;
     if metadata.is_dir() {

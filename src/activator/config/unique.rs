@@ -1,6 +1,6 @@
-//! Which entries of a configuration may not be alike: names, numbers and queues.
+//! Checks that the names, numbers and queues of a configuration are unique.
 //!
-//! Pure; reports and changes nothing.
+//! Pure.
 
 use super::fault::Report;
 use super::raw::{Format, Located, RawApplication, RawNotification};

@@ -1,9 +1,8 @@
 //! Notices that a configuration file or one of its secret files may have changed, however it was saved.
 //!
-//! Editors write into a file or rename another one over it; a mounted configuration map swaps a symbolic link
-//! somewhere on the way to the file. So it is the folders that are watched: those of every link on that way,
-//! and of the file itself. What is not noticed there (another machine wrote to a network drive, the system
-//! has no watches left) a slow look finds. Reads no configuration and decides nothing.
+//! Editors write into a file or rename another file over it, and a mounted ConfigMap swaps a symbolic link in the
+//! file's path. So this watches the folder of the file and of every link in its path. A slow poll finds the remaining
+//! changes, for example on a network drive or when the system has no watches left.
 
 use notify::event::{AccessKind, AccessMode};
 use notify::{EventKind, RecommendedWatcher, RecursiveMode, Watcher};
@@ -98,8 +97,8 @@ impl FileWatch {
             () = tokio::time::sleep_until(self.next_look) => {}
         }
         self.next_look = Instant::now() + SLOW_LOOK;
-        // Before anybody reads the file: what happens from here on is noticed. Where a folder is gone for a
-        // moment, the folder above it tells when it is back, and the slow look does in any case.
+        // This runs before the file is read, so every later change is noticed. If a folder disappears briefly, its
+        // parent reports its return, and so does the slow poll.
         let _ = self.follow();
     }
 

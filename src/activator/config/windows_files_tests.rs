@@ -1,5 +1,5 @@
-//! Files as Windows machines have them: drives, shares, blanks, line ends and code pages. Every system reads them alike;
-//! that a program is there is another question.
+//! Configurations as written on Windows, with drives, shares, spaces, line endings and code pages. They are parsed
+//! the same way on every system.
 
 use super::{Config, Resolver, parse};
 use crate::activator::platform::HAS_DRIVES;

@@ -1,7 +1,6 @@
-//! Whether a listener works, and whether that is news.
+//! Tracks whether a listener works, and when that changes.
 //!
-//! Pure. One log line for each change, not one for each attempt: a server that is away over night must not
-//! fill a disk.
+//! Pure. It logs each change instead of each attempt, so that a long outage does not fill the disk.
 
 use crate::client::{Error, ErrorKind};
 

@@ -1,8 +1,7 @@
 //! The connections of the notification services, shared by everything that talks to their servers.
 //!
-//! Waiting for notifications takes a connection of its own; everything else goes through one pooled
-//! connection, so a service has two. It is made when first asked for, and then repairs itself. Decides
-//! nothing.
+//! A service has two connections: one waits for notifications, and a pooled one serves everything else. The pooled
+//! connection is opened on first use, and reconnects by itself.
 
 mod health;
 

@@ -1,9 +1,9 @@
-//! The daemon's one loop: takes an event, asks the [`Supervisor`], does what it says in that order, and
-//! journals.
+//! The daemon's event loop. It passes each event to the [`Supervisor`], executes the resulting actions in order, and
+//! writes the journal.
 //!
-//! This is the only task that changes anything. It waits for the start of a process and for nothing else:
-//! exits, servers and the disk are waited for by tasks of their own, whose reports are events again. So the
-//! order of the journal is that of the decisions, and a log of events explains any run.
+//! This is the only task that changes state, and it waits only for a process to start. Other tasks wait for exits,
+//! servers and the disk, and report back with events. So the journal has the order of the decisions, and a log of the
+//! events explains any run.
 
 use super::milestone::{Milestone, Milestones};
 use crate::activator::config::Config;
@@ -363,7 +363,7 @@ impl EventLoop {
         log_lines::write(record);
         self.board.record(record);
         if matches!(record, Record::QueueDisabled { .. }) {
-            // Pain 27: the next poll raises the warning with its fix.
+            // The next poll raises the warning with its fix.
             self.listeners.looks().soon();
         }
         (self.observer)(record);

@@ -1,4 +1,4 @@
-//! What a service manager wants to know of the daemon's life.
+//! The stages of the daemon's life that are reported to a service manager.
 //!
 //! The daemon notifies an observer, and does not depend on any service manager.
 
@@ -42,7 +42,7 @@ impl Milestones {
         (self.tell)(milestone);
     }
 
-    /// Tells that the loop turns for as long as it does, until dropped.
+    /// Reports that the event loop is running, until dropped.
     pub(crate) async fn beat(self, events: EventSender) {
         let Some(pace) = self.pace else { return };
         let mut beats = tokio::time::interval(pace);

@@ -1,6 +1,6 @@
 //! The activator's public interface: it is built from a configuration, and runs until it is stopped.
 //!
-//! Puts the parts together and takes them apart again in order; what happens in between is in `event_loop`.
+//! It starts the parts and stops them in order. `event_loop` runs in between.
 
 mod error;
 mod event_loop;
@@ -181,9 +181,8 @@ impl Activator {
     /// [`ActivatorError`], before anything is launched.
     ///
     /// # Cancellation
-    /// Dropping the future leaves handlers running, as the death of the process would; the next activator
-    /// with the same state folder takes them up again. They stay children of this process, so those that end
-    /// are left to it to reap.
+    /// Dropping the future leaves handlers running, as a crash would. The next activator with the same state folder
+    /// adopts them. They remain children of this process, which must reap those that exit.
     pub async fn run(mut self, shutdown: mpsc::Receiver<()>) -> Result<(), ActivatorError> {
         let (reloading, milestones) = (self.take_reloading(), self.milestones.clone());
         let (events, reload) = (self.event_sender(), self.reload_handle());

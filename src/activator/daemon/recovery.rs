@@ -1,8 +1,8 @@
-//! What an earlier daemon left: which of its processes still run, and which notifications are to be acted on
-//! now.
+//! Recovery after a restart: finds the processes of the previous daemon that still run, and the notifications that
+//! still need a launch.
 //!
-//! [`settle`] is pure but for what it asks of the [`ProcessTable`]. The loop acts on its answer once, before
-//! its first event.
+//! [`settle`] is pure except for its queries to the [`ProcessTable`]. The loop acts on its result once, before its
+//! first event.
 
 use super::event_loop::EventLoop;
 use crate::activator::launch::{LaunchId, Outcome};
@@ -111,7 +111,7 @@ impl EventLoop {
         self.take_in(Event::Adopted { launch, app, pid }.into()).await;
     }
 
-    /// What ended while no daemon ran stands in the history too; also what may have run without having been
+    /// Adds to the history the processes that ended while no daemon ran, and those that may have run without being
     /// reported.
     fn note_recovered(&self, entry: &Entry, known: &HashMap<LaunchId, (String, Option<u32>)>) {
         let (launch, outcome) = match entry {

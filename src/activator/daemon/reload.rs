@@ -1,9 +1,8 @@
 //! Reloads the configuration while the daemon runs: on request, and when its file or a secret file is saved.
 //!
-//! A file that cannot be used changes nothing and is reported with every fault, once for each set of faults.
-//! The warning `config-rejected` stays until it is fixed.
-//! It is read again a few times before that, since a save may be half done. What a change means is planned
-//! and decided in `config::diff` and the [`supervisor`](crate::activator::supervisor).
+//! An invalid file changes nothing, and each new set of errors is reported once. The warning `config-rejected` stays
+//! until it is fixed. The file is first read again a few times, because a save may be incomplete. What a change means
+//! is planned and decided in `config::diff` and the [`supervisor`](crate::activator::supervisor).
 
 use super::startable::startable;
 use crate::activator::config::watch::FileWatch;
@@ -32,8 +31,8 @@ const SHOWN_ERRORS: usize = 3;
 enum Cause {
     /// A user requested the reload, and gets every error each time.
     Asked,
-    /// It looks different. A save may be half done, and the slow look finds the same faults again and again,
-    /// which is news only once.
+    /// The file has changed. A save may be incomplete, and the slow poll finds the same errors repeatedly, so they
+    /// are reported only once.
     Changed,
 }
 
@@ -68,7 +67,7 @@ impl Reloader {
             tokio::select! {
                 Some(reply) = requests.recv() => {
                     let outcome = self.reload(Cause::Asked).await;
-                    // Who has gone does not want to know.
+                    // The caller may have stopped waiting.
                     let _ = reply.send(outcome);
                 }
                 () = changed(watch.as_mut()) => {

@@ -1,15 +1,13 @@
 //! Which messages have been handed to a handler in a transaction that is not committed yet, and how often
 //! each has failed.
 //!
-//! A roll back brings them again, whatever the reason, and then they must carry a higher attempt than before.
-//! So each is noted in a file before it is handed over, and struck out after the commit. Most roll backs are
-//! nobody's fault, so failures are counted apart from deliveries; that count decides when there is no table
-//! of attempts. The file is not forced to disk: it has to survive this process, not the machine. It belongs
-//! to the state folder; another activator on the same queue learns of failed attempts from the table, and not
-//! of those that this one died in.
+//! A rollback delivers them again, and they must then carry a higher attempt number. So each message is recorded in a
+//! file before it is handed over, and removed after the commit. Most rollbacks are not the message's fault, so
+//! failures are counted separately from deliveries. That count applies when there is no table of attempts. The file
+//! is not synced, because it only has to survive this process. Another activator on the same queue sees only the
+//! failures in the table, and not the attempts during which this activator died.
 //!
-//! A message that is settled by another reader is never removed, so what has not been touched for long is
-//! forgotten.
+//! A message that another reader settles is never removed, so old entries expire.
 
 use crate::activator::platform;
 use crate::client::{ConversationHandle, Message};

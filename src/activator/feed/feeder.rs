@@ -1,4 +1,4 @@
-//! One feed at work: a consumer of the delivery engine that talks to its handler over pipes.
+//! A consumer of the delivery engine that passes messages to a feed-mode handler over pipes.
 
 use super::body::Content;
 use super::breakdown::Breakdown;

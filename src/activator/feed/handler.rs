@@ -1,4 +1,4 @@
-//! The two pipes to a handler, as whole lines. Knows nothing of what they mean.
+//! Reads and writes whole lines on the two pipes of a handler.
 
 use super::breakdown::{Breakdown, Exit};
 use crate::activator::platform;
@@ -9,8 +9,7 @@ use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncRead, AsyncReadExt, AsyncWri
 use tokio::process::{ChildStdin, ChildStdout};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, SetOnce, mpsc};
 
-/// Longest line of a handler, in bytes. So many bytes wait to be understood, too, before the handler is held
-/// up.
+/// The longest line of a handler, in bytes. At most this many unparsed bytes are buffered before the handler blocks.
 const LONGEST: u32 = 16 * 1024 * 1024;
 /// Lines that wait to be understood before the handler is held up.
 const WAITING: usize = 64;

@@ -1,6 +1,6 @@
-//! The lines that a handler wants in our log: as many as a log can bear, and each of them one line.
+//! Writes a handler's `log` lines to the activator's log, with limits on their number and form.
 //!
-//! Like its standard output, but with a level. Knows nothing of messages.
+//! They are treated like its standard output, but have a level.
 
 use super::Assignment;
 use crate::activator::config::LogLevel;
@@ -23,7 +23,7 @@ impl HandlerLog {
         }
     }
 
-    /// Tells what was left out last.
+    /// Logs the lines that were omitted last.
     pub(super) fn finish(mut self, assignment: &Assignment) {
         for piece in self.0.finish() {
             write(assignment, LogLevel::Info, piece);

@@ -1,4 +1,4 @@
-//! What is known of a message besides its body, under the names of the feed protocol. Pure.
+//! The metadata of a message, with the field names of the feed protocol. Pure.
 
 use serde::Serialize;
 

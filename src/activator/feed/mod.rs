@@ -1,4 +1,4 @@
-//! Feeds handlers: the activator receives, and passes messages to a handler line by line.
+//! Feed mode: the activator receives messages, and passes them to a handler line by line.
 //!
 //! A feed belongs to one handler process and is a consumer of the client's delivery engine, which decides what
 //! is committed, retried, dead-lettered and ended. The feeds of one application share an engine.

@@ -1,7 +1,7 @@
 //! Feed protocol 1: the lines that go to a handler, and what its answers mean. JSON, UTF-8, one object a
 //! line.
 //!
-//! Pure. A line that is not of the protocol is a fault of the handler, and is reported with the reason.
+//! Pure. An invalid line is a protocol error of the handler, and is reported with the reason.
 
 use super::body::{AnsweredBody, BodyFields};
 use super::header::Header;
@@ -14,7 +14,7 @@ use std::time::Duration;
 
 /// The version that the first line names.
 const VERSION: u32 = 1;
-/// The text of an error has so many UTF-16 units at most, which is what a server takes.
+/// The server's limit for the text of an error, in UTF-16 units.
 const LONGEST_ERROR: usize = 3_000;
 
 /// The first line to a handler.

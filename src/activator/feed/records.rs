@@ -29,7 +29,7 @@ impl FeedResources {
         self.deliveries.failures(message)
     }
 
-    /// Records what became of a batch. `is_delivered` says which messages count as handled.
+    /// Records the outcome of a batch. `is_delivered` says which messages count as handled.
     pub(crate) fn record(
         &self,
         outcome: &Outcome<'_>,

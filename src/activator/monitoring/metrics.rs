@@ -1,7 +1,7 @@
-//! The daemon's counts in the two text forms that scrapers ask for.
+//! Formats the daemon's metrics in the two text formats that scrapers request.
 //!
-//! Pure: the board's counts and the words of `Accept` go in, text comes out. What nobody can see has no
-//! sample, so that an alert on its absence works.
+//! Pure: it takes the counts of the status board and the `Accept` header. An unknown value has no sample, so that an
+//! alert on its absence works.
 
 use crate::activator::monitoring::status::board::AppCounts;
 use crate::activator::monitoring::status::{ListenerState, PairRole, Status};
@@ -44,7 +44,7 @@ impl Form {
     }
 }
 
-/// Name and quality, in thousandths, of one entry of `Accept`; `None` if its quality is no number.
+/// Name and quality, in thousandths, of one entry of `Accept`; `None` if its quality is not a number.
 fn media_range(entry: &str) -> Option<(String, u32)> {
     let mut parts = entry.split(';').map(str::trim);
     let name = parts.next()?.to_ascii_lowercase();

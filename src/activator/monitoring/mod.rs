@@ -1,8 +1,7 @@
-//! What people and programs see of a running daemon: the log, the status, the local socket, the pages for
-//! monitoring.
+//! Monitoring of a running daemon: the log, the status, the control socket and the HTTP pages.
 //!
-//! Shows what the other parts have reported. A request goes to the loop as an event. Knows
-//! neither processes nor servers.
+//! It shows what the other modules have reported, and passes requests to the event loop. It accesses neither
+//! processes nor servers.
 
 pub mod control;
 pub(crate) mod log_lines;

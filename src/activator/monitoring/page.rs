@@ -1,8 +1,8 @@
 //! The status as one page for people: warnings with their fixes, applications, processes, services, last
 //! runs.
 //!
-//! Pure: values go in, HTML comes out. The page works without scripts, looks again by itself and can change
-//! nothing. Like the other pages it shows names and numbers, and nothing that a handler wrote.
+//! Pure: values go in, HTML comes out. The page works without scripts, refreshes itself and is read-only. Like the
+//! other pages it shows names and numbers, and nothing that a handler wrote.
 
 use super::status::{AppStatus, ListenerStatus, PairRole, PairStatus, Status, Warning};
 use crate::activator::state::history::Run;

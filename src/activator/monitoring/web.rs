@@ -1,5 +1,4 @@
 //! Four pages over HTTP: the status for people, and `/metrics`, `/healthz` and `/readyz` for monitoring.
-//! Reads the board; decides nothing.
 //!
 //! The daemon is healthy while its main loop runs; [`readiness`] decides whether it is ready. Any client
 //! that reaches the address can read the names of applications and queues, but no message data.

@@ -1,10 +1,10 @@
-//! The guard of a pair's activator: a small process beside it that ends its handlers when it is dead, or stuck
-//! while its lease runs out. For handlers live on when their activator dies, and the other one of the pair,
-//! on another machine, cannot see them.
+//! The guard of an activator in an active/standby pair. This small process ends the activator's handlers if the
+//! activator dies, or is stuck while its lease expires. Handlers outlive their activator, and the standby on another
+//! machine cannot see them.
 //!
-//! The activator writes down the pipe to it until when nothing needs to be done, as milliseconds since the
-//! machine was started, or 0 while nothing of it runs. The end of the pipe is the end of the activator. What
-//! is to be ended is in the journal, as it is for the next start. Runs on plain threads, before any runtime.
+//! The activator sends deadlines over a pipe, in milliseconds since boot, or 0 while none of its handlers runs. If
+//! the pipe closes, the activator has ended. The journal lists the processes to end. The guard uses plain threads and
+//! no async runtime.
 
 use crate::activator::launch::{LaunchId, Process};
 use crate::activator::platform;
@@ -20,13 +20,12 @@ use std::time::{Duration, Instant};
 /// Name of the subcommand, with the state folder, the activator's process id and the start of that process.
 pub const SUBCOMMAND: &str = "guard-handlers";
 
-/// How long a process that was just being started may hold the lock of the journal, and the pause between two
-/// looks.
+/// How long a process that was just being started may hold the lock of the journal, and the pause between two checks.
 const LOCK_PATIENCE: Duration = Duration::from_secs(2);
 const LOCK_PAUSE: Duration = Duration::from_millis(5);
 
-/// Starts the guard and tells it how long the activator is alive for certain. Dropped, it has the guard end
-/// what is left.
+/// Starts the guard and reports until when the activator is certainly alive. Dropping it makes the guard end the
+/// remaining handlers.
 #[derive(Debug)]
 pub(super) struct Guard {
     program: PathBuf,

@@ -1,4 +1,4 @@
-//! Holds the lease of a pair, or waits for it: the task that speaks to the table `ssbroker.leases`.
+//! The task that holds or waits for the lease of an active/standby pair, in the table `ssbroker.leases`.
 //!
 //! `terms` decides the timing. Only the lease decides when the peer may take over. The event loop, which this module
 //! notifies, and the guard ensure that none of our handlers runs by then.
@@ -100,7 +100,7 @@ impl Keeper {
             let pause = if trouble.is_some() { self.terms.pace / 5 } else { self.terms.pace };
             if self.stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_none() {
                 let release = async |broker: &Broker| broker.release_lease(&self.lease, self.me.id).await;
-                // The other one takes over all the same, a little later.
+                // The standby takes over anyway, a little later.
                 let _ = self.within(self.terms.patience, release).await;
                 return End::Released;
             }

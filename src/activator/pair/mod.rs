@@ -1,10 +1,10 @@
-//! Two activators with the same configuration, on two machines: one is active, the other takes over when the
-//! first dies, is cut off from the server or ends.
+//! An active/standby pair: two activators with the same configuration on two machines. The standby takes over when
+//! the active one crashes, loses its server or stops.
 //!
-//! A lease in a table says which one is active (`keeper`), and `terms` when it may be taken. The promise is
-//! that never more than `max` processes of an application run on both together. So those of the active one end
-//! before its lease does, whatever becomes of it: it kills them itself when it cannot renew the lease, and
-//! `guard`, a process beside it, does so when it is dead or stuck. Knows nothing of applications.
+//! A lease in a table determines the active one (`keeper`), and `terms` decides when it may be taken. Both together
+//! never run more than `max` processes of an application, so the handlers of the active one must end before its lease
+//! does. It kills them when it cannot renew the lease, and the separate process `guard` does so when it is dead or
+//! stuck.
 
 pub mod guard;
 mod keeper;
@@ -94,7 +94,7 @@ impl Pair {
         }
     }
 
-    /// Nothing runs any more: gives the lease back, so that the other one takes over at once.
+    /// Releases the lease once no handler runs, so that the standby takes over immediately.
     pub(crate) async fn finish(mut self) {
         self.stop.cancel();
         let ended = async { while self.keeper.join_next().await.is_some() {} };

@@ -1,9 +1,8 @@
 //! When the lease of a pair may be taken, and how long its holder may rely on it.
 //!
-//! Pure: the time comes in, as the time since this machine was started. No two clocks are compared, only
-//! spans that each machine measures by itself. The one that stands by measures how long the lease has not
-//! changed, from a moment after its last change; the active one measures from a moment before it. So the
-//! handlers of the one are gone before the other may start any:
+//! Pure: the time since boot is passed in. Each machine measures only durations, so no two clocks are compared. The
+//! standby measures from just after the lease's last change, and the active one from just before it. So the handlers
+//! of the active one are gone before the standby may start any:
 //!
 //! ```text
 //! takeover   0      40 %            55 %               70 %        100 %
@@ -19,7 +18,7 @@ use uuid::Uuid;
 /// The spans that follow from `takeover` of the configuration.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Terms {
-    /// Between two renewals, and between two looks of the one that stands by.
+    /// The interval between renewals, and between the standby's polls.
     pub(super) pace: Duration,
     /// Longest time for one request.
     pub(super) patience: Duration,
@@ -48,7 +47,7 @@ impl Terms {
 pub(super) enum Next {
     /// It takes the lease, if that has still this beat.
     Take { beat: i64 },
-    /// It looks again after this time.
+    /// Poll again after this time.
     Wait(Duration),
 }
 
@@ -163,7 +162,7 @@ mod tests {
             if node.renewed.is_some_and(|renewed| answered >= renewed + terms.good_for) {
                 node.renewed = None;
             }
-            // One at a time is cut off, so that the other one can take over.
+            // One at a time is cut off, so that its peer can take over.
             if !other_is_cut && node.cut_until <= now && random.u64(..300) == 0 {
                 node.cut_until = now + Duration::from_millis(random.u64(..8_000));
             }

@@ -1,4 +1,4 @@
-//! How a batch file of Windows gets its arguments unchanged. Pure.
+//! Quotes arguments so that a Windows batch file receives them unchanged. Pure.
 
 /// The line by which the command interpreter of Windows runs a batch file with exactly these arguments.
 ///

@@ -1,6 +1,6 @@
 //! The variables of a new process: many that all processes share, and a few of its own.
 //!
-//! Those that are shared are not copied for a start. Pure; knows nothing of handlers.
+//! The shared variables are not copied for each launch. Pure.
 
 use std::collections::BTreeMap;
 use std::ffi::{OsStr, OsString};

@@ -1,7 +1,7 @@
-//! What is asked of the operating system: the same names on every system, chosen here.
+//! The interface to the operating system, with the same names on every platform.
 //!
-//! Nothing else asks on which system it runs. Knows processes, files and signals; nothing of configuration or
-//! the journal beyond the identity of a process that it keeps.
+//! No other module depends on the platform. This one deals with processes, files and signals, and not with the
+//! configuration or the journal.
 
 #[cfg(any(windows, test))]
 mod batch_line;

@@ -1,4 +1,4 @@
-//! The property list by which launchd of macOS knows the activator. Pure.
+//! Writes the property list that registers the activator with launchd on macOS. Pure.
 
 use std::fmt::Write;
 

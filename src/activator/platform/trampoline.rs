@@ -1,12 +1,10 @@
-//! The first moments of a handler's process: the hidden subcommand that makes a plain child of the daemon
-//! into a handler.
+//! The trampoline: a hidden subcommand that prepares a child process and then becomes the handler.
 //!
-//! The daemon starts programs through posix_spawn, whose cost does not grow with the daemon's memory, and
-//! which can do little more than start a program. A handler that needs no more is started that way itself;
-//! for any other this program is started, and everything between start and handler is done here: an own
-//! session and process group (a Ctrl-C meant for the daemon does not reach handlers, and the group can be
-//! ended as a whole), limits, user, groups, file mode mask, working folder; then the handler's program takes
-//! this one's place and keeps its process id. The way through two programs takes about twice as long.
+//! The daemon starts programs with posix_spawn, whose cost does not grow with the daemon's memory, but which can set
+//! up very little. A handler that needs nothing more is started directly. For any other handler the daemon starts the
+//! trampoline, which takes about twice as long. It sets the limits, user, groups, file mode mask and working
+//! directory. It also creates a session and process group, so that a Ctrl-C for the daemon does not reach handlers
+//! and the group can be ended as a whole. Then it executes the handler's program, which keeps the process id.
 //!
 //! Until then, stderr is a socket that reports the outcome to the daemon: [`BEFORE_EXEC`] and the end of the stream
 //! on success, a reason on failure, and nothing if this program died. So a program that cannot start is never

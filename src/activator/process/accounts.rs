@@ -1,7 +1,7 @@
 //! Users and groups of handlers: from the names in the configuration to the numbers the system works with.
 //!
-//! Names are looked up in `/etc/passwd` and `/etc/group`, as they are at each launch; accounts of a directory
-//! service have to be given by number. Changes nothing: the switch is the trampoline's.
+//! Names are looked up in `/etc/passwd` and `/etc/group` at each launch, so accounts of a directory service must be
+//! given by number. The trampoline switches the account.
 
 use crate::activator::config::{Account, Application, Config};
 use crate::activator::platform;

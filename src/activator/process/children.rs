@@ -144,7 +144,7 @@ impl Children {
                     tokio::time::sleep(LEFTOVERS_LOOK).await;
                 }
             }
-            // Who has gone does not wait.
+            // The caller may have stopped waiting.
             let _ = gone.send(());
         });
     }
@@ -268,8 +268,7 @@ impl Watcher {
         }
     }
 
-    /// Pain 18: what a handler said before it failed is found beside its exit, not on the handler's host by
-    /// hand.
+    /// Reports the last output of a failed handler together with its exit.
     fn tell_end(&self, outcome: Outcome, last_lines: &str, finished: std::io::Result<()>) {
         let (app, launch, pid) = (&self.app, tracing::field::display(self.launch), self.process.pid);
         if let Err(error) = finished {

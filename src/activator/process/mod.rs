@@ -1,7 +1,7 @@
 //! Handler processes on this machine: how they are started, what they write, how they end.
 //!
-//! The supervisor orders each launch and termination. This module knows no server, and only passes queue names on to
-//! handlers.
+//! The supervisor orders each launch and termination. This module accesses no server, and only passes queue names on
+//! to handlers.
 
 pub(crate) mod accounts;
 pub(crate) mod children;

@@ -1,7 +1,6 @@
-//! Whether the program of an application can be started on this machine, as far as files show.
+//! Checks whether the program of an application can be started, by inspecting its file.
 //!
-//! Starts nothing. A program that seems fine may still fail; one that is missing may be there at the next
-//! launch.
+//! It starts nothing, so a program that passes may still fail. A missing program may exist by the next launch.
 
 use crate::activator::config::{Application, MacroValues};
 use crate::activator::platform;

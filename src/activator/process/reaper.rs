@@ -1,10 +1,8 @@
 //! Reaps the orphans of handlers, and leaves the daemon's own children to the tasks that wait for them.
 //!
-//! As process 1 of a container the daemon inherits the orphans of its handlers, and nobody but it can reap
-//! them. Each of our own children is waited for by its id and never as "any", which takes no stranger's
-//! status; the other way round, this list keeps the reaper from taking the status of a child of ours. While
-//! one is being started nothing is reaped, so that there is no moment in which the reaper could take it for a
-//! stranger. Starts nothing itself.
+//! As process 1 of a container, the daemon inherits the orphans of its handlers and must reap them. Its own children
+//! are waited for by id, and a list of them keeps the reaper from taking their exit status. Nothing is reaped while a
+//! child is starting, because that child is not yet in the list.
 
 use crate::activator::platform::{self, ChildSignals};
 use std::collections::HashSet;

@@ -1,6 +1,6 @@
-//! What a ScaledObject says of its queue.
+//! Reads the queue and its settings from the metadata of a ScaledObject.
 //!
-//! Pure. KEDA hands over everything that stands below `metadata`, its own keys included.
+//! Pure. KEDA passes everything below `metadata`, including its own keys.
 
 use crate::activator::text::nearest::nearest;
 use crate::client::{QueueLocation, QueueName};

@@ -1,8 +1,8 @@
 //! An external scaler for KEDA: messages in a queue wake a deployment from zero, where handlers run in pods of
 //! their own and no activator launches them.
 //!
-//! `watcher` looks at the queues, `service` answers in the protocol of `externalscaler.proto`. Launches nothing,
-//! and shares nothing with a running activator but the words.
+//! `watcher` polls the queues, and `service` answers in the protocol of `externalscaler.proto`. The scaler launches
+//! nothing, and is independent of a running activator.
 
 mod backlog;
 mod metadata;

@@ -1,5 +1,5 @@
-//! The protocol of `externalscaler.proto` in Rust: messages and the server's side, as `tonic-prost-build` makes them, so that no build
-//! needs `protoc`. A test holds it against that file.
+//! The protocol of `externalscaler.proto` in Rust: messages and the server's side, as `tonic-prost-build` makes them,
+//! so that no build needs `protoc`. A test compares it with that file.
 #![allow(missing_docs, clippy::too_many_lines, reason = "it is generated")]
 
 #[derive(Clone, PartialEq, ::prost::Message)]

@@ -1,4 +1,4 @@
-//! Looks at all queues over one database session, however many are asked about, and hears of messages at once.
+//! Watches any number of queues over one database session, and reacts to their notifications immediately.
 //!
 //! Each round waits briefly for notifications, asks in one request which queues have messages, and inspects the
 //! queues that clients ask about. `backlog` decides which messages count.
@@ -51,7 +51,7 @@ pub(super) type Options = Box<dyn Fn() -> client::Result<BrokerOptions> + Send +
 /// The task.
 pub(super) struct Watcher {
     options: Options,
-    /// Where notifications come; without one there are looks only.
+    /// The service that gets notifications. Without one, the queues are only polled.
     service: Option<ServiceName>,
     questions: mpsc::Receiver<Question>,
     queues: HashMap<String, Watched>,
@@ -135,8 +135,8 @@ impl Watcher {
         }
     }
 
-    /// Waits for notifications, and tells of the queues they name. It receives no other message: the queue may
-    /// be shared with an application.
+    /// Waits for notifications, and reports the queues they name. It receives no other message: the queue may be
+    /// shared with an application.
     async fn hear(
         &mut self,
         broker: &Broker,
@@ -193,12 +193,12 @@ impl Watcher {
         let Question { queue, threshold, answer } = question;
         let seen = self.look(broker, &queue, threshold).await;
         let fault = seen.as_ref().err().filter(|error| concerns_all(error)).cloned();
-        // Who has gone needs no answer.
+        // The caller may have stopped waiting.
         let _ = answer.send(seen);
         fault.map_or(Ok(()), Err)
     }
 
-    /// Looks closely at a queue, which is looked at from now on.
+    /// Inspects a queue, and polls it from now on.
     async fn look(&mut self, broker: &Broker, queue: &QueueLocation, threshold: u64) -> client::Result<Seen> {
         let key = queue.quoted().to_lowercase();
         let state = match broker.inspect_queue(queue).await.and_then(|state| visible(queue, state)) {
@@ -243,7 +243,7 @@ impl Watcher {
         let ready = match broker.ready_queues(&queues).await {
             Ok(ready) => ready,
             Err(error) if concerns_all(&error) => return Err(error),
-            // One of them is gone, or the right to see it: those that can be seen stay.
+            // One queue is gone, or the permission to see it. The visible ones stay.
             Err(_) => return self.look_again(broker, queues).await,
         };
         let mut due = Vec::new();

@@ -1,8 +1,8 @@
-//! The last runs of every application: how each ended, how long it took, and what it said last.
+//! The last runs of every application: how each ended, how long it took, and its last output.
 //!
 //! Stored as JSON lines in `history.jsonl` in the state folder, readable only by the daemon's user. The newest runs
 //! are kept, and the file is rewritten when it holds twice as many lines. An unreadable line is ignored. A write
-//! error loses history, but never fails a launch. (Pains 18 and 38.)
+//! error loses history, but never fails a launch.
 
 use crate::activator::launch::{LaunchId, Outcome, outcome_fields};
 use crate::activator::platform;

@@ -35,8 +35,8 @@ impl JournalWriter {
         lock(&self.journal).append(entry)
     }
 
-    /// As [`append`](Self::append), for a line whose loss a restart makes good: it finds out by itself what
-    /// became of the process. A failure is logged.
+    /// As [`append`](Self::append), for a line that may be lost, because a restarted daemon checks the process
+    /// itself. A failure is logged.
     pub(crate) fn note(&self, entry: &Entry) {
         if let Err(error) = self.append(entry) {
             tracing::error!(

@@ -1,6 +1,6 @@
-//! What outlives the daemon: the files of the state folder, and the table of runs.
+//! The state that outlives the daemon: the files of the state folder, and the table of runs.
 //!
-//! Keeps what it is given. Knows no process, and decides nothing.
+//! This module only stores data, and makes no decisions.
 
 pub(crate) mod history;
 pub mod journal;

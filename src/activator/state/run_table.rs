@@ -1,8 +1,8 @@
-//! Runs in a table of a database, besides the history in the state folder, where `[history]` asks for it.
+//! Writes the runs of handlers to a database table if `[history]` is configured.
 //!
-//! A task of its own writes them one by one over the connection of that notification service and tries again
-//! until it works, so neither a server that is away nor a table that is missing holds up anything. What does
-//! not fit meanwhile is in the history only. Rows that are old are removed now and then. Decides nothing.
+//! A separate task writes them one by one over the connection of that notification service, and retries until it
+//! succeeds. So an unreachable server or a missing table blocks nothing. Runs that overflow the buffer meanwhile are
+//! only in the history file. Old rows are removed periodically.
 
 use crate::activator::connections::{Health, Link, Links};
 use crate::activator::launch::Outcome;
@@ -29,7 +29,7 @@ const LONGEST_NAME: usize = 128;
 /// How long the last runs may take to be written when the daemon stops.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// Where runs are handed in. The default is no table. Dropped, nothing more is written.
+/// The channel to the task that writes runs. The default writes to no table. Dropping it stops the writing.
 #[derive(Debug, Default)]
 pub(crate) struct RunTable {
     runs: Option<mpsc::Sender<HandlerRun>>,

@@ -1,7 +1,7 @@
 //! Small files of the state folder, for the daemon's own user: replaced as a whole, so that a crash leaves
 //! the old one or the new one.
 //!
-//! Knows nothing of what they hold.
+//! It does not interpret their contents.
 
 use crate::activator::platform;
 use std::fs::{self, OpenOptions};

@@ -154,7 +154,7 @@ pub enum Action {
         /// Its process.
         pid: u32,
     },
-    /// Use this configuration from now on; its notification services stand where they stood.
+    /// Use this configuration from now on. Its notification services keep their positions.
     UseConfig(Arc<Config>),
     /// Listen on a notification service; anew, if it is listened on already.
     Listen {

@@ -1,8 +1,7 @@
 //! When an application may be launched again: pauses after failures, the crash-loop breaker, and the launch
 //! rate.
 //!
-//! Pure: time comes in with each call, and so does the random part of a pause. Knows neither processes nor
-//! queues; who asks decides what a failure is.
+//! Pure: the time and the jitter are passed in. The caller decides what counts as a failure.
 
 use crate::activator::config::{BackoffSettings, Rate};
 use std::collections::VecDeque;

@@ -1,4 +1,4 @@
-//! Failures, limits and resident processes, one story each.
+//! Scenarios with failures, limits and resident processes.
 
 use super::tests::{Bench, id, notice, orders, records, remembers};
 use super::{Action, Event, ProcessRecord, Record};

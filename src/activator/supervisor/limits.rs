@@ -1,7 +1,7 @@
 //! What failures and limits of processes lead to: pauses, the crash-loop breaker, the launch rate, the
 //! longest run.
 //!
-//! Part of the supervisor's machine; as pure as the rest of it. The arithmetic is in
+//! Pure, like the rest of the supervisor. The arithmetic is in
 //! [`exit_policy`](crate::activator::supervisor::exit_policy).
 
 use super::event::Action;
@@ -37,7 +37,7 @@ impl Supervisor {
         self.apps.get(index).is_some_and(|state| state.policy.has_given_up())
     }
 
-    /// Whether the application at `index` may be launched now; tells the log why not.
+    /// Whether the application at `index` may be launched now. If not, it logs the reason.
     pub(super) fn may_launch(&mut self, index: usize, now: Instant, out: &mut Vec<Action>) -> bool {
         let state = &mut self.apps[index];
         let app = state.app.name.clone();

@@ -1,4 +1,4 @@
-//! What the log says of each decision, and how important the line is.
+//! The text and the level of the log line for each decision.
 //!
 //! Pure. Texts are for people; programs read the records.
 

@@ -1,5 +1,4 @@
-//! Arguments of handlers as they may be shown: without what stands after the name of a password, a token or
-//! the like.
+//! Masks the arguments of handlers for display, by hiding the value after a name such as `password` or `token`.
 //!
 //! Pure, and a heuristic: it recognizes names, not programs. Hiding too much is harmless, because the configuration
 //! has the full text. So if the end of a value is unclear, the rest is hidden too.

@@ -1,10 +1,9 @@
 //! The activator's decisions: one pure machine, [`Supervisor::handle`], from events to actions.
 //!
-//! It keeps no clock, starts no process and talks to no server: time comes in with each event, launch ids
-//! from the source it was given, and everything to be done goes out as [`Action`]s. So every schedule can be
-//! tested without waiting. Counting is left to [`slots`], finding the application to `routing`, the stop to
-//! `stopping`, what people ask for to `operator`, what an earlier daemon left to `takeover`, and the rules for
-//! feed-mode handlers to `feeds`.
+//! It has no clock and does no IO. Each event carries the time, launch ids come from an injected source, and all
+//! effects are returned as [`Action`]s. So every schedule can be tested without waiting. [`slots`] counts processes,
+//! `routing` finds the application, and `stopping` handles the shutdown. `operator` has the operator's commands,
+//! `takeover` the processes of an earlier daemon, and `feeds` the rules for feed-mode handlers.
 
 mod event;
 mod exit_policy;
@@ -56,7 +55,7 @@ pub struct Supervisor {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Running,
-    /// The other one of the pair is active: nothing is launched, and what came is remembered.
+    /// The peer is active, so nothing is launched. Notifications are remembered.
     StandingBy,
     /// Waiting for running processes. A launch that is never reported is abandoned at this time.
     Stopping {
@@ -167,7 +166,7 @@ impl Supervisor {
         }
     }
 
-    /// The enabled application for `target`; tells the log about everything that is not plain.
+    /// The enabled application for `target`. It logs anything unusual about the match.
     fn route(&mut self, target: &Target, out: &mut Vec<Action>) -> Option<usize> {
         let (index, mismatch) = match self.routes.find(target) {
             Route::To { app, mismatch } => (app, mismatch),

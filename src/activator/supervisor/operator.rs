@@ -1,8 +1,7 @@
-//! What a person asks for: another process now, or none for the time being.
+//! The operator's commands: launch another process now, or pause an application.
 //!
-//! Part of the supervisor's machine; as pure as the rest of it. A paused application loses nothing: what
-//! would have been launched is remembered. Its feeds stop after the message in flight; handlers that receive
-//! by themselves go on.
+//! A paused application loses nothing, because its pending launches are remembered. Its feeds stop after the message
+//! in flight, and handlers that receive by themselves continue.
 
 use super::Supervisor;
 use super::event::Action;

@@ -1,6 +1,6 @@
-//! How one of two activators takes its turn, and gives it up.
+//! How an activator of an active/standby pair becomes active, and returns to standby.
 //!
-//! Part of the supervisor's machine; as pure as the rest of it. Whose turn it is, is decided elsewhere.
+//! Pure. The module `pair` of the activator decides which one is active.
 
 use super::event::Action;
 use super::state::EndReason;
@@ -22,8 +22,8 @@ impl Supervisor {
         actions
     }
 
-    /// The other one may become active: nothing is heard or launched any more, and what runs is killed. What
-    /// is still being started is killed when its start is reported.
+    /// Returns to standby, because the peer may become active. It stops listening and launching, and kills the
+    /// running processes. A process that is still starting is killed when its start is reported.
     pub(crate) fn give_up_turn(&mut self, now: Instant) -> Vec<Action> {
         let mut actions = Vec::new();
         if self.stage == Stage::Running {
@@ -37,8 +37,7 @@ impl Supervisor {
         actions
     }
 
-    /// Kills a process whose place the other one of the pair may have filled, which is no fault of the
-    /// process.
+    /// Kills a process that the peer may already have replaced. That does not count as a failure of the process.
     pub(super) fn end_at_once(&mut self, id: LaunchId, now: Instant, out: &mut Vec<Action>) {
         if let Some(launch) = self.launches.get_mut(&id) {
             launch.ending.get_or_insert(EndReason::Asked);

@@ -1,7 +1,7 @@
 //! What the supervisor writes to the log about limits and pauses of processes: part of
 //! [`Record`](super::Record).
 //!
-//! The text is for people; programs take the fields. Knows no logging library.
+//! The text is for people, and the fields are for programs.
 
 use crate::activator::config::{LogLevel, write_duration};
 use crate::activator::launch::LaunchId;

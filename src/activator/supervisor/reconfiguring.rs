@@ -1,7 +1,6 @@
-//! How a running supervisor goes over to a changed configuration.
+//! How a running supervisor switches to a changed configuration.
 //!
-//! Part of the supervisor's machine; as pure as the rest of it. What is different is worked out in
-//! `config::diff`; here it is decided what that means for applications and launches.
+//! Pure. `config::diff` finds the differences, and this module decides what they mean for applications and launches.
 
 use super::event::Action;
 use super::record::Record;
@@ -34,7 +33,7 @@ impl Supervisor {
         self.act_on_waiting(now, out);
     }
 
-    /// Tells why a changed configuration is not taken over.
+    /// Logs why a changed configuration was rejected.
     pub(super) fn reload_refused(faults: Vec<String>, out: &mut Vec<Action>) {
         out.extend(faults.into_iter().map(|fault| Action::Log(Record::ReloadRefused { fault })));
     }

@@ -1,4 +1,4 @@
-//! What a changed configuration does to applications and launches, one story each.
+//! Scenarios in which a changed configuration affects applications and launches.
 
 use super::super::tests::{config, counting_ids, notice};
 use super::super::{Action, Event, LaunchOrder, Record, Supervisor};

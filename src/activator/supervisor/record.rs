@@ -1,6 +1,6 @@
 //! What the supervisor writes to the log: one variant for each kind of line, whose text is in `log_text`.
 //!
-//! Programs take the fields. Knows no logging library.
+//! The fields are for programs that read the log.
 
 use super::operator::OperatorRecord;
 use super::process_record::ProcessRecord;

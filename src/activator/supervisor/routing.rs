@@ -1,8 +1,8 @@
-//! Which application a notification is for.
+//! Finds the application that a notification is for.
 //!
-//! Pure. Database, schema and queue decide, without regard to case. The server's name decides only where an
-//! application says so: it is the name the server gives itself, which need not be the one anybody connects
-//! by, and changes with a failover.
+//! Pure. It compares database, schema and queue without regard to case. It compares the server's name only if the
+//! application asks for that, because that name can differ from the one in the connection string, and changes with a
+//! failover.
 
 use crate::activator::config::Application;
 use crate::activator::launch::Target;

@@ -1,9 +1,8 @@
 //! How many processes of one application may run, and when another is due.
 //!
-//! Pure: no clock, no process, no queue. The arithmetic is that of the old product: the first notification
-//! while nothing runs starts `min` processes (at least one), each later one starts one more up to `max`, and
-//! nothing is kept alive. Unlike its ancestor it does not lose a notification that comes at `max`: that one
-//! is remembered and acted on as soon as one slot is free.
+//! Pure. The arithmetic is that of Microsoft's External Activator: the first notification starts `min` processes (at
+//! least one), each later one starts one more up to `max`, and no process is kept alive. Unlike that product,
+//! ssbroker remembers a notification that arrives at `max`, and launches as soon as a slot is free.
 
 /// Permission to start one process. It occupies a slot until it is passed to [`Slots::release`].
 ///

@@ -1,7 +1,6 @@
-//! What the supervisor keeps of each application and each launch.
+//! The supervisor's state for each application and each launch.
 //!
-//! Plain state with the few rules that concern one application alone; the machine that changes it is in the
-//! parent.
+//! It has only the rules that concern a single application. The parent module changes it.
 
 use super::record::Record;
 use crate::activator::config::Application;
@@ -19,7 +18,7 @@ pub(super) struct AppState {
     /// The last notification, for whatever is started without one of its own.
     pub(super) last: Option<Source>,
     pub(super) policy: ExitPolicy,
-    /// Why the last launch failed, until one succeeds; the same again is no news.
+    /// Why the last launch failed, until one succeeds. The same reason is not logged again.
     pub(super) last_failure: Option<(String, Option<ImageStamp>)>,
     /// Whether a person has asked to launch nothing for now.
     pub(super) paused: bool,

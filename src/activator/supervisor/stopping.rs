@@ -1,7 +1,7 @@
-//! How the daemon stops: every process is asked to end, after its grace it is killed, and what survives even
-//! that is left behind, so that a stop always comes to an end.
+//! The daemon's shutdown. Every process is asked to exit, and is killed after its grace period. A process that
+//! survives even that is left behind, so that the shutdown always finishes.
 //!
-//! Part of the supervisor's machine; as pure as the rest of it.
+//! Pure, like the rest of the supervisor.
 
 use super::event::Action;
 use super::record::Record;

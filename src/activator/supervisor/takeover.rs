@@ -1,7 +1,6 @@
-//! What an earlier daemon left: processes that still run, and notifications that wait.
+//! Adopts the running processes and the waiting notifications of an earlier daemon.
 //!
-//! Part of the supervisor's machine; as pure as the rest of it. What is left is found out by
-//! [`recovery`](crate::activator::daemon::recovery).
+//! Pure. [`recovery`](crate::activator::daemon::recovery) finds them.
 
 use super::event::Action;
 use super::record::Record;
@@ -43,7 +42,7 @@ impl Supervisor {
         };
         self.launches.insert(launch, adopted);
         if self.stage == Stage::StandingBy {
-            // The other one of the pair may have started others in its place.
+            // The peer may already have started replacements.
             out.push(Action::Log(Record::Adopted { launch, app, pid }));
             self.end_at_once(launch, now, out);
             return;

@@ -1,4 +1,4 @@
-//! Moments that tasks share which look at something again and again, so that they wake this process together.
+//! A common schedule for polling tasks, so that they wake the process together.
 //!
 //! Fifty tasks that each poll once a second on their own schedule cause fifty wake-ups a second, and waking is most
 //! of a poll's cost. This module is independent of what is polled.

@@ -1,4 +1,4 @@
-//! Work that blocks, on a thread for it.
+//! Runs blocking work on a separate thread.
 
 /// Runs `work` and answers what it answers; a panic in it goes on here.
 ///

@@ -1,6 +1,6 @@
 //! Tasks that survive internal errors: a task that panics is reported and restarted.
 //!
-//! Knows nothing of what the tasks do. Dropping the future ends the task that runs with it.
+//! Dropping the future ends the task.
 
 use std::time::Duration;
 use tokio::task::{JoinError, JoinSet};

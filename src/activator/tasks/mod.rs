@@ -1,6 +1,6 @@
-//! Small tools for tasks: shared moments to wake at, blocking work, tasks that are begun anew after a panic.
+//! Helpers for tasks: a common polling schedule, blocking work, and restarts after a panic.
 //!
-//! Knows nothing of the activator.
+//! They are independent of the rest of the activator.
 
 pub(crate) mod beat;
 pub(crate) mod blocking;

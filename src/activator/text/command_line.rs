@@ -1,7 +1,6 @@
-//! Command lines as Windows programs read them: one text that each program takes apart itself.
+//! Windows command lines, which are one string that each program splits by itself.
 
-/// Takes a command line apart as Windows programs do (the rules of `CommandLineToArgvW` for all but the first
-/// word).
+/// Splits a command line as Windows programs do (the rules of `CommandLineToArgvW` for all but the first word).
 ///
 /// Space, tab and line breaks separate; a quote opens or closes a part in which they do not; backslashes count only before
 /// a quote, where two stand for one and an odd one makes the quote literal; two quotes inside a quoted part
@@ -42,7 +41,7 @@ pub fn split_command_line(line: &str) -> Vec<String> {
     words
 }
 
-/// Puts a command line together that [`split_command_line`] takes apart into `words`.
+/// Builds a command line that [`split_command_line`] splits into `words`.
 #[must_use]
 pub fn join_command_line(words: &[&str]) -> String {
     words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")

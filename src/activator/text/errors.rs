@@ -1,4 +1,4 @@
-//! Errors as text. Knows no error of ours.
+//! Formats any error as text.
 
 use std::error::Error;
 use std::fmt::Write;

@@ -1,4 +1,4 @@
-//! From what a handler writes to lines for the log: whole, bounded, and no more than a log can bear.
+//! Turns a handler's output into complete log lines, with limits on their length and rate.
 //!
 //! Pure; each call gets the time. A handler may write anything: partial lines, endless lines, binary data, or
 //! megabytes a second. Omitted output is counted and reported, and the file has the rest.
@@ -59,7 +59,7 @@ impl Lines {
         pieces
     }
 
-    /// Whether there is nothing to tell before something is written.
+    /// Whether there is nothing to report until more is written.
     pub(crate) fn are_told(&self) -> bool {
         self.left_out.1 == 0
     }

@@ -1,6 +1,6 @@
 //! Tools for text: the reader of text files, line numbers, XML trees, command lines and log lines.
 //!
-//! They know nothing of the activator or of what a text means.
+//! They are independent of the rest of the activator.
 
 pub(crate) mod command_line;
 pub(crate) mod errors;

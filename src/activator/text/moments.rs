@@ -1,4 +1,4 @@
-//! Moments as text.
+//! Formats points in time.
 
 use std::time::SystemTime;
 

@@ -1,6 +1,6 @@
 //! Finds the known name that is closest to a mistyped one.
 //!
-//! Pure; knows nothing of configuration or queues.
+//! Pure.
 
 /// The candidate with the smallest edit distance to `wanted`, compared without case.
 ///

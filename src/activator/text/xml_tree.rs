@@ -1,8 +1,7 @@
-//! Reads one small XML document into a tree in which everything knows its line.
+//! Reads one small XML document into a tree that has the line number of every node.
 //!
-//! Built on quick-xml's event reader, which supplies namespaces and entities; this file adds the
-//! well-formedness rules that the event reader leaves to its caller. Knows no schema: what the elements mean
-//! is the caller's business.
+//! Built on quick-xml's event reader, which supplies namespaces and entities; this file adds the well-formedness
+//! rules that the event reader leaves to its caller. The caller interprets the elements.
 
 use crate::activator::text::LineIndex;
 use crate::client::may_contain_secret;
@@ -47,7 +46,7 @@ pub(crate) struct Attribute {
     pub(crate) namespace: Option<String>,
     /// The value.
     pub(crate) value: String,
-    /// Line on which the name stands.
+    /// The line of the name.
     pub(crate) line: u32,
 }
 

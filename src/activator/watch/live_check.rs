@@ -1,8 +1,7 @@
-//! Whether the servers are as a configuration needs them: `activator check --live`.
+//! `activator check --live`: checks that the servers are set up as the configuration requires.
 //!
-//! Connects to every enabled notification service with its own login, looks, and changes nothing. What a
-//! running daemon would warn of is found here by the same checks, which are those of `doctor`, and besides what
-//! keeps it from running at all.
+//! It connects to every enabled notification service with that service's login, and only reads. It runs the same
+//! checks as a running daemon and `doctor`, and also reports what would keep the daemon from starting.
 
 use super::{endpoint_check, permission_check};
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
@@ -316,7 +315,6 @@ impl Check<'_> {
         Ok(())
     }
 
-    /// Pains 1 and 2.
     fn server_name(&mut self, app: &Application, actual: &str) {
         let Some(wanted) = &app.on.server else { return };
         if wanted.to_lowercase() == actual.to_lowercase() {

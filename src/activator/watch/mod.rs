@@ -1,8 +1,6 @@
-//! What the activator learns from the servers: notifications that come in, and what it finds when it looks
-//! itself.
+//! The activator's input from the servers: notifications, and the results of its own polls.
 //!
-//! Every observation goes to the supervisor as an event, which decides whether a process is launched. Knows
-//! no process and no journal.
+//! Every observation becomes an event for the supervisor, which decides whether to launch a process.
 
 mod endpoint_check;
 pub(crate) mod listener;

@@ -1,5 +1,4 @@
-//! `activator check`: says everything that is wrong with a configuration file, and with `--live` with its
-//! servers.
+//! `activator check`: reports all errors of a configuration file, and with `--live` those of its servers.
 
 use super::super::block_on_until_interrupted;
 use super::super::environment::Environment;

@@ -1,4 +1,4 @@
-//! Reading a configuration on behalf of a person: warnings and faults are printed, one line each.
+//! Reads a configuration for a command, and prints each warning and error on one line.
 
 use super::super::environment::Environment;
 use super::super::exit::CliError;

@@ -1,5 +1,5 @@
-//! `activator status`, `kick`, `pause`, `resume`, `restart` and `reload`: what a running daemon is asked over its
-//! socket.
+//! `activator status`, `kick`, `pause`, `resume`, `restart` and `reload`: the commands that use a running daemon's
+//! control socket.
 
 use super::super::block_on_until_interrupted;
 use super::super::exit::{CliError, ExitStatus};

@@ -1,6 +1,6 @@
 //! `activator service`: the activator as a service, which starts with the system.
 //!
-//! Who registers services and starts them differs from system to system, and is known to the platform room only.
+//! The module `platform` registers and starts the service, because that differs between systems.
 
 use super::super::environment::Environment;
 use super::super::exit::{CliError, ExitStatus};

@@ -3,18 +3,18 @@
 use crate::activator::platform::{self, ServiceState};
 use crate::activator::{Activator, Milestone};
 
-/// Lets the activator tell the service manager how it does, twice within each time its watchdog allows.
+/// Makes the activator report its state to the service manager, twice in each watchdog period.
 pub(super) fn attach(activator: Activator) -> Activator {
     let pace = platform::watchdog().map(|limit| limit / 2);
     activator.milestones(pace, |milestone| tell(state(milestone)))
 }
 
-/// Tells that the configuration is being read again; [`reloaded`] ends it.
+/// Reports that the configuration is being read again; [`reloaded`] ends it.
 pub(super) fn reloading() {
     tell(ServiceState::Reloading);
 }
 
-/// Tells that the daemon is as it was.
+/// Reports that the reload has finished.
 pub(super) fn reloaded() {
     tell(ServiceState::Ready);
 }

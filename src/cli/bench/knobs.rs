@@ -1,4 +1,4 @@
-//! Workload, and how: nine settings, those of the data push that Microsoft's Service Broker team published.
+//! The nine settings of the workload, which follow the data push that Microsoft's Service Broker team published.
 
 use std::time::Duration;
 
@@ -61,7 +61,7 @@ impl Knobs {
     }
 }
 
-/// Part `index` of `whole` in so many parts; the first ones take what is left over.
+/// Part `index` of `whole` in this many parts; the first ones take what is left over.
 fn share(whole: u64, parts: u64, index: u64) -> u64 {
     whole / parts + u64::from(index < whole % parts)
 }

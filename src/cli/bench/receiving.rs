@@ -1,4 +1,5 @@
-//! The target: readers that take messages, work on each for as long as is said, and note how old it was.
+//! The target of the benchmark: readers that receive messages, simulate the configured work, and record each
+//! message's age.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

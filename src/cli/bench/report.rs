@@ -1,4 +1,4 @@
-//! What a push has measured: as text, as JSON in a file, and two of them compared. Pure but for the files.
+//! The result of a push as text, as a JSON file, and in comparison with another. Pure except for the files.
 
 use std::fmt::Write;
 use std::path::Path;
@@ -28,7 +28,7 @@ pub(super) struct Report {
     pub(super) latency: Latency,
 }
 
-/// From the making of a message to the end of the work on it, in milliseconds: so many parts of all took at most so long.
+/// Percentiles of the time from creating a message to the end of its processing, in milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Latency {
     p50_ms: f64,

@@ -1,4 +1,4 @@
-//! Which requests are under way, and what their replies prove. Pure.
+//! The requests that are in flight, and the verification of their replies. Pure.
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 
@@ -90,7 +90,7 @@ impl<T> Ledger<T> {
         *self.counts.verified_by.entry(reply.pid).or_default() += 1;
     }
 
-    /// A message on the reply queue that is no reply.
+    /// A message on the reply queue that is not a reply.
     pub(super) fn strange(&mut self, what: String) {
         self.counts.mismatched += 1;
         self.fault(what);

@@ -135,7 +135,7 @@ async fn source(arguments: &Arguments) -> Result<Source, CliError> {
     search.await.map_err(|panic| CliError::not_well("the search for files failed").because(panic))?
 }
 
-/// Sends everything and tells what came of it.
+/// Sends everything and reports the result.
 async fn show(stage: &Stage, source: &Source, arguments: &Arguments) -> Result<ExitStatus, CliError> {
     let report = perform(stage, source, arguments.json).await?;
     if arguments.json {

@@ -16,7 +16,7 @@ use crate::cli::terminal;
 
 /// Folders that hold what tools made.
 const LEFT_OUT: [&str; 2] = ["target", ".git"];
-/// So many entries that cannot be read are named.
+/// The most unreadable entries that are named.
 const MOST_NAMED: u64 = 10;
 /// How often the search for files reports its progress.
 const PACE: Duration = Duration::from_secs(5);
@@ -89,7 +89,7 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// So many messages of that size, each with other bytes.
+    /// This many messages of that size, each with different bytes.
     pub(super) fn synthetic(count: u64, size: u64) -> Self {
         let item = |id| Item { id, name: format!("message {id}"), size, content: Content::Synthetic };
         Self { items: (0..count).map(item).collect(), skipped: 0 }

@@ -1,6 +1,6 @@
 //! `doctor`: why messages do not arrive, with the statement that fixes it.
 //!
-//! Looks at a server, or reads what another run has saved; the judgement is `crate::diagnosis`.
+//! It takes a snapshot of a server, or reads a saved one. `crate::diagnosis` evaluates it.
 
 mod report;
 

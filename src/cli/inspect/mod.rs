@@ -1,8 +1,7 @@
-//! Looks at a running broker: queues, dialogs, messages that wait, what its threads wait for, and all of it
-//! live.
+//! Commands that inspect a running broker: queues, dialogs, pending messages, waits, and a live view of them all.
 //!
-//! Each is one snapshot of a few parts (`crate::client::inspect::snapshot`): no lock, no scan, the same cost
-//! with a million messages. `view` makes plain rows from it, the files by name show them.
+//! Each takes one partial snapshot (`crate::client::inspect::snapshot`) without locks or scans, so its cost does not
+//! depend on the number of messages. `view` turns it into rows, and each command's file prints them.
 
 pub(super) mod dialogs;
 pub(super) mod outbox;

@@ -1,4 +1,4 @@
-//! `top`: all looks on one page, again and again.
+//! `top`: all views on one page that refreshes itself.
 
 use std::collections::BTreeMap;
 use std::fmt::Write;

@@ -1,4 +1,4 @@
-//! What the looks show, as rows made from a snapshot. Pure.
+//! The rows that the inspection commands show, computed from a snapshot. Pure.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;

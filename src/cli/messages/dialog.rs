@@ -1,4 +1,4 @@
-//! The dialog that messages of the command line go on: a new one, or one that is there.
+//! The dialog on which a command sends: a new one or an existing one.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
-//! Lines for a program that may stop reading: how many of them it has taken.
+//! Writes lines to a program that may stop reading, and counts how many it has read.
 //!
-//! A pipe takes many lines that nobody reads any more once its reader has ended. So where the system tells,
-//! a line counts when it was read, not when it was written.
+//! A pipe buffers many lines, which are lost when its reader exits. So where the system reports it, a line counts
+//! only once it has been read.
 
 use std::borrow::Cow;
 use std::future::Future;
@@ -18,10 +18,10 @@ const LOOK: Duration = Duration::from_millis(1);
 /// How long a reader that is still there is waited for after an interruption.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// What became of some lines.
+/// The outcome of writing some lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Written {
-    /// So many of them, from the first, have arrived whole.
+    /// How many of them, from the first, have arrived completely.
     pub(super) lines: usize,
     /// Why no more will be written.
     pub(super) end: Option<End>,
@@ -119,7 +119,7 @@ async fn read_of(written: u64, until: Option<Instant>) -> u64 {
     }
 }
 
-/// How many lines, from the first, lie wholly within so many bytes.
+/// How many lines, from the first, fit completely within this many bytes.
 fn whole_lines(lengths: &[u64], bytes: u64) -> usize {
     let ends = lengths.iter().scan(0, |end, length| {
         *end += length;

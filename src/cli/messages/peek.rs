@@ -11,7 +11,7 @@ use crate::cli::server::ServerArguments;
 use crate::cli::terminal;
 use crate::client::{ConversationHandle, QueueLocation, QueueName};
 
-/// The shortest pause between two looks of `tail`.
+/// The shortest pause between two polls of `tail`.
 const PAUSE: Duration = Duration::from_millis(200);
 /// The pause after a slow poll is this many times as long as the poll, to limit the load on a long queue.
 const REST: u32 = 20;

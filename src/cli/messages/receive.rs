@@ -1,4 +1,4 @@
-//! `receive`: takes messages off a queue and writes them out; what nobody read goes back.
+//! `receive`: removes messages from a queue and prints them. Messages whose lines were not read return to the queue.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -181,7 +181,7 @@ impl Asked {
         Ok(session.commit().await?)
     }
 
-    /// Ends a dialog that nobody waits for any more, and says what became of the question.
+    /// Ends a dialog that nobody waits for any more, and reports the state of the request.
     async fn unanswered(&self, wait: Duration) -> Result<CliError, CliError> {
         let status = self.broker.delivery_status(self.conversation).await?;
         self.end().await?;

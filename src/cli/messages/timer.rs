@@ -1,4 +1,4 @@
-//! `timer`: has a DialogTimer message come to the queue of a conversation.
+//! `timer`: starts a conversation timer, which puts a DialogTimer message on the conversation's queue.
 
 use std::time::Duration;
 

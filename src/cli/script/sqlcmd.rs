@@ -20,7 +20,7 @@ pub(in crate::cli) trait Surroundings {
     /// The value of a variable that the script has not set.
     fn variable(&self, name: &str) -> Option<String>;
 
-    /// The text of a file that `:r` names, and the name to tell it by.
+    /// The text of a file that `:r` names, and its name for messages.
     fn file(&self, name: &str, named_in: &str) -> Result<(String, String), String>;
 
     /// The most bytes that the script, its included files and the values of its variables may add up to.

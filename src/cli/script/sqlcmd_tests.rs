@@ -1,4 +1,4 @@
-//! How scripts are read: separators, variables, places, refusals.
+//! How scripts are read: separators, variables, positions and errors.
 
 use super::{Batch, Surroundings, read};
 

@@ -1,4 +1,4 @@
-//! `dlq`: messages that were dead-lettered, and what can be done with them.
+//! `dlq`: the commands for the dead-letter queue.
 
 use std::time::Duration;
 

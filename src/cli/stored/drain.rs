@@ -12,7 +12,7 @@ use crate::client::counted;
 use crate::client::inspect::Snapshot;
 use crate::client::inspect::snapshot::{HELD_MESSAGES, Outgoing};
 
-/// Time between two looks.
+/// The time between two polls.
 const PAUSE: Duration = Duration::from_millis(200);
 /// A count of the log or of the delayed messages may be incomplete from this number on.
 const STORED_MESSAGES: i64 = 10_000;

@@ -1,4 +1,4 @@
-//! `retries` and `requests`: what is still to come of failed messages and of requests.
+//! `retries` and `requests`: list the failed messages that wait for a retry, and the unfinished requests.
 
 use super::Page;
 use super::shown::{ShownRequest, ShownRetry};

@@ -1,5 +1,5 @@
-//! What the tables of the library keep (`sql/`): dead letters, unsent messages, messages that are tried again,
-//! requests without a reply; and waiting until nothing is on its way.
+//! The commands for the library's tables (`sql/`): dead letters, unsent messages, retries and unanswered requests.
+//! Also `drain`, which waits until no message is pending.
 
 mod add_dead_letters;
 mod change_many;

@@ -1,4 +1,4 @@
-//! Kept messages as people and scripts see them. Pure but for the clock that an age is taken by.
+//! Formats stored messages for people and scripts. Pure, except that it reads the clock for ages.
 
 use std::time::SystemTime;
 

@@ -1,4 +1,4 @@
-//! What the activator and the scaler ask besides the inspection: row counts of a queue, and their own permissions.
+//! Further queries for the activator and the scaler: the row counts of a queue, and their own permissions.
 
 use super::Broker;
 use crate::client::error::{Error, ErrorKind, Result};

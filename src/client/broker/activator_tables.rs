@@ -13,7 +13,7 @@ impl Broker {
     /// Reads the lease of this name.
     ///
     /// # Errors
-    /// `ObjectMissing` without the table of `sql/14-leases.sql`; the server's otherwise.
+    /// `ObjectMissing` without the table of `sql/14-leases.sql`; other server errors.
     #[doc(hidden)]
     pub async fn see_lease(&self, name: &str) -> Result<Lease> {
         let mut session = self.session().await?;
@@ -61,12 +61,12 @@ impl Broker {
         changed(session.execute(&statements::release_lease(name, holder)).await)
     }
 
-    /// Keeps a run in the table `ssbroker.runs` of the database, unless it is kept already: so it can be
-    /// called again when it is not known whether it happened.
+    /// Stores a run in the table `ssbroker.runs`, unless it is already there. So the call can be repeated after an
+    /// unknown outcome.
     ///
     /// # Errors
-    /// `ObjectMissing` without the table of `sql/13-runs.sql`; the server's otherwise. Dropping the future
-    /// leaves it unknown whether the run is kept.
+    /// `ObjectMissing` without the table of `sql/13-runs.sql`; other server errors. Dropping the future leaves it
+    /// unknown whether the run is kept.
     #[doc(hidden)]
     pub async fn keep_run(&self, run: &HandlerRun) -> Result<()> {
         let mut session = self.session().await?;

@@ -53,8 +53,8 @@ impl Broker {
     /// Whether a queue has a message that is ready and not locked.
     ///
     /// # Errors
-    /// [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) without SELECT on the queue, and the server's others. Cancelling is
-    /// safe.
+    /// [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) without SELECT on the queue, and other server
+    /// errors. Cancelling is safe.
     pub async fn has_ready_messages(&self, location: impl Into<QueueLocation>) -> Result<bool> {
         queue::has_ready_messages(self.sessions(), location).await
     }
@@ -72,15 +72,14 @@ impl Broker {
     /// The monitor of a queue by its `object_id`, or `None` if the queue has none.
     ///
     /// # Errors
-    /// [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) without VIEW SERVER STATE, and the server's others. Cancelling is
-    /// safe.
+    /// [`PermissionDenied`](crate::client::ErrorKind::PermissionDenied) without VIEW SERVER STATE, and other server
+    /// errors. Cancelling is safe.
     #[doc(hidden)]
     pub async fn queue_monitor(&self, database: &str, queue_id: i32) -> Result<Option<Monitor>> {
         queue::queue_monitor(self.sessions(), database, queue_id).await
     }
 
-    /// The queues of a database that the login sees, without the server's own; for finding the one that was
-    /// meant.
+    /// Lists the queues of a database that the login can see, without the system queues.
     ///
     /// # Errors
     /// Server errors. Cancelling is safe.
@@ -106,7 +105,7 @@ impl Broker {
         messages::peek(self.sessions(), queue, conversation, count).await
     }
 
-    /// What came to a queue after a place, in the order of arrival, at most `count`.
+    /// The messages that arrived in a queue after a position, in the order of arrival, at most `count`.
     #[cfg(feature = "cli")]
     pub(crate) async fn arrivals(
         &self,
@@ -128,14 +127,14 @@ impl Broker {
         messages::first_arrivals(self.sessions(), queue, after, count).await
     }
 
-    /// The place of the last message of a queue.
+    /// The position of the last message of a queue.
     #[cfg(feature = "cli")]
     pub(crate) async fn last_arrival(&self, queue: &QueueLocation) -> Result<QueuePosition> {
         messages::last_arrival(self.sessions(), queue).await
     }
 
-    /// The conversations of the connection's database that the login sees, at most `limit`, in the order of
-    /// their handles from the one behind `after`. One request; nothing is locked.
+    /// The conversations of the connection's database that the login sees, at most `limit`, in the order of their
+    /// handles beginning after `after`. One request; nothing is locked.
     ///
     /// # Errors
     /// Server and connection errors. Cancelling is safe.
@@ -152,7 +151,7 @@ impl Broker {
     /// queue or of all.
     ///
     /// # Errors
-    /// The server's: the table is missing (`ObjectMissing`) or not permitted. Cancelling is safe.
+    /// Server errors, such as a missing table (`ObjectMissing`) or permission. Cancelling is safe.
     pub async fn scheduled_retries(
         &self,
         queue: Option<&QueueName>,

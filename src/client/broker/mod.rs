@@ -1,4 +1,4 @@
-//! The handle everything starts from: cheap to clone, shared by tasks, owner of the connection pool.
+//! The entry point of the library. It owns the connection pool, is cheap to clone, and is shared by tasks.
 //!
 //! This is the top layer of the client. Its methods are in one file for each subject. They hand the connection
 //! pool to the lower modules, which never name [`Broker`].
@@ -36,7 +36,7 @@ use super::values::{QueueName, Results, ServiceName, SqlValue};
 /// a request on them was not read to its end, and replaced with exponential backoff after a network failure.
 ///
 /// ```no_run
-/// # use ssbroker::client::{Broker, Body};
+/// # use ssbroker::{Broker, Body};
 /// # async fn example() -> Result<(), Box<dyn std::error::Error>> {
 /// let broker = Broker::connect("Server=db;Database=Shop;User ID=shop;Password=secret").await?;
 /// let dialog = broker.dialog("//shop/web", "//shop/orders").contract("//shop/order").begin().await?;
@@ -88,10 +88,10 @@ impl Broker {
     /// Runs one of the caller's own statements, with the values as `@P1`, `@P2`, ..., on a connection of the
     /// pool.
     ///
-    /// The statement runs in `sp_executesql`: what it begins it must end, or the server raises error 266 and
-    /// the connection is discarded. Settings are restored by the server at its end. The connection is closed
-    /// after a statement that names what outlives that: application locks, session context, opened keys and
-    /// cursors. A procedure of yours that takes a lock for its session must release it.
+    /// The statement runs in `sp_executesql`, so it must end any transaction that it begins. Otherwise the server
+    /// raises error 266 and the connection is discarded. The server restores SET options afterwards. The connection
+    /// is closed after a statement that names session state: application locks, session context, opened keys and
+    /// cursors. If your procedure takes a session lock, it must release it.
     ///
     /// # Errors
     /// Server errors; [`ErrorKind::CommitUnknown`](crate::ErrorKind::CommitUnknown) when the response was
@@ -122,8 +122,8 @@ impl Broker {
         })
     }
 
-    /// Runs a plain batch, for example one of a set-up script. It holds no `GO`: that separates batches in
-    /// tools, and the server does not know it. A transaction it leaves open is rolled back.
+    /// Runs a plain batch, for example from a set-up script. It must not contain `GO`, which only client tools
+    /// understand. A transaction that it leaves open is rolled back.
     ///
     /// After a batch that may change its session (`SET`, `USE`, `EXECUTE`, temporary tables and the like) the
     /// connection is closed, so that the next borrower does not inherit that: in a loop use
@@ -132,7 +132,7 @@ impl Broker {
     /// # Errors
     /// As [`execute`](Self::execute).
     ///
-    /// Dropping the future leaves it open how far the batch was run; its connection is closed.
+    /// Dropping the future leaves it unknown how far the batch was run; its connection is closed.
     ///
     /// # Examples
     /// ```no_run
@@ -211,7 +211,7 @@ impl Broker {
         self.sessions.options()
     }
 
-    /// What bounds this broker and everything made from it.
+    /// The limits of this broker and of everything created from it.
     #[must_use]
     pub fn limits(&self) -> Limits {
         Limits::of(self.options())

@@ -23,8 +23,8 @@ pub(crate) struct Survey {
 }
 
 impl Broker {
-    /// Finds the event notifications for `services` and receives nothing. It needs SELECT on the queue, which
-    /// RECEIVE covers (M059).
+    /// Finds the event notifications for `services` and receives nothing. It needs SELECT on the queue, which RECEIVE
+    /// covers.
     pub(crate) async fn survey_notifications(
         &self,
         queue: &QueueName,

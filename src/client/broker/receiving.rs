@@ -105,8 +105,8 @@ impl Broker {
     /// automatically; see [`Worker::skip_repeated`].
     ///
     /// # Errors
-    /// `ObjectMissing` without the table of `sql/12-handled-messages.sql`; the server's otherwise. Dropping
-    /// the future leaves it unknown whether they were forgotten.
+    /// `ObjectMissing` without the table of `sql/12-handled-messages.sql`; other server errors. Dropping the future
+    /// leaves it unknown whether they were forgotten.
     pub async fn forget_handled(&self, queue: &QueueName, older_than: Duration, most: u32) -> Result<u64> {
         work::forget_handled(self.sessions(), queue, older_than, most).await
     }

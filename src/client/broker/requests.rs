@@ -55,7 +55,7 @@ impl Broker {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
-    /// use ssbroker::client::DiscardReplies;
+    /// use ssbroker::client::requests::DiscardReplies;
     ///
     /// let requester = broker.requester("//shop/web", DiscardReplies).open().await?;
     /// let request = requester.request("//shop/orders", "//shop/new-order", b"one teapot");
@@ -77,8 +77,8 @@ impl Broker {
     /// recovery handler.
     ///
     /// # Errors
-    /// `ObjectMissing` without the tables of `sql/09-waiters.sql`; the server's otherwise. Dropping the
-    /// future leaves it unknown whether they were forgotten.
+    /// `ObjectMissing` without the tables of `sql/09-waiters.sql`; other server errors. Dropping the future leaves it
+    /// unknown whether they were forgotten.
     pub async fn forget_requests(&self, older_than: Duration, most: u32) -> Result<u64> {
         request::forget_old_requests(self.sessions(), older_than, most).await
     }

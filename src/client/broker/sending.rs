@@ -15,9 +15,8 @@ use crate::client::values::{
 };
 
 impl Broker {
-    /// Sends to a service over dialogs that all senders of this broker share. For other options than the
-    /// default ones make a pool with [`dialog_pool`](Self::dialog_pool) and ask that for its
-    /// [`sender`](DialogPool::sender).
+    /// Sends to a service over dialogs that all senders of this broker share. For other options, create a pool with
+    /// [`dialog_pool`](Self::dialog_pool) and call its [`sender`](DialogPool::sender).
     ///
     /// Names may be strings or checked names; an invalid one is reported when something is sent.
     ///
@@ -44,7 +43,7 @@ impl Broker {
     /// calls wait for one of them to finish. A commit that waits for a locked dialog does not count.
     ///
     /// # Errors
-    /// Those of connecting; [`PoolExhausted`](crate::ErrorKind::PoolExhausted) if no transaction finishes in time.
+    /// Connection errors; [`PoolExhausted`](crate::ErrorKind::PoolExhausted) if no transaction finishes in time.
     /// Cancelling is safe.
     ///
     /// # Examples
@@ -87,7 +86,7 @@ impl Broker {
 
     /// Attaches to an existing conversation, for example one whose handle was stored or came with a message.
     ///
-    /// Nothing is asked of the server: whether the conversation exists shows at the first use.
+    /// This sends no request, so a conversation that does not exist is reported at its first use.
     #[must_use]
     pub fn attach(&self, conversation: ConversationHandle) -> Dialog {
         Dialog::new(self.sessions().clone(), conversation)
@@ -135,7 +134,7 @@ impl Broker {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
-    /// use ssbroker::client::PoolOptions;
+    /// use ssbroker::client::sending::PoolOptions;
     ///
     /// let pool = broker.dialog_pool(PoolOptions::default().width(64))?;
     /// let orders = pool.sender("//shop/web", "//shop/orders").contract("//shop/order");
@@ -149,15 +148,15 @@ impl Broker {
     /// the login does not see it.
     ///
     /// # Errors
-    /// Those of connecting, and the server's. Dropping the future changes nothing.
+    /// Connection and server errors. Dropping the future changes nothing.
     pub async fn group_of(&self, conversation: ConversationHandle) -> Result<Option<ConversationGroup>> {
         delivery_status::group_of(&mut *self.session().await?, conversation).await
     }
 
-    /// Asks what became of the messages sent on a conversation. One round trip; nothing is locked.
+    /// Returns the delivery status of the messages sent on a conversation. One round trip; nothing is locked.
     ///
     /// # Errors
-    /// Those of connecting, and the server's. Dropping the future changes nothing.
+    /// Connection and server errors. Dropping the future changes nothing.
     pub async fn delivery_status(&self, conversation: ConversationHandle) -> Result<DeliveryStatus> {
         delivery_status::read_status(&mut *self.session().await?, &statements::delivery_status(conversation))
             .await
@@ -174,8 +173,8 @@ impl Broker {
     /// again.
     ///
     /// # Errors
-    /// `ObjectMissing` without the table of `sql/07-sending.sql`; the server's otherwise. Dropping the future
-    /// leaves it unknown whether they were forgotten.
+    /// `ObjectMissing` without the table of `sql/07-sending.sql`; other server errors. Dropping the future leaves it
+    /// unknown whether they were forgotten.
     pub async fn forget_sent(&self, older_than: Duration, most: u32) -> Result<u64> {
         let seconds = i32::try_from(older_than.as_secs()).unwrap_or(i32::MAX);
         let most = i32::try_from(most).unwrap_or(i32::MAX);

@@ -35,7 +35,7 @@ impl Broker {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
-    /// use ssbroker::client::{QueueSettings, Topology};
+    /// use ssbroker::client::setup::{QueueSettings, Topology};
     ///
     /// let topology = Topology::new()
     ///     .queue("dbo.OrderQueue", QueueSettings::default())
@@ -70,7 +70,7 @@ impl Broker {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
-    /// use ssbroker::client::Table;
+    /// use ssbroker::client::setup::Table;
     ///
     /// broker.ensure_tables(&[Table::DeadLetters, Table::Sending]).await?.into_result()?;
     /// # Ok(()) }

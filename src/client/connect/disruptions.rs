@@ -1,4 +1,4 @@
-//! What the connections of one broker tell each other: a failover or a lost connection usually affects all of
+//! Shares disruptions among the connections of one broker. A failover or a lost connection usually affects all of
 //! them, and each idle one would otherwise fail a request of its own.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,8 +1,7 @@
-//! Connections: how a server is reached, who logs in, one session, and the pool of them.
+//! Connections: their options, logins, sessions, and the session pool.
 //!
-//! `options` reads connection strings, `session` holds one connection and is the only folder that speaks to
-//! the driver, `session_pool` lends sessions, `entra` gets access tokens. Nothing here knows dialogs, queues or
-//! messages.
+//! `options` reads connection strings, `session` holds one connection and is the only folder that uses the driver,
+//! `session_pool` lends sessions, `entra` gets access tokens. Dialogs, queues and messages belong to higher layers.
 
 mod disruptions;
 #[cfg(feature = "entra")]

@@ -1,5 +1,5 @@
-//! The verbs of a conversation on one session: begin, send, end, timers, alone or inside a transaction that
-//! is already open.
+//! The operations of a conversation on one session: begin, send, end and timers, either alone or in an open
+//! transaction.
 //!
 //! `dialog` and `dialog_pool` call these with a pooled session and their own transaction; a receiver's batch
 //! calls them with its session, joining the receiving transaction. Dropping one of these futures leaves the

@@ -1,13 +1,13 @@
-//! What became of each message of a request that sent several.
+//! The outcome of each message of a request that sent several.
 //!
-//! Decodes the answer of `statements::send_batch`; knows no connection.
+//! Decodes the response to `statements::send_batch`.
 
 use crate::client::connect::Response;
 use crate::client::error::{Error, ErrorKind, Result, ServerError};
 use crate::client::statements::{self, slots::Origin};
 use crate::client::values::{ConversationHandle, Results, Row};
 
-/// What became of one message of several.
+/// The outcome of one message among several.
 #[derive(Clone, Debug)]
 pub struct SendOutcome {
     index: usize,

@@ -12,9 +12,9 @@ use crate::client::values::{ConversationGroup, ConversationHandle};
 
 /// How long a requester has to reconnect before its replies go to another consumer.
 const GRACE: Duration = Duration::from_secs(2);
-/// The pause between two looks.
+/// The pause between two checks.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// The most that the time between two looks counts.
+/// The most that the time between two checks counts.
 const LONGEST_COUNTED: Duration = Duration::from_millis(500);
 /// How long an observation is kept without another look.
 const REMEMBER: Duration = Duration::from_secs(60);

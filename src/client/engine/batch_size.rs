@@ -134,7 +134,7 @@ mod tests {
         size.get()
     }
 
-    /// Promise P11: within 10 % of the best fixed size for handlers of 0, 1 and 10 ms.
+    /// The size is within 10 % of the best fixed size for handlers of 0, 1 and 10 ms.
     #[test]
     fn the_size_found_is_within_a_tenth_of_the_best_fixed_one() {
         for cost in [0, 1, 10].map(Duration::from_millis) {

@@ -65,13 +65,13 @@ pub(crate) trait Consumer: Send {
     /// Learns that [`handle`](Self::handle) was cancelled, because another process may have its job.
     fn cancelled(&mut self) {}
 
-    /// Whether [`settled`](Self::settled) has to know what became of a job. Its handler then takes no other job until
+    /// Whether [`settled`](Self::settled) has to know the outcome of a job. Its handler then takes no other job until
     /// the server has confirmed that.
     fn needs_outcome(&self) -> bool {
         false
     }
 
-    /// Learns what became of the batch. It is called for every batch, also after an error.
+    /// Receives the outcome of the batch. It is called for every batch, also after an error.
     fn settled(&mut self, _outcome: &Outcome<'_>) -> impl Future<Output = ()> + Send {
         ready(())
     }
@@ -106,7 +106,7 @@ impl EndRequest<'_> {
     }
 }
 
-/// What became of a batch.
+/// The outcome of a batch.
 #[derive(Debug)]
 #[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) struct Outcome<'a> {

@@ -1,4 +1,4 @@
-//! One message in the hands of a handler, with what the handler may do in the receiving transaction.
+//! One message that a handler is processing, and the operations that it may run in the receiving transaction.
 
 use std::sync::Arc;
 
@@ -140,7 +140,7 @@ impl DeliveryRef<'_> {
     /// Reads the body as JSON, as [`Body::to_json`](crate::client::Body::to_json) does. Feature `json`.
     ///
     /// # Errors
-    /// The body is not such JSON. A worker does not try its message again.
+    /// The body is not valid JSON for this type. A worker does not retry the message.
     #[cfg(feature = "json")]
     pub fn json<T: serde::de::DeserializeOwned>(&self) -> Result<T> {
         self.message.read_body(Body::to_json)

@@ -1,10 +1,10 @@
 //! The delivery engine: takes batches from a queue, hands each message to a consumer, and decides what is
 //! committed, retried, dead-lettered and ended.
 //!
-//! Workers, long workers, requesters, the activator's feeds and `ssbroker receive` are all [`Consumer`]s of
-//! this engine. `docs/library/failure-handling.md` describes the rules that it enforces.
+//! Workers, long workers, requesters, the activator's feeds and `ssbroker receive` are all [`Consumer`]s of this
+//! engine. "Failure handling" in the manual describes the rules that it enforces.
 //!
-//! One message takes this way:
+//! A message passes through these steps:
 //!
 //! 1. `run.rs` is the loop of one reader. Its [`Host`] is the worker, feed or command that owns the reader, and
 //!    `lifecycle.rs` decides when it opens, backs off and closes.

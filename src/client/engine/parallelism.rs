@@ -1,4 +1,4 @@
-//! What the readers of one consumer mean for each other. Pure: the time is passed in.
+//! How the readers of one consumer affect each other. Pure: the time is passed in.
 //!
 //! It decides which messages may share a transaction, and notices when there are fewer groups than readers.
 

@@ -33,7 +33,7 @@ pub(crate) trait Reading: Sized + Send {
         consumer: &mut impl Consumer,
     ) -> impl Future<Output = Result<()>> + Send;
 
-    /// Gives back what the reader has taken in advance.
+    /// Releases what the reader has taken in advance.
     fn release(&mut self) -> impl Future<Output = Result<()>> + Send;
 
     /// Whether another reader of the consumer has yet to find the queue empty.
@@ -47,7 +47,7 @@ pub(crate) trait Reading: Sized + Send {
     /// Ends the conversations that have nothing left, for a reader that is about to exit.
     fn finish(&mut self) -> impl Future<Output = ()> + Send;
 
-    /// Gives back whatever the reader holds, and closes its connections.
+    /// Releases whatever the reader holds, and closes its connections.
     fn close(self) -> impl Future<Output = ()> + Send;
 }
 

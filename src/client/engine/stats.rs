@@ -1,4 +1,4 @@
-//! What a worker has done so far.
+//! The statistics of a worker.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The kinds of errors a program can tell apart.
+//! The kinds of errors that a program can distinguish.
 
 /// The category of an error, for deciding how to handle it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]

@@ -1,7 +1,7 @@
-//! The one error type of the client: a kind, a short text, the server's own words, and the cause.
+//! The client's error type: a kind, a short text, the server's message, and the cause.
 //!
-//! Callers match on [`ErrorKind`] or ask the questions they really have (`is_retryable`, `dialog_is_over`,
-//! ...). The driver's errors are translated in `session`; nothing here names the driver.
+//! Callers match on [`ErrorKind`] or use predicates (`is_retryable`, `dialog_is_over`, ...). The driver's errors are
+//! translated in `session`; nothing here names the driver.
 
 mod denied;
 mod failover;
@@ -181,8 +181,8 @@ impl Error {
 
     /// Whether doing the same thing again, in a new transaction, may succeed.
     ///
-    /// An unknown commit is not retryable: that would do it twice. A failed attempt to connect is, unless the
-    /// password, the account, the certificate or the options are at fault.
+    /// An unknown commit is not retryable, because repeating it could do the work twice. A failed attempt to connect
+    /// is retryable, unless the password, the account, the certificate or the options were rejected.
     #[must_use]
     pub fn is_retryable(&self) -> bool {
         matches!(

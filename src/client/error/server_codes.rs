@@ -75,8 +75,8 @@ pub fn lookup(number: u32) -> Option<&'static ServerCode> {
 
 /// Whether messages still unsent when a dialog failed with this Error code may be sent again on a new dialog.
 ///
-/// Takes the code of an Error message, which is negative for the broker's errors (specification section 2.12).
-/// Positive codes are defined by the peer's program.
+/// Takes the code of an Error message, which is negative for the broker's errors. Positive codes are defined by the
+/// peer's program.
 #[must_use]
 pub fn is_resendable(error_code: i32) -> bool {
     const RESENDABLE: [u32; 5] = [
@@ -946,8 +946,7 @@ pub const PASSWORD_EXPIRED: u32 = 18488;
 mod tests {
     use super::*;
 
-    /// Assumptions 11 to 13 of the client. M031, M041, M059: unknown names are 208, a missing right on a
-    /// queue is 1088.
+    /// As measured on SQL Server, an unknown name is error 208, and a missing permission on a queue is 1088.
     #[test]
     fn numbers_mean_what_a_server_means_by_them() {
         let kind = |number| lookup(number).map(|code| (code.kind, code.advice));

@@ -1,4 +1,4 @@
-//! An error in the server's own words, and which kind it is of.
+//! An error as the server reported it, and its kind.
 
 use std::error::Error as StdError;
 use std::fmt;

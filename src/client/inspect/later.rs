@@ -1,4 +1,4 @@
-//! What the library's tables keep for later: failed messages that come again, and requests without a reply.
+//! Lists scheduled retries and unanswered requests from the library's tables.
 
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;

@@ -5,7 +5,7 @@ use crate::client::error::Result;
 use crate::client::statements::inspect as texts;
 use crate::client::values::{ConversationHandle, Message, QueueLocation, Results};
 
-/// Where a message stands in its queue: later ones have higher places.
+/// The position of a message in its queue. Later messages have higher positions.
 pub(crate) type QueuePosition = i64;
 
 /// See [`Broker::peek`](crate::Broker::peek).
@@ -20,7 +20,7 @@ pub(crate) async fn peek(
     Ok(read(results)?.into_iter().map(|(_place, message)| message).collect())
 }
 
-/// What came to a queue after a place, in the order of arrival, at most `count`.
+/// The messages that arrived in a queue after a position, in the order of arrival, at most `count`.
 #[cfg(feature = "cli")]
 pub(crate) async fn arrivals(
     sessions: &SessionPool,
@@ -42,7 +42,7 @@ pub(crate) async fn first_arrivals(
     read(sessions.get().await?.execute(&texts::first_arrivals(queue, after, count)).await?)
 }
 
-/// The place of the last message of a queue.
+/// The position of the last message of a queue.
 #[cfg(feature = "cli")]
 pub(crate) async fn last_arrival(sessions: &SessionPool, queue: &QueueLocation) -> Result<QueuePosition> {
     let mut session = sessions.get().await?;

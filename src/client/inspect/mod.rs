@@ -1,7 +1,7 @@
-//! Looking at databases, queues, monitors, event notifications and services without touching a message.
+//! Inspects databases, queues, monitors, event notifications and services without receiving a message.
 //!
-//! What a login may see differs, so everything that can be hidden is a [`Visible`]: known, or hidden for want
-//! of a right that is named.
+//! Logins differ in what they can see. So every value that can be hidden is a [`Visible`], which holds either the
+//! value or the missing permission.
 
 // One file for each thing to look at. Nothing here receives, counts by scanning or changes the state of a
 // queue monitor.

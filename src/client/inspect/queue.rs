@@ -15,7 +15,7 @@ pub(super) const DROPPED_MONITOR: &str = "DROPPED";
 /// How many queues one request polls. The cost of compiling a UNION grows faster than its length.
 const QUEUES_IN_A_POLL: usize = 100;
 
-/// The state of a queue monitor (specification section 5.1).
+/// The state of a queue monitor.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum MonitorState {
@@ -265,7 +265,7 @@ async fn details(
     })))
 }
 
-/// Tries the SELECT instead of querying the permission, because the permissions that imply it vary (U-11).
+/// Tries the SELECT instead of querying the permission, because the permissions that imply it vary.
 async fn waiting(
     session: &mut PooledSession,
     location: &QueueLocation,

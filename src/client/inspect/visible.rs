@@ -1,4 +1,4 @@
-//! What a login may see and what not, and which right is missing.
+//! Values that a login may be unable to see, with the permission that it lacks.
 
 use std::fmt;
 

@@ -1,7 +1,6 @@
-//! What is to be done once the transaction of a batch is known to be committed.
+//! Actions that run once the transaction of a batch is known to be committed.
 //!
-//! It follows the savepoints: what is undone in the database is dropped here, what is kept there is kept
-//! here. Nothing here knows what it runs.
+//! They follow the savepoints: a rollback to a savepoint drops the actions that were added after it.
 
 use std::fmt;
 

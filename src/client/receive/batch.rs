@@ -1,7 +1,7 @@
-//! A batch of received messages: the open transaction as its owner sees it.
+//! A batch of received messages, with its open transaction.
 //!
-//! Every verb is an order to the receiver's task, which carries it out even if the caller's future is
-//! dropped; a batch that is dropped undecided returns to the queue. Either decision consumes the batch.
+//! Every method sends a command to the receiver's task, which executes it even if the caller's future is dropped.
+//! Committing or returning the batch consumes it, and dropping it returns its messages to the queue.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -64,9 +64,9 @@ pub(super) enum Order {
 
 /// Received messages of one conversation group, and the transaction they were received in.
 ///
-/// The group stays locked until the batch is decided; a batch that is out for 30 s is warned of in the log.
-/// Dropping it undecided gives the messages back to the queue, without counting as a rollback; what was done
-/// in the transaction is undone.
+/// The group stays locked until the batch is committed or returned, and a batch that is open for 30 s causes a
+/// warning in the log. Dropping the batch returns its messages to the queue and undoes the work in its transaction.
+/// That does not count as a rollback.
 #[derive(Debug)]
 pub struct Batch {
     pub(super) spec: Box<ReceiveSpec>,
@@ -108,7 +108,7 @@ impl Batch {
         &self.messages
     }
 
-    /// Takes the messages out, to own their bodies; the batch stays to be decided.
+    /// Takes ownership of the messages. The batch must still be committed or returned.
     ///
     /// If you commit before handling them, delivery is at most once: a message that fails afterwards is lost.
     ///
@@ -135,10 +135,9 @@ impl Batch {
     /// Runs a statement in the receiving transaction; the values are `@P1`, `@P2`, and so on.
     ///
     /// # Errors
-    /// Server errors. Most errors leave the transaction open, and the statement was undone. Some end it, such
-    /// as a deadlock or a failed conversion: everything that is asked of the batch after one of those fails
-    /// with [`ErrorKind::TransactionDoomed`](crate::client::ErrorKind::TransactionDoomed), and nothing of it
-    /// runs.
+    /// Server errors. Most errors leave the transaction open, and the statement was undone. Some end it, such as a
+    /// deadlock or a failed conversion: every later call on the batch then fails with
+    /// [`ErrorKind::TransactionDoomed`](crate::client::ErrorKind::TransactionDoomed).
     ///
     /// # Cancellation
     /// Safe: the statement runs to its end, its results are discarded.
@@ -261,7 +260,8 @@ impl Batch {
         .await
     }
 
-    /// Commits: the messages are gone, what was sent leaves, the group is unlocked.
+    /// Commits the transaction. This removes the messages from the queue, releases what was sent, and unlocks the
+    /// group.
     ///
     /// # Examples
     /// ```no_run
@@ -275,7 +275,7 @@ impl Batch {
     /// ```
     ///
     /// ```compile_fail,E0382
-    /// # async fn example(batch: ssbroker::client::Batch) -> Result<(), ssbroker::client::Error> {
+    /// # async fn example(batch: ssbroker::Batch) -> Result<(), ssbroker::Error> {
     /// batch.commit().await?;
     /// batch.commit().await?; // the batch is spent
     /// # Ok(())
@@ -283,7 +283,7 @@ impl Batch {
     /// ```
     ///
     /// ```compile_fail,E0382
-    /// # async fn example(mut batch: ssbroker::client::Batch) -> Result<(), ssbroker::client::Error> {
+    /// # async fn example(mut batch: ssbroker::Batch) -> Result<(), ssbroker::Error> {
     /// let conversation = batch.messages()[0].conversation;
     /// batch.commit().await?;
     /// batch.end(conversation).await?; // so is the right to work in its transaction
@@ -292,7 +292,7 @@ impl Batch {
     /// ```
     ///
     /// ```compile_fail,E0382
-    /// # async fn example(batch: ssbroker::client::Batch) -> Result<(), ssbroker::client::Error> {
+    /// # async fn example(batch: ssbroker::Batch) -> Result<(), ssbroker::Error> {
     /// batch.give_back().await?;
     /// batch.commit().await?; // what was given back cannot be committed
     /// # Ok(())
@@ -320,7 +320,8 @@ impl Batch {
         self.commit_and_take(next).await
     }
 
-    /// Gives the messages back to the queue, in order and without counting as a rollback of the queue.
+    /// Returns the messages to the queue, in order. This does not count towards the five rollbacks that disable a
+    /// queue.
     ///
     /// # Errors
     /// [`ErrorKind::Closed`](crate::client::ErrorKind::Closed) when the receiver's task has gone; the server
@@ -329,16 +330,15 @@ impl Batch {
         self.decide(Order::GiveBack).await
     }
 
-    /// Gives all messages back and takes the first `count` of the same conversation group again, without
-    /// leaving the transaction; the roll back does not count against the queue. What was done in the
-    /// transaction is undone.
+    /// Returns all messages to the queue and receives the first `count` of the same conversation group again, within
+    /// the same transaction. This undoes the work in the transaction, and does not count as a rollback.
     ///
-    /// Returns the messages that were taken. They are the first `count` of the batch, unless a message that
-    /// goes before them has come in between: compare conversations and sequence numbers, and give the batch
-    /// back if they differ.
+    /// Returns the received messages. They are the first `count` of the batch, unless a message with precedence has
+    /// arrived meanwhile. Compare conversations and sequence numbers, and return the batch to the queue if they
+    /// differ.
     ///
     /// # Errors
-    /// Server errors; give the batch back then. Cancelling is safe.
+    /// Server errors, after which you should return the batch to the queue. Cancelling is safe.
     pub async fn keep_first(&mut self, group: ConversationGroup, count: u32) -> Result<Vec<Message>> {
         let spec = ReceiveSpec::clone(&self.spec);
         self.afterwards.clear();

@@ -1,4 +1,4 @@
-//! What the server answers to a commit, alone or with the messages that come behind it.
+//! The server's response to a commit, which may include the next messages.
 
 use super::received::{Received, drop_count_mismatch};
 use crate::client::connect::Response;
@@ -28,7 +28,7 @@ impl CommitAnswer {
     }
 }
 
-/// Reads the marker that stands after COMMIT.
+/// Reads the marker that follows COMMIT.
 pub(super) fn committed(results: &Results) -> Result<()> {
     let row = results.first_row().ok_or_else(|| {
         Error::new(ErrorKind::Protocol, "the server did not say whether the transaction was committed")

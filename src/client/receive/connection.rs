@@ -1,4 +1,4 @@
-//! The connection of a receiver: one of its own, made anew when it is lost.
+//! The dedicated connection of a receiver, which reconnects when it is lost.
 //!
 //! It logs one line each time it goes up or down. After a loss it checks which broker answers, so that a failover to
 //! another broker or a disabled broker is not mistaken for a network error.
@@ -156,8 +156,8 @@ impl Connector {
     }
 }
 
-/// Whether a server that was there before may take us back: it is away, starting, or its database is still
-/// recovering.
+/// Whether a server that we have used before may accept us again: it is unreachable or starting, or its database is
+/// still recovering.
 fn may_come_back(error: &Error) -> bool {
     error.is_retryable() || error.is_connection_lost()
 }

@@ -1,9 +1,8 @@
 //! Receiving: a queue is read in batches, each of them an open transaction.
 //!
-//! A [`Receiver`] (`receiver.rs`) is the handle of a task (`task.rs`) that owns one connection
-//! (`connection.rs`). What it hands out is a [`Batch`] (`batch.rs`), in whose transaction (`transaction.rs`)
-//! its owner works until it is decided. Nothing here runs handlers, counts attempts or knows a table of the
-//! library.
+//! A [`Receiver`] (`receiver.rs`) is the handle of a task (`task.rs`) that owns one connection (`connection.rs`). It
+//! returns a [`Batch`] (`batch.rs`), in whose transaction (`transaction.rs`) the caller works until it commits or
+//! returns the messages. Handlers, attempts and the library's tables belong to higher layers.
 
 mod after_commit;
 mod at_most_once;

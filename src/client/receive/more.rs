@@ -14,8 +14,8 @@ impl Batch {
     ///
     /// # Errors
     /// Server errors; [`Config`](crate::client::ErrorKind::Config) for a receiver with
-    /// [`max_body`](crate::client::Receive::max_body). After an error, or when the future was dropped, give
-    /// the batch back: a commit would take messages that the program has not seen.
+    /// [`max_body`](crate::client::Receive::max_body). After an error, or when the future was dropped, return the
+    /// batch to the queue, because a commit would remove messages that the program has not seen.
     pub async fn receive_more(&mut self) -> Result<Vec<Message>> {
         if self.spec.bodies != Bodies::All {
             return Err(Error::config(

@@ -1,4 +1,4 @@
-//! Notices that something takes long. Nothing here knows what that is.
+//! Detects that an operation is taking too long.
 
 use std::future::Future;
 use std::time::Duration;

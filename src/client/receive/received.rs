@@ -1,4 +1,4 @@
-//! What a RECEIVE, or what takes its place, has answered.
+//! The result of a RECEIVE, or of a statement that reads stored messages instead.
 
 use crate::client::connect::Response;
 use crate::client::error::{Error, ErrorKind, Result, server_codes};

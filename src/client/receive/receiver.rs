@@ -26,7 +26,7 @@ pub(crate) const DEFAULT_HOLD: Duration = Duration::from_secs(1);
 /// How often a receiver that would have stopped checks whether messages still arrive.
 const ARRIVING: Duration = Duration::from_millis(50);
 
-/// Says how to receive from a queue; ends in [`open`](Receive::open).
+/// The builder of a receiver. Finish it with [`open`](Receive::open).
 #[derive(Debug)]
 #[must_use = "nothing is received before `open`"]
 pub struct Receive {
@@ -149,7 +149,7 @@ impl Receive {
     }
 }
 
-/// Hands out batches of messages.
+/// Receives batches of messages from a queue.
 ///
 /// Dropping it cancels the wait and closes its connection in the background. A batch that is still in flight can
 /// be committed first. Call [`close`](Receiver::close) before the program exits.
@@ -165,7 +165,7 @@ pub struct Receiver {
 impl Receiver {
     /// Waits for messages without a time limit, and reconnects if the connection is lost.
     ///
-    /// Only one batch is out at a time: while the last one is undecided this waits for its end.
+    /// Only one batch is open at a time, so this waits until the previous one is committed, returned or dropped.
     ///
     /// # Cancellation
     /// Safe. The wait continues in the background and its batch goes to the next call; after
@@ -190,9 +190,8 @@ impl Receiver {
         batch.ok_or_else(|| Error::new(ErrorKind::Protocol, "a wait for messages ended without any"))
     }
 
-    /// Like [`next`](Receiver::next), but returns `None` after `limit`; the wait continues as if the call had
-    /// been dropped. Messages that have begun to arrive by then are waited for: large ones may take longer
-    /// than an idle program means to stay.
+    /// Like [`next`](Receiver::next), but returns `None` after `limit`; the wait continues as if the call had been
+    /// dropped. If messages have begun to arrive by then, it waits for them, which can take a while for large ones.
     ///
     /// # Errors
     /// As [`next`](Receiver::next).

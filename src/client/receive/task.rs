@@ -1,4 +1,4 @@
-//! The task behind a receiver: it owns the connection, waits at the server, and serves the batch that is out.
+//! The task behind a receiver: it owns the connection, waits at the server, and serves the batch in flight.
 //!
 //! The receive protocol: `BEGIN; SAVE before_receive; RECEIVE; SAVE before_handling`, then orders of the
 //! batch, then commit, or give-back (roll back to `before_receive`, commit). A full roll back happens only
@@ -44,7 +44,7 @@ const LONG_OUT: Duration = Duration::from_secs(30);
 /// How long a stopped receiver waits for the server to cancel its RECEIVE.
 const CANCELLING: Duration = Duration::from_secs(2);
 
-/// Messages whose caller has gone, kept for the next one who asks for the same.
+/// Messages whose caller was cancelled, kept for the next caller with the same selection.
 struct Held {
     spec: ReceiveSpec,
     received: Received,
@@ -186,8 +186,8 @@ impl ReceiverTask {
         received.whole()
     }
 
-    /// Ends the transaction of a RECEIVE that failed, itself or what stands behind it in its batch. What it
-    /// took goes back without counting as a roll back.
+    /// Ends the transaction after a RECEIVE, or a later statement of its batch, has failed. The messages return to
+    /// the queue without counting as a rollback.
     async fn leave(&mut self, error: &Error) {
         if error.is_connection_lost() {
             self.connection.lose(error);
@@ -405,7 +405,7 @@ enum Failure {
     Error(Error),
 }
 
-/// What became of a batch.
+/// The outcome of a batch.
 enum Served {
     Decided,
     CommitAndNext { next: NextBatch, spent: Vec<Message>, answer: oneshot::Sender<Result<Option<Batch>>> },

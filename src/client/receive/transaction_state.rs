@@ -1,7 +1,6 @@
-//! Whether the transaction of a batch can go on, found out after each error and never assumed.
+//! Tracks whether the transaction of a batch is still usable. It is checked after each error.
 //!
-//! Some errors end the transaction at the server. What is sent then is committed at once, by itself, so it is
-//! not sent. Nothing here knows messages.
+//! Some errors end the transaction on the server. Any later statement would then commit by itself, so it is not sent.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use crate::client::values::{Body, ErrorBody, Message, MessageKind};
 
-/// Tells the reply from progress messages, by type and body.
+/// Distinguishes the reply from progress messages, by type and body.
 pub(super) type Until = Arc<dyn Fn(&str, &Body) -> bool + Send + Sync>;
 
 /// How a request ended.

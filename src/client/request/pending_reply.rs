@@ -1,4 +1,4 @@
-//! Waiting for one reply: taking what the reader found, looking into the table, and timing out.
+//! Waits for one reply: takes it from the reader, polls the table, or times out.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -61,7 +61,7 @@ impl PendingReply {
     /// Waits for the reply.
     ///
     /// ```compile_fail,E0382
-    /// # async fn example(pending: ssbroker::client::PendingReply) -> Result<(), ssbroker::client::Error> {
+    /// # async fn example(pending: ssbroker::client::requests::PendingReply) -> Result<(), ssbroker::Error> {
     /// let reply = pending.reply().await?;
     /// let again = pending.reply().await?; // a reply is waited for once
     /// # Ok(())

@@ -10,8 +10,8 @@ use crate::client::values::{Body, ConversationHandle, Envelope, Results, SqlValu
 
 /// The reply to a request.
 ///
-/// The reply of a remembered request stays in the table until it is settled: a program that dies before finds
-/// it again.
+/// The reply to a remembered request stays in the table until it is settled, so a program that crashes before that
+/// finds it again.
 #[derive(Debug)]
 #[non_exhaustive]
 pub struct Reply {
@@ -29,7 +29,7 @@ pub struct Reply {
     is_remembered: bool,
 }
 
-/// A message behind a kept reply.
+/// A further message that arrived after a stored reply.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct FurtherMessage {
@@ -53,7 +53,7 @@ impl Reply {
     /// Reads the body as JSON, as [`Body::to_json`](crate::client::Body::to_json) does. Feature `json`.
     ///
     /// # Errors
-    /// [`ErrorKind::BodyUnreadable`] if the body is not such JSON.
+    /// [`ErrorKind::BodyUnreadable`] if the body is not valid JSON for this type.
     #[cfg(feature = "json")]
     pub fn json<T: serde::de::DeserializeOwned>(&self) -> Result<T> {
         self.body.to_json().map_err(|error| error.on_conversation(self.conversation))
@@ -70,7 +70,7 @@ impl Reply {
     /// Forgets the request: its reply has been used. Without effect when it was not remembered.
     ///
     /// ```compile_fail,E0382
-    /// # async fn example(reply: ssbroker::client::Reply) -> Result<(), ssbroker::client::Error> {
+    /// # async fn example(reply: ssbroker::Reply) -> Result<(), ssbroker::Error> {
     /// reply.settle().await?;
     /// reply.settle().await?; // a reply is settled once
     /// # Ok(())

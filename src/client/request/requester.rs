@@ -1,4 +1,4 @@
-//! The requester: sends requests, takes them up again, and tells what is unfinished.
+//! The requester: sends requests, resumes them after a restart, and lists the unfinished ones.
 
 use std::fmt;
 use std::sync::Arc;
@@ -27,8 +27,9 @@ use crate::client::values::{
 /// ended with the receipt of the reply. Each requester receives by a conversation group of its own, so other
 /// requesters and workers can read the same queue.
 ///
-/// Exactly one of the waiter and the recovery handler gets a reply: the waiter, unless it has stopped waiting
-/// before the reply is received. Reading stops when the last clone and the last [`PendingReply`] are dropped.
+/// A reply goes to its waiter, or to the recovery handler if the waiter has stopped waiting. If the connection breaks
+/// during the commit and stays down for two seconds, another consumer of the queue can get the same reply too.
+/// Reading stops when the last clone and the last [`PendingReply`] are dropped.
 #[derive(Clone, Debug)]
 pub struct Requester {
     pub(super) shared: Arc<RequesterState>,
@@ -45,7 +46,7 @@ pub(super) struct RequesterState {
     pub(super) transmitter: Arc<Transmitter>,
     /// The name under which requests are remembered.
     pub(super) remembered_as: Option<String>,
-    /// How often a waiter looks into the table, if others read the queue too.
+    /// How often a waiter polls the table, if others read the queue too.
     pub(super) look_every: Option<Duration>,
     pub(super) reader: ReaderTask,
     pub(super) carrier: TraceCarrier,
@@ -70,9 +71,9 @@ impl Requester {
     /// Resumes a request, for example after a restart. The reply may be in the queue or in the table of
     /// remembered requests, or may not have arrived yet.
     ///
-    /// Nothing is asked of the server before [`PendingReply::reply`], and reading begins with the first
-    /// request or the first such call: a program that does not remember its requests in the table attaches to
-    /// all of them first, so that none of their replies goes to the recovery handler.
+    /// No request is sent before [`PendingReply::reply`], and reading begins with the first request or the first such
+    /// call. A program that does not remember its requests in the table should attach to all of them first, so that
+    /// none of their replies goes to the recovery handler.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) when another caller is already waiting for
@@ -112,7 +113,7 @@ impl Requester {
         self.shared.start();
     }
 
-    /// What has happened so far.
+    /// The statistics of this requester.
     #[must_use]
     pub fn stats(&self) -> RequesterStats {
         self.shared.waiters.stats()

@@ -1,4 +1,4 @@
-//! How a requester is described and opened.
+//! The builder of a requester.
 
 use std::any::TypeId;
 use std::fmt;
@@ -34,7 +34,7 @@ const PLAIN_SEARCH_PAUSES: Backoff = Backoff::new(Duration::from_secs(30), Durat
 /// The longest name of a requester, in UTF-16 units.
 const LONGEST_NAME: usize = 128;
 
-/// Describes a requester; ends in [`open`](RequesterBuilder::open).
+/// The builder of a requester. Finish it with [`open`](RequesterBuilder::open).
 #[must_use = "a requester does nothing before `open`"]
 pub struct RequesterBuilder<H> {
     sessions: SessionPool,

@@ -74,8 +74,8 @@ enum Via {
     Plain(SessionPool, PlainRequesters),
 }
 
-/// A request; ends in [`send`](Request::send), which awaiting it does too, or [`post`](Request::post). Made
-/// by [`Broker::request`](crate::Broker::request) and [`Requester::request`](super::Requester::request).
+/// The builder of a request. Await it, or call [`send`](Request::send) or [`post`](Request::post). Made by
+/// [`Broker::request`](crate::Broker::request) and [`Requester::request`](super::Requester::request).
 #[derive(Debug)]
 #[must_use = "nothing is sent before it is awaited, or `post` is called"]
 pub struct Request {
@@ -186,8 +186,8 @@ impl Request {
     /// What counts as the reply, by message type and body. Messages before it are progress: each is shown to
     /// `is_reply` as it comes, and consumed. Default: the first message is the reply.
     ///
-    /// It is called by the task that reads the queue, so it must be quick; and once more for the same message
-    /// when a transaction had to be repeated. When it panics the message counts as the reply.
+    /// The task that reads the queue calls the closure, so keep it quick. It is called again for the same message if
+    /// a transaction is repeated. If it panics, the message counts as the reply.
     ///
     /// # Examples
     /// ```no_run
@@ -229,7 +229,7 @@ impl Request {
         self.post().await?.reply().await
     }
 
-    /// Sends the request; the reply is waited for by what it returns.
+    /// Sends the request, and returns a pending reply to await later.
     ///
     /// # Errors
     /// `Config` for an invalid name or note; `ObjectMissing` when the contract does not exist;

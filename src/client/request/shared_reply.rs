@@ -41,7 +41,7 @@ impl SharedReply {
     /// Waits for the reply.
     ///
     /// # Errors
-    /// Those of [`PendingReply::reply`], the same for all who wait.
+    /// The errors of [`PendingReply::reply`], which all waiters share.
     ///
     /// # Cancellation
     /// Dropping the future ends this wait only.
@@ -49,8 +49,8 @@ impl SharedReply {
         self.reply.clone().await
     }
 
-    /// Waits for the reply and forgets the request, if it was remembered. One of those who wait does this,
-    /// when all have used the reply.
+    /// Waits for the reply and forgets the request, if it was remembered. Call it from one waiter, once all of them
+    /// have used the reply.
     ///
     /// # Errors
     /// Those of [`reply`](Self::reply) and of [`Reply::settle`].

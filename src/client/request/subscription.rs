@@ -1,5 +1,4 @@
-//! The place of one caller among the waiters: taken before its request is sent, so that no reply comes too
-//! early.
+//! The registration of one waiter. It is made before the request is sent, so that no reply can arrive too early.
 
 use std::sync::Arc;
 
@@ -9,7 +8,7 @@ use super::waiters::{Notice, Notices, WaiterId};
 use crate::client::error::Result;
 use crate::client::values::ConversationHandle;
 
-/// A place among the waiters, released when dropped.
+/// The registration of a waiter, which ends when it is dropped.
 #[derive(Debug)]
 pub(super) struct Subscription {
     pub(super) shared: Arc<RequesterState>,

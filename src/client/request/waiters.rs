@@ -1,4 +1,4 @@
-//! Who waits for a reply in this process, and what the reader of the queue has found for them. No connection,
+//! The callers in this process that wait for a reply, and the messages that the reader has found for them. No IO and
 //! no clock.
 //!
 //! Their mutex decides between the reader and a waiter that times out. The reader *claims* a waiter
@@ -53,11 +53,11 @@ pub(super) enum Notice {
 /// A waiter's end of the subscription.
 pub(super) type Notices = mpsc::UnboundedReceiver<Notice>;
 
-/// What has happened so far.
+/// The statistics of a requester.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct RequesterStats {
-    /// Who waits at this moment.
+    /// The callers that are waiting now.
     pub waiting: usize,
     /// Requests that ended with a reply or an error of the conversation.
     pub delivered: u64,
@@ -271,7 +271,7 @@ impl Waiters {
         self.sent.notify_waiters();
     }
 
-    /// Tells everybody that the queue cannot be read.
+    /// Notifies all waiters that the queue cannot be read.
     pub(super) fn fail_all(&self, error: &Error) {
         self.with(|state| {
             for (_, waiter) in state.waiters.drain() {

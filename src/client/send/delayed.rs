@@ -1,9 +1,9 @@
 //! Sending later: messages are kept in a table (`sql/08-delayed-messages.sql`) until their time, and a pump
 //! sends them.
 //!
-//! Service Broker has no delayed SEND. A row is deleted in the transaction that sends its message, so each is
-//! sent exactly once whatever dies in between; time is the server's. Any process may pump; of several, one
-//! works and the others wait. The pump of `sql/15-pump.sql` sends what no process has sent in time.
+//! Service Broker has no delayed SEND. A row is deleted in the transaction that sends its message, so each is sent
+//! exactly once even after a crash. The server's clock decides when a message is due. Any process may pump; of
+//! several, one works and the others wait. The pump of `sql/15-pump.sql` sends what no process has sent in time.
 
 use std::future::Future;
 use std::time::{Duration, SystemTime};
@@ -38,8 +38,8 @@ pub struct DueSent {
 }
 
 impl DialogPool {
-    /// Keeps messages and has them sent after a time, which the server measures; resolution one second with
-    /// the pump of [`run_delayed`](Self::run_delayed). All are kept or none.
+    /// Stores messages to be sent after a delay, which the server measures. The resolution is one second with
+    /// [`run_delayed`](Self::run_delayed). Either all are stored or none.
     ///
     /// # Errors
     /// `Config` for a delay of more than 68 years; `ObjectMissing` without the table of
@@ -56,8 +56,9 @@ impl DialogPool {
         self.keep(destination, due_after(delay)?, messages).await
     }
 
-    /// Keeps messages and has them sent at a moment, by the server's clock; one in the past is now. All are kept or
-    /// none. [`Sender::delay`](crate::Sender::delay) says what sends them, and takes a duration instead.
+    /// Stores messages to be sent at a point in time, by the server's clock. A time in the past means now. Either all
+    /// are stored or none. [`Sender::delay`](crate::Sender::delay) says what sends them, and takes a duration
+    /// instead.
     ///
     /// # Errors
     /// `ObjectMissing` without the table of `sql/08-delayed-messages.sql`; `MessageRefused` for a body that is too
@@ -78,7 +79,7 @@ impl DialogPool {
     /// does not hold up the others. Neither does a message whose dialog is locked.
     ///
     /// # Errors
-    /// As [`send`](Self::send); the messages stay kept. Dropping the future leaves it unknown whether they
+    /// As [`send`](Self::send); the messages stay in the table. Dropping the future leaves it unknown whether they
     /// were sent; they are not sent twice.
     pub async fn send_due(&self) -> Result<DueSent> {
         let mut locked = Vec::new();
@@ -136,7 +137,7 @@ impl DialogPool {
     /// so its messages stay in the order of their times.
     ///
     /// # Errors
-    /// Those that trying again does not fix, such as a missing table. Dropping the future is safe.
+    /// Errors that a retry does not fix, such as a missing table. Dropping the future is safe.
     pub async fn run_delayed(&self, stop: impl Future<Output = ()>) -> Result<()> {
         tokio::pin!(stop);
         let mut failures = 0;

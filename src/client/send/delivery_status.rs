@@ -1,7 +1,7 @@
-//! What became of messages that were sent: delivered, waiting and why, or failed.
+//! The delivery status of sent messages: delivered, pending with a reason, or failed.
 //!
-//! SEND succeeds when the message is accepted, not when it is delivered; an unknown target service or a
-//! broker that is off show here only. Nothing here changes anything.
+//! SEND succeeds when the server accepts a message, which is before its delivery. An unknown target service or a
+//! disabled broker shows only in this status. These queries are read-only.
 
 use crate::client::connect::Session;
 use crate::client::error::{Error, ErrorKind, Result};
@@ -11,14 +11,14 @@ use crate::client::values::{ConversationGroup, ConversationHandle, ConversationS
 /// How many conversations one request asks about; it takes 2,100 parameters.
 const MOST_HANDLES: usize = 500;
 
-/// What is known about the delivery of what was sent on a conversation.
+/// The delivery status of the messages that were sent on a conversation.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct DeliveryStatus {
     /// The state of our endpoint; `None` when there is none, because both sides ended or it never existed.
     pub state: Option<ConversationState>,
-    /// How many messages wait in `sys.transmission_queue`; `None` when this login may not know: only members
-    /// of db_owner do, and who may run `ssbroker.count_pending` of `sql/07-sending.sql`.
+    /// How many messages wait in `sys.transmission_queue`; `None` if this login cannot see them. That needs db_owner,
+    /// or EXECUTE on `ssbroker.count_pending` of `sql/07-sending.sql`.
     pub pending: Option<u64>,
     /// Why the last attempt to deliver failed, in the server's words; empty when it did not fail or there was
     /// none.

@@ -116,7 +116,7 @@ impl DialogBuilder {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
-    /// let order = ssbroker::client::OutgoingMessage::new("DEFAULT".parse()?, "one teapot");
+    /// let order = ssbroker::OutgoingMessage::new("DEFAULT".parse()?, "one teapot");
     /// let (dialog, outcomes) = broker.dialog("//shop/web", "//shop/orders").begin_with(&[order]).await?;
     /// for outcome in outcomes {
     ///     outcome.into_result()?;
@@ -214,8 +214,8 @@ impl Dialog {
     /// outcome: one that is rejected does not keep the others from being sent.
     ///
     /// # Errors
-    /// Those that concern the whole call: connection, login, `CommitUnknown`. After those nothing is known to
-    /// be sent.
+    /// Errors that affect the whole call: connection and login errors, and `CommitUnknown`. After them, no message is
+    /// known to be sent.
     ///
     /// If the future is dropped, either all accepted messages were sent or none.
     pub async fn send_many(&self, messages: &[OutgoingMessage]) -> Result<Vec<SendOutcome>> {
@@ -250,7 +250,7 @@ impl Dialog {
     /// delivery errors.
     ///
     /// ```compile_fail,E0382
-    /// # async fn example(dialog: ssbroker::client::Dialog) -> Result<(), ssbroker::client::Error> {
+    /// # async fn example(dialog: ssbroker::Dialog) -> Result<(), ssbroker::Error> {
     /// dialog.end().await?;
     /// dialog.end().await?; // the dialog is gone
     /// # Ok(())
@@ -258,7 +258,7 @@ impl Dialog {
     /// ```
     ///
     /// ```compile_fail,E0382
-    /// # async fn example(dialog: ssbroker::client::Dialog) -> Result<(), ssbroker::client::Error> {
+    /// # async fn example(dialog: ssbroker::Dialog) -> Result<(), ssbroker::Error> {
     /// dialog.end().await?;
     /// dialog.send("//t/late", Vec::new()).await?; // so is the right to send on it
     /// # Ok(())
@@ -277,11 +277,11 @@ impl Dialog {
         conversation::end(&mut session, Scope::Own, self.conversation).await
     }
 
-    /// Ends our side with an error for the peer: a code above 0 and a text of at most 3,000 characters. What
-    /// we sent and has not left yet is dropped.
+    /// Ends our side with an error for the peer: a code above 0 and a text of at most 3,000 characters. The server
+    /// deletes our messages that are still pending.
     ///
     /// ```compile_fail,E0382
-    /// # async fn example(dialog: ssbroker::client::Dialog) -> Result<(), ssbroker::client::Error> {
+    /// # async fn example(dialog: ssbroker::Dialog) -> Result<(), ssbroker::Error> {
     /// dialog.end_with_error(1, "out of paper").await?;
     /// dialog.send("//t/late", Vec::new()).await?; // as after `end`, the dialog is gone
     /// # Ok(())
@@ -289,7 +289,7 @@ impl Dialog {
     /// ```
     ///
     /// ```compile_fail,E0382
-    /// # async fn example(dialog: ssbroker::client::Dialog) -> Result<(), ssbroker::client::Error> {
+    /// # async fn example(dialog: ssbroker::Dialog) -> Result<(), ssbroker::Error> {
     /// dialog.end_with_error(1, "out of paper").await?;
     /// dialog.end().await?; // and ended once
     /// # Ok(())

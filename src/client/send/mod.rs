@@ -1,5 +1,5 @@
-//! Sending: single dialogs, senders over a pool of dialogs, messages of a transaction of the caller's,
-//! messages that are sent once or later, and what became of them.
+//! Sending: single dialogs, senders with a dialog pool, sends in the caller's transaction, deduplicated and delayed
+//! sends, and their delivery status.
 //!
 //! The statements themselves (begin, send, end) are run by the `conversation` module. Nothing here runs
 //! handlers.

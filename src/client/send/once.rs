@@ -1,8 +1,8 @@
 //! Sending each message once although the call is repeated: its identifier is noted in the transaction of its
 //! SEND (`sql/07-sending.sql`).
 //!
-//! After an unknown outcome, or a crash, call again with the same identifiers: what was sent answers so and
-//! is not sent again.
+//! After an unknown outcome or a crash, call again with the same identifiers. Messages that were already sent are
+//! reported as such and skipped.
 
 use uuid::Uuid;
 
@@ -15,7 +15,7 @@ use crate::client::runtime::random_fraction;
 use crate::client::statements::{self, SEND_SIZES, Scope};
 use crate::client::values::{Backoff, ConversationHandle, OutgoingMessage};
 
-/// What became of a message sent under an identifier.
+/// The outcome of a message that was sent under an identifier.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum SendOnce {

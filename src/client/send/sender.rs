@@ -1,4 +1,4 @@
-//! Sending without a thought for dialogs: a sender knows where messages go and leaves the rest to a pool.
+//! The sender, which holds a destination and leaves the dialogs to a pool.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -62,7 +62,7 @@ impl DialogPool {
 }
 
 impl Sender {
-    /// Under this contract. Default: the contract named `DEFAULT`.
+    /// Sets the contract. Default: the contract named `DEFAULT`.
     ///
     /// # Examples
     /// ```no_run
@@ -80,15 +80,14 @@ impl Sender {
         Self { destination: self.destination.and_then(|to| to.contract(contract)), ..self }
     }
 
-    /// To the service of this broker instance: its identifier, or `CURRENT DATABASE`. Default: any that a
-    /// route leads to.
+    /// Sets the target's broker instance: its identifier, or `CURRENT DATABASE`. Default: any that a route leads to.
     #[must_use]
     pub fn broker_instance(self, instance: impl Into<String>) -> Self {
         Self { destination: self.destination.map(|to| to.broker_instance(instance)), ..self }
     }
 
-    /// For messages that belong together, as those about one customer: the same key, the same dialog, hence
-    /// the order of sending. That holds across restarts and for any number of processes. See [`Destination::key`].
+    /// Sets the key of messages that belong together, such as those about one customer. They use the same dialog, so
+    /// they stay in order across restarts and processes, as long as that dialog lives. See [`Destination::key`].
     ///
     /// # Examples
     /// ```no_run
@@ -167,7 +166,7 @@ impl Sender {
     /// its own outcome.
     ///
     /// # Errors
-    /// An invalid name; what concerns the whole call, as [`DialogPool::send`] says.
+    /// An invalid name; errors that affect the whole call, as [`DialogPool::send`] says.
     ///
     /// Dropping the future leaves it unknown whether the messages were sent.
     ///

@@ -1,7 +1,7 @@
-//! Messages that were not sent: looking at what dialog pools have noted, and sending it again.
+//! Lists and resends the messages that dialog pools could not deliver.
 //!
-//! They lie in the table `ssbroker.unsent` (`sql/07-sending.sql`). Everything that takes many rows goes in
-//! bounded steps.
+//! They are stored in the table `ssbroker.unsent` (`sql/07-sending.sql`). Operations on many rows run in bounded
+//! steps.
 
 use std::time::Duration;
 
@@ -28,9 +28,9 @@ pub struct UnsentMessages {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct UnsentMessage {
-    /// Its number, by which it is asked for.
+    /// Its id.
     pub id: i64,
-    /// When it was noted, in UTC.
+    /// When it was stored, in UTC.
     pub noted: SqlDateTime,
     /// The conversation it was pending on, which was ended; `None` for a delayed message.
     pub conversation: Option<ConversationHandle>,
@@ -64,7 +64,7 @@ impl UnsentMessages {
     /// with 0, and go on with the last number of the page before.
     ///
     /// # Errors
-    /// The server's: the table is missing (`ObjectMissing`) or not permitted. Cancelling is safe.
+    /// Server errors, such as a missing table (`ObjectMissing`) or permission. Cancelling is safe.
     pub async fn list(&self, after: i64, limit: u32) -> Result<Vec<UnsentMessage>> {
         let mut session = self.sessions.get().await?;
         let results = session.execute(&statements::list_unsent(after, limit)).await?;
@@ -120,8 +120,8 @@ impl UnsentMessages {
 }
 
 impl DialogPool {
-    /// Sends an unsent message again on a dialog of the pool, to the service it was sent to, and removes it:
-    /// both or neither. False when there is no such message. Take them in the order of their numbers to keep
+    /// Sends an unsent message again on a dialog of the pool, to the service it was sent to, and removes it in the
+    /// same transaction. Returns false if there is no such message. Take them in the order of their numbers to keep
     /// their order.
     ///
     /// # Errors

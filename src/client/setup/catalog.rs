@@ -1,5 +1,5 @@
-//! What the server has: the answer of [`statements::CATALOG`](super::super::statements::CATALOG), read into
-//! plain values.
+//! The server's objects: the result of [`statements::CATALOG`](super::super::statements::CATALOG), read into plain
+//! values.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -208,7 +208,7 @@ impl Comparison<'_> {
     }
 }
 
-/// The classic mistake: these names compare byte by byte (case C003).
+/// The classic mistake: these names compare byte by byte.
 fn differing_case<'a>(name: &str, known: impl Iterator<Item = &'a String>) -> Option<String> {
     let folded = name.to_lowercase();
     let other = known.into_iter().find(|known| known.to_lowercase() == folded)?;

@@ -1,5 +1,4 @@
-//! What a program declares: message types, contracts, queues, services, event notifications, routes. Nothing
-//! is sent here.
+//! The objects that a program declares: message types, contracts, queues, services, event notifications and routes.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -21,7 +20,7 @@ const DEFAULT_NAME: &str = "DEFAULT";
 /// server's own objects.
 ///
 /// ```
-/// use ssbroker::client::{QueueSettings, SentBy, Topology, Validation};
+/// use ssbroker::client::setup::{QueueSettings, SentBy, Topology, Validation};
 ///
 /// let topology = Topology::new()
 ///     .message_type("//shop/new-order", Validation::None)
@@ -102,7 +101,7 @@ impl Topology {
     ///
     /// # Examples
     /// ```
-    /// use ssbroker::client::{QueueSettings, Topology};
+    /// use ssbroker::client::setup::{QueueSettings, Topology};
     ///
     /// let topology = Topology::new()
     ///     .queue("dbo.OrderQueue", QueueSettings::default())
@@ -125,7 +124,7 @@ impl Topology {
     /// # Examples
     /// ```no_run
     /// # async fn example() -> ssbroker::Result<()> {
-    /// use ssbroker::client::QueueSettings;
+    /// use ssbroker::client::setup::QueueSettings;
     /// use ssbroker::client::setup::Topology;
     ///
     /// let topology = Topology::new()

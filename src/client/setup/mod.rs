@@ -1,9 +1,9 @@
 //! Set-up: the objects a program expects, declared once, then created where they are missing and verified
 //! where they exist.
 //!
-//! A [`Topology`] goes to [`Broker::ensure_objects`](crate::Broker::ensure_objects), the library's own tables
-//! to [`Broker::ensure_tables`](crate::Broker::ensure_tables). Nothing that exists is ever altered: the
-//! statement that would do it is named instead.
+//! A [`Topology`] goes to [`Broker::ensure_objects`](crate::Broker::ensure_objects), the library's own tables to
+//! [`Broker::ensure_tables`](crate::Broker::ensure_tables). Neither alters an existing object; they report the
+//! statement that would.
 
 // `declaration` holds what a program says, `catalog` what the server has, `compare` the difference between
 // the two (pure), `verification` how a person reads it, `tables` the library's own tables, `create` the

@@ -1,4 +1,4 @@
-//! The texts of the poison handling: counting attempts, moving messages to the dead letters or to the retries
+//! The statements for poison messages: counting attempts, moving messages to the dead letters or to the retries
 //! (`sql/05-dead-letters.sql`, `sql/10-retries.sql`).
 
 use std::fmt::Write;

@@ -1,4 +1,4 @@
-//! The texts of looking at dead letters and of bringing them back (`sql/05-dead-letters.sql`).
+//! The statements that list and requeue dead letters (`sql/05-dead-letters.sql`).
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The texts of messages that are kept until their time comes (`sql/08-delayed-messages.sql`).
+//! The statements for delayed messages (`sql/08-delayed-messages.sql`).
 
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{OutgoingMessage, SqlDateTime, SqlValue};

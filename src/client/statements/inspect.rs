@@ -1,8 +1,8 @@
 //! Read-only queries for permissions, queues, monitors, event notifications and services.
 //!
 //! None of them waits for an open transaction, although a plain SELECT on the catalog, the transmission queue or a
-//! queue does (M061). So they read views WITH (NOLOCK) and skip locked messages, and [`Statement::look`] times out
-//! quickly if the server still blocks.
+//! queue does. So they read views WITH (NOLOCK) and skip locked messages, and [`Statement::look`] times out quickly
+//! if the server still blocks.
 //!
 //! None of them reads a whole queue: what is ready is the first row that is found, the age is bounded, and
 //! the depth is the row count the server keeps of its partitions. Identifiers are quoted by `names.rs`; a
@@ -37,8 +37,8 @@ pub(crate) fn database_state(database: Option<&str>) -> Statement<'_> {
     .bind("@database", "nvarchar(128)", optional_text(database))
 }
 
-/// What the login may see of a queue, its database and the server. One row; NULL where the server does not
-/// know the right or the object.
+/// What the login may see of a queue, its database and the server. One row; NULL where the server does not know the
+/// permission or the object.
 pub(crate) fn queue_rights<'a>(location: &QueueLocation, database: &str) -> Statement<'a> {
     let (queue, database) = (location.quoted(), crate::client::values::quote(database));
     Statement::look(

@@ -1,4 +1,4 @@
-//! The texts that list what the library's tables keep for later (`sql/09-waiters.sql`, `sql/10-retries.sql`).
+//! The queries that list remembered requests and scheduled retries (`sql/09-waiters.sql`, `sql/10-retries.sql`).
 
 use super::{Argument, Statement};
 use crate::client::values::SqlValue;

@@ -2,7 +2,7 @@
 //! identity, a temporary table, a cursor, a lock of the session.
 //!
 //! This is a keyword search, not a parser: a suspect word counts anywhere, also in a comment or in UPDATE. A false
-//! alarm costs a connection, whereas a miss would affect the connection's next user (case C120).
+//! alarm costs a connection, whereas a miss would affect the connection's next user.
 
 /// Words of statements that change a session, or run code that may.
 const ALTERING: &[&str] =

@@ -1,10 +1,9 @@
-//! Every T-SQL text the client sends, each with its parameters.
+//! Every T-SQL statement that the client sends, with its parameters.
 //!
-//! Texts come in a few fixed shapes, so that the server keeps few plans: values and message type names travel
-//! as parameters, service and contract names as quoted identifiers (quoted in `values/names.rs`). Every text
-//! passes Microsoft's T-SQL parser (a test runs it). This file holds the statement type and what concerns the
-//! connection; the others are named for what their texts are about, most of them as the file that runs them.
-//! Nothing here sends anything.
+//! Statements have a few fixed shapes, so that the server caches few plans. Values and message type names are
+//! parameters, and service and contract names are quoted identifiers (`values/names.rs`). A test checks every
+//! statement with Microsoft's T-SQL parser. This file has the statement type and the statements about the connection.
+//! The other files are named after their subjects. This module only builds statements, and never sends them.
 
 #[cfg(feature = "activator")]
 pub(crate) mod activator_checks;
@@ -140,10 +139,9 @@ impl<'a> Statement<'a> {
         Self { text: text.into(), parameters: Vec::new() }
     }
 
-    /// A text that only looks. Its author keeps it from waiting for open transactions, by WITH (NOLOCK) or
-    /// READPAST; where the server locks all the same (functions on names behind an open ALTER, say), it ends
-    /// soon with error 1222, a [`Transient`](super::ErrorKind::Transient) one: what was asked is not known
-    /// now.
+    /// A read-only statement. It must avoid waiting for open transactions, by WITH (NOLOCK) or READPAST. The server
+    /// can still block it, for example in a name lookup behind an open ALTER. It then soon fails with error 1222,
+    /// which is [`Transient`](super::ErrorKind::Transient).
     pub(crate) fn look(text: impl std::fmt::Display) -> Self {
         Self::new(format!("{PATIENCE}{text}"))
     }

@@ -1,4 +1,4 @@
-//! The texts of messages that are sent under an identifier, each once (`sql/07-sending.sql`).
+//! The statements that send each message once, by its identifier (`sql/07-sending.sql`).
 
 use std::fmt::Write;
 

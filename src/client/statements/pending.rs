@@ -1,9 +1,8 @@
 //! Queries for undelivered messages: endpoint states, the transmission queue, and the table of unsent messages
 //! (`sql/07-sending.sql`).
 //!
-//! Rows of `sys.transmission_queue` show to members of db_owner only (specification section 1.11). Everybody
-//! else sees an empty view, so every text asks for the membership first; a procedure of `sql/07-sending.sql`
-//! lends the right to others.
+//! Only members of db_owner see the rows of `sys.transmission_queue`. For other users the view is empty, so every
+//! query checks the membership first. A procedure of `sql/07-sending.sql` gives other users access.
 
 use super::guard::COUNT_PENDING;
 use super::{Argument, DialogSpec, Statement};
@@ -86,7 +85,7 @@ pub(crate) fn pending_messages(handle: ConversationHandle, after: i64) -> Statem
     )
 }
 
-/// The same through the procedure that lends the right.
+/// The same through the procedure that a login outside db_owner can use.
 pub(crate) fn pending_messages_lent(handle: ConversationHandle, after: i64) -> Statement<'static> {
     Statement::look("EXEC [ssbroker].[pending_messages] @handle, @after;")
         .bind_handle("@handle", handle)
@@ -182,8 +181,8 @@ pub(crate) fn has_message(queue: &QueueName, handle: ConversationHandle) -> Stat
 /// the server rolls back to the latest savepoint of a name, and the batch must still find its own.
 pub(crate) const BEFORE_CAUSE: &str = "ssb_before_cause";
 
-/// What lies on a dialog that is over: takes it out of the queue, in the open transaction. Without one that
-/// can go on nothing is received: the server says why no savepoint can be set.
+/// Receives the messages of a dialog that has ended or failed, in the open transaction. Without a usable transaction
+/// it receives nothing, and the server reports why no savepoint can be set.
 pub(crate) fn take_cause(queue: &QueueName, handle: ConversationHandle) -> String {
     format!(
         "IF XACT_STATE() <> 1 SAVE TRANSACTION {0} ELSE BEGIN SAVE TRANSACTION {0}; RECEIVE TOP \

@@ -1,5 +1,5 @@
-//! The texts of the receiving half: RECEIVE with and without waiting, what takes its place for messages that
-//! lie in one of the library's tables, and the end of a receiving transaction.
+//! The statements for receiving: RECEIVE with and without waiting, its replacement for messages in the library's
+//! tables, and the end of a receiving transaction.
 //!
 //! A text that begins or ends the transaction goes as a plain batch, because `sp_executesql` raises error 266 if
 //! the transaction count has changed. Such a text holds only numbers of which there are few. A text that names
@@ -14,8 +14,7 @@ use super::packed::READ_HANDLE;
 use super::{RECEIVE_COLUMNS, Statement, quoted_text};
 use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, QueueName};
 
-/// Savepoint before RECEIVE: rolling back to it gives the messages back without counting as a roll back
-/// (U-34, U-35).
+/// The savepoint before RECEIVE. Rolling back to it returns the messages to the queue without counting as a rollback.
 pub(crate) const BEFORE_RECEIVE: &str = "ssb_before_receive";
 
 /// Savepoint after RECEIVE: rolling back to it undoes a handler's work and keeps the messages received. It is
@@ -482,8 +481,7 @@ const CLOSE_NESTED: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TR
 pub(crate) const GIVE_BACK: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TRANSACTION; ROLLBACK \
      TRANSACTION ssb_before_receive; COMMIT TRANSACTION;";
 
-/// Gives all messages back within the transaction, which is not counted as a roll back of the queue (U-34,
-/// U-35).
+/// Returns all messages to the queue within the transaction, which does not count as a rollback.
 pub(crate) const GIVE_BACK_AND_GO_ON: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TRANSACTION; \
      ROLLBACK TRANSACTION ssb_before_receive; SAVE TRANSACTION ssb_before_handling;";
 

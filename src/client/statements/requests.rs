@@ -1,5 +1,5 @@
-//! The texts of request and reply: a request in one round trip, and the tables of those who wait for replies
-//! and of what is kept for them (`sql/09-waiters.sql`).
+//! The statements for request and reply: a request in one round trip, and the tables of remembered requests and their
+//! replies (`sql/09-waiters.sql`).
 //!
 //! The row of a request decides between its waiter and the recovery handler: storing a reply and
 //! timing out are each one statement on it, and whichever comes first wins.
@@ -177,8 +177,8 @@ pub(crate) fn unfinished_requests(requester: &str) -> Statement<'_> {
     .bind("@requester", "nvarchar(128)", Argument::Text(requester))
 }
 
-/// Whether a message still lies in the queue: one row, `messages`. It waits for a transaction that is
-/// receiving it, also where READ_COMMITTED_SNAPSHOT would show it as it was before.
+/// Whether a message still is in the queue: one row, `messages`. It waits for a transaction that is receiving it,
+/// also where READ_COMMITTED_SNAPSHOT would show it as it was before.
 pub(crate) fn still_queued(
     queue: &QueueName,
     handle: ConversationHandle,

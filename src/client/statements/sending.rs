@@ -1,8 +1,6 @@
-//! The texts of the sending half: BEGIN DIALOG, SEND in its three forms, END CONVERSATION, conversation
-//! timers.
+//! The statements for sending: BEGIN DIALOG, SEND in its three forms, END CONVERSATION, conversation timers.
 //!
-//! SEND must be the first statement or follow a semicolon, which is why a SET stands before it inside a
-//! block.
+//! SEND must be the first statement or follow a semicolon, which is why a SET precedes it inside a block.
 
 use std::fmt::Write;
 
@@ -151,9 +149,8 @@ pub(crate) enum Scope {
     Own,
     /// The session has a transaction open; leave it alone.
     Joined,
-    /// As `Joined`, on a connection that is not ours: looks first whether it has a transaction open and
-    /// whether the dialog can be sent on, and sends nothing otherwise. Looking dooms nothing, whatever the
-    /// connection's settings.
+    /// Like `Joined`, but on the caller's connection. It first checks that a transaction is open and that the dialog
+    /// can be sent on, and otherwise sends nothing. That check never dooms the transaction.
     Guest,
 }
 

@@ -1,5 +1,5 @@
-//! The text for many messages of one type that all have a body, as most requests bring them: a third as long as
-//! the one for any messages, and half as many parameters.
+//! A shorter statement for the usual case of many messages that have the same type and a body. It is a third as long
+//! as the general one, and has half as many parameters.
 //!
 //! The messages use the last slots, so that no slot needs a check for being used. One TRY in a loop surrounds them
 //! all. A rejected message is reported, and the loop continues after it.

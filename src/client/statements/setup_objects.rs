@@ -1,12 +1,12 @@
 //! The texts of set-up: reading the catalog, the application lock, and the statements that create or repair
 //! objects.
 //!
-//! Definitions take no parameters, so names stand in the text, quoted.
+//! DDL takes no parameters, so the names are quoted in the statement.
 
 use crate::client::values::{ContractName, MessageTypeName, QueueLocation, QueueName, ServiceName};
 use crate::client::values::{QueueSettings, QueueStatus, RouteSettings, SentBy, Validation};
 
-/// The event that tells of messages in a queue.
+/// The event that reports messages in a queue.
 pub(crate) const ACTIVATION: &str = "QUEUE_ACTIVATION";
 
 /// How long set-up waits for another program's set-up, in milliseconds; below the usual command timeout.

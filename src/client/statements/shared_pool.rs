@@ -1,8 +1,8 @@
 //! The table of a dialog pool that several processes share (`sql/06-shared-pool.sql`).
 //!
-//! A place is claimed by an update lock in the sending transaction: the claim ends with the transaction or
-//! with its connection, so a process that dies leaves nothing behind. The order of locks is always place,
-//! then conversation group; who already holds a group skips places that are locked.
+//! A slot is claimed by an update lock in the sending transaction. The claim ends with the transaction or its
+//! connection, so a process that dies leaves nothing behind. The lock order is slot, then conversation group. A
+//! caller that already holds a group skips locked slots.
 
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{ConversationHandle, SqlValue};
@@ -54,7 +54,7 @@ pub(crate) fn claim_free_place(key: &PlaceKey, width: usize) -> Statement<'_> {
     bind_key(Statement::new(text), key).bind_int("@width", i32::try_from(width).unwrap_or(i32::MAX))
 }
 
-/// What lies in a claimed place from now on. `fresh`: the dialog was begun in this transaction.
+/// Records the new dialog of a claimed slot. `fresh` means that the dialog was begun in this transaction.
 pub(crate) fn fill_place(
     key: &PlaceKey,
     place: i32,
@@ -78,9 +78,8 @@ pub(crate) fn fill_place(
         .bind("@bytes", "bigint", count(bytes))
 }
 
-/// Claims the place of a dialog without waiting for it, for one who holds the lock of the dialog's group.
-/// First set: the place, if it could be claimed; second set: `held`, how many places hold the dialog, claimed
-/// or not.
+/// Claims the slot of a dialog without waiting, for a caller that holds the lock of the dialog's group. The first
+/// result set has the slot, if it was claimed. The second has `held`, the number of slots that contain the dialog.
 pub(crate) fn claim_place_of(pool: &str, dialog: ConversationHandle) -> Statement<'_> {
     Statement::new(
         "SELECT route, place FROM [ssbroker].[pool_dialogs] WITH (UPDLOCK, ROWLOCK, READPAST, \

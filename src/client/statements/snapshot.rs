@@ -17,7 +17,7 @@ pub(crate) const HELD_MESSAGES: u32 = 2_000;
 /// How many messages of a queue are looked at.
 pub(crate) const QUEUED_MESSAGES: u32 = 1_000;
 
-/// Who asks, what is asked, and which permissions that gives. One row.
+/// One row with the login, the server and the login's permissions.
 pub(crate) const SERVER: &str = "SELECT CAST(SERVERPROPERTY(N'ServerName') AS nvarchar(256)) AS name, \
      CAST(SERVERPROPERTY(N'ProductVersion') AS nvarchar(60)) AS version, CAST(SERVERPROPERTY(N'Edition') AS \
      nvarchar(128)) AS edition, CAST(SERVERPROPERTY(N'EngineEdition') AS int) AS engine_edition, \

@@ -1,4 +1,4 @@
-//! The texts of looking at messages that were not sent and of sending them again (`sql/07-sending.sql`).
+//! The statements that list and resend unsent messages (`sql/07-sending.sql`).
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
-//! Spans and numbers: what the library tells `tracing` and the `metrics` facade.
+//! The spans and metrics that the library reports to `tracing` and the `metrics` facade.
 //!
-//! The names below are stable; the crate page lists them. Without the feature `metrics` the functions do
-//! nothing, and with it they cost an atomic addition once a recorder is installed. Labels are queue names and
-//! outcomes only, so their number is bounded by what the program itself names. Nothing here decides anything.
+//! The names below are stable, and "Metrics and tracing" in the manual lists them. Without the feature `metrics`
+//! nothing is recorded. With it, each update costs an atomic addition once a recorder is installed. The labels are
+//! only queue names and outcomes, so their number is bounded.
 
 #[cfg(feature = "opentelemetry")]
 mod propagation;
@@ -74,7 +74,7 @@ pub(crate) enum BatchOutcome {
     Failed,
 }
 
-/// What became of a message after its last attempt.
+/// What happened to a message after its last attempt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum PutAside {
     Parked,

@@ -1,4 +1,4 @@
-//! The functions of a build with the facade: one line each, so that names and labels stand in one place.
+//! Records the metrics in a build with the feature `metrics`. All names and labels are in this file.
 
 use std::time::Duration;
 

@@ -1,8 +1,7 @@
 //! An optional envelope around a body: message id, content type, trace context, and headers of one's own.
 //!
-//! The broker carries bodies without headers. Programs that agree on it put this envelope around the body; it
-//! says itself what it is, so that bodies without it stay what they are. Layout, numbers in little-endian
-//! order:
+//! Service Broker messages have no headers, so programs can wrap the body in this envelope. The envelope identifies
+//! itself, so plain bodies are not affected. Layout, numbers in little-endian order:
 //!
 //! ```text
 //! 89 'S' 'S' 'B' 'E' 0D 0A 1A   eight bytes that begin no text in UTF-8 or UTF-16 and no XML
@@ -37,8 +36,9 @@ const LONGEST_VALUE: usize = 64 << 10;
 /// A body with headers.
 ///
 /// ```
-/// # fn main() -> Result<(), ssbroker::client::Error> {
-/// use ssbroker::client::{Body, Envelope};
+/// # fn main() -> Result<(), ssbroker::Error> {
+/// use ssbroker::client::sending::Envelope;
+/// use ssbroker::Body;
 ///
 /// let sent = Envelope::new(Body::utf8("{}")).content_type("application/json")?.header("tenant", "7")?;
 /// let received = Envelope::read(&Body::from(sent.clone()))?.expect("the body is an envelope");
@@ -96,8 +96,8 @@ impl Envelope {
     /// Reads a body; `None` when it is a raw one.
     ///
     /// # Errors
-    /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) when it begins as an envelope
-    /// and is none: of a newer version, cut off, or damaged.
+    /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) if it begins like an envelope but has
+    /// a newer version, is truncated or is damaged.
     pub fn read(body: &Body) -> Result<Option<Self>> {
         let (headers, content) = body.unpack()?;
         Ok(headers.map(|headers| Self { headers, body: Body::from(content) }))
@@ -310,7 +310,7 @@ fn message_id(headers: &[(String, Vec<u8>)]) -> Option<Uuid> {
     std::str::from_utf8(value).ok()?.parse().ok()
 }
 
-/// Reads what stands behind the magic bytes: the headers, and the body where it lies.
+/// Reads the headers after the magic bytes, and finds the body without copying it.
 fn decode(rest: &[u8]) -> Result<(Headers, &[u8]), &'static str> {
     let mut cursor = Cursor(rest);
     match cursor.number::<1>()? {

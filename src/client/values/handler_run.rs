@@ -1,5 +1,5 @@
-//! A table of what became of handler processes (`sql/13-runs.sql`), for looking at with T-SQL: the activator
-//! writes it where that is configured.
+//! A row of the table of handler runs (`sql/13-runs.sql`). The activator writes it if configured, for queries in
+//! T-SQL.
 
 use uuid::Uuid;
 

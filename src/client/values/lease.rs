@@ -1,5 +1,5 @@
-//! Leases in a table (`sql/14-leases.sql`): of several programs one is the active one, for as long as it
-//! renews its lease. The activator uses one where two of it are a pair.
+//! Leases in a table (`sql/14-leases.sql`). One of several programs is active for as long as it renews its lease. The
+//! activator uses a lease for an active/standby pair.
 //!
 //! A lease has no timestamp on the server. A waiter measures on its own clock how long [`beat`](Lease::beat) has not
 //! changed, and takes the lease with that number. So no two clocks are compared.

@@ -1,7 +1,6 @@
-//! What travels: names, identifiers, messages and their bodies, rows and SQL values, and the pauses between
-//! attempts.
+//! The client's value types: names, identifiers, messages, bodies, rows, SQL values and backoff.
 //!
-//! Plain values that are made, read and converted. Nothing here connects, sends or knows a statement.
+//! These are plain values. This module does no IO and contains no statements.
 
 mod backoff;
 mod body;

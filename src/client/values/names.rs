@@ -1,7 +1,6 @@
 //! Names of Service Broker objects as types, and the only place where an identifier is quoted.
 //!
-//! Names are compared byte by byte by Service Broker, so they are kept as written. Nothing here knows whether
-//! an object exists.
+//! Names are compared byte by byte by Service Broker, so they are kept as written.
 
 use std::fmt;
 use std::str::FromStr;

@@ -38,7 +38,7 @@ impl QueueLocation {
         format!("{}{gap}{}", self.prefix(), self.queue.quoted())
     }
 
-    /// What stands before the name of a view of that database.
+    /// The prefix for the name of a view in that database.
     pub(crate) fn prefix(&self) -> String {
         self.database.as_deref().map(|database| format!("{}.", quote(database))).unwrap_or_default()
     }

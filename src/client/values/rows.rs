@@ -1,6 +1,6 @@
-//! What a request answered: result sets, rows and row counts, all read to the end and owned.
+//! The results of a request: result sets, rows and row counts, read completely into owned values.
 //!
-//! Nothing here knows the driver or borrows from a connection.
+//! They are independent of the driver and of the connection.
 
 use std::sync::Arc;
 
@@ -137,7 +137,7 @@ impl Row {
     ///
     /// # Examples
     /// ```no_run
-    /// # async fn example(row: ssbroker::client::Row) -> ssbroker::Result<()> {
+    /// # async fn example(row: ssbroker::client::sql::Row) -> ssbroker::Result<()> {
     /// let number: i32 = row.get(0)?;
     /// let note: Option<String> = row.get("note")?;
     /// # Ok(()) }

@@ -73,7 +73,7 @@ mod tests {
         assert_eq!(stop, Reaction::Fail);
     }
 
-    /// Case C031: a secondary replica is neither poison nor fatal, and the pauses stay below two seconds.
+    /// A secondary replica is neither poison nor fatal, and the pauses stay below two seconds.
     #[test]
     fn c031_a_database_that_moved_is_tried_again_with_pauses_below_two_seconds() {
         let mut errors = ErrorRun::default();

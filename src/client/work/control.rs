@@ -11,8 +11,7 @@ use super::running_handlers::RunningHandlers;
 use crate::client::engine::{Counters, Engine, WorkerHealth, WorkerStats};
 use crate::client::runtime::Instant;
 
-/// Steers a worker from outside; made by [`Worker::handle`](super::Worker::handle). Clones steer the same
-/// worker.
+/// Controls a worker from outside; made by [`Worker::handle`](super::Worker::handle). Clones control the same worker.
 #[derive(Clone, Debug)]
 pub struct WorkerHandle(Arc<Control>);
 
@@ -58,7 +57,7 @@ impl WorkerHandle {
     ///
     /// # Examples
     /// ```no_run
-    /// # async fn example(handle: ssbroker::client::WorkerHandle) -> ssbroker::Result<()> {
+    /// # async fn example(handle: ssbroker::client::workers::WorkerHandle) -> ssbroker::Result<()> {
     /// let stats = handle.stats();
     /// println!("{} messages in {} batches", stats.messages, stats.batches);
     /// # Ok(()) }
@@ -72,7 +71,7 @@ impl WorkerHandle {
     ///
     /// # Examples
     /// ```no_run
-    /// # fn example(handle: ssbroker::client::WorkerHandle) {
+    /// # fn example(handle: ssbroker::client::workers::WorkerHandle) {
     /// let status = if handle.health().can_receive() { 200 } else { 503 };
     /// # }
     /// ```

@@ -1,7 +1,7 @@
 //! Dead letters: listing, editing and requeuing them.
 //!
-//! They lie in the table `ssbroker.dead_letters` (`sql/05-dead-letters.sql`). Everything that takes many rows
-//! goes in bounded steps.
+//! They are stored in the table `ssbroker.dead_letters` (`sql/05-dead-letters.sql`). Operations on many rows run in
+//! bounded steps.
 
 use std::time::Duration;
 
@@ -31,7 +31,7 @@ pub struct DeadLetters {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct DeadLetter {
-    /// Its number, by which it is asked for.
+    /// Its id.
     pub id: i64,
     /// When it was dead-lettered, in UTC.
     pub parked: SqlDateTime,
@@ -51,9 +51,9 @@ pub struct DeadLetter {
     pub sequence_number: i64,
     /// How often it was tried.
     pub attempts: u32,
-    /// Why it is here.
+    /// Why it was dead-lettered.
     pub cause: DeadLetterCause,
-    /// What the handler said last.
+    /// The handler's last error.
     pub reason: String,
     /// The length of its body in bytes.
     pub body_length: u64,
@@ -70,7 +70,7 @@ impl DeadLetters {
     /// queue or of all. Begin with 0, and go on with the last number of the page before.
     ///
     /// # Errors
-    /// The server's: the table is missing (`ObjectMissing`) or not permitted. Cancelling is safe.
+    /// Server errors, such as a missing table (`ObjectMissing`) or permission. Cancelling is safe.
     pub async fn list(&self, queue: Option<&QueueName>, after: i64, limit: u32) -> Result<Vec<DeadLetter>> {
         let queue = queue.map(QueueName::quoted);
         let mut session = self.sessions.get().await?;
@@ -127,8 +127,8 @@ impl DeadLetters {
         Ok(results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>() > 0)
     }
 
-    /// Sends a dead letter again, on a new dialog from one of our services to the service it was sent to, and
-    /// removes it: both or neither. Returns our side of the new dialog, which we have to end one day.
+    /// Sends a dead letter again, on a new dialog from one of our services to the service it was sent to, and removes
+    /// it in the same transaction. Returns our side of the new dialog, which the caller must end eventually.
     ///
     /// # Errors
     /// [`ErrorKind::ObjectMissing`] when there is no such letter, service or contract; what SEND rejects;

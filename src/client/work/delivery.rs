@@ -1,7 +1,7 @@
 //! Handlers as plain closures, and the message that such a closure owns.
 //!
-//! A [`Delivery`] has no lifetime, so a closure may move it into the future it returns. It works in the
-//! receiving transaction as long as its handler runs, and never decides it.
+//! A [`Delivery`] has no lifetime, so a closure may move it into the future it returns. It works in the receiving
+//! transaction while its handler runs, and cannot commit it or roll it back.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use crate::client::values::{
 /// work.
 pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 
-/// One message in the hands of a closure, with what it may do in the receiving transaction.
+/// The message that a handler is processing, and the operations that it may run in the receiving transaction.
 ///
 /// ```no_run
 /// # async fn example(broker: ssbroker::Broker) -> Result<(), ssbroker::Error> {
@@ -40,9 +40,8 @@ pub type HandlerResult<T = ()> = Result<T, HandlerError>;
 /// # Ok(()) }
 /// ```
 ///
-/// What it does is committed together with the receipt of the message, or undone with it. When its handler
-/// has ended it does nothing any more: work that continues in a task of its own has to use the
-/// [`Broker`](crate::client::Broker).
+/// These operations are committed or undone together with the removal of the message. They fail once the handler has
+/// returned, so work that continues in another task must use the [`Broker`](crate::client::Broker).
 #[derive(Debug)]
 pub struct Delivery {
     message: Message,
@@ -77,7 +76,7 @@ impl Delivery {
     /// Reads the body as JSON in any usual encoding. An [`Envelope`](crate::client::Envelope) is unpacked.
     ///
     /// # Errors
-    /// The body is not such JSON; a worker does not try its message again.
+    /// The body is not valid JSON for this type. A worker does not retry the message.
     ///
     /// # Examples
     /// ```no_run

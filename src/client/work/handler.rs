@@ -1,5 +1,5 @@
-//! What a user of a worker implements: a handler, as a trait or as a closure that returns a boxed future.
-//! Closures that own their message are in `delivery.rs`.
+//! The handler of a worker, as a trait or as a closure that returns a boxed future. Closures that own their message
+//! are in `delivery.rs`.
 
 use std::future::Future;
 use std::pin::Pin;
@@ -8,7 +8,7 @@ use crate::client::engine::DeliveryRef;
 use crate::client::engine::HandlerError;
 use crate::client::values::ErrorBody;
 
-/// Treats the messages of a queue.
+/// Handles the messages of a queue.
 ///
 /// A handler runs in the receiving transaction: what it does through its [`DeliveryRef`] is committed together
 /// with the receipt of the message, or undone with it. It may be cancelled at any await by a shutdown whose

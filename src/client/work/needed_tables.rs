@@ -1,5 +1,4 @@
-//! What a worker makes sure of before it starts: that the library's tables are there, and how the catalog
-//! writes its queue.
+//! The checks before a worker starts: that the library's tables exist, and how the catalog spells its queue.
 
 use crate::client::connect::SessionPool;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};

@@ -1,4 +1,4 @@
-//! Which handler treats a message: one of its service, one of its type, or the worker's main handler.
+//! Selects the handler for a message: that of its service, that of its type, or the worker's main handler.
 
 use std::sync::Arc;
 
@@ -14,9 +14,10 @@ use crate::client::values::{MessageKind, MessageTypeName, ServiceName};
 /// What to do with messages of a type that has no handler. Use it as a worker's main handler.
 ///
 /// ```no_run
-/// # use ssbroker::client::{Broker, QueueName, UnknownType, handler_fn};
+/// # use ssbroker::client::workers::UnknownType;
+/// # use ssbroker::{Broker, Delivery, QueueName};
 /// # async fn example(broker: Broker) -> Result<(), Box<dyn std::error::Error>> {
-/// let order = handler_fn(|delivery| Box::pin(async move { Ok(delivery.end().await?) }));
+/// let order = |delivery: Delivery| async move { delivery.end().await };
 /// let worker = broker
 ///     .worker(QueueName::new("dbo.OrderQueue")?, UnknownType::EndWithError)
 ///     .on("//shop/new-order", order)?;

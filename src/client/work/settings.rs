@@ -129,8 +129,7 @@ impl Settings {
 }
 
 impl<H: Handler> Worker<H> {
-    /// Treats messages of one type with a handler of their own. The hooks for the broker's own messages stay
-    /// with the main handler.
+    /// Gives one message type its own handler. The hooks for the broker's own messages stay with the main handler.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
@@ -138,7 +137,7 @@ impl<H: Handler> Worker<H> {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker, confirm: impl ssbroker::Handler) -> ssbroker::Result<()> {
-    /// use ssbroker::client::UnknownType;
+    /// use ssbroker::client::workers::UnknownType;
     ///
     /// let worker = broker.worker("dbo.OrderQueue", UnknownType::Refuse).on("//shop/new-order", confirm)?;
     /// # Ok(()) }
@@ -152,8 +151,8 @@ impl<H: Handler> Worker<H> {
         Ok(self)
     }
 
-    /// Treats everything that comes for one of the services of the queue, the broker's own messages included,
-    /// with a handler of its own. It comes before the handlers of message types.
+    /// Gives one service of the queue its own handler, which also gets the broker's own messages for that service. It
+    /// takes precedence over the handlers of message types.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
@@ -189,7 +188,8 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// Handles messages as jobs, up to `count` at once and in no order. A job that is slow or fails holds up no other.
+    /// Handles messages as jobs, up to `count` at once and in no order. A slow job occupies one handler, and a failed
+    /// job waits for its retry while the others go on.
     ///
     /// Each message moves into the table `ssbroker.work_items` and is handled under a lease, so the worker needs
     /// [`Table::WorkItems`](crate::client::Table::WorkItems) and
@@ -234,7 +234,7 @@ impl<H: Handler> Worker<H> {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker, confirm: impl ssbroker::Handler) -> ssbroker::Result<()> {
-    /// use ssbroker::client::{PoisonAction, PoisonPolicy};
+    /// use ssbroker::client::dead_letters::{PoisonAction, PoisonPolicy};
     ///
     /// let worker = broker.worker("dbo.OrderQueue", confirm).poison(PoisonPolicy::new(2, PoisonAction::Park));
     /// # Ok(()) }
@@ -269,8 +269,8 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// How long a shutdown may take before the service manager kills it: the worker does not start if its
-    /// budget and five seconds for returning messages are more than that. By default this is not checked.
+    /// How long a shutdown may take before the service manager kills the process. The worker does not start if its
+    /// shutdown budget, plus five seconds for returning messages, exceeds this. By default there is no such check.
     pub fn stopped_within(mut self, limit: Duration) -> Self {
         self.settings.stopped_within = Some(limit);
         self
@@ -293,11 +293,11 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// Stops calling a handler that only fails: after `failures` in a row with messages of one type, messages
-    /// of that type are deferred for `pause` without an attempt; then one is tried, and its success lets the
-    /// others through. Rejected messages do not count, since they say nothing about the handler. Needs a
-    /// [`RetrySchedule`](crate::client::RetrySchedule), in whose table they wait; they lose their position in
-    /// their conversation. By default there is no breaker.
+    /// Adds a circuit breaker for each message type. After `failures` in a row, messages of that type are deferred
+    /// for `pause` without an attempt. Then one is tried, and its success lets the others through. Rejected messages
+    /// do not count, since they say nothing about the handler. Needs a
+    /// [`RetrySchedule`](crate::client::RetrySchedule), in whose table they wait; they lose their position in their
+    /// conversation. By default there is no breaker.
     pub fn breaker(mut self, failures: u32, pause: Duration) -> Self {
         self.settings.breaker = Some(BreakerPolicy::new(failures, pause));
         self
@@ -317,15 +317,14 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// Takes messages that were handled before off the queue without handling them again: those whose
-    /// [envelope](crate::client::Envelope) has a message id that a handled message of this queue had. Senders
-    /// send at least once: a message comes again when its sender could not know that it had arrived. Messages
-    /// without an envelope are always handled.
+    /// Skips duplicates. A message is removed without being handled if its [envelope](crate::client::Envelope) has
+    /// the id of a message that was already handled on this queue. Duplicates arise when a sender does not learn that
+    /// its message was sent. Messages without an envelope are always handled.
     ///
-    /// The id is noted in the transaction that handles the message, in the table of
-    /// `sql/12-handled-messages.sql`, and remembered for `remember`; take more than the longest time a sender
-    /// may be disconnected. Costs one request more for each message, and counts as a statement of the handler
-    /// (see [`max_messages`](Self::max_messages)). By default nothing is skipped.
+    /// The id is noted in the transaction that handles the message, in the table of `sql/12-handled-messages.sql`,
+    /// and remembered for `remember`. Choose more than the longest time a sender may be disconnected. Costs one
+    /// request more for each message, and counts as a statement of the handler (see
+    /// [`max_messages`](Self::max_messages)). By default nothing is skipped.
     pub fn skip_repeated(mut self, remember: Duration) -> Self {
         self.settings.remembers_handled = Some(remember);
         self

@@ -19,7 +19,7 @@ use crate::client::engine::{JobReader, Reader};
 use crate::client::error::{Error, Result};
 use crate::client::values::QueueName;
 
-/// Reads a queue with a handler; ends in [`run`](Worker::run).
+/// Receives from a queue and calls a handler for each message. Start it with [`run`](Worker::run).
 ///
 /// Everything it holds is bounded: one batch of at most 16 MiB for each reader, 10,000 remembered failures and
 /// the broker's connection pool.

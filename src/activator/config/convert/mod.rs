@@ -1,8 +1,7 @@
-//! From one configuration format to another: `EAService.config`, `activator.toml`, and out of the format of
-//! 2005.
+//! Converts a configuration between `EAService.config` and `activator.toml`, and from the format of 2005.
 //!
-//! What is written is what was written, references to secrets and relative paths included; only the form
-//! changes. What the other format cannot say is reported at its line, never dropped in silence.
+//! Values are copied as they were written, including references to secrets and relative paths. A setting that the
+//! target format cannot express is reported with its line.
 
 mod to_toml;
 mod to_xml;
@@ -38,8 +37,8 @@ pub struct Converted {
     pub remarks: Vec<Fault>,
 }
 
-/// Converts the configuration in `bytes` to `target`, or without one to the other of the two formats. `path`
-/// names it in errors and tells its format as for [`load`](super::load).
+/// Converts the configuration in `bytes` to `target`, or without one to the other of the two formats. `path` names it
+/// in errors and determines its format as for [`load`](super::load).
 ///
 /// Secrets are neither needed nor resolved. The format of the sample program of 2005 is read too.
 ///

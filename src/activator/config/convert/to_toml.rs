@@ -248,8 +248,7 @@ fn inline(keys: Keys) -> String {
     format!("{{ {} }}", keys.join(", "))
 }
 
-/// A TOML string: as it stands between single quotes where backslashes would have to be doubled, else a basic
-/// one.
+/// A TOML string: a literal one if the text has backslashes to escape, and otherwise a basic one.
 pub(crate) fn quoted(text: &str) -> String {
     if text.contains('\\') && !text.contains(|c: char| c == '\'' || c.is_control()) {
         return format!("'{text}'");

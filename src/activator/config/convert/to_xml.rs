@@ -1,4 +1,4 @@
-//! Writes `EAService.config`, valid against its schema, and reports what it cannot say.
+//! Writes `EAService.config`, valid against its schema, and reports the settings that it cannot express.
 
 use super::super::fault::Report;
 use super::super::model::{

@@ -1,4 +1,4 @@
-//! What a new configuration changes, and how a running daemon goes over to it.
+//! Compares two configurations, and plans how a running daemon switches to the new one.
 //!
 //! Pure. A listener is identified by its position in the list of notification services, so positions are stable while
 //! the daemon runs. A removed service keeps its position and is disabled, and new ones are appended.
@@ -196,7 +196,7 @@ pub(crate) fn plan(old: &Config, mut new: Config) -> Plan {
     Plan { config: new, changes }
 }
 
-/// The services of `new`, each in the place where the same one is in `old`.
+/// The services of `new`, each at the position that it has in `old`.
 ///
 /// The same is one of that name and connection; where a name occurs with another connection, it was given
 /// another one.

@@ -111,7 +111,7 @@ fn a_notification_service_keeps_its_place() {
     let names: Vec<_> =
         first.config.notifications.iter().map(|one| (one.name.as_str(), one.enabled)).collect();
     assert_eq!(names, [("n", false), ("n", true), ("m", false), ("k", true)]);
-    // The place of one that was gone is taken again when it comes back.
+    // A service that returns gets its earlier position again.
     let again = plan(&first.config, config(&format!("{}{apps}", service("m", "x", ""))));
     assert_eq!(again.changes, [stopped(1, "n"), started(2, "m"), stopped(3, "k")]);
 }

@@ -1,6 +1,6 @@
 //! Where alerts about warnings are sent.
 //!
-//! Plain values; starts nothing and sends nothing.
+//! Plain values.
 
 use std::fmt;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! One application: which queue it is for, what is started, and how.
+//! The configuration of one application: its queue, its program, and how that is started.
 //!
 //! Plain values; starts nothing.
 
@@ -41,18 +41,17 @@ pub struct Application {
     pub min: u32,
     /// Most processes alive at one time, or most concurrent requests for kind `http`; at least 1. Default 1.
     pub max: u32,
-    /// User the process runs as; `None` (the default) is the daemon's own. Another one can be had by root
-    /// only.
+    /// The user that the process runs as. `None` (the default) is the daemon's own. Another user requires root.
     pub user: Option<Account>,
     /// Its group; `None` (the default) is the group of `user` where that is given, else the daemon's own.
     pub group: Option<Account>,
     /// File mode creation mask, 0 to 0o777; `None` (the default) is the daemon's own.
     pub umask: Option<u32>,
-    /// Longest time one process may run; for [`Kind::Feed`] longest time for the answers to one message.
-    /// Never zero, never given for [`Kind::Resident`]; `None` (the default) is no limit. Then as at a stop:
-    /// asked to end, killed after `stop_grace`.
+    /// The longest time that one process may run; for [`Kind::Feed`] the longest time for the answers to one message.
+    /// Never zero, never given for [`Kind::Resident`]; `None` (the default) is no limit. After it, the process is
+    /// asked to exit, and is killed after `stop_grace`.
     pub timeout: Option<Duration>,
-    /// Time between the polite end signal and the kill. Default 30 s; zero kills at once.
+    /// Time between the request to exit and the kill. Default 30 s; zero kills at once.
     pub stop_grace: Duration,
     /// When a process counts as hanging, which is a warning, and whether it is ended then.
     pub hang: Hang,

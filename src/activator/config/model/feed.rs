@@ -1,6 +1,6 @@
 //! How messages are passed to a handler that does not receive by itself.
 //!
-//! Plain values; knows neither the protocol nor the server.
+//! Plain values.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ pub struct FeedSettings {
     /// Pause before a message is tried again when the handler failed or asked for no other pause; may be
     /// zero. Default 5 s.
     pub retry: Duration,
-    /// What becomes of a message that has failed `attempts` times or that the handler calls dead. Default
+    /// What happens to a message that has failed `attempts` times, or that the handler answers with `dead`. Default
     /// [`DeadLetter::Table`].
     pub dead_letter: DeadLetter,
     /// Whether a dead letter also ends its conversation with an error, if that has carried no other message. A caller
@@ -29,7 +29,7 @@ pub struct FeedSettings {
     /// Whether the handler also gets system messages (end of dialog, error, timer). Default false: the
     /// activator ends their conversation once none of its messages is unread.
     pub system: bool,
-    /// Size in bytes above which a body is handed over as a file; 0 hands over every body so. Default 1 MiB.
+    /// Size in bytes above which a body is handed over as a file; 0 does that for every body. Default 1 MiB.
     pub file_above: u64,
     /// How long a handler is kept without a message before its input is closed; zero closes it as soon as the
     /// queue is empty. Default 10 s.

@@ -1,6 +1,6 @@
-//! When a process counts as hanging, and what is done about it.
+//! When a process counts as hanging, and how the activator reacts.
 //!
-//! Plain values; watches nothing.
+//! Plain values.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! How the daemon logs, as configured.
 //!
-//! Plain values; knows no logging library.
+//! Plain values.
 
 use std::path::PathBuf;
 

@@ -1,6 +1,7 @@
-//! What a configuration means: the one validated, immutable type that the rest of the activator works with.
+//! The validated, immutable configuration that the rest of the activator uses.
 //!
-//! Knows neither XML nor TOML. Values are made by [`super::load`] only, so that every rule stated here holds.
+//! It is independent of the file format. Values are made by [`super::load`] only, so that every rule stated here
+//! holds.
 
 mod alerts;
 mod application;

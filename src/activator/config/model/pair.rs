@@ -1,4 +1,4 @@
-//! Whether the daemon is one of two.
+//! The settings of an active/standby pair.
 //!
 //! Plain values.
 

@@ -1,6 +1,6 @@
-//! How handler processes are kept: kinds, accounts, pauses, rates and limits.
+//! The settings of handler processes: kinds, accounts, delays, rates and limits.
 //!
-//! Plain values; asks the system nothing.
+//! Plain values.
 
 use super::feed::FeedSettings;
 use super::http::HttpSettings;
@@ -117,7 +117,7 @@ pub struct Rate {
     pub per: Duration,
 }
 
-/// What one process, and each that it starts, may use; `None` (the default) leaves the daemon's own limit.
+/// The resource limits of a process and each of its children. `None` (the default) keeps the daemon's own limit.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Limits {

@@ -1,6 +1,6 @@
 //! When the activator re-enables a queue that the server has disabled.
 //!
-//! Plain values; switches nothing.
+//! Plain values.
 
 use std::time::Duration;
 

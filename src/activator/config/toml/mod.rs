@@ -1,6 +1,6 @@
 //! Reads `activator.toml`, the native format, into the raw shape.
 //!
-//! Every key is taken by name and type; what is left over is reported with the nearest key that exists.
+//! Every key is read by name and type. An unknown key is reported together with the most similar valid key.
 
 mod comments;
 mod process;

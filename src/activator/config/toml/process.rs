@@ -1,4 +1,4 @@
-//! The keys of `[[app]]` that say how its processes are kept.
+//! The keys of `[[app]]` that configure its processes.
 
 use super::super::fault::Report;
 use super::super::model::{BodyEncoding, DeadLetter, HttpFormat};

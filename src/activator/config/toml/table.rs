@@ -1,6 +1,6 @@
-//! One TOML table whose keys are taken by name and type, with the line of each, until none may be left.
+//! A TOML table whose keys are consumed by name and type, with their lines. Any key that remains is an error.
 //!
-//! Knows no key of the configuration.
+//! It is independent of the configuration's keys.
 
 use super::super::fault::Report;
 use super::super::raw::Located;

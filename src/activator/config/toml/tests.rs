@@ -1,4 +1,4 @@
-//! Faults of the native format, each at its line, and what its optional keys mean.
+//! Errors in the native format with their lines, and the meaning of its optional keys.
 
 use super::super::{
     Account, DeadLetter, FeedSettings, Kind, LoadError, Loaded, LogFormat, LogLevel, LogRotation,

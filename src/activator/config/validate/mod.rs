@@ -1,6 +1,6 @@
-//! From what was written to what it means: the rules that neither the old schema nor types can state.
+//! Validates a raw configuration by the rules that neither the XML schema nor the types can express.
 //!
-//! Pure apart from the resolver it is given; knows no file format beyond which of the two it was.
+//! Pure, apart from the resolver that it is given.
 
 mod alerts;
 mod application;
@@ -80,7 +80,7 @@ struct Judge<'a> {
     report: &'a mut Report,
 }
 
-/// Stands in for secrets, which are only judged for being referred to in the right places.
+/// Replaces secrets, for which only the position of their references is validated.
 struct Placeholder;
 
 impl Resolver for Placeholder {
@@ -111,7 +111,7 @@ impl Judge<'_> {
         }
     }
 
-    /// A table of ours lies in the database of a service that is listened on. `key` names it.
+    /// Our tables must be in the database of a notification service that is listened on. `key` names the setting.
     fn service(&mut self, key: &str, raw: &RawConfig, written: Option<&Located<String>>) -> Option<String> {
         let Located { value: name, line } = written?;
         let is_named = |one: &&RawNotification| one.name.as_ref().is_some_and(|other| other.value == *name);

@@ -1,4 +1,4 @@
-//! The rules for the processes of one application: what fits which kind, and pauses and limits that can work.
+//! Validates the process settings of one application: their fit with its kind, and its delays and limits.
 
 use super::super::model::{
     Account, BackoffSettings, DEFAULT_STOP_GRACE, FeedSettings, Hang, JobSettings, Kind, Limits, Rate,

@@ -1,8 +1,7 @@
-//! Reads the configuration of the sample program of 2005, from which the old product descends, so that it can
-//! be converted.
+//! Reads the configuration of Microsoft's sample activator of 2005, so that it can be converted.
 //!
 //! Its root has no namespace; `Setup` names one notification service, and each `ConfigurationRecord` is an
-//! application. What it can say and this product cannot is reported, never dropped in silence.
+//! application. Settings that ssbroker does not support are reported.
 
 use super::super::fault::Report;
 use super::super::raw::{
@@ -141,7 +140,7 @@ fn enabled(element: &Element, report: &mut Report) -> Option<Located<bool>> {
     enabled
 }
 
-/// The texts of the children of `parent`, each of which may stand there once, in any order.
+/// The texts of the children of `parent`, each of which may appear once, in any order.
 fn texts<const N: usize>(
     parent: &Element,
     names: [&'static str; N],

@@ -1,4 +1,4 @@
-//! Reads `EAService.config`, the old product's format, into the raw shape.
+//! Parses `EAService.config`, the format of Microsoft's External Activator, into the raw configuration.
 //!
 //! Strict: namespace, order, occurrence and lexical forms are those of the published `EAServiceConfig.xsd` (schema
 //! version 1.0). [`super::validate`] checks the rules that the schema lacks (unique names, `min` not above `max`).

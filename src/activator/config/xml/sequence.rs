@@ -1,7 +1,6 @@
-//! Structure of the old format: which children in which order and how often, which attributes, and plain
-//! text.
+//! Checks the structure of the XML format: the order and number of child elements, attributes and text.
 //!
-//! Knows how a schema sequence works, not what the elements of this one mean.
+//! It implements a schema sequence, and does not interpret the elements.
 
 use super::super::fault::Report;
 use super::super::raw::Located;
@@ -12,7 +11,7 @@ use crate::activator::text::xml_tree::{Attribute, Element};
 /// Namespace of `xsi:schemaLocation`, which is allowed on every element whatever the schema says.
 const XSI: &str = "http://www.w3.org/2001/XMLSchema-instance";
 
-/// One place in a sequence: an element and how often it may stand there.
+/// One position in a sequence: an element and how often it may appear.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Slot {
     name: &'static str,

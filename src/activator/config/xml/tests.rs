@@ -1,5 +1,4 @@
-//! What of the old format is accepted and how it is understood; refusals are shown by
-//! `activator-config/invalid/`.
+//! How valid XML configurations are read. `activator-config/invalid/` has the rejected ones.
 
 use super::super::{LoadError, Loaded, LogLevel, Resolver, parse};
 use super::NAMESPACE;

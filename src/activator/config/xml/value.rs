@@ -1,6 +1,6 @@
 //! Lexical forms of XML Schema values: booleans and unsigned numbers.
 //!
-//! Knows nothing of the elements that carry them.
+//! They are independent of the elements that contain them.
 
 use super::super::fault::Report;
 use super::super::raw::Located;

@@ -1,5 +1,4 @@
-//! What a handler has been given and what it has said about it: the state of one feed, without its pipes and
-//! its server.
+//! The protocol state of one feed: which message the handler has, and what it has answered.
 //!
 //! Pure. One message is in flight at a time, so the order within a group holds and the handler has seen nothing
 //! behind a failed message.

@@ -1,4 +1,4 @@
-//! The asking side of the control socket.
+//! The client of the control socket.
 
 use super::protocol::{Answer, Request, Versioned};
 use super::socket_path;

@@ -1,8 +1,8 @@
-//! The local socket through which people ask a running daemon: status, history, kick, pause, resume, restart, reload.
+//! The control socket of a running daemon, for the commands status, history, kick, pause, resume, restart and reload.
 //!
-//! `activator.sock` in the state folder, for the daemon's own user and root. One JSON object on a line goes
-//! in, one comes out; both carry the version of the protocol. A client that says nothing, says nonsense or
-//! never reads harms nobody else.
+//! It is `activator.sock` in the state folder, and only the daemon's user and root can use it. A request and its
+//! response are one line of JSON each, with the protocol version. A client that is silent, sends invalid data or
+//! never reads does not affect other clients.
 
 mod client;
 mod protocol;
@@ -18,7 +18,7 @@ pub(crate) use server::ControlServer;
 use crate::activator::platform;
 use std::path::{Path, PathBuf};
 
-/// Where a daemon with this state folder is asked: a socket, on Windows a named pipe.
+/// The control socket of a daemon with this state folder. On Windows it is a named pipe.
 #[must_use]
 pub fn socket_path(state_dir: &Path) -> PathBuf {
     platform::control_path(state_dir)

@@ -1,4 +1,4 @@
-//! What can be asked over the control socket, and what comes back. Version 1.
+//! The requests and responses of the control socket, version 1.
 //!
 //! Plain values. A request is `{"v":1,"op":"kick","app":"orders"}`; an answer `{"v":1,"done":"..."}`,
 //! `{"v":1,"status":{..}}`, `{"v":1,"history":[..]}` or `{"v":1,"error":"..."}`.

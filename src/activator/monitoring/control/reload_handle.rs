@@ -1,8 +1,8 @@
-//! A handle that asks a running daemon to read its configuration again. Reads nothing itself.
+//! A handle that asks a running daemon to reload its configuration.
 
 use tokio::sync::{mpsc, oneshot};
 
-/// Requests that wait before who asks is held up.
+/// How many requests can wait before a caller blocks.
 const CAPACITY: usize = 8;
 
 /// Asks a running [`Activator`](crate::activator::Activator) to read its configuration again. Cheap to clone.
@@ -23,7 +23,7 @@ pub enum Reloaded {
     Refused(Vec<String>),
 }
 
-/// One request and who waits for its outcome.
+/// One request, with the channel for its outcome.
 pub(crate) type ReloadRequest = oneshot::Sender<Reloaded>;
 
 impl ReloadHandle {

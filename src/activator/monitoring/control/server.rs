@@ -1,4 +1,4 @@
-//! The answering side of the control socket.
+//! The server of the control socket.
 
 use super::protocol::{Answer, Request, Versioned, read_request};
 use super::reload_handle::{ReloadHandle, Reloaded};

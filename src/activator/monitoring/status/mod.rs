@@ -1,8 +1,7 @@
-//! What the daemon knows of itself, for people and for programs.
+//! The status of the daemon.
 //!
-//! The event loop, the listeners and the reconcilers write what they know on one [`board`]; the code that shows it
-//! (the control socket, metrics, the service manager) reads from there. The shape that scripts rely on is in
-//! [`view`]. Decides nothing.
+//! The event loop, the listeners and the reconcilers write to one [`board`]. The control socket, the metrics and the
+//! service manager read from it. [`view`] defines the format that scripts rely on.
 
 pub(crate) mod board;
 mod feed_totals;

@@ -1,4 +1,4 @@
-//! How far the feed of one process is: written by the feed, read by the status.
+//! The progress of one feed, which the feed writes and the status reads.
 
 use super::feed_totals::FeedTotals;
 use crate::activator::launch::LaunchId;

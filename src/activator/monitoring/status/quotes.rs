@@ -1,4 +1,4 @@
-//! Keeps the words of handlers and endpoints, which can repeat a message, from pages without a login. Pure.
+//! Removes text from handlers and endpoints from the pages that have no login, because it can repeat a message. Pure.
 
 /// Begins the description of a response. Only the status follows before the first colon, and a quote after it.
 pub(crate) const ENDPOINT_ANSWERED: &str = "the endpoint answered";

@@ -1,4 +1,4 @@
-//! Requests a poll of the queues before the status is shown. Knows nothing of servers and queues.
+//! Requests a poll of the queues before the status is shown.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -18,12 +18,12 @@ impl Looks {
         self.with(|looks| looks.insert(index, requests));
     }
 
-    /// Nobody looks from there any more.
+    /// Removes a reconciler that has stopped.
     pub(crate) fn remove(&self, index: usize) {
         self.with(|looks| looks.remove(&index));
     }
 
-    /// Nobody looks any more.
+    /// Removes all reconcilers.
     pub(crate) fn clear(&self) {
         self.with(HashMap::clear);
     }
@@ -44,7 +44,7 @@ impl Looks {
     /// Asks all of them and waits for none.
     pub(crate) fn soon(&self) {
         for look in self.with(|looks| looks.values().cloned().collect::<Vec<_>>()) {
-            // One that is asked already looks anyway.
+            // A reconciler with a pending request will poll anyway.
             let _ = look.try_send(oneshot::channel().0);
         }
     }

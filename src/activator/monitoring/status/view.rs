@@ -1,6 +1,6 @@
 //! The status as `activator status --json` prints it. Names and shapes are fixed: scripts read them.
 //!
-//! Plain values. What nobody can say is `null`: the login lacks the right, or nobody has looked yet.
+//! Plain values. An unknown value is `null`: the login lacks the permission, or it has not been queried yet.
 
 use crate::activator::launch::{LaunchId, Outcome, outcome_fields};
 use serde::{Deserialize, Serialize};

@@ -1,6 +1,6 @@
-//! The warnings of one subject: which are new, which have gone.
+//! The warnings of one subject, and which of them have begun or ended.
 //!
-//! Pure. Each is logged when it comes and when it goes, however often it is found in between.
+//! Pure. A warning is logged once when it begins and once when it ends.
 
 use super::view::Warning;
 use crate::activator::text::moments::rfc3339;
@@ -17,7 +17,7 @@ pub(crate) struct Found {
     pub(crate) cure: String,
 }
 
-/// The warnings that stand.
+/// The active warnings.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Warnings(Vec<Warning>);
 
@@ -29,8 +29,8 @@ pub(super) struct Changes {
 }
 
 impl Warnings {
-    /// Replaces all warnings by those found now. One that stood already keeps its time; a new text of it is
-    /// no news.
+    /// Replaces all warnings by those found now. A warning that was already active keeps its time, and a change of
+    /// its text is not logged.
     pub(super) fn replace(&mut self, found: Vec<Found>, now: SystemTime) -> Changes {
         let mut changes = Changes::default();
         let mut standing = Vec::new();

@@ -1,4 +1,4 @@
-//! Who the daemon is, and who else there is.
+//! Looks up the daemon's own account and other accounts.
 
 use std::fs;
 use std::io;

@@ -1,5 +1,4 @@
-//! From the trampoline to the handler: everything that has to be set up before the handler's program takes
-//! this one's place.
+//! The Unix part of the trampoline: sets up the process and executes the handler's program.
 //!
 //! User and groups are set with system calls that concern one thread. They concern the whole process only
 //! because it has no other thread, which is true of this subcommand and has to stay so.
@@ -30,8 +29,7 @@ pub(crate) fn exec_handler(surroundings: &Surroundings, command: &[OsString]) ->
     };
     let error = become_handler(surroundings, command, &mut status);
     let reason = format!("{FAILED}{error}: {}", error.source);
-    // If the daemon is gone there is nobody to tell; its successor finds the intent in the journal and no
-    // process.
+    // If the daemon is gone, the next one finds the intent in the journal without a process.
     let _ = status.write_all(reason.as_bytes());
     error
 }
@@ -39,7 +37,7 @@ pub(crate) fn exec_handler(surroundings: &Surroundings, command: &[OsString]) ->
 /// The status channel as a descriptor of its own, which the system closes when the handler's program starts.
 fn take_status() -> io::Result<UnixStream> {
     let status = UnixStream::from(io::stderr().as_fd().try_clone_to_owned()?);
-    // Fails for anything that is no socket, such as a terminal.
+    // Fails for anything that is not a socket, such as a terminal.
     status.local_addr()?;
     Ok(status)
 }

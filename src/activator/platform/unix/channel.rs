@@ -1,4 +1,4 @@
-//! The channel on which a daemon is asked: a socket in its state folder, for root and its own user.
+//! The control channel on Unix: a socket in the state folder, for root and the daemon's user.
 
 use std::fs::{self, Permissions};
 use std::io;
@@ -6,7 +6,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use tokio::net::{UnixListener, UnixStream};
 
-/// Who asks, on the daemon's side.
+/// A client's connection, on the daemon's side.
 pub(crate) type Caller = UnixStream;
 
 /// A socket that is removed with its server.

@@ -1,4 +1,4 @@
-//! Files and folders for the daemon's own user, and for those whom it gives one.
+//! Files and folders that only the daemon's user, or a user that it names, can access.
 
 use rustix::fs::{FlockOperation, OFlags, flock};
 use std::fs::{DirBuilder, File, OpenOptions, Permissions};

@@ -1,4 +1,4 @@
-//! Files of programs: whether one can be started here, and whether it is the same as before.
+//! Checks whether a program file can be executed here, and whether it has changed.
 
 use crate::activator::launch::ImageStamp;
 use crate::printable::shell_word;

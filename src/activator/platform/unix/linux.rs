@@ -1,4 +1,4 @@
-//! What Linux knows of processes: `/proc`, and the end of those that are not our children through pidfds.
+//! Process information on Linux, from `/proc`. Pidfds report the exit of processes that are not our children.
 
 use crate::activator::launch::Process;
 use crate::activator::platform::trampoline::SUBCOMMAND;

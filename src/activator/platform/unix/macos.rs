@@ -1,5 +1,5 @@
-//! What macOS knows of processes, by the crate `sysinfo`. There is nothing like a pidfd and no signal for the death of
-//! a parent: children are waited for by their signal, others are looked at.
+//! Process information on macOS, from the crate `sysinfo`. macOS has no pidfd and no signal for the death of a
+//! parent, so SIGCHLD reports the exit of children and other processes are polled.
 
 use super::processes::{raw, unless_gone};
 use crate::activator::launch::Process;
@@ -37,7 +37,7 @@ pub(crate) fn inherits_orphans() -> bool {
     false
 }
 
-/// Nothing tells of the end of a process that is no child.
+/// The system does not report the exit of a process that is not our child.
 pub(super) async fn waited_for(_process: &Process) -> bool {
     false
 }

@@ -1,4 +1,4 @@
-//! Linux and macOS. What they do not share is in a file for each, of the same names.
+//! Linux and macOS. Their differences are in one file for each, with the same function names.
 
 mod accounts;
 mod become_handler;

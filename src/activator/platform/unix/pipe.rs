@@ -1,4 +1,4 @@
-//! Standard input and output without a buffer, and who reads the output when it is a pipe.
+//! Unbuffered standard input and output, and information about the reader of an output pipe.
 
 use std::fs::File;
 use std::io;
@@ -10,7 +10,7 @@ use rustix::stdio::stdout;
 
 use crate::activator::platform::OutputPipe;
 
-/// `None`: it is no pipe, or the system does not tell.
+/// Returns `None` if it is not a pipe, or the system cannot say.
 pub(crate) fn output_pipe() -> Option<OutputPipe> {
     let output = stdout();
     let kind = FileType::from_raw_mode(fstat(output).ok()?.st_mode);

@@ -1,7 +1,7 @@
 //! Processes by their identity: signals to process groups, the whole tree of a launch, and the end of each.
 //!
-//! A process id alone names nobody, since ids are used again; everything here compares the time of start, and
-//! what must outlive a boot compares that too. Facts about processes come from `system`.
+//! Process ids are reused, so every function here also compares the start time. An identity that must survive a
+//! reboot includes the boot too. `system` supplies the facts about processes.
 
 use super::system::{self, boot_id, has_variable, is_trampoline, kill_if, pids, stat};
 use crate::activator::launch::{LaunchId, Outcome, Process};
@@ -11,7 +11,7 @@ use std::io;
 use std::time::Duration;
 use tokio::signal::unix::{SignalKind, signal};
 
-/// How often a process is looked at where the system does not tell of its end.
+/// How often a process is polled where the system does not report its exit.
 const POLL: Duration = Duration::from_secs(1);
 
 /// How often a killed process tree is looked at for more to kill.
@@ -120,8 +120,8 @@ pub(crate) fn reap_children(is_stranger: impl Fn(u32) -> bool) -> usize {
     reaped.count()
 }
 
-/// Waits until a process that need not be our child has ended. How it ended the kernel tells nobody but its
-/// parent, by [`reap`].
+/// Waits until a process that need not be our child has ended. Only its parent learns the exit status, through
+/// [`reap`].
 pub(crate) async fn ended(process: &Process) {
     if system::waited_for(process).await {
         return;

@@ -13,7 +13,7 @@ pub(crate) fn watchdog() -> Option<Duration> {
     sd_notify::watchdog_enabled()
 }
 
-/// Tells how the daemon does.
+/// Reports the daemon's state.
 pub(crate) fn tell(state: ServiceState) -> io::Result<()> {
     match state {
         ServiceState::Ready => sd_notify::notify(&[NotifyState::Ready]),

@@ -1,4 +1,4 @@
-//! Signals that ask something of this process, or tell it of its children.
+//! The signals that control this process or report on its children.
 
 use std::io;
 use tokio::signal::unix::{Signal, SignalKind, signal};
@@ -14,7 +14,7 @@ pub(crate) struct StopSignals {
 #[derive(Debug)]
 pub(crate) struct ReloadSignals(Signal);
 
-/// Tells that a child of this process has ended: SIGCHLD. Several ends may be one signal.
+/// Reports that a child of this process has exited (SIGCHLD). One signal can cover several exits.
 #[derive(Debug)]
 pub(crate) struct ChildSignals(Signal);
 

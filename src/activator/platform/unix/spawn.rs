@@ -1,8 +1,7 @@
 //! Starting a program by posix_spawn, whose cost does not grow with the memory of the daemon.
 //!
-//! The new process shares that memory until its program runs, and the calling thread waits so long. So a
-//! program on a drive that does not answer holds up its caller, who has to be able to wait. Knows nothing of
-//! handlers.
+//! The new process shares that memory until its program runs, and the calling thread waits until then. So a program
+//! on an unresponsive drive blocks the caller.
 
 use super::system::SPAWN_SETSID;
 use crate::activator::platform::{Environment, Program, Streams};

@@ -1,4 +1,4 @@
-//! The streams that a new process begins with.
+//! The standard streams of a new process.
 
 use std::fs::File;
 use std::io;

@@ -1,5 +1,5 @@
-//! The activator as a service of Linux: the packages bring a unit of systemd, so nothing has to be written here, and every
-//! wish is answered by the command that fulfils it.
+//! The activator as a Linux service. The packages contain a systemd unit, so this module writes nothing and only
+//! names the command to run.
 
 use crate::activator::platform::{Service, ServiceReport};
 use std::io;

@@ -74,7 +74,7 @@ impl fmt::Display for Writer {
     }
 }
 
-/// Who may do what with a file or a folder.
+/// The permissions of a file or folder.
 #[derive(Debug, Clone, Copy)]
 struct AccessRules {
     mode: u32,

@@ -1,4 +1,4 @@
-//! The channel on which a daemon is asked: a named pipe for administrators and the daemon's own account.
+//! The control channel on Windows: a named pipe for administrators and the daemon's account.
 
 use super::system_calls::{self, Rights};
 use std::io;
@@ -14,7 +14,7 @@ const PIPE_BUSY: i32 = 231;
 const TRIES: u32 = 50;
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// Who asks, on the daemon's side.
+/// A client's connection, on the daemon's side.
 pub(crate) type Caller = NamedPipeServer;
 
 /// A pipe that is gone with its server.
@@ -32,7 +32,7 @@ impl ControlChannel {
         Ok(Self { name: name.to_owned(), next })
     }
 
-    /// The next caller, who has the right to be one: others cannot open the pipe.
+    /// Accepts the next client. Only authorised accounts can open the pipe.
     pub(crate) async fn accept(&mut self) -> io::Result<Caller> {
         self.next.connect().await?;
         Ok(std::mem::replace(&mut self.next, instance(&self.name, false)?))

@@ -1,7 +1,7 @@
 //! Warnings and errors of a service, for Event Viewer.
 //!
-//! Event Viewer takes the text of an event from a file of messages that its source names. That of the system's own
-//! `eventcreate` has messages which consist of nothing but the text that is reported.
+//! Event Viewer takes the text of an event from the message file that its source names. The messages in the file of
+//! `eventcreate` consist only of the reported text.
 
 use super::service::system_error;
 use super::system_calls::EventSource;
@@ -55,8 +55,7 @@ pub(crate) fn log_event(severity: Severity, text: &str) {
     source.report(severity, number, &without_places(text));
 }
 
-/// Event Viewer takes a percent sign before a digit for the place of another text; a blank between them keeps it from
-/// that.
+/// Event Viewer treats a percent sign before a digit as a placeholder. A space between them prevents that.
 fn without_places(text: &str) -> String {
     let mut safe = String::with_capacity(text.len());
     for c in text.chars().filter(|c| *c != '\0') {

@@ -1,9 +1,8 @@
 //! Handlers in job objects.
 //!
-//! Each launch has a job of its own, in which its program begins; whatever that starts is in it too, and ends
-//! with it. The job bears the launch id in its name, so that a daemon finds what an earlier one has started. The
-//! handler itself holds its job open: it outlives the daemon, and when it ends while no daemon runs, the system
-//! ends what it leaves behind.
+//! Each launch has a job object that contains its program and all descendants, which end with it. The job's name
+//! includes the launch id, so that a restarted daemon can find it. The handler holds its job open, so it outlives the
+//! daemon. If it exits while no daemon runs, Windows ends its remaining descendants.
 
 use super::image::is_batch_file;
 use super::system_calls::{self, Job, JobLimits, NewProcess};

@@ -1,4 +1,4 @@
-//! The activator as the service manager of Windows knows it: registered, started, stopped, removed.
+//! Registers, starts, stops and removes the activator as a Windows service.
 
 use super::{event_log, system_calls};
 use crate::activator::platform::{Service, ServiceReport};
@@ -15,7 +15,7 @@ use windows_service::service_manager::{ServiceManager, ServiceManagerAccess};
 
 const DESCRIPTION: &str = "Launches handlers when messages arrive in queues of SQL Server Service Broker.";
 /// How long the system waits before it starts a service again that has failed: the first time, the second, and from
-/// then on. A day without a failure begins anew.
+/// then on. A day without a failure resets the count.
 const RESTARTS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(10), Duration::from_secs(60)];
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// How long the end of the system waits for the service, as systemd does for that of the packages.
@@ -46,12 +46,12 @@ pub(crate) fn install_service(wanted: &Service) -> io::Result<()> {
         account_name: Some(wanted.account.clone().unwrap_or(format!(r"NT SERVICE\{}", wanted.name)).into()),
         account_password: wanted.password.as_ref().map(Into::into),
     };
-    // Who has a service restarted has to have the right to start it.
+    // Configuring a restart needs the permission to start the service.
     let access = ServiceAccess::CHANGE_CONFIG | ServiceAccess::START | ServiceAccess::DELETE;
     let registered = manager.create_service(&info, access).map_err(reason)?;
     let completed = complete(&registered).and_then(|()| event_log::register(&wanted.name));
     if completed.is_err() {
-        // Half a service is none. The first error is the one to tell.
+        // Remove the incomplete service, and report the first error.
         let _ = registered.delete();
     }
     completed

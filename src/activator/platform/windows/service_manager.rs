@@ -1,4 +1,4 @@
-//! What the service manager of Windows and this process tell each other, when it has started it.
+//! Communication with the Windows service manager, if it has started this process.
 //!
 //! One thread owns the service status. It receives the activator's state, and keeps reporting progress for as long as
 //! the activator is starting or stopping.
@@ -43,7 +43,7 @@ pub(crate) fn watchdog() -> Option<Duration> {
     None
 }
 
-/// Tells the service manager how the daemon does, if it has started it.
+/// Reports the daemon's state to the service manager, if that has started it.
 pub(crate) fn tell(state: ServiceState) -> io::Result<()> {
     if let Some(events) = EVENTS.get() {
         // The receiver is gone once the final state has been reported.
@@ -94,7 +94,7 @@ fn obey(control: &ServiceControl) -> ServiceControlHandlerResult {
     }
 }
 
-/// Tells what becomes of the service, up to its end.
+/// Reports the service's status until it has stopped.
 fn follow(events: &Receiver<Event>, tell: impl Fn(ServiceStatus)) {
     let mut state = service::ServiceState::StartPending;
     let mut checkpoint = 0;

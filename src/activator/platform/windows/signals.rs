@@ -1,5 +1,4 @@
-//! What asks something of this process: the keys and the window of its console, the service manager, and the end of the
-//! system.
+//! Control requests on Windows: from the console's keys and window, the service manager and a system shutdown.
 
 use std::io;
 use tokio::signal::windows::{CtrlBreak, CtrlC, CtrlClose, CtrlShutdown};

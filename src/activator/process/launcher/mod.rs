@@ -1,7 +1,7 @@
-//! Starts one process: itself where nothing has to be set up for it, else through the trampoline, whose word
-//! that the handler runs is waited for.
+//! Starts one process: directly if it needs no set-up, and otherwise through the trampoline, which confirms that the
+//! handler runs.
 //!
-//! Decides nothing and writes no journal. What a process begins with is worked out in `plan`.
+//! `plan` computes the program, arguments and environment. The caller writes the journal.
 
 mod plan;
 mod started;

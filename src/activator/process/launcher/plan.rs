@@ -1,5 +1,4 @@
-//! What a handler's process begins with: its program, its environment, what has to be set up for it, what it
-//! gets as input.
+//! The plan of a launch: the handler's program, environment, set-up and input.
 //!
 //! The environment is the daemon's own without the variables that connection strings are taken from, plus the
 //! application's variables, plus those that tell the handler what it was launched for. Pure; starts nothing.
@@ -121,7 +120,7 @@ impl Plan {
         self.inherited.with(defaults.chain(configured).chain(self.variables().map(owned)).chain(connection))
     }
 
-    /// What has to be set up. Pain 17: a handler that runs in another folder than configured.
+    /// What has to be set up for the process, including its working directory.
     pub(super) fn surroundings(&self, identity: Option<&Identity>, standard_error: PathBuf) -> Surroundings {
         let app = &self.order.app;
         Surroundings {
@@ -156,7 +155,7 @@ impl Plan {
         })
     }
 
-    /// What tells a handler what it was launched for.
+    /// The variables that say what a handler was launched for.
     fn variables(&self) -> [(&'static str, String); 8] {
         let LaunchOrder { launch, app, target, .. } = &self.order;
         [

@@ -12,7 +12,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 const KEPT: u64 = 256 * 1024;
 /// The most bytes that one read takes from the pipe.
 const CHUNK: usize = 32 * 1024;
-/// So many reads empty the largest pipe that a handler can ask for (1 MiB).
+/// This many reads empty the largest pipe that a handler can ask for (1 MiB).
 const READS_TO_EMPTY: usize = 32;
 
 /// The reading end of one pipe, and the file that it is copied to.

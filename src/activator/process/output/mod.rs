@@ -5,9 +5,8 @@
 //! ([`Tail`]). A handler writes through named pipes ([`pipes`]), so its files never exceed their limit. Where
 //! there are no named pipes it writes to the files directly, and [`Tail`] cuts them when it polls.
 //!
-//! A new file can cost a file system more than a new process costs the kernel, most of all where many have
-//! just been removed. So the files of a few launches to come are there beforehand, and such a launch gets the
-//! id they are named by. Starts no process.
+//! Creating a file can take longer than starting a process, especially after many files were removed. So the files of
+//! the next few launches are created in advance, and those launches take their ids from the file names.
 
 mod drain;
 mod pipes;

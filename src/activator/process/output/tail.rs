@@ -27,7 +27,7 @@ const CALM: Duration = Duration::from_millis(200);
 const SILENCE: Duration = Duration::from_millis(500);
 /// The same while a handler writes a lot.
 const FLOOD: Duration = Duration::from_millis(20);
-/// So many bytes since the last look are a lot.
+/// More bytes than this since the last poll count as heavy output.
 const MUCH: u64 = 64 * 1024;
 
 /// Follows what one launch writes.

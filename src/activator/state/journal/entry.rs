@@ -28,7 +28,7 @@ pub enum Entry {
         #[serde(flatten)]
         process: Process,
     },
-    /// The process could not be started. The [`Entry::Kept`] for its notification stands before it.
+    /// The process could not be started. The [`Entry::Kept`] for its notification precedes it.
     Failed {
         /// The launch.
         launch: LaunchId,

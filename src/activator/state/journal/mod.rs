@@ -5,9 +5,8 @@
 //! then its exit. So a crash of the daemon loses no line. A crash of the machine loses unsynced lines, but also ends
 //! every process, so only acknowledgements to the server must wait for the disk ([`Journal::unsecured`]).
 //!
-//! What the lines mean is decided by [`replay`](Replay), which is pure; this file does the reading and
-//! writing. It starts nothing, and does not know whether a process is alive: who asks the system compares its
-//! answer with [`Process`].
+//! [`replay`](Replay) interprets the lines and is pure; this file reads and writes them. The journal does not know
+//! whether a process is alive, so the caller asks the operating system and compares the result with [`Process`].
 
 mod entry;
 mod replay;

@@ -1,4 +1,4 @@
-//! What a journal means: the launches that were not reported ended, and the notifications not acted on.
+//! Replays a journal to find the launches that have not ended and the notifications that still need a launch.
 //!
 //! Pure: bytes in, state out. The same rules serve a journal that is read and one that is being written.
 
@@ -76,8 +76,7 @@ impl State {
         let mut damaged = Vec::new();
         let mut lines = bytes.split(|byte| *byte == b'\n').enumerate().peekable();
         while let Some((index, line)) = lines.next() {
-            // Every line ends with a newline, so what stands after the last one was cut off while it was
-            // written.
+            // Every line ends with a newline, so any text after the last one was cut off while it was written.
             let is_cut_off = lines.peek().is_none();
             match serde_json::from_slice(line) {
                 Ok(entry) => state.apply(entry),

@@ -1,4 +1,4 @@
-//! The journal on a real folder, and its meaning after every kind of death.
+//! The journal in a real folder, and its state after every kind of crash.
 
 use super::replay::State;
 use super::{COMPACT_ABOVE, Entry, Journal, JournalError, Process, Replay};

@@ -22,7 +22,7 @@ pub(super) enum Incoming {
 }
 
 impl Incoming {
-    /// Parses a message for the listener at this position. Pain 15: a NULL or unknown body is logged and consumed.
+    /// Parses a message for the listener at this position. A NULL or unknown body is logged and consumed.
     pub(super) fn read(listener: usize, message: Message) -> Self {
         let conversation = message.conversation;
         match &message.kind {

@@ -34,7 +34,7 @@ const REFUSED: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_sec
 const SETTLED: Duration = Duration::from_secs(1);
 /// Most notifications in one transaction.
 const BATCH: u32 = 32;
-/// A transaction takes no further notifications once it has so many.
+/// The most notifications in one transaction.
 const IN_ONE_TRANSACTION: usize = 256;
 
 /// The task of one notification service.
@@ -63,7 +63,7 @@ enum Turn {
     Switch,
 }
 
-/// What became of a batch.
+/// The outcome of a batch.
 #[derive(Debug, PartialEq, Eq)]
 enum Delivered {
     /// It is committed.
@@ -221,8 +221,8 @@ impl Listener {
         }
     }
 
-    /// While the receiver makes a lost connection anew nothing is heard, which the status is to say; its own
-    /// lines in the log tell when it was lost and when it was there again.
+    /// No notification arrives while the receiver reconnects, so the status must show that. The receiver itself logs
+    /// the loss and the reconnection.
     fn show(&self, connectivity: &Connectivity) {
         match connectivity {
             Connectivity::Reconnecting(error) => {

@@ -26,7 +26,7 @@ pub(crate) struct Listeners {
     all: CancellationToken,
     events: EventSender,
     board: Board,
-    /// What looks beside each listener, over its connection.
+    /// The reconcilers, one for each listener, which use its connection.
     reconcilers: Reconcilers,
     links: Links,
 }
@@ -86,12 +86,12 @@ impl Listeners {
         }
     }
 
-    /// Lets what looks know of a changed configuration.
+    /// Passes a changed configuration to the reconcilers.
     pub(crate) fn configure(&self, config: Arc<Config>) {
         self.reconcilers.configure(config);
     }
 
-    /// The connections, for who has something to do beside listening.
+    /// The connections, for tasks other than listening.
     pub(crate) fn links(&self) -> Links {
         self.links.clone()
     }

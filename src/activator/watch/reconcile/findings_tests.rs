@@ -50,7 +50,6 @@ fn ids(found: &[Found]) -> Vec<&str> {
     found.iter().map(|found| found.id).collect()
 }
 
-/// Pain 31.
 #[test]
 fn notifications_that_nobody_takes_for_a_minute_are_warned_of_with_number_and_age() {
     let name = QueueName::in_schema("dbo", "Notifications").unwrap();

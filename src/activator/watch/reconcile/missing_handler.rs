@@ -56,14 +56,14 @@ pub(super) struct MissingHandler {
     ended_at: Option<Instant>,
     /// Whether messages were found for which no notification came, and nothing better is known since.
     lost: bool,
-    /// Whether nobody else can be about to read: this daemon has just taken over from the other one of a pair,
-    /// whose handlers are gone and whose notifications do not come again.
+    /// Whether this daemon has just taken over from its peer. The peer's handlers are gone and its notifications will
+    /// not come again, so no other reader is about to start.
     has_taken_over: bool,
 }
 
 impl MissingHandler {
-    /// Nothing is known yet, for an application that has launched so many processes before. A daemon that has
-    /// taken over from another one waits for nobody at its first look.
+    /// Creates the state for an application that has already launched this many processes. A daemon that has just
+    /// taken over does not wait for other readers at its first poll.
     pub(super) fn new(launches: u64, has_taken_over: bool) -> Self {
         Self { launches, has_taken_over, ..Self::default() }
     }

@@ -1,6 +1,6 @@
-//! Compares what waits on a server with what runs here, whatever notifications said, and tells what is wrong.
+//! Polls the queues, independently of notifications, to find missing handlers and other problems.
 //!
-//! One task for each notification service, which uses that service's connection and no other. Its looks:
+//! One task for each notification service, which uses that service's connection and no other. It polls as follows:
 //!
 //! - *sweep*, every second while something is idle: one request for all queues without a process, which asks
 //!   for the first row that can be received and never counts. What it finds is judged by the pure
@@ -57,7 +57,7 @@ use watched::Watched;
 
 /// Time between two sweeps; the tasks of all services sweep at the same moments.
 const SWEEP: Duration = Duration::from_secs(1);
-/// Time between two full looks.
+/// The time between two full polls.
 const FULL: Duration = Duration::from_secs(60);
 /// Shortest time between two rounds, however often processes end.
 const MIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -158,7 +158,7 @@ impl Reconciler {
     async fn look_now(&mut self, request: LookRequest) {
         self.full_look_at = Instant::now();
         self.round().await;
-        // Who has gone needs no answer.
+        // The caller may have stopped waiting.
         let _ = request.send(());
     }
 
@@ -316,7 +316,7 @@ impl Reconciler {
         }
     }
 
-    /// One line for each change, as a listener does; C070: nothing else depends on it.
+    /// Logs one line for each change, as a listener does. Nothing else depends on it.
     fn tell_failure(&mut self, error: &Error) {
         let reason = errors::chain(error);
         if self.health.fails(error) {

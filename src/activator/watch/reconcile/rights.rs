@@ -1,6 +1,6 @@
 //! Which permissions a login lacks on a queue, the effect of each, and the statement that grants it.
 //!
-//! Pure, as `findings` is, of which this is a part.
+//! Pure, like the rest of `findings`.
 
 use super::findings::{bracketed, in_schema, quoted};
 use crate::activator::config::QueueAddress;
@@ -62,7 +62,7 @@ fn one(on: &QueueAddress, database: &DatabaseState, right: Right) -> Found {
     Found { id, text, cure }
 }
 
-/// A queue that is to be switched on again by a login that may not.
+/// The warning for a queue that is to be re-enabled by a login without ALTER on it.
 pub(crate) fn no_alter(on: &QueueAddress, state: &QueueState) -> Found {
     let login = &state.database.login;
     let (database, bracketed_login) = (bracketed(&on.database), bracketed(login));

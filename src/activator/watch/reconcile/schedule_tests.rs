@@ -1,9 +1,8 @@
-//! Random schedules of a small world: a server with queues and monitors, notifications that get lost,
-//! handlers that do not receive, and the pure supervisor and judges between them, all on a clock that only
-//! the test moves.
+//! Random schedules in a simulation with a manual clock. It has a server with queues and monitors, lost
+//! notifications, handlers that do not receive, and the real supervisor and checks.
 //!
-//! The guarantee (D6): a queue with messages has a process within two seconds, or within the backoff after handlers
-//! that made no progress. Each schedule comes from a fixed seed, which a failure prints.
+//! The guarantee: a queue with messages has a process within two seconds, or within the backoff after handlers that
+//! made no progress. Each schedule comes from a fixed seed, which a failure prints.
 
 use super::missing_handler::{Look, MissingHandler, NextStep};
 use crate::activator::launch::{LaunchId, Outcome, Target};
@@ -58,7 +57,7 @@ struct World {
     handlers: BTreeMap<LaunchId, Handler>,
     /// Notifications on the notification queue, by application.
     posted: Vec<usize>,
-    /// The listener is away until then.
+    /// The listener is unreachable until then.
     listener_back: Instant,
     /// Whether handlers and notifications may fail.
     is_unkind: bool,

@@ -38,7 +38,7 @@ impl Reconcilers {
         Self { tasks, stops, looks, config, board, reenabling, events }
     }
 
-    /// Looks from the notification service at position `index`, instead of the former one there, if any.
+    /// Starts the reconciler of the notification service at position `index`, replacing any earlier one.
     pub(crate) fn start(&mut self, index: usize, service: &str, link: Link) {
         let stop = CancellationToken::new();
         let parts = Parts {
@@ -59,13 +59,13 @@ impl Reconcilers {
         while self.tasks.try_join_next().is_some() {}
     }
 
-    /// Looks no more from the service at position `index`.
+    /// Stops the reconciler of the service at position `index`.
     pub(crate) fn stop(&mut self, index: usize) {
         self.looks.remove(index);
         self.stops.remove(&index);
     }
 
-    /// Looks no more at all.
+    /// Stops all reconcilers.
     pub(crate) fn stop_all(&mut self) {
         self.looks.clear();
         self.stops.clear();
@@ -76,7 +76,7 @@ impl Reconcilers {
         self.config.send_replace(config);
     }
 
-    /// A way to ask for looks.
+    /// Returns a handle that requests polls.
     pub(crate) fn looks(&self) -> Looks {
         self.looks.clone()
     }

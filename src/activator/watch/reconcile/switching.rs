@@ -1,4 +1,4 @@
-//! Re-enables a queue that the server has disabled, if its application asks for that (pain 27).
+//! Re-enables a queue that the server has disabled, if its application asks for that.
 //!
 //! This is the only change that reconcile makes on a server. [`Reenabling`] decides, and this module executes and
 //! logs.
@@ -125,7 +125,7 @@ impl Watched {
     }
 }
 
-/// For an hour after it was switched on.
+/// For an hour after it was re-enabled.
 fn recently(parts: &Parts, target: &Target, settings: Reenable) -> Option<Found> {
     let times = parts.reenabling.recent(&parts.link.address(), target, Instant::now());
     let last = SystemTime::UNIX_EPOCH + Duration::from_millis(*times.last()?);

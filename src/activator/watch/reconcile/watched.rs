@@ -1,5 +1,4 @@
-//! One application's queue on one server: where it is, what may be seen of it, and whether a handler is
-//! missing.
+//! One application's queue on one server: its location, what the login can see of it, and whether it lacks a handler.
 
 use super::findings;
 use super::hanging::{self, Backlog};
@@ -237,7 +236,7 @@ impl Watched {
     }
 }
 
-/// Tells of a queue that does not exist, with the name that may have been meant.
+/// Reports a queue that does not exist, with the name that may have been meant.
 pub(crate) async fn missing_queue(broker: &Broker, app: &Application) -> client::Result<Found> {
     let queues = broker.queues(Some(&app.on.database)).await?;
     let name = |queue: &QueueName| format!("{}.{}", queue.schema().unwrap_or_default(), queue.name());

@@ -1,4 +1,4 @@
-//! Whether one queue that is off is switched on again now.
+//! Decides whether a disabled queue is re-enabled now.
 //!
 //! Pure; the time is passed in as milliseconds since 1970, which stay valid after a restart. Three conditions must
 //! hold: the server reported that it disabled the queue, the queue has been disabled long enough, and it was not
@@ -17,9 +17,9 @@ pub(super) const HOUR: u64 = 3_600_000;
 pub(super) struct Guard {
     /// When the server said that it switched the queue off, if it was not seen on since.
     told: Option<u64>,
-    /// When it was switched on within the last hour, oldest first.
+    /// When it was re-enabled within the last hour, oldest first.
     switched_on: Vec<u64>,
-    /// It was switched on too often.
+    /// It was re-enabled too often.
     gave_up: bool,
 }
 
@@ -28,11 +28,11 @@ pub(super) struct Guard {
 pub(crate) enum Decision {
     /// Nothing: the server has not said that it switched it off, so a person may have.
     Untold,
-    /// Nothing more: it was switched on for this time, or is just being.
+    /// Nothing to do: it has been re-enabled this time, or that is in progress.
     InHand,
-    /// To be switched on at this time.
+    /// Re-enable it at this time.
     Wait(u64),
-    /// To be switched on now, as the so many-th time within an hour. It counts from now on.
+    /// Re-enable it now. The number is its count within the last hour, including this time.
     SwitchOn(usize),
     /// Do nothing until an operator enables the queue. `is_news` is set the first time.
     GaveUp {
@@ -87,7 +87,7 @@ impl Guard {
         self.switched_on.retain(|switched_on| *switched_on != at);
     }
 
-    /// When it was switched on within the last hour, oldest first.
+    /// When it was re-enabled within the last hour, oldest first.
     pub(super) fn recent(&self, now: u64) -> Vec<u64> {
         let since = now.saturating_sub(HOUR);
         self.switched_on.iter().copied().filter(|at| *at >= since).collect()

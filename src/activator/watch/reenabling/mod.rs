@@ -1,11 +1,10 @@
 //! Records which queues the server has disabled, and when this daemon re-enabled them. The record survives restarts,
 //! so the limit of `reenable` also holds for a daemon that keeps restarting.
 //!
-//! A JSON object in `reenabled.json` below the state folder, replaced as a whole; the rules are in [`guard`].
-//! A queue is known by the address of its server and its name. The times in the file are those of the wall
-//! clock, since they have to mean the same after a restart; within one run time passes as the monotonic clock
-//! says, so that a wall clock which is set neither shortens nor stretches a wait. Cheap to clone. Switches
-//! nothing by itself.
+//! The record is a JSON object in `reenabled.json` in the state folder, which is replaced as a whole. The rules are
+//! in [`guard`]. A queue is identified by its server's address and its name. The file has wall-clock times, which
+//! stay valid after a restart. A running daemon uses the monotonic clock, so setting the wall clock does not change a
+//! wait. The record is cheap to clone.
 
 mod guard;
 
@@ -77,8 +76,8 @@ impl Reenabling {
         }
     }
 
-    /// What is to be done about a queue that is off. That it is to be switched on is written down before it
-    /// is done, and so counts whatever becomes of this daemon.
+    /// Decides what to do about a disabled queue. Re-enabling is recorded before it happens, so it counts even if
+    /// this daemon crashes.
     pub(crate) fn decide(&self, server: &str, queue: &Target, settings: Reenable, now: Instant) -> Decision {
         self.change(server, queue, |guard| guard.decide(settings, self.clock.at(now)))
     }
@@ -88,7 +87,7 @@ impl Reenabling {
         self.change(server, queue, |guard| guard.refused(self.clock.at(at)));
     }
 
-    /// When a queue was switched on again within the last hour, oldest first, in milliseconds since 1970.
+    /// When a queue was re-enabled within the last hour, oldest first, in milliseconds since 1970.
     pub(crate) fn recent(&self, server: &str, queue: &Target, now: Instant) -> Vec<u64> {
         let (state, now) = (self.state(), self.clock.at(now));
         state.guards.get(&key(server, queue)).map(|guard| guard.recent(now)).unwrap_or_default()

@@ -88,7 +88,7 @@ impl Task {
     }
 }
 
-/// What became of the messages that get the same change.
+/// The outcome for the messages that get the same change.
 #[derive(Default)]
 struct Tally {
     total: usize,

@@ -1,5 +1,5 @@
-//! What no document says about SQL Server, as questions. The answers of a run show where the emulator, and with it the
-//! product's tests, differ from that server. The product relies on some of the answers.
+//! Questions about undocumented behaviour of SQL Server. The answers of a run show where the emulator, and with it
+//! the product's tests, differ from that server. The product relies on some of the answers.
 
 mod broker;
 mod cost;

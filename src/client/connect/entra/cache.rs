@@ -1,5 +1,4 @@
-//! The token that is in use, when it is renewed, and when a failing endpoint is asked again. Is given the time,
-//! and does no IO.
+//! The current token, when to renew it, and when to retry a failing endpoint. Pure: the time is passed in.
 
 use std::time::{Duration, SystemTime};
 

@@ -1,9 +1,8 @@
 //! The keywords of connection strings: those of ADO.NET, ODBC, OLE DB, JDBC and connection URLs, and what the
 //! library makes of each.
 //!
-//! A string that has served another driver is to go on working. So what asks for something the library does
-//! otherwise is ignored with a note, and only what would be unsafe to ignore is rejected. The table
-//! is the reason for this file's length. Nothing here reads a value.
+//! A string that works with another driver should work here too. So a keyword that the library cannot follow is
+//! ignored with a remark, and is rejected only if ignoring it would be unsafe. `keywords` interprets the values.
 
 /// What a keyword is about.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

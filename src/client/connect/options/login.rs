@@ -40,7 +40,8 @@ impl fmt::Debug for Secret {
 /// The future is dropped when the connect timeout passes or the connecting call is cancelled.
 ///
 /// ```
-/// use ssbroker::client::{BrokerOptions, Result, TokenProvider};
+/// use ssbroker::client::connection::TokenProvider;
+/// use ssbroker::{BrokerOptions, Result};
 ///
 /// struct Fixed(String);
 ///
@@ -52,7 +53,7 @@ impl fmt::Debug for Secret {
 ///
 /// let options: BrokerOptions = "Server=shop.database.windows.net;Authentication=AccessToken".parse()?;
 /// let options = options.with_token_provider(Fixed("eyJ0eXAi...".to_owned()));
-/// # Ok::<(), ssbroker::client::Error>(())
+/// # Ok::<(), ssbroker::Error>(())
 /// ```
 pub trait TokenProvider: Send + Sync + 'static {
     /// A token that is valid now.

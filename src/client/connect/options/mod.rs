@@ -94,12 +94,11 @@ pub enum Encryption {
 /// mssql://worker:se%3Bcret@db.example.com:1433/Shop?TrustServerCertificate=true
 /// ```
 ///
-/// Keywords are those of ADO.NET, ODBC and OLE DB, upper and lower case alike. `ServerCertificate` is a file
-/// with the certificate, or the authority, to trust. What a string asks for and the library does otherwise
-/// (`Pooling=false`, `MultipleActiveResultSets=true`, `Current Language`, ..) is ignored;
-/// [`remarks`](Self::remarks) say so. Rejected is what would lead elsewhere (a database file, a data source
-/// name), and an unknown keyword, with the nearest known one: a mistyped `Encrypt` must not connect in the
-/// clear.
+/// The keywords are those of ADO.NET, ODBC and OLE DB, in any case. `ServerCertificate` names a file with the
+/// certificate or authority to trust. Settings that the library cannot follow, such as `Pooling=false`,
+/// `MultipleActiveResultSets=true` and `Current Language`, are ignored and listed in [`remarks`](Self::remarks).
+/// Settings that select another data source, such as a database file or a DSN, are rejected. So is an unknown
+/// keyword, because a mistyped `Encrypt` must not go unnoticed.
 ///
 /// # Microsoft Entra ID
 ///
@@ -110,10 +109,11 @@ pub enum Encryption {
 ///
 /// # Limits of encryption
 ///
-/// TLS is done by rustls: version 1.2 or 1.3 with ECDHE and AES-GCM or ChaCha20. Windows Server 2012 R2 and
-/// earlier offer that with an ECDSA certificate only. Unless `ServerCertificate` names the server's own
-/// certificate, that certificate must not be an authority's (`CA:FALSE`) and must name the host in its
-/// subjectAltName; the certificate that SQL Server makes for itself does neither.
+/// The library uses rustls: TLS 1.2 or 1.3 with ECDHE and AES-GCM or ChaCha20. Windows Server 2012 R2 and
+/// earlier offer that with an ECDSA certificate only. Unless `ServerCertificate` names the server's own certificate,
+/// that certificate must not be an authority's (`CA:FALSE`) and must name the host in its subjectAltName; the
+/// certificate that SQL Server generates for itself does neither. After a redirect, the certificate must name the
+/// redirect's host, unless `HostNameInCertificate` is set.
 #[derive(Clone, Debug)]
 pub struct BrokerOptions {
     pub(crate) host: String,
@@ -158,7 +158,7 @@ impl BrokerOptions {
     /// `host\\instance`) and a SQL login; everything else has its default.
     ///
     /// # Errors
-    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) when the server is not such a text.
+    /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) when the server is not in one of these forms.
     pub fn new(server: &str, user: impl Into<String>, password: impl Into<String>) -> Result<Self> {
         let ServerAddress { host, port, instance } = ServerAddress::parse(server)?;
         Ok(Self {
@@ -205,8 +205,8 @@ impl BrokerOptions {
         keywords::read(text)
     }
 
-    /// What the connection string asks for and does not get, each with what holds instead; for a log or a
-    /// person. [`Broker::connect`](crate::client::Broker::connect) logs them.
+    /// One line for each setting of the connection string that is ignored, with what applies instead.
+    /// [`Broker::connect`](crate::client::Broker::connect) logs them.
     #[must_use]
     pub fn remarks(&self) -> &[String] {
         &self.remarks
@@ -218,7 +218,7 @@ impl BrokerOptions {
         &self.host
     }
 
-    /// The port to connect to. That of a named instance is asked of the SQL Browser service when connecting.
+    /// The port to connect to. For a named instance, the SQL Browser service supplies it when connecting.
     #[must_use]
     pub fn port(&self) -> u16 {
         self.port
@@ -255,9 +255,9 @@ impl BrokerOptions {
         self
     }
 
-    /// Logs in as a Windows account, with the Kerberos ticket of this process (`Integrated Security=true`),
-    /// instead of the login given so far. The ticket is in the ticket cache (`kinit`), or is got by the
-    /// keytab that `KRB5_CLIENT_KTNAME` names.
+    /// Logs in as a Windows account, with the Kerberos ticket of this process (`Integrated Security=true`), instead
+    /// of the login given so far. The ticket is in the ticket cache (`kinit`), or comes from the keytab that
+    /// `KRB5_CLIENT_KTNAME` names.
     #[must_use]
     pub fn with_integrated_security(mut self) -> Self {
         self.login = Login::Integrated;
@@ -287,9 +287,11 @@ impl BrokerOptions {
         self
     }
 
-    /// Trusts the certificates in this file (PEM, CRT or DER). If it begins with a server's own certificate,
-    /// only an exact match is accepted. If it begins with an authority, its authorities are trusted besides
-    /// those of the system.
+    /// Trusts the certificates in this file (PEM, CRT or DER). If it begins with a server's own certificate, only an
+    /// exact match is accepted. If it begins with an authority, its authorities are trusted besides those of the
+    /// system. A certificate of X.509 version 1 may be either, so it is accepted both as an exact match and as an
+    /// issuer. An exact match needs no valid dates, and its name is checked only if an expected host name is set.
+    /// Export a Java trust store as PEM first.
     #[must_use]
     pub fn trusting_certificate_file(mut self, file: impl Into<PathBuf>) -> Self {
         self.certificate_authority = Some(file.into());
@@ -310,8 +312,8 @@ impl BrokerOptions {
         self
     }
 
-    /// After how much silence the system asks the peer whether it is still there, then every second until it
-    /// gives the connection up; `None` never asks. Default: 30 s.
+    /// The idle time before TCP keep-alive probes begin, which then follow every second. `None` disables them.
+    /// Default: 30 s.
     #[must_use]
     pub fn with_tcp_keepalive(mut self, idle: impl Into<Option<Duration>>) -> Self {
         self.tcp_keepalive = idle.into();
@@ -326,25 +328,25 @@ impl BrokerOptions {
         self
     }
 
-    /// A connection of the pool that is older is replaced when it comes back; `None` keeps it. Default:
-    /// `None`.
+    /// Replaces a pooled connection that is older than this when it returns to the pool. Default: `None`, which sets
+    /// no limit.
     #[must_use]
     pub fn with_connection_lifetime(mut self, lifetime: impl Into<Option<Duration>>) -> Self {
         self.connection_lifetime = lifetime.into();
         self
     }
 
-    /// How long one attempt to connect may take: token, name, socket, TLS, login and session settings
-    /// together. Default: 15 s. `Connect Timeout=0` in a connection string takes the limit off; a call of the
-    /// pool then still waits no longer than [`with_acquire_timeout`](Self::with_acquire_timeout) says.
+    /// How long one attempt to connect may take: token, name, socket, TLS, login and session settings together.
+    /// Default: 15 s. `Connect Timeout=0` in a connection string removes the limit. A call still waits no longer than
+    /// [`with_acquire_timeout`](Self::with_acquire_timeout) allows.
     #[must_use]
     pub fn with_connect_timeout(mut self, timeout: Duration) -> Self {
         self.connect_timeout = timeout;
         self
     }
 
-    /// How long a request of the sending half may take; `None` waits indefinitely. Default: 30 s. Receivers
-    /// have their own limit, which follows from how long they wait for messages.
+    /// How long one request may take; `None` waits indefinitely. Default: 30 s. Receivers have their own limit, which
+    /// follows from how long they wait for messages.
     #[must_use]
     pub fn with_command_timeout(mut self, timeout: impl Into<Option<Duration>>) -> Self {
         self.command_timeout = timeout.into();

@@ -1,6 +1,6 @@
-//! A connection of the caller's, on which we run statements inside the transaction the caller has open.
+//! The caller's own connection, on which we run statements in the caller's open transaction.
 //!
-//! Its settings, its state and its end are the caller's business; nothing here begins, commits or rolls back.
+//! The caller manages its settings and its transaction. This module never begins, commits or rolls back.
 
 use std::fmt;
 

@@ -1,4 +1,4 @@
-//! Opens the socket and logs in. One attempt; repeating is the pool's and the receiver's business.
+//! Opens the socket and logs in, with one attempt. The pool and the receiver do the retrying.
 
 use std::time::SystemTime;
 
@@ -168,9 +168,8 @@ fn driver_config(options: &BrokerOptions, host: &str, port: u16) -> Config {
     config
 }
 
-/// A token is a bearer secret: anyone who gets it can use it. So it goes over a connection that is encrypted for
-/// certain; with `LoginOnly` the peer decides that. `Never` is for a broker on this machine and says so in
-/// its name.
+/// A token is a bearer secret: anyone who gets it can use it. So its connection must be encrypted, which `LoginOnly`
+/// would leave to the peer. `Never` is for a broker on this machine and says so in its name.
 fn encryption_of(options: &BrokerOptions) -> Encryption {
     match (&options.login, options.encryption) {
         (Login::Token(_), Encryption::LoginOnly) => Encryption::Required,

@@ -1,4 +1,4 @@
-//! One SQL connection and the rule that keeps it honest: a request that was not read to its end condemns it.
+//! One SQL connection. It is discarded if a response on it was not read to the end.
 //!
 //! A session is *clean*, *busy* or *broken*. It turns busy before the first poll of a request and clean only
 //! after the response was read completely; a future that is dropped half-way therefore leaves it busy, and a
@@ -332,8 +332,8 @@ impl Session {
         self.run_directly(Request::Statement(statement)).await
     }
 
-    /// Cancels a request whose future was dropped, and runs one last batch. A transaction that the request has
-    /// opened is still open for that batch (M063).
+    /// Cancels a request whose future was dropped, and runs one last batch. A transaction that the request has opened
+    /// is still open for that batch.
     pub(crate) async fn cancel_and_run(&mut self, last: &str) -> Result<()> {
         /// The driver stops reading after one message. If the acknowledgement is a second one, the driver takes it
         /// for the answer to the batch, and the server needs some time before the socket may be closed.

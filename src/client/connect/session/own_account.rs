@@ -1,4 +1,4 @@
-//! How the account that this process runs as logs in: the one thing in which systems differ for the client.
+//! The login with this process's own account, which is the client's only platform-specific part.
 
 use tiberius::AuthMethod;
 

@@ -1,4 +1,4 @@
-//! What the driver reads from and writes to: the socket, or what a login of ours has made of it.
+//! The driver's stream: the socket, or the layers that our login has put on top of it.
 
 use std::collections::VecDeque;
 use std::io;

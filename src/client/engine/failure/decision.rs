@@ -12,7 +12,7 @@ use crate::client::values::{Backoff, Message};
 const MAX_ROLLBACKS: usize = 3;
 /// The same for a deadlock victim, for which only its own rollbacks count.
 const MAX_TRANSIENT_ROLLBACKS: usize = 4;
-/// So many transient failures of a message, such as deadlocks, do not count as attempts.
+/// This many transient failures of a message, such as deadlocks, do not count as attempts.
 const MAX_TRANSIENT: u32 = 10;
 /// The pauses after transient failures.
 const TRANSIENT_PAUSES: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
@@ -35,7 +35,7 @@ pub(crate) enum FailureKind {
     BreakerOpen(Duration),
     /// The handler was not called, because the message has had all its attempts.
     Exhausted(DeadLetterCause),
-    /// The message cannot be handled this very moment; it is no attempt.
+    /// The message cannot be handled this very moment; this counts no attempt.
     NotNow,
 }
 

@@ -1,4 +1,4 @@
-//! The error that a handler may answer with, and what it asks for.
+//! The error that a handler returns, and the outcome that it requests.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -20,10 +20,11 @@ pub struct HandlerError {
 impl HandlerError {
     /// The message is to be tried again after this time.
     ///
-    /// By default it waits on the queue, ahead of the later messages of its conversation group, while other
-    /// groups are handled. That needs no table and counts no attempt, so the message is never dead-lettered
-    /// for it. With a [`RetrySchedule`](crate::client::RetrySchedule) it waits in the retry table instead.
-    /// Later messages then overtake it, and each wait counts as an attempt and uses up one of the schedule's retries.
+    /// By default it waits on the queue, ahead of the later messages of its conversation group, while other groups
+    /// are handled. That needs no table and counts no attempt, so the message is never dead-lettered for it. With a
+    /// [`RetrySchedule`](crate::client::RetrySchedule) it waits in the retry table instead. Later messages then
+    /// overtake it, and each wait counts as an attempt and uses up one of the schedule's retries. For
+    /// [jobs](crate::Worker::jobs) without a policy of their own, it counts an attempt too.
     ///
     /// # Examples
     /// ```no_run
@@ -41,7 +42,8 @@ impl HandlerError {
         Self { cause: cause.into(), kind: FailureKind::RetryAfter(delay) }
     }
 
-    /// Trying again is of no use: the message becomes a dead letter, or its conversation is ended, at once.
+    /// Rejects the message without further attempts. It becomes a dead letter at once, or its conversation is ended,
+    /// as the policy says.
     ///
     /// # Examples
     /// ```no_run

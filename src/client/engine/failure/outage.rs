@@ -17,7 +17,7 @@ use super::deferrals::LONGEST_DEFERRAL;
 use crate::client::runtime::{HashMap, HashSet, Instant};
 use crate::client::values::{Backoff, MessageKey};
 
-/// So many different messages have to fail in a row. Those before the last can become dead letters.
+/// This many different messages have to fail in a row. Those before the last can become dead letters.
 const FAILING_MESSAGES: u32 = 5;
 /// The pauses between probes with groups that have failed.
 const FAILED_PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));

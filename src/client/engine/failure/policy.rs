@@ -1,5 +1,5 @@
-//! What a program wants to happen to messages whose handler fails: how often one is tried, at once and later,
-//! and what happens then. `decision.rs` goes by it.
+//! The policy for messages whose handler fails: the immediate attempts, the scheduled retries and the final action.
+//! `decision.rs` applies it.
 
 use std::time::Duration;
 
@@ -34,7 +34,7 @@ pub struct RetrySchedule {
 }
 
 impl RetrySchedule {
-    /// At most `most` later attempts, at least 1, with these pauses before them.
+    /// Allows up to `most` retries, at least 1, with these delays before them.
     #[must_use]
     pub fn new(pauses: Backoff, most: u32) -> Self {
         Self { pauses, most: most.max(1), max_age: None }
@@ -68,7 +68,7 @@ impl RetrySchedule {
 }
 
 impl Default for RetrySchedule {
-    /// Ten attempts, after 3 s, 6 s, 12 s and so on up to an hour.
+    /// Ten retries. The delay doubles from 3 s to about 26 minutes, and is shortened by up to half at random.
     fn default() -> Self {
         Self::new(Backoff::new(Duration::from_secs(3), Duration::from_secs(3600)), 10)
     }
@@ -92,9 +92,9 @@ const OUTAGE_PATIENCE: Duration = Duration::from_secs(300);
 const MAX_ATTEMPTS: u32 = 3;
 
 impl PoisonPolicy {
-    /// Tries a message `max_attempts` times, between 1 and 3, before `action`. Other numbers are brought into
-    /// that range: where a handler's error dooms the transaction an attempt is a rollback, and the server
-    /// counts those. A larger number logs a warning; use [`with_retries`](Self::with_retries) for more attempts.
+    /// Tries a message `max_attempts` times, between 1 and 3, before `action`. Other numbers are clamped to that
+    /// range, because an attempt can cause a rollback, and the server counts those. A larger number logs a warning;
+    /// use [`with_retries`](Self::with_retries) for more attempts.
     #[must_use]
     pub fn new(max_attempts: u32, action: PoisonAction) -> Self {
         if max_attempts > MAX_ATTEMPTS {
@@ -128,7 +128,7 @@ impl PoisonPolicy {
     /// # Examples
     /// ```
     /// use std::time::Duration;
-    /// use ssbroker::client::PoisonPolicy;
+    /// use ssbroker::client::dead_letters::PoisonPolicy;
     ///
     /// // Three attempts, which take ten seconds in all.
     /// let policy = PoisonPolicy::default().with_retry_delay(Duration::from_secs(5));
@@ -150,29 +150,30 @@ impl PoisonPolicy {
         self
     }
 
-    /// Counts an attempt before the handler runs, on a second connection, so that the death of the whole
-    /// process counts too. Costs one request more for each batch. Without it a message that kills its process
-    /// is tried again and again, until the server disables the queue after five rollbacks.
+    /// Counts each attempt before the handler runs, on a second connection, so that a crash of the process counts
+    /// too. This costs one more request for each batch. Without it, a message that crashes its process is retried
+    /// indefinitely, or until poison message handling disables the queue.
     #[must_use]
     pub fn with_ledger(mut self) -> Self {
         self.ledger = true;
         self
     }
 
-    /// After the attempts at once, and when a handler asks for it, tries again later before `action`.
+    /// Adds scheduled retries before the final action. They follow the immediate attempts, and also serve
+    /// `retry_after`.
     #[must_use]
     pub fn with_retries(mut self, schedule: RetrySchedule) -> Self {
         self.retries = Some(schedule);
         self
     }
 
-    /// How often a message is tried at once.
+    /// The number of immediate attempts.
     #[must_use]
     pub fn max_attempts(&self) -> u32 {
         self.max_attempts
     }
 
-    /// What happens then.
+    /// The action after the last attempt.
     #[must_use]
     pub fn action(&self) -> PoisonAction {
         self.action
@@ -184,7 +185,7 @@ impl PoisonPolicy {
         self.ledger
     }
 
-    /// The later attempts, if there are any.
+    /// The retry schedule, if there is one.
     #[must_use]
     pub fn retries(&self) -> Option<RetrySchedule> {
         self.retries

@@ -234,7 +234,7 @@ impl<N> Board<N> {
         if is_worthwhile { wanted.min(MAX_TAKEN) } else { 0 }
     }
 
-    /// The request to send now, if any. It takes up to `count` jobs.
+    /// The request to send now, if any. It takes at most `count` jobs.
     pub(super) fn begin(&mut self, count: usize, now: Instant) -> Option<Request<N>> {
         self.release_unstarted(now);
         if now < self.paused_until {

@@ -1,4 +1,4 @@
-//! A job in the hands of a reader, and the board that the readers share with the dispatcher.
+//! A job that a reader is processing, and the board that the readers share with the dispatcher.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;

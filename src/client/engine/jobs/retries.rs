@@ -1,4 +1,4 @@
-//! When a job that has failed runs again, or that it does not. Pure.
+//! Decides whether and when a failed job runs again. Pure.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! Whether jobs fail so regularly that the handlers slow down. Pure: the time is passed in.
 //!
-//! This blames nobody and changes no job's schedule. It keeps a large backlog in the queue during an outage.
+//! This does not change any job's schedule. It keeps a large backlog in the queue during an outage.
 
 use std::time::Duration;
 

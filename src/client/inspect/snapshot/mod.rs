@@ -1,8 +1,8 @@
-//! Everything about one database's broker that can be looked at in a moment, as plain data.
+//! A snapshot of one database's broker, as plain data.
 //!
-//! It is taken by few requests, kept as JSON, and judged anywhere (`crate::diagnosis`). It holds names,
-//! settings and counts: no message body, no secret, nothing a connection string says. What the login does not
-//! see is missing from it, and [`Server`] says with which permissions it was taken.
+//! It takes few requests, and can be saved as JSON and evaluated elsewhere (`crate::diagnosis`). It holds names,
+//! settings and counts: no message body, no secret, nothing a connection string says. What the login does not see is
+//! missing from it, and [`Server`] says with which permissions it was taken.
 
 #[cfg(feature = "activator")]
 pub(crate) mod of_queue;
@@ -30,8 +30,8 @@ const FORM: u32 = 1;
 
 /// What a login sees of a database's broker and of the server around it, at one moment.
 ///
-/// Take it with [`Broker::snapshot`](crate::Broker::snapshot), keep it as [JSON](Self::to_json), and have it
-/// judged by [`diagnosis`](crate::diagnosis).
+/// Take it with [`Broker::snapshot`](crate::Broker::snapshot), keep it as [JSON](Self::to_json), and evaluate it with
+/// [`diagnosis`](crate::diagnosis).
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Snapshot {

@@ -232,7 +232,7 @@ parts! {
     /// The unread messages of conversations that are alike.
     Backlog { service: i32, is_initiator: bool, state: String, far_service: String, messages: i64, }
 
-    /// What the first messages of a queue tell.
+    /// What the first messages of a queue show.
     Contents {
         queue: i32,
         seen: i64,

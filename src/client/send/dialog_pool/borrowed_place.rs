@@ -1,4 +1,4 @@
-//! A place of the pool on loan to a caller that sends in a transaction of another connection.
+//! A slot of the pool that is lent to a caller who sends in a transaction on another connection.
 //!
 //! Its dialog is begun and repaired on our own connections only, so that it exists whatever becomes of that
 //! transaction.
@@ -20,8 +20,8 @@ use crate::client::values::{ConversationHandle, OutgoingMessage};
 /// How long a caller that has other work waits for a slot.
 const SHORT_SLOT_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// A place on loan. Dropped before the end of that transaction is known, its dialog is verified before it is
-/// used again.
+/// A borrowed slot. If it is dropped before the outcome of the transaction is known, its dialog is verified before
+/// the next use.
 pub(crate) struct BorrowedPlace {
     shared: Arc<PoolState>,
     /// The connections on which the dialog is begun and repaired.
@@ -33,7 +33,7 @@ pub(crate) struct BorrowedPlace {
 }
 
 impl DialogPool {
-    /// Borrows a place with a dialog that takes messages.
+    /// Borrows a slot with an open dialog.
     ///
     /// # Errors
     /// `Config` for a shared pool, whose claims end with each call; otherwise as for sending.

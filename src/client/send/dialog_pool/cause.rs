@@ -1,9 +1,9 @@
 //! Why a dialog can no longer be sent on, and what that means for the messages still pending on it. Pure.
 //!
-//! The messages are sent again if the cause says nothing about them or the agreement: the target ended the dialog, the
-//! lifetime ran out, the peer's endpoint or its database's conversations are gone, the session key is lost
-//! (specification section 2.12). An invalid body concerns only the first of them (M093). Everything else would fail
-//! again on the next dialog.
+//! The messages are sent again if the cause says nothing about them or the agreement: the target ended the dialog,
+//! the lifetime ran out, the peer's endpoint or its database's conversations are gone, the session key is lost
+//! (specification section 2.12). An invalid body concerns only the first of them. Everything else would fail again on
+//! the next dialog.
 //!
 //! `end_initiator` in `sql/15-pump.sql` has the same rule, and `tests/client/repair_rule.rs` checks both.
 
@@ -16,7 +16,7 @@ use crate::client::values::{ErrorBody, MessageKind};
 pub(super) enum DialogState {
     /// It can be sent on after all.
     Alive,
-    /// Messages of the application lie unread on it. Ending our side now would throw them away.
+    /// It has unread messages of the application, which ending our side would delete.
     Unread(Cause),
     /// It is over.
     Over(Cause),
@@ -89,7 +89,7 @@ impl Cause {
     }
 }
 
-/// Judges by what lies in our queue for the dialog and by the state of our endpoint.
+/// Decides from the dialog's messages in our queue and the state of our endpoint.
 ///
 /// `looked_at_all`: whether the messages are all there are.
 pub(super) fn judge(
@@ -131,7 +131,7 @@ mod tests {
         }
     }
 
-    /// Case C040. -9720 is the same restore seen from the other side (specification section 2.12).
+    /// -9720 is the same restore seen from the other side (specification section 2.12).
     #[test]
     fn c040_only_errors_that_say_nothing_about_the_message_are_resent() {
         let gone = [-8489, -8462, -9719, -9720, -28052];

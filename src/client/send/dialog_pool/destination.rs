@@ -37,14 +37,14 @@ impl Hash for Route {
 }
 
 impl Destination {
-    /// From one of our services to another service, under the contract named `DEFAULT`.
+    /// Creates a destination from one of our services to another service, under the contract named `DEFAULT`.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
     ///
     /// # Examples
     /// ```
-    /// let orders = ssbroker::client::Destination::new("//shop/web", "//shop/orders")?;
+    /// let orders = ssbroker::client::sending::Destination::new("//shop/web", "//shop/orders")?;
     /// # Ok::<_, ssbroker::Error>(())
     /// ```
     pub fn new<F, T>(from: F, to: T) -> Result<Self>
@@ -58,7 +58,7 @@ impl Destination {
         Ok(Self { route, key: None })
     }
 
-    /// Under this contract.
+    /// Sets the contract.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
@@ -71,14 +71,14 @@ impl Destination {
         Ok(self)
     }
 
-    /// At this broker instance: its identifier, or `CURRENT DATABASE`. Default: any that a route leads to.
+    /// Sets the target's broker instance: its identifier, or `CURRENT DATABASE`. Default: any that a route leads to.
     #[must_use]
     pub fn broker_instance(mut self, instance: impl Into<String>) -> Self {
         self.route.broker_instance = Some(instance.into());
         self
     }
 
-    /// With this key: same key, same dialog, hence the order of sending.
+    /// Sets the key. Messages with the same key use the same dialog, so they arrive in the order of sending.
     ///
     /// All processes use the same dialog for a key, if their pools have the same [width](PoolOptions::width). The
     /// order holds as long as that dialog lives. After it was retired or replaced, the first messages on
@@ -185,7 +185,7 @@ pub struct PoolOptions {
 /// How many destinations a pool remembers. It forgets those that it has not used for the longest time.
 pub(crate) const MAX_DESTINATIONS: usize = 4_096;
 
-/// How long a call waits for its place, if not set.
+/// How long a call waits for its slot, if not set.
 pub(crate) const DEFAULT_PLACE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long closing waits for pending messages, if not set.
@@ -222,7 +222,7 @@ impl PoolOptions {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
-    /// let pool = broker.dialog_pool(ssbroker::client::PoolOptions::default().width(32))?;
+    /// let pool = broker.dialog_pool(ssbroker::client::sending::PoolOptions::default().width(32))?;
     /// # Ok(()) }
     /// ```
     #[must_use]
@@ -315,9 +315,9 @@ impl PoolOptions {
         self
     }
 
-    /// Asks, before a dialog is begun, whether the broker of this database is enabled, and fails with
-    /// [`ErrorKind::BrokerDisabled`](crate::client::ErrorKind::BrokerDisabled) if not. Otherwise messages
-    /// wait in `sys.transmission_queue` without a word. One more round trip for each dialog. Default: no.
+    /// Checks before beginning a dialog whether the broker of this database is enabled, and fails with
+    /// [`ErrorKind::BrokerDisabled`](crate::client::ErrorKind::BrokerDisabled) if not. Otherwise messages wait in
+    /// `sys.transmission_queue` without an error. One more round trip for each dialog. Default: no.
     #[must_use]
     pub fn require_enabled(mut self, require: bool) -> Self {
         self.require_enabled = require;

@@ -235,7 +235,7 @@ impl KnownDialogs {
         self.counts.repeated += 1;
     }
 
-    /// What became of the pending messages of a dead dialog.
+    /// Counts the outcomes of the pending messages of a dead dialog.
     pub(super) fn count_pending(&mut self, resent: u64, unsent: u64) {
         self.counts.resent += resent;
         self.counts.unsent += unsent;
@@ -279,7 +279,7 @@ impl KnownDialogs {
         }
     }
 
-    /// The dialog was found dead. Its EndDialog or Error message, if any, is the receiver's business.
+    /// The dialog was found dead. Its EndDialog or Error message, if any, is left to the receiver.
     pub(super) fn died(&mut self, conversation: ConversationHandle) {
         self.forget(conversation);
         if self.open.remove(&conversation) || self.retiring.remove(&conversation).is_some() {

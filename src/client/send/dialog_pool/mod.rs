@@ -1,8 +1,8 @@
 //! A pool of long-lived dialogs, so that sending does not cost a BEGIN DIALOG and an end for each message.
 //!
-//! A message goes this way: `send.rs` waits for a place (`places.rs`), makes sure of its dialog
-//! (`place_dialog.rs`, as `slot.rs` decides) and sends. All processes find the same dialog for a slot (`groups.rs`). Within a
-//! process, a slot is used by one call at a time, as the server's lock on the conversation would force anyway. Concurrent calls first wait in
+//! To send a message, `send.rs` waits for a slot (`places.rs`), prepares its dialog (`place_dialog.rs`, as `slot.rs`
+//! decides) and sends. All processes find the same dialog for a slot (`groups.rs`). Within a process, a slot is used
+//! by one call at a time, as the server's lock on the conversation would force anyway. Concurrent calls first wait in
 //! `call_queue.rs`, from which small messages go in one request (`shared_request.rs`).
 //!
 //! Retiring lets the *target end first*: the pool sends the end-of-stream message, the target's program ends
@@ -168,28 +168,27 @@ impl DialogPool {
     /// Concurrent calls with one message of up to 64 KiB share a round trip and a commit, unless the pool is
     /// [shared](PoolOptions::shared). A call that is alone waits for nothing.
     ///
-    /// A dialog that turns out to have ended or failed is replaced. What was still pending on it is sent
-    /// again in order on the new one, if the cause says nothing about the messages: the target ended the dialog, the
-    /// lifetime ran out, the peer's endpoint or its database's conversations are gone, the session key is lost. After
-    /// an invalid body, only that message goes to the table of unsent messages (`sql/07-sending.sql`). After any other
-    /// error, all of them do. Then
-    /// the messages it rejected are sent. A message may arrive twice across such a repair when the
-    /// acknowledgement of the first delivery was lost: at least once across a resend. Messages with an
+    /// A dialog that turns out to have ended or failed is replaced. What was still pending on it is sent again in
+    /// order on the new one, if the cause is unrelated to the messages: the target ended the dialog, the lifetime ran
+    /// out, the peer's endpoint or its database's conversations are gone, the session key is lost. After an invalid
+    /// body, only that message goes to the table of unsent messages (`sql/07-sending.sql`). After any other error,
+    /// all of them do. The messages of this call are then sent on the new dialog. A message may arrive twice across
+    /// such a repair when the acknowledgement of the first deliverywas lost. Messages with an
     /// [envelope](crate::client::Envelope) keep their id, by which
-    /// [`Worker::skip_repeated`](crate::client::Worker::skip_repeated) handles each once. A transaction that
-    /// was rolled back as a deadlock victim is repeated.
+    /// [`Worker::skip_repeated`](crate::client::Worker::skip_repeated) handles each once. A transaction that was
+    /// rolled back as a deadlock victim is repeated.
     ///
     /// A failed dialog with unread replies stays open until they are read, and the messages go on a new dialog.
     /// They then overtake those that are pending on the old one, unless a reader repairs it within a few short
     /// pauses.
     ///
     /// # Errors
-    /// Those that concern the whole call: no connection, no such service or contract,
-    /// [`PendingUnknown`](ErrorKind::PendingUnknown) when a dialog has ended or failed and this login may not
-    /// see what is pending on it, `PoolExhausted` when others kept the place for longer than
-    /// [`PoolOptions::place_timeout`], and `CommitUnknown`. The last is never repeated: the messages may have
-    /// been sent. A call that a read-only replica rejects is repeated on a new connection, up to three times,
-    /// and then fails with [`Failover`](ErrorKind::Failover).
+    /// Errors that affect the whole call: no connection, no such service or contract,
+    /// [`PendingUnknown`](ErrorKind::PendingUnknown) when a dialog has ended or failed and this login may not see
+    /// what is pending on it, `PoolExhausted` when others kept the slot for longer than
+    /// [`PoolOptions::place_timeout`], and `CommitUnknown`. The last is never repeated: the messages may have been
+    /// sent. A call that a read-only replica rejects is repeated on a new connection, up to three times, and then
+    /// fails with [`Failover`](ErrorKind::Failover).
     ///
     /// Dropping the future leaves it unknown whether the messages were sent; a dialog whose begin was
     /// interrupted counts as leaked.
@@ -217,8 +216,8 @@ impl DialogPool {
     /// Notifies the pool that an EndDialog or Error message came in on a conversation. Returns whether it was
     /// one of the pool's; then the caller has only to end our side, as for any other conversation.
     ///
-    /// Nothing is asked of the server, so what may be pending on the conversation is lost when our side ends.
-    /// That is right for a retired dialog, which the target ended after its last message; for others use
+    /// This sends no request, so any pending messages of the conversation are lost when our side ends. That is right
+    /// for a retired dialog, which the target ended after its last message; for others use
     /// [`on_error`](Self::on_error).
     pub fn on_end_dialog(&self, conversation: ConversationHandle) -> bool {
         self.shared.note_end(conversation)
@@ -281,7 +280,7 @@ impl DialogPool {
         }
     }
 
-    /// The counts.
+    /// The statistics of this pool.
     #[must_use]
     pub fn stats(&self) -> PoolStats {
         self.shared.dialogs().stats(self.shared.options.overdue_after, Instant::now())
@@ -387,7 +386,7 @@ impl PoolState {
         known
     }
 
-    /// Notes where the dialog of a place is used.
+    /// Notes where the dialog of a slot is used.
     fn remember(&self, leased: &Leased, spec: &DialogSpec) {
         if let Some((dialog, ..)) = leased.dialog()
             && self.places.remember(dialog, leased, spec)

@@ -1,7 +1,7 @@
-//! What a reader of the sending service's queue has to tell the pool: that a dialog failed or was ended.
+//! Handles the Error and EndDialog messages that a reader of the sending service's queue passes to the pool.
 //!
-//! It works in the reader's own transaction, which holds the lock of the dialog's group. So it never waits
-//! for a place: its holder may be waiting for the group (one order of locks: place, then group).
+//! It works in the reader's transaction, which holds the lock of the dialog's group. It never waits for a slot,
+//! because the slot's holder may be waiting for that group. The lock order is slot, then group.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +20,7 @@ use crate::client::send::delivery_status;
 use crate::client::statements::{DialogSpec, Scope};
 use crate::client::values::{ConversationHandle, Message, MessageKind, PoolGroup, QueueName};
 
-/// How long a place is kept for a reader who could not wait for it.
+/// How long a slot is reserved for a reader that could not wait for it.
 const KEPT_FOR_READER: Duration = Duration::from_secs(3);
 
 /// What the pool did about an Error or EndDialog message.
@@ -47,9 +47,9 @@ pub enum Repair {
 }
 
 impl DialogPool {
-    /// Treats an Error or EndDialog message in the transaction it was received in: sends again what is
-    /// pending on its dialog, or notes it as unsent, and ends our side. A new dialog replaces the old one
-    /// once the batch is committed.
+    /// Handles an Error or EndDialog message in the transaction it was received in: resends the pending messages of
+    /// its dialog or stores them as unsent, and ends our side. A new dialog replaces the old one once the batch is
+    /// committed.
     ///
     /// It takes any dialog that this database began, also one that another process or an earlier run began
     /// and left. A conversation that our side has already ended is no error.
@@ -59,8 +59,8 @@ impl DialogPool {
     /// later batch of that conversation.
     ///
     /// # Errors
-    /// As [`send`](Self::send) where a dialog is replaced. Give the batch back then. Cancelling is safe: give
-    /// the batch back or drop it.
+    /// As [`send`](Self::send) where a dialog is replaced. After an error or a cancellation, return the batch to the
+    /// queue or drop it.
     pub async fn on_error(&self, batch: &mut Batch, message: &Message) -> Result<Repair> {
         let cause = match &message.kind {
             MessageKind::Error(error) => Cause::error(error, &self.shared.options.also_resend),
@@ -79,8 +79,8 @@ impl DialogPool {
         self.repair(batch, dialog, cause, leased).await
     }
 
-    /// Whether a call of the pool uses the place of a dialog at this moment. If so the place is kept for the
-    /// reader who asks this, once the calls that stand in line before it are done.
+    /// Whether a call of the pool is using the slot of a dialog. If so, the slot is reserved for the calling reader,
+    /// after the calls that are already waiting.
     pub(crate) fn is_in_use(&self, dialog: ConversationHandle) -> bool {
         let in_use = self.shared.places.is_lent(dialog);
         if in_use {
@@ -94,7 +94,7 @@ impl DialogPool {
         tokio::spawn(async move { shared.places.reserve(dialog, KEPT_FOR_READER).await });
     }
 
-    /// Repairs a dialog in the transaction of the batch; its place is kept until that is committed.
+    /// Repairs a dialog in the transaction of the batch; its slot is kept until that is committed.
     async fn repair(
         &self,
         batch: &mut Batch,
@@ -145,7 +145,7 @@ enum Repaired {
 }
 
 impl PoolState {
-    /// `alone`: the dialog lies in no place of this process.
+    /// `alone`: the dialog is in no slot of this process.
     async fn end_received(
         &self,
         session: &mut Session,

@@ -1,5 +1,5 @@
-//! The dialog of a place: made ready before something is sent, retired when it has done enough, and replaced
-//! when it is over.
+//! The dialog of a slot: it is prepared before a send, retired at its usage limit, and replaced when it has ended or
+//! failed.
 //!
 //! `slot.rs` decides which of these it is, `replace.rs` learns why a dialog is over.
 
@@ -18,11 +18,11 @@ use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, LockWait, Opening, Scope};
 use crate::client::values::{ConversationHandle, ConversationState};
 
-/// A place that a caller holds, with the connection on which its dialog is used.
+/// A slot that a caller holds, with the connection on which its dialog is used.
 pub(super) struct PlaceInUse<'a> {
     pub(super) shared: &'a PoolState,
     pub(super) session: &'a mut Session,
-    /// Whether each step is a transaction of its own, or joins the one that claimed the place.
+    /// Whether each step is a transaction of its own, or joins the one that claimed the slot.
     pub(super) scope: Scope,
     pub(super) slot: &'a mut Slot,
     /// How dialogs of this place are begun.
@@ -166,7 +166,7 @@ impl PlaceInUse<'_> {
         Ok(status.pending.is_some_and(|pending| pending > 0))
     }
 
-    /// A dialog that was over leaves its place to its successor, if it has one.
+    /// A dialog that has ended or failed leaves its slot to its successor, if it has one.
     fn vacate(&mut self, dialog: ConversationHandle, ended: EndedDialog) {
         let shared = self.shared;
         self.slot.clear();
@@ -252,7 +252,7 @@ impl PoolState {
         self.end_of_stream.as_ref().is_some_and(|last| ended.ends_with.as_ref() == Some(&last.message_type))
     }
 
-    /// A place of this process, where each step is a transaction of its own.
+    /// A slot of this process, where each step is a transaction of its own.
     pub(super) fn place_in_use<'a>(
         &'a self,
         session: &'a mut Session,

@@ -1,5 +1,4 @@
-//! The places of a pool: so many per route, each lent to one call at a time. Knows no decisions and sends
-//! nothing.
+//! The slots of a pool: a fixed number for each route, each lent to one call at a time.
 
 use std::collections::hash_map::Entry;
 use std::ops::{Deref, DerefMut};
@@ -20,7 +19,7 @@ use crate::client::values::ConversationHandle;
 /// How long a call without a key waits for a slot that is in use, before it takes one whose dialog was locked.
 const BUSY_SLOT_TIMEOUT: Duration = Duration::from_millis(100);
 
-/// A place on loan; it goes back when dropped.
+/// A borrowed slot, which is released when dropped.
 #[derive(Debug)]
 pub(super) struct Leased {
     slot: OwnedMutexGuard<Slot>,
@@ -34,7 +33,7 @@ pub(super) type LeasedSlot = Arc<Lease<Slot>>;
 pub(super) enum PlaceOfDialog {
     /// In no place: it was retired, or is not the pool's.
     None,
-    /// In a place that is on loan.
+    /// In a borrowed slot.
     Busy,
     /// In this place, begun as described.
     Leased(Leased, DialogSpec),
@@ -46,7 +45,7 @@ pub(super) struct Places {
     width: usize,
     routes: Mutex<HashMap<Route, Arc<RoutePlaces>>>,
     by_dialog: Mutex<HashMap<ConversationHandle, (LeasedSlot, DialogSpec)>>,
-    /// Dialogs for whose places a reader stands in line, or has them kept.
+    /// The dialogs whose slots a reader is waiting for or has reserved.
     reserved: Mutex<HashMap<ConversationHandle, Option<Leased>>>,
 }
 
@@ -215,7 +214,7 @@ impl Places {
         held(&self.by_dialog).remove(&dialog);
     }
 
-    /// The place of a dialog, if it is free at this moment or kept for who asks this.
+    /// The slot of a dialog, if it is free or is reserved for the caller.
     pub(super) fn place_of_dialog(&self, dialog: ConversationHandle) -> PlaceOfDialog {
         let Some((place, spec)) = held(&self.by_dialog).get(&dialog).cloned() else {
             return PlaceOfDialog::None;
@@ -225,15 +224,15 @@ impl Places {
             .map_or(PlaceOfDialog::Busy, |leased| PlaceOfDialog::Leased(leased, spec))
     }
 
-    /// Whether a caller uses the place of a dialog at this moment.
+    /// Whether a caller uses the slot of a dialog at this moment.
     pub(super) fn is_lent(&self, dialog: ConversationHandle) -> bool {
         let place = held(&self.by_dialog).get(&dialog).map(|(place, _)| Arc::clone(place));
         place.is_some_and(|place| place.try_lock().is_err())
             && held(&self.reserved).get(&dialog).is_none_or(Option::is_none)
     }
 
-    /// Stands in line for the place of a dialog on behalf of a reader, who must not wait itself, and keeps it
-    /// for `span` from then on. Answers at once when that is being done already.
+    /// Queues for the slot of a dialog on behalf of a reader, which must not wait itself, and then reserves it for
+    /// `span`. Returns immediately if that is already in progress.
     pub(super) async fn reserve(&self, dialog: ConversationHandle, span: Duration) {
         let Some((place, _)) = held(&self.by_dialog).get(&dialog).cloned() else { return };
         let Some(_entry) = Reservation::enter(self, dialog) else { return };
@@ -298,12 +297,12 @@ impl DerefMut for Leased {
     }
 }
 
-/// Waits for a place.
+/// Waits for a slot.
 pub(super) async fn lease(place: &LeasedSlot) -> Leased {
     Leased { slot: Arc::clone(place).lock_owned().await, place: Arc::clone(place) }
 }
 
-/// Takes a place if it is free.
+/// Takes a slot if it is free.
 pub(super) fn try_lease(place: &LeasedSlot) -> Option<Leased> {
     let slot = Arc::clone(place).try_lock_owned().ok()?;
     Some(Leased { slot, place: Arc::clone(place) })

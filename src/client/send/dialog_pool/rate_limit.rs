@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::client::runtime::Instant;
 
-/// So many messages a second on average, so many at once. One message is one token.
+/// The average number of messages a second, and the burst size. One message is one token.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Rate {
     pub(super) per_second: f64,

@@ -27,7 +27,7 @@ use crate::client::values::{
 /// The savepoint that undoes a resend whose rejected messages cannot be kept.
 const BEFORE_RESEND: &str = "ssb_before_resend";
 
-/// What became of a dialog that rejected a message.
+/// The result of repairing a dialog that rejected a message.
 #[derive(Debug)]
 pub(super) enum Replaced {
     /// It takes messages after all.
@@ -42,7 +42,7 @@ pub(super) enum Replaced {
     Stuck(Cause, &'static str),
 }
 
-/// What became of the pending messages of a dialog that was ended.
+/// The outcomes of the pending messages of a dialog that was ended.
 #[derive(Debug, Default)]
 pub(super) struct EndedDialog {
     /// The new dialog, if messages were sent again.
@@ -53,7 +53,7 @@ pub(super) struct EndedDialog {
     pub(super) code: Option<i32>,
     pub(super) resent: u64,
     pub(super) unsent: u64,
-    /// Its place in the table of a shared pool, by route and place, if it has one there.
+    /// Its row in the table of a shared pool, by route and slot, if it has one.
     pub(super) place: Option<(i64, i32)>,
     /// Whether the last message sent again was the end-of-stream message.
     pub(super) ends_with: Option<MessageTypeName>,
@@ -219,7 +219,7 @@ fn log_end(dialog: ConversationHandle, cause: &Cause, ended: &EndedDialog) {
     }
 }
 
-/// Undoes a failed repair. There may be nothing to go back to; the first error is the one to tell.
+/// Undoes a failed repair. There may be nothing to roll back, so only the first error is reported.
 async fn give_back(session: &mut Session) {
     if !session.is_clean() {
         return;

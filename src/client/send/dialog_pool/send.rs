@@ -1,8 +1,8 @@
-//! Sending through a place of the pool: waits for the place, makes sure of its dialog (`place_dialog.rs`),
-//! sends, replaces the dialog when it is over and sends what it rejected.
+//! Sends through a slot of the pool. It waits for the slot, prepares its dialog (`place_dialog.rs`) and sends. If the
+//! dialog has ended or failed, it replaces the dialog and sends the rejected messages again.
 //!
-//! The same for a place of this process, where every step is a transaction of its own, and for a place of a
-//! shared pool, where all steps join the transaction that claims the place.
+//! For a local slot, every step is its own transaction. For a slot of a shared pool, all steps join the transaction
+//! that claims the slot.
 
 use super::destination::{Destination, Route};
 use super::place_dialog::{PlaceInUse, UnknownBegin};
@@ -19,7 +19,7 @@ use crate::client::values::{Backoff, OutgoingMessage};
 /// How often one call replaces a dead dialog, or repeats a transaction that lost a deadlock.
 pub(crate) const MOST_ATTEMPTS: u32 = 4;
 
-/// What became of one call.
+/// The outcome of one call.
 pub(super) struct Sent {
     pub(super) outcomes: Vec<SendOutcome>,
     /// Whether the transaction can only be rolled back, or was.
@@ -60,7 +60,7 @@ impl PoolState {
         loop {
             let waits_for_reader = attempt + 1 < MOST_ATTEMPTS;
             match self.send_in_place(destination, messages, waits_for_reader).await {
-                // The reader of the replies may need the place for the Error message behind them.
+                // The reader of the replies may need the slot for the Error message behind them.
                 Err(error) if is_unread(&error) && waits_for_reader => {
                     pause(attempt).await;
                     attempt += 1;
@@ -131,7 +131,7 @@ impl PoolState {
 }
 
 impl PlaceInUse<'_> {
-    /// Sends all messages on the dialog of the place, and on its successors.
+    /// Sends all messages on the dialog of the slot, and on its successors.
     pub(super) async fn send_all(&mut self, messages: &[&OutgoingMessage]) -> Result<Sent> {
         let mut outcomes: Vec<SendOutcome> = Vec::new();
         let mut pending: Vec<usize> = (0..messages.len()).collect();
@@ -245,7 +245,7 @@ impl PlaceInUse<'_> {
     }
 }
 
-/// Replies lie unread on a dialog that is over: it is repaired once a reader has received them.
+/// A dialog that has ended or failed has unread replies, so it is repaired once a reader has received them.
 fn is_unread(error: &Error) -> bool {
     error.kind() == ErrorKind::Transient && error.server().is_none()
 }

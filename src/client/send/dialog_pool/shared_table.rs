@@ -1,8 +1,8 @@
-//! A pool whose dialogs lie in a table, so that several processes use them (`sql/06-shared-pool.sql`).
+//! A pool whose dialogs are stored in a table, so that several processes use them (`sql/06-shared-pool.sql`).
 //!
-//! One call is one transaction: it claims a place by an update lock, sends on the place's dialog, and writes
-//! the place back. A claim is a lock, so it ends with its transaction, and with its connection when the
-//! process dies; a dialog that was begun exists only if its place knows it.
+//! Each call is one transaction: it claims a slot with an update lock, sends on the slot's dialog, and updates the
+//! row. The lock ends with the transaction, or with the connection if the process dies. A new dialog therefore exists
+//! only if its row names it.
 
 use std::cmp::Ordering;
 use std::time::Duration;
@@ -19,13 +19,13 @@ use crate::client::runtime::{Instant, random_below};
 use crate::client::statements::{self, DialogSpec, PlaceKey, Scope};
 use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
 
-/// A place claimed by the open transaction.
+/// A slot claimed by the open transaction.
 pub(super) struct ClaimedPlace {
     key: PlaceKey,
     place: i32,
 }
 
-/// The place is claimed by another process.
+/// The slot is claimed by another process.
 pub(super) struct HeldByAnother;
 
 impl PoolState {
@@ -89,7 +89,7 @@ impl PoolState {
         self.send_claimed(session, &key, destination, &spec, messages, false).await
     }
 
-    /// Claims the place of a dialog without waiting, for one who holds the lock of its group.
+    /// Claims the slot of a dialog without waiting, for a caller that holds the lock of its group.
     pub(super) async fn claim_place_of(
         &self,
         session: &mut Session,
@@ -156,7 +156,7 @@ impl PoolState {
         }
     }
 
-    /// Claims the place of the destination's key, or any; waits only when all are claimed.
+    /// Claims the slot of the destination's key, or any; waits only when all are claimed.
     async fn claim(
         &self,
         session: &mut Session,
@@ -212,7 +212,7 @@ impl ClaimedPlace {
         Route::names_no_instance(self.key.route, spec)
     }
 
-    /// Writes down which dialog lies in the place from now on.
+    /// Records the slot's new dialog.
     pub(super) async fn fill(
         &self,
         session: &mut Session,

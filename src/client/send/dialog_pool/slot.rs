@@ -1,5 +1,5 @@
-//! One place of the pool: which one a key has, and whether its dialog is used again, retired or replaced.
-//! Pure: no IO, no clock, time is passed in.
+//! One slot of the pool: which slot a key has, and whether its dialog is reused, retired or replaced. Pure: the time
+//! is passed in.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::client::values::ConversationHandle;
 /// How long messages without a key avoid a slot whose dialog was locked.
 const AVOID_LOCKED: Duration = Duration::from_secs(1);
 
-/// When a dialog has done enough; `None` is no limit.
+/// The usage at which a dialog is retired. `None` means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct UseLimits {
     pub(super) sends: Option<u64>,
@@ -35,15 +35,14 @@ impl Room {
     }
 }
 
-/// What to do with a place before sending.
+/// What to do with a slot before sending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Decision {
     /// Begin a dialog.
     Begin,
     /// Send on this dialog.
     Reuse(ConversationHandle),
-    /// Ask the server whether this dialog still takes messages: nobody knows what became of the last
-    /// transaction on it.
+    /// Ask the server whether this dialog still takes messages: the outcome of its last transaction is unknown.
     Verify(ConversationHandle),
     /// Send the end-of-stream message on this dialog, then begin another.
     Retire(ConversationHandle),
@@ -68,7 +67,7 @@ struct OpenDialog {
 }
 
 impl Slot {
-    /// A place whose dialog is known from a table.
+    /// A slot whose dialog is known from a table.
     pub(super) fn restored(dialog: ConversationHandle, begun_at: Instant, sends: u64, bytes: u64) -> Self {
         let used_at = begun_at;
         Self {
@@ -93,7 +92,7 @@ impl Slot {
         self.locked_at.is_some_and(|locked_at| now.saturating_duration_since(locked_at) < AVOID_LOCKED)
     }
 
-    /// The dialog that lies here, and how much was sent on it: messages, bytes.
+    /// The slot's dialog, and the messages and bytes that were sent on it.
     pub(super) fn dialog(&self) -> Option<(ConversationHandle, u64, u64)> {
         self.dialog.as_ref().map(|dialog| (dialog.conversation, dialog.sends, dialog.bytes))
     }
@@ -143,7 +142,7 @@ impl Slot {
         Room { sends: left(limits.sends, sends), bytes: left(limits.bytes, bytes) }
     }
 
-    /// A new dialog takes the place.
+    /// Puts a new dialog into the slot.
     pub(super) fn begun(&mut self, conversation: ConversationHandle, now: Instant) {
         self.dialog = Some(OpenDialog {
             conversation,
@@ -165,13 +164,13 @@ impl Slot {
         }
     }
 
-    /// Whether a dialog lies here on which nothing was sent for so long.
+    /// Whether the slot has a dialog on which nothing was sent for this long.
     pub(super) fn is_idle(&self, span: Duration, now: Instant) -> bool {
         let used_at = self.dialog.as_ref().map(|dialog| dialog.used_at);
         used_at.is_some_and(|used_at| now.saturating_duration_since(used_at) >= span)
     }
 
-    /// Empties the place.
+    /// Empties the slot.
     pub(super) fn clear(&mut self) -> Option<ConversationHandle> {
         self.dialog.take().map(|dialog| dialog.conversation)
     }
@@ -189,8 +188,8 @@ fn reached(limit: Option<u64>, count: u64) -> bool {
     limit.is_some_and(|limit| count >= limit)
 }
 
-/// The place of a key: always the same one, in every process, so that messages of one key stay in order.
-/// Different keys may share a place. Processes of different versions rely on this, so it must not change.
+/// The slot of a key: always the same one, in every process, so that messages of one key stay in order. Different
+/// keys may share a slot. Processes of different versions rely on this, so it must not change.
 pub(super) fn place_of_key(key: &str, width: usize) -> usize {
     (stable_hash([key]) % width.max(1) as u64) as usize
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use super::slot::Room;
 use crate::client::conversation::{MOST_SHARED_BYTES, MOST_SHARED_MESSAGES};
 
-/// So many calls may send by themselves at once before further ones wait for a shared request.
+/// This many calls may send by themselves at once before further ones wait for a shared request.
 const MOST_DIRECT: usize = 4;
 
 /// A call that waits.

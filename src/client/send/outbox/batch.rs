@@ -1,4 +1,4 @@
-//! The same in the receiving transaction of a batch, whose end the pool then learns by itself.
+//! The outbox in the receiving transaction of a batch. The pool learns by itself how that transaction ends.
 
 use super::super::dialog::DialogBuilder;
 use super::{Joined, Outbox};
@@ -10,8 +10,8 @@ use crate::client::statements::Scope;
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
 impl Outbox {
-    /// Sends messages in the receiving transaction of a batch; they leave when it is committed. The slot is
-    /// released when the batch is decided.
+    /// Sends messages in the receiving transaction of a batch; they leave when it is committed. The slot is released
+    /// when the batch is committed or returned.
     ///
     /// # Errors
     /// As [`send`](Outbox::send). Cancelling is safe for the batch; the messages may then leave with its
@@ -28,7 +28,8 @@ impl Outbox {
             })
             .await?;
         let outcomes = joined.take_outcomes();
-        // Not committed means undone or unknown; dropped, the place has its dialog verified.
+        // If the batch is not committed, its outcome is a rollback or unknown. Dropping the slot has its dialog
+        // verified.
         batch.after_commit(move || joined.committed());
         sent.map(|()| outcomes)
     }

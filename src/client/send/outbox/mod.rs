@@ -7,7 +7,8 @@
 //! driver. A program that needs no connection of its own should use [`Broker::begin`](crate::Broker::begin).
 //!
 //! ```no_run
-//! # use ssbroker::client::{Destination, DialogPool, OutgoingMessage};
+//! # use ssbroker::client::sending::{Destination, DialogPool};
+//! # use ssbroker::OutgoingMessage;
 //! # async fn example<S>(pool: DialogPool, destination: Destination, messages: Vec<OutgoingMessage>,
 //! #     client: &mut tiberius::Client<S>) -> Result<(), Box<dyn std::error::Error>>
 //! # where S: futures_util::AsyncRead + futures_util::AsyncWrite + Unpin + Send {
@@ -38,7 +39,7 @@ use crate::client::values::OutgoingMessage;
 
 /// A dialog of a pool, borrowed for one transaction; made by [`DialogPool::outbox`].
 ///
-/// Nothing has been sent yet: dropping it gives the dialog back.
+/// Nothing has been sent yet, so dropping it only returns the dialog to the pool.
 #[derive(Debug)]
 #[must_use = "nothing is sent before `send`"]
 pub struct Outbox {
@@ -134,14 +135,14 @@ impl Joined {
         self.send_on(&mut Guest::new(client, self.place.sessions()), messages).await
     }
 
-    /// What became of each message of the last call.
+    /// The outcome of each message of the last call.
     #[must_use]
     pub fn outcomes(&self) -> &[SendOutcome] {
         self.has_unseen_rejection.store(false, Ordering::Relaxed);
         &self.outcomes
     }
 
-    /// The same, taken out.
+    /// Takes ownership of those outcomes.
     pub fn take_outcomes(&mut self) -> Vec<SendOutcome> {
         *self.has_unseen_rejection.get_mut() = false;
         std::mem::take(&mut self.outcomes)
@@ -153,7 +154,7 @@ impl Joined {
     /// ```compile_fail,E0382
     /// # use ssbroker::client::outbox::Joined;
     /// # async fn example<S>(mut joined: Joined, client: &mut tiberius::Client<S>)
-    /// # -> Result<(), ssbroker::client::Error>
+    /// # -> Result<(), ssbroker::Error>
     /// # where S: futures_util::AsyncRead + futures_util::AsyncWrite + Unpin + Send {
     /// joined.committed();
     /// joined.send(client, &[]).await?; // the transaction is over

@@ -1,4 +1,4 @@
-//! The same under identifiers (`sql/07-sending.sql`): a transaction that is repeated sends nothing twice.
+//! The outbox with deduplication (`sql/07-sending.sql`), so that a repeated transaction sends nothing twice.
 
 use futures_util::{AsyncRead, AsyncWrite};
 use tiberius::Client;
@@ -15,14 +15,13 @@ impl Outbox {
     /// Sends messages in the transaction that `client` has open, each unless a message with its identifier
     /// was sent before, and notes the identifiers in that transaction. Returns what became of each.
     ///
-    /// This makes a transaction repeatable whose commit may or may not have happened: do all of it again
-    /// under the same identifiers. [`AlreadySent`](SendOnce::AlreadySent) says that the first one was
-    /// committed; roll this one back, then. The call waits for another transaction that is using the same
-    /// identifier.
+    /// After an unknown commit, repeat the whole transaction with the same identifiers.
+    /// [`AlreadySent`](SendOnce::AlreadySent) means that the first one was committed, so roll this one back. The call
+    /// waits for another transaction that is using the same identifier.
     ///
     /// # Errors
-    /// As [`send`](Outbox::send), but that a message that is rejected dooms nothing, whatever `XACT_ABORT`
-    /// says; `ObjectMissing` when the table is missing, as the error or in each outcome.
+    /// As [`send`](Outbox::send), except that a rejected message never dooms the transaction, even under
+    /// `XACT_ABORT`; `ObjectMissing` when the table is missing, as the error or in each outcome.
     ///
     /// Dropping the future leaves the client in the middle of a request: close it.
     pub async fn send_once<S>(

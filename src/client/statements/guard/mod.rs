@@ -68,7 +68,7 @@ impl EndRule {
 }
 
 /// Reads the state before the queue is checked, because nothing arrives any more in the states DI and ER. A
-/// conversation of another queue counts as active: RECEIVE would not show its unread messages (M053).
+/// conversation of another queue counts as active: RECEIVE would not show its unread messages.
 const READ_STATE: &str = "DECLARE @service int; SELECT @state = state, @service = service_id FROM \
      sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle; IF EXISTS (SELECT 1 FROM \
      sys.services WITH (NOLOCK) WHERE service_id = @service AND service_queue_id <> OBJECT_ID(@queue)) SET \

@@ -7,7 +7,7 @@ use super::super::quoted_text;
 use super::super::slots::READ_OWNER;
 use crate::client::values::GroupMark;
 
-/// Declares and sets what [`check`] uses. It stands once in a request.
+/// Declares and sets what [`check`] uses. It appears once in a request.
 pub(super) fn declarations() -> String {
     format!(
         "{} DECLARE @is_shared bit, @conversation uniqueidentifier, @own_state char(2), @far_broker nvarchar(128), \

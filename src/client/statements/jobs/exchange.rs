@@ -88,7 +88,7 @@ pub(crate) fn exchange(
         Some(Claim::InOrder(order)) => (claim_in_order(*order), report_in_order()),
         Some(Claim::Jobs { groups, .. }) => (claim_jobs(queue, groups.is_some()), report_jobs()),
     };
-    // A rollback to the savepoint does not count towards disabling the queue (U-34, U-35).
+    // A rollback to the savepoint does not count towards disabling the queue.
     let statement = Statement::new(format!(
         "SET NOCOUNT ON; DECLARE @now datetime2(3) = SYSUTCDATETIME(), @position int = 0, @got int; DECLARE @until \
          datetime2(3) = DATEADD(millisecond, @span, @now); DECLARE @missed TABLE (missed int, is_held int); DECLARE \

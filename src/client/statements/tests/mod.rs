@@ -24,7 +24,6 @@ fn what_grows_with_traffic_is_read_in_part() {
     }
 }
 
-/// Pain 35.
 #[test]
 fn no_look_counts_or_reads_a_queue() {
     let queue = QueueName::in_schema("dbo", "q").unwrap();
@@ -124,8 +123,7 @@ const WAITING: [(&str, &str); 8] = [
     ("sys.columns", "as the line before"),
 ];
 
-/// Assumption 3 of the client: SELECT on the catalog, the transmission queue and queues waits for open
-/// transactions (M061).
+/// As measured on SQL Server, SELECT on the catalog, the transmission queue and queues waits for open transactions.
 #[test]
 fn m061_what_only_looks_waits_for_nobody() {
     const CHANGING: [&str; 13] = [

@@ -10,8 +10,8 @@ impl Body {
     /// A value as JSON in UTF-8. Use [`json_utf16`](Self::json_utf16) if T-SQL reads it. Feature `json`.
     ///
     /// ```
-    /// # fn main() -> Result<(), ssbroker::client::Error> {
-    /// use ssbroker::client::Body;
+    /// # fn main() -> Result<(), ssbroker::Error> {
+    /// use ssbroker::Body;
     ///
     /// let body = Body::json(&("teapot", 2))?;
     /// assert_eq!(body.as_bytes(), br#"["teapot",2]"#);

@@ -71,8 +71,8 @@ impl Body {
     /// UTF-8 or UTF-16 with or without a byte order mark. An [`Envelope`](crate::client::Envelope) is unpacked.
     ///
     /// ```
-    /// # fn main() -> Result<(), ssbroker::client::Error> {
-    /// use ssbroker::client::Body;
+    /// # fn main() -> Result<(), ssbroker::Error> {
+    /// use ssbroker::Body;
     ///
     /// assert_eq!(Body::utf16("Привет").to_text()?, "Привет"); // SEND (N'Привет')
     /// assert_eq!(Body::bytes(*b"K\xf6ln").to_text()?, "Köln"); // SEND ('Köln')

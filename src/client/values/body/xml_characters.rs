@@ -74,7 +74,6 @@ mod tests {
         first_forbidden(document).map(|forbidden| (forbidden.code, forbidden.at))
     }
 
-    /// Case C013 without a server.
     #[test]
     fn c013_characters_that_xml_cannot_hold_are_named_and_the_bytes_stay() {
         assert_eq!(found("<r a=\"ö&#x4;\"/>"), Some((4, 7)));

@@ -1,9 +1,9 @@
-//! Where the columns of a received message stand: found once for all rows of a result set.
+//! The positions of a received message's columns, found once for each result set.
 
 use crate::client::error::Result;
 use crate::client::values::rows::ColumnIndex as _;
 
-/// The places of the columns that a message is made of.
+/// The positions of the columns that a message is made of.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct MessageColumns {
     pub(super) conversation: usize,

@@ -126,9 +126,8 @@ mod tests {
         }
     }
 
-    /// Case C041. The https form of the namespace is accepted here. As a message type name it is not a system
-    /// message, because the server compares names byte by byte (specification, trap 1), although the case asks for
-    /// both.
+    /// The https form of the namespace is accepted here. As a message type name it is not a system message, because
+    /// the server compares names byte by byte (specification, trap 1).
     #[test]
     fn c041_the_layout_of_the_old_manual_page_is_read_too_and_rubbish_has_no_code() {
         let old = "<Error xmlns=\"http://schemas.microsoft.com/SQL/ServiceBroker\"><Code>-8490</Code>\

@@ -33,7 +33,7 @@ impl OutgoingMessage {
     ///
     /// # Examples
     /// ```
-    /// let order = ssbroker::client::OutgoingMessage::new("//shop/new-order".parse()?, "one teapot");
+    /// let order = ssbroker::OutgoingMessage::new("//shop/new-order".parse()?, "one teapot");
     /// # Ok::<_, ssbroker::Error>(())
     /// ```
     #[must_use]
@@ -140,8 +140,8 @@ impl Message {
     /// Reads the body by one of its own methods, so that a failure names the message it is about:
     ///
     /// ```
-    /// # fn example(message: ssbroker::client::Message) -> Result<(), ssbroker::client::Error> {
-    /// use ssbroker::client::Body;
+    /// # fn example(message: ssbroker::Message) -> Result<(), ssbroker::Error> {
+    /// use ssbroker::Body;
     ///
     /// let document = message.read_body(Body::to_xml_text)?;
     /// # Ok(()) }

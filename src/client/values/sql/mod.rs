@@ -1,7 +1,6 @@
 //! The library's own value type for parameters and columns, and how it converts to and from Rust types.
 //!
-//! Nothing here knows how a value travels: the driver's types are translated in `session`, so that no driver
-//! type appears in the public interface.
+//! The driver's types are translated in `session`, so that no driver type appears in the public interface.
 
 #[cfg(feature = "chrono")]
 mod chrono_types;

@@ -1,4 +1,4 @@
-//! Store and commit: for handlers that run too long for an open transaction.
+//! The long worker, for handlers that run too long for an open transaction.
 //!
 //! Messages move from the queue into the table `ssbroker.work_items` and that is committed at once, so no
 //! conversation group stays locked and no transaction open. Work happens under a lease, which a heartbeat
@@ -30,7 +30,7 @@ use storing::Storer;
 /// The pauses after failures where the policy has no delay.
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
-/// Treats messages in two steps: long work without a transaction, then a short one.
+/// Handles messages in two steps: long work without a transaction, and then a short transaction.
 ///
 /// The work happens at least once: when a process dies or loses its lease, it is done again elsewhere with
 /// [`WorkItem::attempt`] above 1. What `complete` does in the database happens exactly once.
@@ -75,7 +75,7 @@ impl WorkItem {
     /// Reads the body as JSON, as [`Body::to_json`](crate::client::Body::to_json) does. Feature `json`.
     ///
     /// # Errors
-    /// The body is not such JSON.
+    /// The body is not valid JSON for this type.
     #[cfg(feature = "json")]
     pub fn json<T: serde::de::DeserializeOwned>(&self) -> Result<T> {
         self.message.read_body(crate::client::values::Body::to_json)
@@ -88,7 +88,7 @@ impl WorkItem {
     }
 }
 
-/// Reads a queue into a table and works that off; ends in [`run`](LongWorker::run).
+/// A worker that moves messages into a table and processes them there. Start it with [`run`](LongWorker::run).
 ///
 /// Order within a conversation group is kept: only the oldest item of a group is ever under lease.
 #[must_use = "a worker does nothing before `run`"]
@@ -113,8 +113,8 @@ impl<H: LongHandler> LongWorker<H> {
         self
     }
 
-    /// How long an item stays ours without a heartbeat (default: 60 s), at least 1 s. The heartbeat comes
-    /// three times as often. After the death of a process its items wait this long.
+    /// How long a lease lasts without a heartbeat, at least 1 s. Default: 60 s. Heartbeats come three times as often.
+    /// After a crash, the items of that process wait this long.
     pub fn lease(mut self, span: Duration) -> Self {
         self.lease = span.max(Duration::from_secs(1));
         self

@@ -1,4 +1,4 @@
-//! What is known of one application: its processes, its queue on each server, and what is wrong.
+//! The status of one application: its processes, its queue on each server, and its problems.
 
 use super::super::feed_totals::FeedTotals;
 use super::super::progress::{FeedProgress, Owner};
@@ -24,7 +24,7 @@ pub(super) struct AppBoard {
     pub(super) notifications: u64,
     pub(super) failed_launches: u64,
     pub(super) failed_exits: u64,
-    /// How often its queue was switched on again.
+    /// How often its queue was re-enabled.
     pub(super) reenabled: u64,
     children: Vec<ChildStatus>,
     pub(super) last_exit: Option<LastExit>,
@@ -296,7 +296,7 @@ impl AppBoard {
         self.feeds.values().filter(|feed| feed.is_occupied()).count() >= self.handlers.running as usize
     }
 
-    /// Finds what is wrong with its processes. All of it stands in the log already.
+    /// Finds the problems of its processes, all of which are already logged.
     fn warn(&mut self, now: SystemTime) {
         let mut found = Vec::new();
         let obstacle = self.obstacle.as_ref().or(self.missing_program.as_ref());

@@ -1,4 +1,4 @@
-//! What is known of one notification service.
+//! The status of one notification service.
 
 use super::super::view::{ListenerState, ListenerStatus};
 use super::super::warnings::Warnings;

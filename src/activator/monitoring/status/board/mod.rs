@@ -1,8 +1,8 @@
-//! Where the parts of the daemon write down what they know. Cheap to clone; every lock is held for one look
-//! or change.
+//! The status board, on which the parts of the daemon record their state. It is cheap to clone, and each lock is held
+//! for a single read or update.
 //!
-//! Applications are named by their name and listeners by the position in the configuration. Reading never
-//! waits for a server. Knows no socket and no format.
+//! Applications are identified by name, and listeners by their position in the configuration. Reading never waits for
+//! a server.
 
 mod app;
 mod listener;
@@ -187,7 +187,7 @@ impl Board {
         Some(Target { server: server.unwrap_or_default(), database, schema, queue })
     }
 
-    /// Position of the first notification service that is switched on.
+    /// The position of the first enabled notification service.
     pub(crate) fn first_listener(&self) -> usize {
         let state = self.lock();
         let enabled = |listener: &ListenerBoard| listener.state != ListenerState::Disabled;
@@ -347,7 +347,7 @@ impl Board {
         self.lock().pair.clone()
     }
 
-    /// The server of this listener does not answer looks.
+    /// The server of this listener does not answer polls.
     pub(crate) fn lose_sight(&self, index: usize) {
         self.lock().lose_sight(index);
     }
@@ -367,7 +367,7 @@ impl Board {
         listener.is_some_and(|one| one.is_out_of_sight && one.state != ListenerState::Reconnecting)
     }
 
-    /// An application's queue was switched on again.
+    /// An application's queue was re-enabled.
     pub(crate) fn reenabled(&self, app: &str) {
         self.lock().with(app, |board| board.reenabled += 1);
     }

@@ -1,4 +1,4 @@
-//! Who may do what: access control lists of files and pipes, and what this process may do.
+//! Access control lists of files and pipes, and the privileges of this process.
 
 use super::{check, u32_size, wide};
 use std::fmt;

@@ -1,6 +1,6 @@
 //! A picture of the services, the conversations between them, the watches and the activator's applications.
 //!
-//! `model` says what is on the map, `graph` where it stands, `labels` what it is called, and this file draws it.
+//! `model` has the contents of the map, `graph` the layout and `labels` the names. This file draws it.
 
 mod graph;
 mod labels;

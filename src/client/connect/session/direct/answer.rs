@@ -1,6 +1,6 @@
-//! The tokens of an answer in which nothing went wrong (MS-TDS 2.2.7).
+//! Parses the tokens of a response without errors (MS-TDS 2.2.7).
 //!
-//! Pure. `None` stands for whatever is not known here, and leaves the whole answer to the driver.
+//! Pure. `None` means an unknown token, and the driver then parses the whole response.
 
 use super::super::Response;
 use super::Descriptor;

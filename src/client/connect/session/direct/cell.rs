@@ -1,6 +1,6 @@
 //! The types that the columns of RECEIVE have, and their values (MS-TDS 2.2.5.4, 2.2.5.5).
 //!
-//! Pure. `None` stands for whatever is not known here, and leaves the whole answer to the driver.
+//! Pure. `None` means an unknown type, and the driver then parses the whole response.
 
 use uuid::Uuid;
 

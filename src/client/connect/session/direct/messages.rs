@@ -1,6 +1,6 @@
-//! Rows of RECEIVE made into messages at once, in the memory of messages that are done with.
+//! Turns the rows of RECEIVE directly into messages, reusing the memory of finished messages.
 //!
-//! Pure. It must not know how rows are read.
+//! Pure, and independent of how rows are read.
 
 use super::cell::Cell;
 use crate::client::statements::RECEIVE_COLUMNS;

@@ -1,10 +1,10 @@
 //! The library's own SEND and RECEIVE, written to the connection and read from it without the driver, which
 //! copies every byte by itself and takes several times as long for a message.
 //!
-//! The driver stays the judge of the protocol. A request has the very content that the driver would send. An
-//! answer is read here only if it holds nothing but rows of a few plain types; any other, one with an error
-//! for instance, is replayed to the driver whole. The two share one fact, the descriptor of the open
-//! transaction, and it changes hands by a replay, too. Nothing here knows the state of a session.
+//! The driver remains the reference for the protocol. A request has exactly the content that the driver would send. A
+//! response is parsed here only if it consists of rows of a few plain types. Any other response, such as one with an
+//! error, is replayed to the driver as a whole. The only shared state is the descriptor of the open transaction,
+//! which is also passed on by a replay.
 
 mod answer;
 mod cell;

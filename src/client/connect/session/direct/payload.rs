@@ -1,6 +1,6 @@
-//! The content of an answer, read where it lies between the headers of its packets (MS-TDS 2.2.3).
+//! Reads the payload of a response in place, between its packet headers (MS-TDS 2.2.3).
 //!
-//! Pure. It must not know tokens.
+//! Pure, and independent of tokens.
 
 use super::super::handshake::packets::{ANSWER, HEADER, LAST};
 

@@ -9,7 +9,7 @@ use crate::client::values::SqlValue;
 
 const BATCH: u8 = 0x01;
 const CALL: u8 = 0x03;
-/// What stands before the descriptor in every request: two lengths, and the kind of this header.
+/// The bytes before the descriptor in every request: two lengths, and the kind of this header.
 const BEFORE_DESCRIPTOR: [u8; 10] = [22, 0, 0, 0, 18, 0, 0, 0, 2, 0];
 const ONE_REQUEST_AT_A_TIME: [u8; 4] = [1, 0, 0, 0];
 const PROCEDURE: &str = "sp_executesql";

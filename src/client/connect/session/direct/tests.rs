@@ -1,4 +1,5 @@
-//! The driver as the judge: the same requests written, the same answers read, the same transaction named.
+//! Compares the direct path with the driver: both must write the same requests, read the same responses and use the
+//! same transaction.
 
 use super::super::Session;
 use super::super::testing::ScriptedServer;

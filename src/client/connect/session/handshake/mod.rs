@@ -1,5 +1,5 @@
-//! Greets the server and agrees on TLS before the driver comes, so that TLS lies below the driver and not inside
-//! it. Every kind of login therefore checks certificates by the same rules, and `direct` can share the connection.
+//! Exchanges PRELOGIN and negotiates TLS before the driver starts, so that TLS is below the driver.  Every kind of
+//! login therefore checks certificates by the same rules, and `direct` can share the connection.
 //!
 //! ```text
 //! driver  --- what it would say --->  rehearsal: its PRELOGIN and LOGIN7, kept
@@ -8,8 +8,7 @@
 //! driver  --- LOGIN7 --->  server
 //! ```
 //!
-//! The driver cannot log in with a Kerberos ticket, so that LOGIN7 is sent from here too. Nothing here knows a
-//! session.
+//! The driver cannot log in with a Kerberos ticket, so that LOGIN7 is sent from here too.
 
 pub(super) mod federated;
 pub(super) mod messages;

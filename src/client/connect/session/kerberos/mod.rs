@@ -1,7 +1,6 @@
-//! Logs in as a Windows account, by a Kerberos ticket, which the driver cannot.
+//! Logs in as a Windows account with a Kerberos ticket, which the driver does not support.
 //!
-//! The ticket is the business of `ssbroker-kerberos`, which loads the system's library. Nothing here knows a
-//! session.
+//! `ssbroker-kerberos` loads the system's library and gets the ticket.
 
 mod errors;
 
