@@ -85,6 +85,23 @@ def a_blocked_queue_is_one_finding_and_is_freed(page: Page, stage: Stage) -> Non
     until("the good orders arrive", lambda: len(stage.delivered) == 6)
 
 
+def failing_jobs_are_one_finding_and_are_run_now(page: Page, stage: Stage) -> None:
+    stage.status_for = lambda _body: 500
+    stage.start_activator('jobs = true\nhttp.retry = "1h"')
+    stage.sql(dialogs(5))
+    until("all have failed", lambda: stage.count("ssbroker.work_items WHERE attempts = 1 AND lease IS NULL") == 5)
+    page.goto(stage.start_console())
+    names_cause(page, "pending for 5 failed messages.*500")
+    stage.sql("UPDATE ssbroker.work_items SET attempts = 9, first_failed = DATEADD(hour, -2, first_failed);")
+    finding = names_cause(page, "5 jobs have failed for more than an hour")
+    expect(page.locator("#summary .finding")).to_have_count(1)
+    stage.status_for = lambda _body: 204
+    run = finding.get_by_role("link", name="Run now")
+    solve(page, "Made 5 messages due now", run, page.get_by_role("button", name="Run 5 messages now"))
+    until("the orders arrive", lambda: len(stage.delivered) == 5)
+    turns_green(page)
+
+
 def dead_letters_of_one_cause_among_three_are_requeued(page: Page, stage: Stage) -> None:
     traceback = (
         "N'Traceback (most recent call last):' + NCHAR(10) + N'  File \"a.py\"' + NCHAR(10) + N'KeyError: price'"
@@ -192,6 +209,7 @@ TESTS = (
     a_disabled_queue_is_one_finding_and_is_enabled,
     a_paused_application_is_resumed,
     a_blocked_queue_is_one_finding_and_is_freed,
+    failing_jobs_are_one_finding_and_are_run_now,
     dead_letters_of_one_cause_among_three_are_requeued,
     ticked_rows_are_deleted_and_the_upper_button_keeps_an_edit,
     a_list_is_reloaded_when_a_slow_action_ends,

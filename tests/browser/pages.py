@@ -84,6 +84,11 @@ def cause_trouble(stage: Stage) -> None:
             conversation_handle, message_sequence_number, service_name, service_contract_name, message_type_name, validation, priority)
         SELECT N'[dbo].[Replies]', DATEADD(hour, hours, SYSUTCDATETIME()), 3, 1, N'the mail server answered 451', NEWID(),
             NEWID(), 0, N'web', N'DEFAULT', N'DEFAULT', N'N', 5 FROM (VALUES (0), (1)) AS due (hours);""",
+        """INSERT INTO ssbroker.work_items (queue_name, stored, due, attempts, lease, leased_until, lost_leases,
+            conversation_group_id, conversation_handle, message_sequence_number, service_name, service_contract_name,
+            message_type_name, validation, priority)
+        SELECT N'[dbo].[Replies]', SYSUTCDATETIME(), later, 0, NEWID(), later, 0, NEWID(), NEWID(), 0, N'web',
+            N'DEFAULT', N'DEFAULT', N'N', 5 FROM (VALUES (DATEADD(hour, 1, SYSUTCDATETIME()))) AS lease (later);""",
         """INSERT INTO ssbroker.unsent (noted, from_service_name, to_service_name, contract_name, message_type_name, error_code, reason)
         VALUES (SYSUTCDATETIME(), N'web', N'archive', N'DEFAULT', N'DEFAULT', 8408, N'the contract is not supported');""",
     )

@@ -134,8 +134,7 @@ class Stage(ExitStack):
             max = 4
             on = {{ database = "Shop", schema = "dbo", queue = "Orders" }}
             {settings}
-            [app.http]
-            url = "http://127.0.0.1:{endpoint.server_port}/"
+            http.url = "http://127.0.0.1:{endpoint.server_port}/"
         """)
         activator = self.start("activator", "run", "--config", str(self.config))
         status = [self.program, "activator", "status", "--config", str(self.config)]

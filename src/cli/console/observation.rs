@@ -158,13 +158,13 @@ impl Observation {
         self.rows("unsent")
     }
 
-    /// The messages that wait in a table for another attempt.
+    /// The messages and jobs that have failed and get another attempt.
     pub(super) fn retries(&self) -> Total {
         let is_unread = |wanted| self.waiting.unread.iter().any(|(source, _)| *source == wanted);
         let rows = self.rows("retries");
         let retries = if is_unread(Source::Retries) { rows.count } else { sum(&self.waiting.retries) };
-        let is_complete = rows.is_complete && !is_unread(Source::Requeued);
-        Total { count: retries + sum(&self.waiting.requeued), is_complete }
+        let is_complete = rows.is_complete && !is_unread(Source::Requeued) && !is_unread(Source::Jobs);
+        Total { count: retries + sum(&self.waiting.requeued) + sum(&self.waiting.jobs), is_complete }
     }
 
     fn rows(&self, table: &str) -> Total {

@@ -1,4 +1,4 @@
-//! The messages that have left their queue and wait in a table for another attempt, in one form.
+//! The messages that have left their queue and are in a table, in one form: jobs, retries and requeued letters.
 
 use std::time::SystemTime;
 
@@ -20,16 +20,19 @@ pub(super) enum Source {
     Retries,
     /// `ssbroker.dead_letters`, with the cause `requeued`.
     Requeued,
+    /// `ssbroker.work_items`.
+    Jobs,
 }
 
 impl Source {
-    pub(super) const ALL: [Self; 2] = [Self::Retries, Self::Requeued];
+    pub(super) const ALL: [Self; 3] = [Self::Retries, Self::Requeued, Self::Jobs];
 
     /// The name of the form field with its ids.
     pub(super) fn field(self) -> &'static str {
         match self {
             Self::Retries => "retries",
             Self::Requeued => "requeued",
+            Self::Jobs => "jobs",
         }
     }
 
@@ -39,6 +42,7 @@ impl Source {
         match self {
             Self::Retries => retries.is_some_and(|rows| rows > 0),
             Self::Requeued => letters > 0 && (retries.is_none() || letters <= SEARCHED_LETTERS),
+            Self::Jobs => rows_in(snapshot, "work_items").is_some_and(|rows| rows > 0),
         }
     }
 
@@ -48,11 +52,13 @@ impl Source {
         queue: Option<&QueueName>,
         after: i64,
     ) -> Result<Vec<Waiting>, Error> {
-        let retries = match self {
-            Self::Retries => broker.scheduled_retries(queue, after, PAGE).await?,
-            Self::Requeued => broker.requeued_letters(queue, after, PAGE).await?,
+        let idle = |retries: Vec<ScheduledRetry>| retries.into_iter().map(|retry| (retry, false)).collect();
+        let rows = match self {
+            Self::Retries => idle(broker.scheduled_retries(queue, after, PAGE).await?),
+            Self::Requeued => idle(broker.requeued_letters(queue, after, PAGE).await?),
+            Self::Jobs => broker.stored_jobs(queue, after, PAGE).await?,
         };
-        Ok(retries.into_iter().map(|retry| Waiting::of_retry(self, retry)).collect())
+        Ok(rows.into_iter().map(|(retry, is_running)| Waiting::new(self, retry, is_running)).collect())
     }
 
     /// Makes a message due. Returns false if it is gone or is being tried.
@@ -60,6 +66,7 @@ impl Source {
         match self {
             Self::Retries => broker.run_retry_now(id).await,
             Self::Requeued => broker.run_requeued_now(id).await,
+            Self::Jobs => broker.run_job_now(id).await,
         }
     }
 
@@ -68,12 +75,15 @@ impl Source {
         match self {
             Self::Retries => broker.dead_letter_retry(id).await,
             Self::Requeued => broker.dead_letter_requeued(id).await,
+            Self::Jobs => broker.dead_letter_job(id).await,
         }
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum State {
+    /// A job under a lease, which no action changes.
+    Running,
     /// It is due, and waits for a consumer.
     Waiting,
     /// It is not due yet.
@@ -89,15 +99,19 @@ pub(super) struct Waiting {
     pub(super) due: SqlDateTime,
     pub(super) attempts: u32,
     pub(super) message_type: String,
-    /// Its last error.
+    /// Its last error. Empty for a job that has not failed.
     pub(super) reason: String,
 }
 
 impl Waiting {
-    fn of_retry(source: Source, retry: ScheduledRetry) -> Self {
+    fn new(source: Source, retry: ScheduledRetry, is_running: bool) -> Self {
         let ScheduledRetry { id, queue, due, attempts, retries, reason, message_type, .. } = retry;
         let is_due = due.to_system_time().is_some_and(|due| due <= SystemTime::now());
-        let state = if is_due { State::Waiting } else { State::Delayed };
+        let state = match (is_running, is_due) {
+            (true, _) => State::Running,
+            (false, true) => State::Waiting,
+            (false, false) => State::Delayed,
+        };
         Self {
             source,
             id,
@@ -140,6 +154,8 @@ pub(super) async fn list(
 pub(super) struct Counts {
     pub(super) retries: Vec<RetryCount>,
     pub(super) requeued: Vec<RetryCount>,
+    /// The jobs that have failed.
+    pub(super) jobs: Vec<RetryCount>,
     /// The tables that could not be counted, each with the server's error.
     pub(super) unread: Vec<(Source, String)>,
 }
@@ -151,6 +167,7 @@ pub(super) async fn count(broker: &Broker, snapshot: &Snapshot) -> Result<Counts
         let counted = match source {
             Source::Retries => broker.count_retries().await.map(|found| counts.retries = found),
             Source::Requeued => broker.count_requeued().await.map(|found| counts.requeued = found),
+            Source::Jobs => broker.count_failed_jobs().await.map(|found| counts.jobs = found),
         };
         match counted {
             Err(error) if !error.is_unreachable() => counts.unread.push((source, terminal::chain(&error))),

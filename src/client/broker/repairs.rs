@@ -7,7 +7,7 @@ use crate::client::error::{Error, Result};
 use crate::client::inspect::{ScheduledRetry, later};
 use crate::client::send::UnsentMessage;
 pub(crate) use crate::client::statements::repairs::StoredTable;
-use crate::client::statements::{Statement, repairs as texts};
+use crate::client::statements::{Statement, jobs, repairs as texts};
 use crate::client::values::{Body, QueueName, Row};
 use crate::client::work::DeadLetter;
 
@@ -53,7 +53,24 @@ impl Broker {
         self.rows_of(&texts::count_requeued(), retry_count).await
     }
 
-    /// Lists those letters as [`scheduled_retries`](Self::scheduled_retries) lists the retries.
+    /// Counts the jobs that have failed for each queue, including those that are running again.
+    pub(crate) async fn count_failed_jobs(&self) -> Result<Vec<RetryCount>> {
+        self.rows_of(&jobs::overview::count_failed(), retry_count).await
+    }
+
+    /// Lists the jobs as [`scheduled_retries`](Self::scheduled_retries) lists the retries, each with whether it is running.
+    pub(crate) async fn stored_jobs(
+        &self,
+        queue: Option<&QueueName>,
+        after: i64,
+        limit: u32,
+    ) -> Result<Vec<(ScheduledRetry, bool)>> {
+        let queue = queue.map(QueueName::quoted);
+        let job = |row: Row| Ok((later::retry(&row)?, row.get::<i32>("is_running")? == 1));
+        self.rows_of(&jobs::overview::all(queue.as_deref(), after, limit), job).await
+    }
+
+    /// Lists the requeued letters as [`scheduled_retries`](Self::scheduled_retries) lists the retries.
     pub(crate) async fn requeued_letters(
         &self,
         queue: Option<&QueueName>,
@@ -99,6 +116,14 @@ impl Broker {
 
     pub(crate) async fn dead_letter_requeued(&self, id: i64) -> Result<bool> {
         self.change_row(&texts::dead_letter_requeued(id)).await
+    }
+
+    pub(crate) async fn run_job_now(&self, id: i64) -> Result<bool> {
+        self.change_row(&texts::run_job_now(id)).await
+    }
+
+    pub(crate) async fn dead_letter_job(&self, id: i64) -> Result<bool> {
+        self.change_row(&texts::dead_letter_job(id)).await
     }
 
     async fn rows_of<T>(&self, statement: &Statement<'_>, read: fn(Row) -> Result<T>) -> Result<Vec<T>> {

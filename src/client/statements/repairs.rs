@@ -1,4 +1,4 @@
-//! The texts with which the console reads and changes dead letters, unsent messages and retries.
+//! The texts with which the console reads and changes dead letters, unsent messages, retries and jobs.
 //!
 //! An operator decides on a page that may be minutes old. So each change names the state that the row had then, and
 //! changes nothing if another session has requeued or edited the row since.
@@ -144,15 +144,7 @@ pub(crate) fn run_requeued_now(id: i64) -> Statement<'static> {
 
 /// Moves a retry to the dead letters, unless a consumer is trying it.
 pub(crate) fn dead_letter_retry(id: i64) -> Statement<'static> {
-    let text = "DELETE FROM [ssbroker].[retries] WITH (READPAST, READCOMMITTEDLOCK) OUTPUT SYSUTCDATETIME(), \
-                deleted.queue_name, deleted.service_name, deleted.service_contract_name, deleted.message_type_name, \
-                deleted.conversation_handle, deleted.conversation_group_id, deleted.message_sequence_number, \
-                deleted.attempts + deleted.retries, N'refused', LEFT(N'an operator has moved it to the dead letters' + \
-                ISNULL(N'; its last error: ' + deleted.last_reason, N''), 2000), deleted.message_body INTO \
-                [ssbroker].[dead_letters] (parked, queue_name, service_name, service_contract_name, message_type_name, \
-                conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason, \
-                message_body) WHERE id = @id;";
-    with_id(text.to_owned(), id)
+    with_id(move_to_dead_letters("retries", "deleted.attempts + deleted.retries", "id = @id"), id)
 }
 
 /// Makes a requeued letter that waits in the dead-letter table a dead letter again, unless a consumer is trying it.
@@ -160,6 +152,36 @@ pub(crate) fn dead_letter_requeued(id: i64) -> Statement<'static> {
     let text = "UPDATE [ssbroker].[dead_letters] WITH (READPAST, READCOMMITTEDLOCK) SET cause = N'refused', parked = \
                 SYSUTCDATETIME() WHERE id = @id AND cause = N'requeued';";
     with_id(text.to_owned(), id)
+}
+
+/// The job `@id`, unless it is running.
+const IDLE_JOB: &str =
+    "id = @id AND lost_leases IS NOT NULL AND (lease IS NULL OR leased_until <= SYSUTCDATETIME())";
+
+/// Makes a job due, unless it is running. One that is due already keeps its place.
+pub(crate) fn run_job_now(id: i64) -> Statement<'static> {
+    let text = format!(
+        "UPDATE [ssbroker].[work_items] WITH (READPAST, READCOMMITTEDLOCK) SET due = CASE WHEN due < SYSUTCDATETIME() \
+         THEN due ELSE SYSUTCDATETIME() END WHERE {IDLE_JOB};"
+    );
+    with_id(text, id)
+}
+
+/// Moves a job to the dead letters, unless it is running.
+pub(crate) fn dead_letter_job(id: i64) -> Statement<'static> {
+    with_id(move_to_dead_letters("work_items", "deleted.attempts", IDLE_JOB), id)
+}
+
+fn move_to_dead_letters(table: &str, attempts: &str, row: &str) -> String {
+    format!(
+        "DELETE FROM [ssbroker].[{table}] WITH (READPAST, READCOMMITTEDLOCK) OUTPUT SYSUTCDATETIME(), \
+         deleted.queue_name, deleted.service_name, deleted.service_contract_name, deleted.message_type_name, \
+         deleted.conversation_handle, deleted.conversation_group_id, deleted.message_sequence_number, {attempts}, \
+         N'refused', LEFT(N'an operator has moved it to the dead letters' + ISNULL(N'; its last error: ' + \
+         deleted.last_reason, N''), 2000), deleted.message_body INTO [ssbroker].[dead_letters] (parked, queue_name, \
+         service_name, service_contract_name, message_type_name, conversation_handle, conversation_group_id, \
+         message_sequence_number, attempts, cause, reason, message_body) WHERE {row};"
+    )
 }
 
 #[cfg(test)]
@@ -182,6 +204,10 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         run_requeued_now(1),
         dead_letter_retry(1),
         dead_letter_requeued(1),
+        run_job_now(1),
+        dead_letter_job(1),
+        super::jobs::overview::all(None, 0, 50),
+        super::jobs::overview::count_failed(),
     ];
     [StoredTable::DeadLetters, StoredTable::Unsent].into_iter().flat_map(of_table).chain(others).collect()
 }

@@ -1,6 +1,7 @@
 //! `ssbroker console` over HTTP. `tests/browser` covers what needs a browser.
 
 mod headline;
+mod jobs;
 mod stale_pages;
 
 use std::process::Stdio;

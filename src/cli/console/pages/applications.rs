@@ -105,6 +105,8 @@ fn counters(app: &AppStatus) -> Markup {
         ("Requests by status", requests),
         ("Last success (UTC)", app.last_success.as_deref().map(moment)),
         ("Retries waiting", count(app.retries_waiting)),
+        ("Jobs running", count(app.jobs_running)),
+        ("Jobs waiting for a retry", count(app.jobs_waiting)),
         ("Launches", count(has_processes.then_some(app.launches))),
         ("Failed runs in a row", count(has_processes.then_some(app.failures.into()))),
     ];

@@ -90,7 +90,7 @@ fn totals(visit: &Visit) -> Markup {
     tiles([
         ("In queues", total(seen.queued())),
         ("Waiting to be sent", total(seen.waiting_to_be_sent())),
-        (super::retries::TITLE, linked("/retries", seen.retries())),
+        ("Retries", linked("/retries", seen.retries())),
         (Store::DeadLetters.title(), linked(Store::DeadLetters.path(), seen.dead_letters())),
         (Store::Unsent.title(), linked(Store::Unsent.path(), seen.unsent())),
     ])

@@ -74,7 +74,9 @@ fn link(visit: &Visit, page: &Page) -> Option<(&'static str, String)> {
             ("Open the dead letters", Store::DeadLetters.path(), queue.as_ref().map(|it| ("to", it)))
         }
         Page::Unsent => ("Open the unsent messages", Store::Unsent.path(), None),
-        Page::Retries(queue) => ("Open the retries", "/retries", queue.as_ref().map(|it| ("queue", it))),
+        Page::Retries(queue) => {
+            ("Open the jobs and retries", "/retries", queue.as_ref().map(|it| ("queue", it)))
+        }
         Page::Watch(name) => ("Open the watch", "/watch", Some(("name", name))),
         Page::Application(name) => ("Open the application", "/application", Some(("name", name))),
         Page::Applications => ("Open the applications", "/applications", None),

@@ -133,8 +133,12 @@ fn summary(visit: &Visit, queue: &QueueView) -> Markup {
         row.notifies.iter().map(|service| format!("an event notification to the service {service}"));
     let activation: Vec<String> = row.activation.iter().cloned().chain(notified).collect();
     let mut facts = vec![("Services", or_none(&queue.services)), ("Activation", or_none(&activation))];
+    if let Some(jobs) = visit.seen().snapshot.jobs_of(&row.queue).filter(|jobs| jobs.running > 0) {
+        let address = visit.link("/retries", &[("queue", &row.queue)]);
+        facts.push(("Running jobs", html! { a href=(address) { (number(jobs.running)) } }));
+    }
     for (title, path, parameter, total) in [
-        (retries::TITLE, "/retries", "queue", visit.seen().retries()),
+        ("Retries", "/retries", "queue", visit.seen().retries()),
         (Store::DeadLetters.title(), Store::DeadLetters.path(), "to", visit.seen().dead_letters()),
     ] {
         if total.count > 0 {

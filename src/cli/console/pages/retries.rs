@@ -1,4 +1,4 @@
-//! The messages that wait for another attempt or for their time, and the page that confirms a change to them.
+//! The jobs, the messages that wait for another attempt or for their time, and the page that confirms a change to them.
 
 use axum::response::Response;
 use maud::{Markup, html};
@@ -16,7 +16,7 @@ use crate::cli::console::waiting::{self, Source, State, Waiting};
 use crate::client::counted;
 use crate::client::inspect::DelayedMessage;
 
-pub(super) const TITLE: &str = "Retries";
+pub(super) const TITLE: &str = "Jobs and retries";
 /// How many messages of each table the page reads.
 const LISTED: usize = 1_000;
 /// How many of each table an action changes. The ids of all tables must fit into one form.
@@ -40,7 +40,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
         header.page {
             h1 { (TITLE) }
             a.button.end href=(visit.link_with(&[])) { "Reload" }
-            p { "Messages that have left their queue, and wait in a table for their next attempt." }
+            p { "Messages that have left their queue: jobs that are running, and whatever waits for its next attempt." }
         }
         @if let Some(name) = name {
             div.card.filter { (properties([("Queue", html! { (name) })])) a.button href=(visit.to("/retries")) { "Show all" } }
@@ -55,8 +55,8 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
 fn list(visit: &Visit, messages: &[Waiting], has_more: bool) -> Markup {
     if messages.is_empty() {
         return empty(
-            "Nothing waits for another attempt",
-            &html! { "Scheduled retries and requeued dead letters appear here." },
+            "No job is running, and nothing waits for another attempt",
+            &html! { "Jobs, scheduled retries and requeued dead letters appear here." },
         );
     }
     let all = |action: &str| {
@@ -65,7 +65,11 @@ fn list(visit: &Visit, messages: &[Waiting], has_more: bool) -> Markup {
     };
     let count = |state| number(messages.iter().filter(|it| it.state == state).count());
     let row = |message: &Waiting| {
-        html! { (tick(visit, message.source.field(), message.id)) (cells(visit, message)) }
+        html! {
+            @if message.state != State::Running { (tick(visit, message.source.field(), message.id)) }
+            @else if visit.can_change() { td.tick {} }
+            (cells(visit, message))
+        }
     };
     let headings: Vec<&str> = visit.can_change().then_some(parts::TICK).into_iter().chain(HEADINGS).collect();
     html! {
@@ -73,7 +77,7 @@ fn list(visit: &Visit, messages: &[Waiting], has_more: bool) -> Markup {
             p.notice { "This page lists and counts only the first " (number(LISTED)) " messages of a table. An action on all of them covers the others too." }
         }
         header.section {
-            h2 { (count(State::Waiting)) " waiting, " (count(State::Delayed)) " delayed" }
+            h2 { (count(State::Running)) " running, " (count(State::Waiting)) " waiting, " (count(State::Delayed)) " delayed" }
             @if visit.can_change() {
                 div.actions {
                     a.button href=(all("run")) { "Run all now…" }
@@ -94,11 +98,14 @@ const HEADINGS: [&str; 6] = ["Last error", "State", "Queue", "Type", "#Attempts"
 
 fn cells(visit: &Visit, message: &Waiting) -> Markup {
     let (health, state) = match message.state {
+        State::Running => (Health::Good, "Running"),
         State::Waiting => (Health::Warning, "Waiting"),
         State::Delayed => (Health::Unknown, "Delayed"),
     };
     html! {
-        th.wide scope="row" title=(message.reason) { (reason(&reasons::summary(&message.reason))) }
+        th.wide scope="row" title=(message.reason) {
+            @if message.reason.is_empty() { span.muted { "none" } } @else { (reason(&reasons::summary(&message.reason))) }
+        }
         td { (badge(health, state)) }
         td.name { (queue::link_or_name(visit, &message.queue)) }
         td.name data-label="Type" { (message.message_type) }
@@ -144,7 +151,8 @@ pub(in crate::cli::console) async fn confirm(visit: Visit) -> Response {
     let listing =
         waiting::list(visit.broker(), &visit.seen().snapshot, visit.query.get("queue"), MAX_CHANGED);
     let content = parts::confirming(&visit.read(listing).await, |(messages, has_more)| {
-        let messages: Vec<&Waiting> = messages.iter().filter(is_selected).collect();
+        let messages: Vec<&Waiting> =
+            messages.iter().filter(|it| it.state != State::Running).filter(is_selected).collect();
         let ids = |source: Source| {
             messages.iter().filter(|it| it.source == source).map(|it| it.id).collect::<Ids>()
         };

@@ -12,8 +12,8 @@ use crate::printable::shell_word;
 /// The warnings about one outage, the most telling first.
 const OUTAGE: [&str; 3] = ["endpoint-gone", "consumer-paused", "endpoint-unreachable"];
 /// The findings about a queue that only follow from an outage or a pause of its application.
-const CONSEQUENCES: [&str; 4] =
-    ["conversation-blocked", "poison-suspected", "queue-unread", "retries-overdue"];
+const CONSEQUENCES: [&str; 5] =
+    ["conversation-blocked", "jobs-overdue", "poison-suspected", "queue-unread", "retries-overdue"];
 /// The other warnings which mean that no message is handled.
 const STUCK: [&str; 11] = [
     "broker-disabled",
@@ -29,7 +29,8 @@ const STUCK: [&str; 11] = [
     "queue-missing",
 ];
 /// Warnings that repeat a finding about their queue in other words.
-const REPEATED: [(&str, &str); 4] = [
+const REPEATED: [(&str, &str); 5] = [
+    ("jobs-failing", "jobs-failing"),
     ("dead-letters", "dead-letters"),
     ("queue-disabled", "queue-off"),
     ("queue-off", "queue-off"),

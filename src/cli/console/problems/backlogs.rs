@@ -21,8 +21,11 @@ pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation) {
         problems.iter().any(|problem| problem.queues.contains(queue) && explains(problem))
     };
     let backlogs = seen.queues.iter().filter(|queue| !queue.is_shipped).filter_map(backlog);
+    let repeats_finding =
+        |retries: &Problem| problems.iter().any(|it| it.id == "jobs-failing" && it.page == retries.page);
+    let retries = retries(seen).filter(|it| !repeats_finding(it));
     let found: Vec<Problem> =
-        retries(seen).chain(backlogs).filter(|it| !it.queues.iter().any(is_explained)).collect();
+        retries.chain(backlogs).filter(|it| !it.queues.iter().any(is_explained)).collect();
     problems.extend(found);
 }
 
@@ -48,10 +51,10 @@ fn backlog(queue: &QueueView) -> Option<Problem> {
     })
 }
 
-/// One problem for each queue with retries or requeued letters.
+/// One problem for each queue with retries, requeued letters or failed jobs.
 fn retries(seen: &Observation) -> impl Iterator<Item = Problem> {
     let mut by_queue: BTreeMap<String, RetryCount> = BTreeMap::new();
-    for it in seen.waiting.retries.iter().chain(&seen.waiting.requeued) {
+    for it in seen.waiting.retries.iter().chain(&seen.waiting.requeued).chain(&seen.waiting.jobs) {
         by_queue
             .entry(it.queue.to_lowercase())
             .or_insert_with(|| RetryCount { count: 0, ..it.clone() })
@@ -68,7 +71,8 @@ fn retries(seen: &Observation) -> impl Iterator<Item = Problem> {
                 counted(count, "failed message"),
                 reasons::summary(&reason)
             )],
-            evidence: "rows of ssbroker.retries, and requeued dead letters".to_owned(),
+            evidence: "rows of ssbroker.retries and ssbroker.work_items, and requeued dead letters"
+                .to_owned(),
             cure: "The queue's consumer tries them again when they are due. Check that it is running."
                 .to_owned(),
             page: Some(Page::Retries(Some(name.clone()))),

@@ -69,7 +69,8 @@ fn problem(seen: &Observation, LocatedFinding { finding, queues, services }: Loc
     (problem.page, problem.remedy) = match finding.id {
         "queue-off" => (queue.clone().map(Page::Queue), queue.map(Remedy::EnableQueue)),
         "conversation-blocked" => (queue.clone().map(Page::Queue), queue.map(Remedy::FreeQueue)),
-        "retries-overdue" => (Some(Page::Retries(queue)), None),
+        "jobs-failing" => (Some(Page::Retries(queue.clone())), queue.map(Remedy::RunRetries)),
+        "retries-overdue" | "jobs-overdue" | "jobs-stored" => (Some(Page::Retries(queue)), None),
         "messages-unsent" => (Some(Page::Unsent), None),
         "dead-letters" => {
             // A snapshot counts the oldest letters only, so the newest ones may be those of another queue.

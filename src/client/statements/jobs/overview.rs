@@ -51,13 +51,34 @@ pub(crate) fn counts_if_permitted(database: &str) -> String {
 /// A page of the jobs that have failed, with the columns of [`retries`](super::super::later::retries).
 #[cfg(feature = "cli")]
 pub(crate) fn failed(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
-    let query = "SELECT TOP (@limit) id, queue_name, CASE WHEN lease IS NULL THEN due ELSE SYSUTCDATETIME() END AS due, \
-                 attempts, 0 AS retries, last_reason, service_name, message_type_name, conversation_handle, \
-                 message_sequence_number, DATALENGTH(message_body) AS body_length FROM [ssbroker].[work_items] WITH \
-                 (NOLOCK) WHERE id > @after AND (@queue IS NULL OR queue_name = @queue) AND lost_leases IS NOT NULL AND \
-                 last_reason IS NOT NULL ORDER BY id;";
+    page(queue, after, limit, " AND last_reason IS NOT NULL")
+}
+
+/// The same for all jobs, with the column `is_running`.
+#[cfg(feature = "console")]
+pub(crate) fn all(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
+    page(queue, after, limit, "")
+}
+
+/// For each queue, the `count` of its jobs that have failed and the greatest of their last errors as an example `reason`.
+#[cfg(feature = "console")]
+pub(crate) fn count_failed() -> Statement<'static> {
+    let query = "SELECT queue_name, COUNT_BIG(*) AS count, MAX(last_reason) AS reason FROM [ssbroker].[work_items] WITH \
+                 (NOLOCK) WHERE lost_leases IS NOT NULL AND last_reason IS NOT NULL GROUP BY queue_name;";
+    Statement::look(if_jobs_exist("[ssbroker].[work_items]", query, ""))
+}
+
+#[cfg(feature = "cli")]
+fn page<'a>(queue: Option<&'a str>, after: i64, limit: u32, filter: &str) -> Statement<'a> {
+    let query = format!(
+        "SELECT TOP (@limit) id, queue_name, CASE WHEN leased_until > SYSUTCDATETIME() THEN SYSUTCDATETIME() ELSE due END \
+         AS due, attempts, 0 AS retries, last_reason, service_name, message_type_name, conversation_handle, \
+         message_sequence_number, DATALENGTH(message_body) AS body_length, CASE WHEN leased_until > SYSUTCDATETIME() THEN \
+         1 ELSE 0 END AS is_running FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE id > @after AND (@queue IS NULL OR \
+         queue_name = @queue) AND lost_leases IS NOT NULL{filter} ORDER BY id;"
+    );
     let parameters = ", N'@limit int, @after bigint, @queue nvarchar(300)', @limit, @after, @queue";
-    Statement::look(if_jobs_exist("[ssbroker].[work_items]", query, parameters))
+    Statement::look(if_jobs_exist("[ssbroker].[work_items]", &query, parameters))
         .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
         .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
         .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
