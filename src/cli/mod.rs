@@ -14,6 +14,7 @@ mod doctor;
 mod emulator;
 mod environment;
 mod exit;
+mod help;
 mod input;
 mod inspect;
 mod listing;
@@ -38,7 +39,7 @@ mod watch;
 use std::ffi::OsString;
 use std::future::Future;
 
-use clap::{Parser, Subcommand};
+use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 
 pub use environment::Environment;
 pub use exit::{CliError, ExitStatus};
@@ -59,7 +60,7 @@ enum Command {
     /// Run an end-to-end demo on the emulator: send, activate, receive, reply, verify
     #[command(after_help = "Example:\n  ssbroker demo --messages 100")]
     Demo(demo::Arguments),
-    /// Run the emulator (embedded broker), a server that any SQL Server client can connect to
+    /// Run the emulator (embedded broker), which any SQL Server client can connect to
     #[command(after_help = "Examples:\n  \
         ssbroker emulator --listen 127.0.0.1:14330 --database Shop --script shop.sql\n  \
         ssbroker emulator --listen 127.0.0.1:14330 --fault latency=50ms --fault failover,every=30s")]
@@ -72,7 +73,7 @@ enum Command {
         ssbroker doctor --save snapshot.json\n  \
         ssbroker doctor snapshot.json --queue dbo.OrderQueue")]
     Doctor(doctor::Arguments),
-    /// Check on your own server what is safe to use there, in scratch databases that it drops again
+    /// Test ssbroker on your own server, in scratch databases that it drops again
     #[command(after_help = "Example:\n  ssbroker verify --only send-plain,worker --save answers.tsv")]
     Verify(verify::Arguments),
     /// Send a message, or one for each line of standard input
@@ -98,7 +99,7 @@ enum Command {
     /// List and resend messages whose dialog failed before they were delivered
     #[command(subcommand)]
     Unsent(stored::UnsentCommand),
-    /// List failed messages that will be tried again
+    /// List failed messages and jobs that will be tried again
     Retries(stored::RetriesArguments),
     /// List stored requests whose reply has not been used yet
     Requests(stored::RequestsArguments),
@@ -119,7 +120,7 @@ enum Command {
     /// Monitor queues, dialogs, the transmission queue and waits on one screen
     #[command(after_help = "Example:\n  ssbroker top --every 1s --rounds 2")]
     Top(inspect::top::Arguments),
-    /// Show queues, dead letters and watches in a browser, and repair stored messages there
+    /// Show queues, jobs, dead letters and watches in a browser, and fix problems there
     #[cfg(feature = "console")]
     #[command(after_help = "Example:\n  ssbroker console --read-only")]
     Console(console::Arguments),
@@ -129,7 +130,7 @@ enum Command {
     /// Measure throughput and latency between two services
     #[command(subcommand)]
     Bench(bench::Command),
-    /// Run an external scaler, which reports queue depth to KEDA so that it starts handler pods
+    /// Report queue depth to KEDA as an external scaler, so that it starts handler pods
     #[cfg(feature = "scaler")]
     #[command(after_help = "Example:\n  ssbroker scaler --listen 127.0.0.1:9466")]
     Scaler(scaler::Arguments),
@@ -161,7 +162,8 @@ enum Command {
 #[must_use]
 pub fn run_command_line(command_line: &[OsString], environment: Environment) -> ExitStatus {
     let words = Words::new(command_line);
-    match Arguments::try_parse_from(command_line) {
+    let matches = help::with_groups(Arguments::command()).try_get_matches_from(command_line);
+    match matches.and_then(|mut matches| Arguments::from_arg_matches_mut(&mut matches)) {
         Ok(arguments) => run_and_report(arguments, &environment, &words),
         Err(error) => report_usage(&error, &words),
     }

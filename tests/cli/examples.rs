@@ -192,14 +192,17 @@ async fn every_command_has_an_example_that_a_test_runs() {
     let mut commands = vec![String::new()];
     while let Some(command) = commands.pop() {
         let help = help(&command).await;
-        let listed =
-            help.lines().skip_while(|line| *line != "Commands:").skip(1).take_while(|line| !line.is_empty());
-        let names =
-            listed.filter(|line| !line.starts_with("   ")).filter_map(|line| line.split_whitespace().next());
+        let is_list = |section: &&str| section.lines().next().is_some_and(|line| line.ends_with("ommands:"));
+        let listed: Vec<&str> =
+            help.split("\n\n").filter(is_list).flat_map(|list| list.lines().skip(1)).collect();
+        let names = listed
+            .iter()
+            .filter(|line| !line.starts_with("   "))
+            .filter_map(|line| line.split_whitespace().next());
         commands.extend(
             names.filter(|name| *name != "help").map(|name| format!("{command} {name}").trim().to_owned()),
         );
-        if !help.contains("\nCommands:\n") {
+        if listed.is_empty() {
             assert!(help.contains("\nExample"), "`{command} --help` has no example");
             let is_tested = tested.contains(&&*command) || COMMANDS.iter().any(|(name, _)| *name == command);
             assert!(is_tested, "no test runs the examples of `{command}`");

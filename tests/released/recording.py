@@ -38,8 +38,8 @@ def options(command: list[str]) -> list[str]:
                 # A default that is described in several words may be reworded.
                 words += [f"{label.split()[-1]}={stated}"] if stated and " " not in stated else []
             lines.append("  " + " ".join(filter(None, words)))
-    listed = re.search(r"Commands:\n((?:  .*\n)+)", text)
-    for subcommand in re.findall(r"^  (\S+)", listed[1] if listed else "", re.MULTILINE):
+    listed = "".join(re.findall(r"[Cc]ommands:\n((?:  .*\n)+)", text))
+    for subcommand in re.findall(r"^  (\S+)", listed, re.MULTILINE):
         lines += options([*command, subcommand]) if subcommand != "help" else []
     return lines
 

@@ -1,0 +1,54 @@
+//! The text of `ssbroker --help`, which lists the commands in groups. clap has headings only for options.
+
+use std::fmt::Write;
+
+const EXAMPLE: &str = "  ssbroker demo --keep    # needs no SQL Server, and prints the address of a console";
+
+const GROUPS: [(&str, &[&str]); 6] = [
+    ("Setup commands", &["demo", "emulator", "verify", "setup"]),
+    ("Service commands", &["activator", "watch", "scaler"]),
+    ("Message commands", &["send", "request", "receive", "peek", "tail", "end", "timer", "drain"]),
+    ("Monitoring commands", &["console", "doctor", "top", "queues", "dialogs", "outbox", "waits", "routes"]),
+    ("Recovery commands", &["dlq", "retries", "unsent", "requests"]),
+    ("Other commands", &["bench", "completions"]),
+];
+
+/// Gives the program its help. A command whose feature is disabled is left out.
+pub(super) fn with_groups(program: clap::Command) -> clap::Command {
+    let styles = program.get_styles();
+    let (header, literal) = (styles.get_header(), styles.get_literal());
+    let mut text =
+        format!("{{about}}\n\n{header}Example:{header:#}\n{EXAMPLE}\n\n{{usage-heading}} {{usage}}\n");
+    for (heading, names) in GROUPS {
+        // Writing to a string cannot fail.
+        let _ = write!(text, "\n{header}{heading}:{header:#}\n");
+        for command in names.iter().filter_map(|name| program.find_subcommand(name)) {
+            let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+            let _ = writeln!(text, "  {literal}{:<11}{literal:#}  {about}", command.get_name());
+        }
+    }
+    let _ = write!(
+        text,
+        "\n{header}Options:{header:#}\n{{options}}\n\nRun `ssbroker help <COMMAND>` for the options and examples of a command."
+    );
+    program.help_template(text)
+}
+
+#[cfg(test)]
+mod tests {
+    use clap::CommandFactory;
+
+    use super::*;
+
+    #[test]
+    fn each_visible_command_is_listed_once_on_a_line_that_fits() {
+        let program = crate::cli::Arguments::command();
+        let help = with_groups(program.clone()).render_help().to_string();
+        for command in program.get_subcommands() {
+            let start = format!("  {} ", command.get_name());
+            let lines = help.lines().filter(|line| line.starts_with(&start)).count();
+            assert_eq!(lines, usize::from(!command.is_hide_set()), "{start}\n{help}");
+        }
+        assert!(help.lines().all(|line| line.len() <= 100), "{help}");
+    }
+}
