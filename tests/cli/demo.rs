@@ -1,5 +1,6 @@
 //! `ssbroker demo`: the main job end to end, on trees, on synthetic messages, and with a handler that is killed.
 
+use std::collections::HashMap;
 use std::ffi::OsStr;
 use std::fs;
 use std::os::unix::ffi::OsStrExt;
@@ -11,8 +12,9 @@ use std::sync::mpsc::TryRecvError;
 use std::time::Instant;
 
 use serde_json::Value;
+use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::support::Unprivileged;
+use crate::support::{Unprivileged, within};
 
 struct Demo {
     code: Option<i32>,
@@ -80,7 +82,37 @@ fn an_empty_folder_gets_generated_messages() {
     let tree = tempfile::tempdir().unwrap();
     let demo = finish(command(&[]).current_dir(tree.path()).spawn().unwrap());
     demo.assert_well();
-    assert!(demo.number("verified") == 200 && demo.said.contains("no file to send"), "{}", demo.said);
+    assert!(demo.number("verified") == 200 && !demo.said.contains("no file"), "{}", demo.said);
+    let named = self::demo(&[tree.path().to_str().unwrap()]);
+    assert!(named.number("verified") == 200 && named.said.contains("no file to send"), "{}", named.said);
+}
+
+#[tokio::test]
+async fn the_last_line_of_a_demo_that_keeps_running_is_the_address_of_the_console() {
+    let tree = tempfile::tempdir().unwrap();
+    let mut demo = tokio::process::Command::from(command(&["--keep"]));
+    let mut demo = demo.current_dir(tree.path()).kill_on_drop(true).spawn().unwrap();
+    let (mut lines, mut printed) = (BufReader::new(demo.stderr.take().unwrap()).lines(), HashMap::new());
+    while !printed.contains_key("console") {
+        let line = within(lines.next_line()).await.unwrap().unwrap();
+        assert!(!line.contains("WARN") && !line.contains("ERROR"), "{line}");
+        printed.extend(
+            line.trim().split_once(' ').map(|(key, value)| (key.to_owned(), value.trim().to_owned())),
+        );
+    }
+    let (server, password) = (printed["server"].replace(':', ","), &printed["password"]);
+    let connection =
+        format!("Server={server};Database=ssbroker_demo;User ID=sa;Password={password};Encrypt=false");
+    let broker = ssbroker::Broker::connect(&connection).await.unwrap();
+    while broker.batch("SELECT 1 FROM dbo.Orders WHERE id = 6").await.unwrap().first_row().is_none() {
+        assert!(demo.try_wait().unwrap().is_none());
+        tokio::time::sleep(std::time::Duration::from_millis(100)).await;
+    }
+    assert!(Command::new("kill").arg(demo.id().unwrap().to_string()).status().unwrap().success());
+    // A busy machine may have to interrupt a handler at the end, which is logged.
+    while let Some(line) = within(lines.next_line()).await.unwrap() {
+        assert!(line.contains("interrupted"), "{line}");
+    }
 }
 
 #[test]

@@ -14,7 +14,7 @@ mod source;
 mod stage;
 mod traffic;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use super::exit::{CliError, ExitStatus};
@@ -93,10 +93,10 @@ pub(super) async fn run(arguments: Arguments) -> Result<ExitStatus, CliError> {
     if arguments.keep && !matches!(shown, Err(_) | Ok(ExitStatus::Interrupted)) {
         tokio::select! {
             Err(error) = keep(&stage) => shown = Err(error),
-            () = signals.next() => {}
+            () = signals.next() => stage.let_handlers_finish().await,
         }
     }
-    // Whatever came of it: what still runs while the program ends has the ground taken from under its feet.
+    // Also after an error, because a task that is still running would outlive the runtime.
     stage.clear().await;
     shown
 }
@@ -126,10 +126,13 @@ async fn source(arguments: &Arguments) -> Result<Source, CliError> {
         if found.items.iter().any(|item| item.read().is_ok()) {
             return Ok(found);
         }
-        terminal::remark(format_args!(
-            "{} has no file to send; sending {GENERATED} generated messages",
-            path.display()
-        ));
+        // A user who names no folder has not asked for files.
+        if path != Path::new(".") {
+            terminal::remark(format_args!(
+                "{} has no file to send; sending {GENERATED} generated messages",
+                path.display()
+            ));
+        }
         Ok(Source { skipped: found.skipped + found.items.len() as u64, ..Source::synthetic(GENERATED, size) })
     });
     search.await.map_err(|panic| CliError::not_well("the search for files failed").because(panic))?

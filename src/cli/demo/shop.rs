@@ -1,7 +1,7 @@
 //! What `demo --keep` runs afterwards: a small shop with steady traffic, for the console to show.
 //!
 //! A worker stores each order and sends it on to shipping, which the activator handles. A watch follows the table of
-//! orders. The first order is invalid, so there is a dead letter to edit and requeue.
+//! orders. The shop starts with an invalid order among its dead letters, for the user to edit and requeue.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -21,10 +21,18 @@ use crate::{Delivery, with_state};
 
 const OBJECTS: &str = "CREATE TABLE dbo.Orders (id int IDENTITY PRIMARY KEY, item nvarchar(100) NOT NULL, quantity int NOT NULL);
     CREATE QUEUE dbo.WebQueue; CREATE SERVICE [//shop/web] ON QUEUE dbo.WebQueue;
-    CREATE QUEUE dbo.OrderQueue; CREATE SERVICE [//shop/orders] ON QUEUE dbo.OrderQueue ([DEFAULT]);
+    CREATE QUEUE dbo.OrderQueue WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
+    CREATE SERVICE [//shop/orders] ON QUEUE dbo.OrderQueue ([DEFAULT]);
     CREATE QUEUE dbo.ShippingQueue; CREATE SERVICE [//shop/shipping] ON QUEUE dbo.ShippingQueue ([DEFAULT]);
     CREATE EVENT NOTIFICATION ShippingActivation ON QUEUE dbo.ShippingQueue FOR QUEUE_ACTIVATION
         TO SERVICE '//ssbroker/Notifications', 'current database';";
+
+/// Sending this order instead would log its failure after the console's address.
+const DEAD_LETTER: &str = r#"INSERT INTO ssbroker.dead_letters (parked, queue_name, service_name, service_contract_name,
+        message_type_name, conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason,
+        message_body)
+    VALUES (SYSUTCDATETIME(), N'[dbo].[OrderQueue]', N'//shop/orders', N'DEFAULT', N'DEFAULT', NEWID(), NEWID(), 0, 1,
+        N'refused', N'the quantity must be at least 1, but is 0', CAST('{"item":"teapot","quantity":0}' AS varbinary(max)));"#;
 
 /// The table keeps the last 1,000 orders.
 const STORE_ORDER: &str = "INSERT INTO dbo.Orders (item, quantity) VALUES (@P1, @P2);
@@ -48,8 +56,9 @@ pub(super) async fn run(stage: &Stage) -> Result<(), CliError> {
     let broker = stage.broker();
     broker.ensure_tables(&[Table::DeadLetters, Table::Sending, Table::Retries]).await?.into_result()?;
     script::run(broker, "the demo's shop", OBJECTS).await?;
+    broker.batch(DEAD_LETTER).await?;
     add_watch(&own_program()?, &stage.connection_string()).await?;
-    stage.start_activator(&application(&own_program()?))?;
+    stage.start_activator(Some(&application(&own_program()?)))?;
 
     let console = Server::bind(broker.clone(), Settings::local(stage.state_dir().to_owned())).await?;
     terminal::remark(format_args!("{}\n  console   {}", stage.how_to_connect(), console.url()));
@@ -112,7 +121,6 @@ async fn place_orders(broker: &Broker) -> Result<(), Error> {
     let sender = broker.sender("//shop/web", "//shop/orders");
     let order =
         |item: &str, quantity: usize| Body::utf8(json!({ "item": item, "quantity": quantity }).to_string());
-    sender.send("DEFAULT", order("teapot", 0)).await?;
     for count in BURSTS.into_iter().cycle() {
         for (index, item) in ITEMS.iter().cycle().take(count).enumerate() {
             sender.send("DEFAULT", order(item, 1 + index % 3)).await?;

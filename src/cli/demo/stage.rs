@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::{Duration, Instant};
 
 use ssbroker_emulator::Emulator;
 use tokio::sync::mpsc;
@@ -28,12 +29,16 @@ const SCRIPTS: [(&str, &str); 3] = [
 const OPEN_CONVERSATIONS: &str =
     "SELECT COUNT(*) AS conversations FROM sys.conversation_endpoints WHERE is_system = 0 AND state <> 'CD';";
 
+const FINISH_TIMEOUT: Duration = Duration::from_secs(5);
+
 pub(super) struct Stage {
     emulator: Emulator,
     broker: Broker,
     activator: Mutex<Option<RunningActivator>>,
     watched: Arc<Watched>,
     folder: StateFolder,
+    /// The keys of the `[[app]]` table of the application that answers the requests.
+    digest: String,
 }
 
 struct RunningActivator {
@@ -49,16 +54,20 @@ impl Stage {
             .map_err(|error| CliError::usage("cannot start the emulator").because(error))?;
         let broker = create_database(&emulator).await?;
         let folder = StateFolder::create("demo")?;
-        let stage = Self { emulator, broker, activator: Mutex::default(), watched: Arc::default(), folder };
-        stage.start_activator(&digest_application(arguments, &own_program()?))?;
+        let digest = digest_application(arguments, &own_program()?);
+        let stage =
+            Self { emulator, broker, activator: Mutex::default(), watched: Arc::default(), folder, digest };
+        stage.start_activator(None)?;
         Ok(stage)
     }
 
-    /// Starts the activator with one application, given as the keys of its `[[app]]` table.
-    pub(super) fn start_activator(&self, application: &str) -> Result<(), CliError> {
+    /// Starts the activator. `other` is a second application, given as the keys of its `[[app]]` table.
+    pub(super) fn start_activator(&self, other: Option<&str>) -> Result<(), CliError> {
+        let table = |keys| format!("[[app]]\n{keys}stop_grace = \"5s\"\npass_connection = true\n");
         let text = format!(
             "[state]\ndir = {dir}\n\n[[notification]]\nname = \"//ssbroker/Notifications\"\nconnection = {connection}\n\n\
-             [[app]]\n{application}stop_grace = \"5s\"\npass_connection = true\n",
+             {applications}",
+            applications = other.into_iter().chain([&*self.digest]).map(table).collect::<String>(),
             dir = toml::Value::from(self.state_dir().display().to_string()),
             connection = toml::Value::from(self.connection_string()),
         );
@@ -107,7 +116,15 @@ impl Stage {
         Ok(QueueName::in_schema("dbo", "DigestReplyQueue")?)
     }
 
-    /// Stops the activator in good order and says what it did.
+    /// Waits until the handlers have emptied their queues and exited, so that none has to be interrupted.
+    pub(super) async fn let_handlers_finish(&self) {
+        let deadline = Instant::now() + FINISH_TIMEOUT;
+        while self.watched.handlers().alive > 0 && Instant::now() < deadline {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+    }
+
+    /// Stops the activator gracefully, and returns what it did.
     pub(super) async fn stop_activator(&self) -> Handlers {
         let activator = self.activator.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(RunningActivator { stop, task }) = activator {
