@@ -74,7 +74,7 @@ spec:
           type: RuntimeDefault
       containers:
         - name: activator
-          image: ssbroker-activator:0.1.1
+          image: ssbroker-activator:0.2.0
           envFrom:
             - secretRef:
                 name: ssbroker-activator

@@ -1,4 +1,4 @@
-//! What the benchmarks `messages` and `network` share: the emulator as a process, and the other clients.
+//! What the benchmarks `messages`, `network` and `jobs` share: the emulator as a process, and the other clients.
 
 use std::error::Error;
 use std::io::{BufRead as _, BufReader};
