@@ -77,13 +77,13 @@ pub(crate) enum DuePage<'a> {
 }
 
 /// Takes messages that are due, in the open transaction. A second pump waits here for the first, so that no message
-/// is sent twice.
+/// is sent twice. The time is rounded as `due` is, so that a message without a delay is due at once.
 pub(crate) fn due_messages(page: DuePage<'_>) -> Statement<'_> {
     let select = |rest: &str| {
         Statement::new(format!(
             "SELECT TOP ({DUE_PAGE}) id, from_service_name, to_service_name, contract_name, broker_instance, \
              order_key, message_type_name, message_body FROM [ssbroker].[delayed_messages] WITH (UPDLOCK, \
-             ROWLOCK) WHERE due <= SYSUTCDATETIME() {rest};"
+             ROWLOCK) WHERE due <= CAST(SYSUTCDATETIME() AS datetime2(3)) {rest};"
         ))
     };
     match page {
