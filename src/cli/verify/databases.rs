@@ -244,7 +244,10 @@ impl Databases {
                 drop_statement(name, self.has_single_user)
             );
             match self.at_home(&sql).await {
-                Err(error) if error.is_unreachable() || attempt == DROP_ATTEMPTS => return Err(error),
+                // The first attempt may have used a connection from before a failover.
+                Err(error) if (error.is_unreachable() && attempt > 1) || attempt == DROP_ATTEMPTS => {
+                    return Err(error);
+                }
                 Err(error) if error.server_number() == Some(OPTION_NOT_SUPPORTED) => {
                     self.has_single_user = false
                 }
