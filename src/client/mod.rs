@@ -76,7 +76,7 @@ pub(crate) use values::quote;
 #[cfg(feature = "activator")]
 pub(crate) use values::{Text, detect, redeclare_encoding, retry_after};
 #[cfg(feature = "activator")]
-pub(crate) use work::{as_in_catalog, verify_tables};
+pub(crate) use work::{JOB_TABLES, as_in_catalog, verify_tables};
 
 /// Hooks for this project's tests. They are not part of the stable API.
 #[doc(hidden)]

@@ -20,7 +20,7 @@ async fn queues_are_listed_for_people_and_for_scripts() {
     let first: serde_json::Value = serde_json::from_str(json.out.lines().next().unwrap()).unwrap();
     let expected = serde_json::json!({
         "queue": "[dbo].[Orders]", "receive": true, "messages": 0, "oldest_seconds": null, "activation": null,
-        "notifies": [], "monitor": null, "waiting": 0, "running": 0
+        "notifies": [], "monitor": null, "waiting": 0, "running": 0, "jobs_running": 0, "jobs_waiting": 0
     });
     assert_eq!(first, expected);
 }

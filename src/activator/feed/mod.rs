@@ -104,13 +104,10 @@ pub(super) fn engine_settings(settings: &FeedSettings, max_readers: u32, queue: 
     }
 }
 
-/// What `verify_tables` has to find for jobs.
-pub(super) const JOB_TABLES: [&str; 3] = ["work_items", "jobs", "dead_letters"];
-
 /// The tables without which an application cannot start.
 pub(super) fn needed_tables(settings: &EngineSettings) -> &'static [&'static str] {
     match (settings.runs_jobs(), settings.retry_delay.is_scheduled()) {
-        (true, _) => &JOB_TABLES,
+        (true, _) => &crate::client::JOB_TABLES,
         (false, true) => &["retries"],
         (false, false) => &[],
     }

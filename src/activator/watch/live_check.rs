@@ -5,7 +5,6 @@
 
 use super::{endpoint_check, permission_check};
 use crate::activator::config::{Application, Config, DeadLetter, FeedSettings, Kind, NotificationService};
-use crate::activator::feed::JOB_TABLES;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::activator::text::errors;
 use crate::activator::watch::reconcile::findings::{self, bracketed};
@@ -283,7 +282,7 @@ impl Check<'_> {
             let cure = "remove `jobs = true`, unless the handler does not depend on the order".to_owned();
             self.add(Severity::Warning, &app.name, Found { id: "jobs-on-watch", text, cure });
         }
-        match client::verify_tables(broker.sessions(), &JOB_TABLES).await {
+        match client::verify_tables(broker.sessions(), &client::JOB_TABLES).await {
             Err(error) if error.kind() == ErrorKind::ObjectMissing => {
                 let text = format!("jobs cannot run in database {}: {error}", app.on.database);
                 let cure = format!("run {} there", client::CREATE_TABLES);

@@ -41,9 +41,9 @@ pub use delivery::{Delivery as OwnedDelivery, HandlerResult};
 pub(crate) use handled_messages::forget_handled;
 pub use handler::{Handler, HandlerFn, Handling, handler_fn};
 pub use long_worker::{LongHandler, LongWorker, WorkItem};
-#[cfg(feature = "activator")]
-pub(crate) use needed_tables::as_in_catalog;
 pub(crate) use needed_tables::verify_tables;
+#[cfg(feature = "activator")]
+pub(crate) use needed_tables::{JOB_TABLES, as_in_catalog};
 pub use routes::UnknownType;
 pub(crate) use routes::call_hook;
 pub(crate) use settings::{DEFAULT_READERS, DEFAULT_SHUTDOWN_BUDGET};

@@ -20,6 +20,10 @@ pub(crate) async fn as_in_catalog(sessions: &SessionPool, queue: QueueName) -> R
     }
 }
 
+/// What [`verify_tables`] has to find for jobs.
+#[cfg(feature = "activator")]
+pub(crate) const JOB_TABLES: [&str; 3] = ["work_items", "jobs", "dead_letters"];
+
 /// Missing tables are found before the first message fails, not after.
 pub(crate) async fn verify_tables(sessions: &SessionPool, needed: &[&str]) -> Result<()> {
     if needed.is_empty() {

@@ -56,7 +56,7 @@ async fn every_tool_shows_a_job_that_keeps_failing() {
     let aged = "UPDATE ssbroker.work_items SET attempts = 12, first_failed = DATEADD(hour, -2, first_failed)";
     stage.site.owner.batch(aged).await.unwrap();
     warning(&stage.state(), APP, "jobs-failing").await;
-    pages.until_sample(&format!("ssbroker_activator_jobs_waiting{{app=\"{APP}\"}} 1")).await;
+    pages.until_sample(&format!("jobs_waiting{{app=\"{APP}\"}} 1")).await;
     for (command, expected) in [
         ("queues", "0 running, 1 waiting"),
         ("queues --json", "\"jobs_running\":0,\"jobs_waiting\":1"),

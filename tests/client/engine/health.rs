@@ -102,7 +102,7 @@ async fn a_paused_worker_says_what_it_knows_and_can_still_receive_and_doctor_rep
     assert!(health.is_paused && !health.is_ready() && health.can_receive(), "{health:?}");
     let reports = log.lines_with("has paused");
     let said =
-        ["16 conversations", "no such customer", "or these messages are bad", "--failing", "retry schedule"];
+        ["16 conversations", "no such customer", "or these messages are bad", "--failing", "Worker::jobs"];
     assert!(reports.len() <= 4 && said.iter().all(|it| reports.last().unwrap().contains(it)), "{reports:#?}");
     assert_eq!(handle.stats().outages, 1);
 
