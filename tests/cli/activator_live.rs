@@ -288,6 +288,23 @@ async fn a_missing_table_of_leases_is_told() {
     assert_eq!(place.check(&with).await.0, 0);
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn jobs_need_their_table_and_get_a_warning_on_the_queue_of_a_watch() {
+    let place = Place::new().await;
+    let jobs = format!("{ORDERS}\nkind = \"feed\"\njobs = true");
+    crate::support::run_script(&place.owner, include_str!("../../sql/05-dead-letters.sql")).await;
+    let (code, text) = place.check(&jobs).await;
+    assert!(code == 1 && cure(&text, "feed-tables").contains("ssbroker setup"), "{text}");
+    crate::support::run_script(&place.owner, include_str!("../../sql/11-work-items.sql")).await;
+    let (code, text) = place.check(&jobs).await;
+    assert!(code == 0 && !text.contains("jobs-on-watch"), "{text}");
+
+    place.run("CREATE SCHEMA ssbroker_watch").await;
+    place.run("CREATE QUEUE ssbroker_watch.Orders").await;
+    let (_, text) = place.check(&jobs.replace("dbo", "ssbroker_watch")).await;
+    assert!(cure(&text, "jobs-on-watch").contains("remove `jobs = true`"), "{text}");
+}
+
 /// What the activator needs to receive for a handler and to put failed messages aside.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_fed_handler_takes_is_checked_where_there_is_one() {

@@ -66,6 +66,25 @@ fn the_tutorials_lead_from_an_empty_database_to_a_reply_from_python() {
 }
 
 #[test]
+fn the_readme_runs_jobs_from_the_command_line_and_from_a_transaction() {
+    let (first, readme) = (Page::read("docs/getting-started.md"), Page::read("README.md"));
+    let start = first.code("sh")[0]
+        .replace(":14330", ":0")
+        .replace(",14330", ",'\"$(sed -n '1s/.*://p' emulator.out)\"'");
+    let (jobs, sql) = (readme.code("sh")[1], readme.code("sql")[0]);
+    let stdout = run_script(&format!(
+        "{start}mkdir jobs; cd jobs\n{{\n{jobs}}} > log 2>&1\nssbroker setup run - <<'END'\n\
+         CREATE TABLE dbo.Customers (address nvarchar(99));\n{sql}END\n\
+         for try in $(seq 600); do [ \"$(grep -c @example.com log)\" -ge 2 ] && break; sleep 0.1; done\n\
+         cat activator.toml log"
+    ));
+    assert!(
+        ["jobs = true", "ann@example.com", "bob@example.com"].iter().all(|it| stdout.contains(it)),
+        "{stdout}"
+    );
+}
+
+#[test]
 fn the_example_handler_answers_as_in_the_sample_exchange() {
     let input: Vec<String> = sample_exchange("> ").iter().map(Value::to_string).collect();
     let stdout = run_script(&format!("python3 handler.py <<'END'\n{}\nEND", input.join("\n")));
