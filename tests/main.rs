@@ -41,6 +41,7 @@ mod released;
 #[cfg(test)]
 #[cfg(unix)]
 mod samples;
+#[cfg(test)]
 mod servers;
 #[cfg(test)]
 mod support;

@@ -19,7 +19,7 @@ async fn work() {
     objects.create_tables().await;
     let queue = QueueName::in_schema("dbo", &*objects.target_queue).unwrap();
     // The policy may end the dialog of such a pool, because no other process shares it.
-    let options = ssbroker::client::PoolOptions::default().try_end_of_stream(&*objects.request).unwrap();
+    let options = ssbroker::client::PoolOptions::default().try_end_of_stream(&objects.request).unwrap();
     let pool = objects.broker.dialog_pool(options).unwrap();
     pool.send(&objects.destination(), &objects.messages(3)).await.unwrap();
     let mut receiver = objects.broker.receive(queue.clone()).open().await.unwrap();

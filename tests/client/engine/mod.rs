@@ -15,7 +15,7 @@ mod shared_sends;
 mod stopping;
 mod waiting;
 
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 
 use ssbroker::client::{Dialog, Table};
 use ssbroker::{Delivery, HandlerResult};

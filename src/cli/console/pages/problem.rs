@@ -42,7 +42,7 @@ fn sentence(text: Option<&str>) -> Markup {
     html! {
         @if let Some(text) = text {
             p.advice {
-                @for (index, piece) in printable::line(text).to_string().split('`').enumerate() {
+                @for (index, piece) in printable::line(text).split('`').enumerate() {
                     @if index % 2 == 1 { code { (piece) } } @else { (piece) }
                 }
             }
