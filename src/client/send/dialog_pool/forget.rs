@@ -111,6 +111,7 @@ impl PoolState {
     }
 }
 
-#[cfg(all(test, feature = "emulator"))]
+#[cfg(test)]
+#[cfg(feature = "emulator")]
 #[path = "forget_tests.rs"]
 mod tests;
