@@ -26,6 +26,7 @@ use crate::interpreter::statements::ddl_events::Definition;
 use crate::interpreter::{errors, statements};
 use crate::output::Event;
 use crate::relational::{check_condition, condition};
+use crate::tsql::ast::statement::SetOption;
 use crate::tsql::ast::{Condition, Expr, StatementKind};
 use error_effects::Reach;
 use execution::{Done, Execution, Raised, Stop};
@@ -54,6 +55,10 @@ pub(in crate::interpreter) fn run<'r>(
 async fn run_steps(execution: &mut Execution<'_>, frame: &mut Frame) -> Result<(), Stop> {
     let program = Arc::clone(&frame.program);
     while let Some(step) = program.steps.get(frame.at) {
+        if execution.state.options.no_exec && !sets_no_exec(step) {
+            frame.at += 1;
+            continue;
+        }
         let depth = frame.caught_before + step.catch_depth;
         execution.state.caught.truncate(depth);
         date_format::set(execution.state.options.date_format);
@@ -73,6 +78,11 @@ async fn run_steps(execution: &mut Execution<'_>, frame: &mut Frame) -> Result<(
     }
     execution.state.caught.truncate(frame.caught_before);
     Ok(())
+}
+
+fn sets_no_exec(step: &Step) -> bool {
+    let Action::Run(StatementKind::SetOptions(options)) = &step.action else { return false };
+    options.iter().any(|option| matches!(option, SetOption::Switch { name, .. } if name == "NOEXEC"))
 }
 
 /// A step on its way: on the heap, so that programs nested 32 levels deep fit on a worker's stack.

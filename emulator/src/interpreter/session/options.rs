@@ -36,6 +36,8 @@ pub(crate) struct Options {
     pub(crate) date_format: &'static str,
     /// PARSEONLY: texts are read and not run.
     pub(crate) parse_only: bool,
+    /// NOEXEC: statements are skipped, except the one that ends this.
+    pub(crate) no_exec: bool,
     /// The switches of [`STORED`] that are on.
     stored: u32,
 }
@@ -63,6 +65,7 @@ impl Default for Options {
             deadlock_priority: 0,
             date_format: date_format::FORMATS[0],
             parse_only: false,
+            no_exec: false,
             stored,
         }
     }
@@ -86,9 +89,8 @@ const STORED: [(&str, i32); 13] = [
 ];
 
 /// Switches whose ON asks for something the emulator does not do.
-const REFUSED_ON: [&str; 9] = [
+const REFUSED_ON: [&str; 8] = [
     "FMTONLY",
-    "NOEXEC",
     "NO_BROWSETABLE",
     "RESULT_SET_CACHING",
     "STATISTICS PROFILE",
@@ -126,6 +128,7 @@ impl Options {
             "IMPLICIT_TRANSACTIONS" => self.implicit_transactions = on,
             "QUOTED_IDENTIFIER" => self.quoted_identifier = on,
             "PARSEONLY" => self.parse_only = on,
+            "NOEXEC" => self.no_exec = on,
             "ANSI_DEFAULTS" => {
                 self.implicit_transactions = on;
                 return ANSI_DEFAULTS.iter().try_for_each(|name| self.switch(name, on));
@@ -300,9 +303,9 @@ mod tests {
     fn unknown_and_disobeyed_options_are_errors() {
         let mut options = Options::default();
         assert_eq!(options.switch("NO_SUCH_OPTION", true).unwrap_err().number, 195);
-        assert_eq!(options.switch("NOEXEC", true).unwrap_err().number, 40510);
+        assert_eq!(options.switch("FMTONLY", true).unwrap_err().number, 40510);
         assert_eq!(options.switch("ANSI_NULLS", false).unwrap_err().number, 40510);
-        options.switch("NOEXEC", false).unwrap();
+        options.switch("FMTONLY", false).unwrap();
         options.switch("STATISTICS IO", true).unwrap();
     }
 }

@@ -41,7 +41,7 @@ async fn an_unsupported_construct_refuses_the_whole_batch() {
         "UPDATE not_there SET a = 1 WHERE STATS_DATE(a, 1) IS NULL",
         "CREATE TABLE other (id int); SELECT STATS_DATE(id, 1) FROM other",
         "DECLARE c CURSOR KEYSET FOR SELECT id FROM job",
-        "SET NOEXEC ON",
+        "SET FMTONLY ON",
         "SET LANGUAGE German",
         "BEGIN DISTRIBUTED TRANSACTION",
         "CREATE TABLE other (id int, twice AS STATS_DATE(id, 1))",
