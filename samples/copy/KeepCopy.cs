@@ -10,6 +10,25 @@ internal static class KeepCopy
     private const string Receive = @"WAITFOR (RECEIVE TOP (100) message_type_name, CAST(message_body AS nvarchar(max))
         FROM ssbroker_watch.Orders), TIMEOUT 5000;";
 
+    // OrdersVersions has the seq of each key's last event, also for deleted rows. Its row without an id stands for the last `t`.
+    // The lock keeps other processes from writing between a comparison and its change.
+    private const string Prepare = @"DECLARE @outcome int;
+        EXEC @outcome = sp_getapplock N'dbo.OrdersCopy', 'Exclusive';
+        IF @outcome < 0 THROW 50000, N'The copy cannot be locked.', 1;
+        IF OBJECT_ID(N'dbo.OrdersVersions') IS NULL CREATE TABLE dbo.OrdersVersions (id int NULL UNIQUE, seq bigint NOT NULL);";
+
+    // A late event changes nothing, and a late `t` deletes only the older rows.
+    private const string Reload = @"IF EXISTS (SELECT 1 FROM dbo.OrdersVersions WHERE id IS NULL AND seq >= @seq) RETURN;
+        DELETE FROM dbo.OrdersVersions WHERE seq < @seq;
+        DELETE c FROM dbo.OrdersCopy AS c WHERE NOT EXISTS (SELECT 1 FROM dbo.OrdersVersions AS v WHERE v.id = c.id);
+        INSERT INTO dbo.OrdersVersions (id, seq) VALUES (NULL, @seq);";
+
+    private const string Change = @"IF EXISTS (SELECT 1 FROM dbo.OrdersVersions WHERE (id = @id OR id IS NULL) AND seq >= @seq) RETURN;
+        DELETE FROM dbo.OrdersVersions WHERE id = @id;
+        INSERT INTO dbo.OrdersVersions (id, seq) VALUES (@id, @seq);
+        DELETE FROM dbo.OrdersCopy WHERE id = @id;
+        IF @op <> N'd' INSERT INTO dbo.OrdersCopy (id, json) VALUES (@id, @json);";
+
     private static void Main(string[] args)
     {
         using (var connection = new SqlConnection(args[0]))
@@ -35,6 +54,7 @@ internal static class KeepCopy
                     if (reader.GetString(0) == "DEFAULT") events.Add(reader.GetString(1));
                 }
             }
+            if (events.Count > 0) new SqlCommand(Prepare, connection, transaction).ExecuteNonQuery();
             foreach (var text in events)
             {
                 using (var json = JsonDocument.Parse(text)) Apply(json.RootElement, transaction);
@@ -47,12 +67,12 @@ internal static class KeepCopy
     private static void Apply(JsonElement change, SqlTransaction transaction)
     {
         var op = change.GetProperty("op").GetString();
-        var command = new SqlCommand("DELETE FROM dbo.OrdersCopy", transaction.Connection, transaction);
+        var command = new SqlCommand(op == "t" ? Reload : Change, transaction.Connection, transaction);
+        command.Parameters.AddWithValue("@seq", change.GetProperty("source").GetProperty("seq").GetInt64());
         if (op != "t")
         {
             var row = change.GetProperty(op == "d" ? "before" : "after");
-            command.CommandText += " WHERE id = @id;";
-            if (op != "d") command.CommandText += " INSERT INTO dbo.OrdersCopy (id, json) VALUES (@id, @json);";
+            command.Parameters.AddWithValue("@op", op);
             command.Parameters.AddWithValue("@id", row.GetProperty("id").GetInt32());
             command.Parameters.AddWithValue("@json", row.GetRawText());
         }

@@ -9,31 +9,57 @@ Each row is stored as JSON, so the copy needs no migration when the table gets o
 import json
 import sqlite3
 import sys
+from pathlib import Path
 from typing import Any
+
+# `versions` has the `seq` of each key's last event, also for deleted rows. Its key RELOAD stands for the last `t`.
+TABLES = """
+    CREATE TABLE IF NOT EXISTS rows (key TEXT PRIMARY KEY, row TEXT NOT NULL);
+    CREATE TABLE IF NOT EXISTS versions (key TEXT PRIMARY KEY, seq INTEGER NOT NULL);
+"""
+RELOAD = "t"
+
+
+def is_outdated(copy: sqlite3.Connection, key: str, seq: int) -> bool:
+    return copy.execute("SELECT 1 FROM versions WHERE key = ? AND seq >= ?", [key, seq]).fetchone() is not None
 
 
 def apply(copy: sqlite3.Connection, event: dict[str, Any], key_columns: list[str]) -> None:
-    """Applying an event twice changes nothing, so it does not matter if a crash repeats it."""
-    if event["op"] == "t":
-        copy.execute("DELETE FROM rows")
+    """An event can arrive twice after a crash, and late after a retry or a requeue. Neither harms the copy."""
+    seq = event["source"]["seq"]
+    if is_outdated(copy, RELOAD, seq):
         return
-    row = event["after"] or event["before"]
-    key = json.dumps([row[name] for name in key_columns])
-    if event["op"] == "d":
-        copy.execute("DELETE FROM rows WHERE key = ?", [key])
+    if event["op"] == "t":
+        key = RELOAD
+        copy.execute("DELETE FROM versions WHERE seq < ?", [seq])
+        copy.execute("DELETE FROM rows WHERE key NOT IN (SELECT key FROM versions)")
     else:
-        copy.execute("REPLACE INTO rows VALUES (?, ?)", [key, json.dumps(row)])
+        row = event["after"] or event["before"]
+        key = json.dumps([row[name] for name in key_columns])
+        if is_outdated(copy, key, seq):
+            return
+        if event["op"] == "d":
+            copy.execute("DELETE FROM rows WHERE key = ?", [key])
+        else:
+            copy.execute("REPLACE INTO rows VALUES (?, ?)", [key, json.dumps(row)])
+    copy.execute("REPLACE INTO versions VALUES (?, ?)", [key, seq])
+
+
+def text_of(body: dict[str, str]) -> str:
+    """A large event arrives as a file."""
+    return body["text"] if "text" in body else Path(body["file"]).read_bytes().decode("utf-16-le")
 
 
 def main() -> None:
     copy = sqlite3.connect(sys.argv[1], timeout=60)
-    copy.execute("CREATE TABLE IF NOT EXISTS rows (key TEXT PRIMARY KEY, row TEXT NOT NULL)")
+    copy.executescript(TABLES)
     lines = iter(sys.stdin.buffer)
     next(lines)  # the activator's greeting
     for line in lines:
         message = json.loads(line)
         with copy:
-            apply(copy, json.loads(message["body"]["text"]), sys.argv[2:])
+            copy.execute("BEGIN IMMEDIATE")  # No other process writes between the comparison and the change.
+            apply(copy, json.loads(text_of(message["body"])), sys.argv[2:])
         print(json.dumps({"id": message["id"], "done": True}), flush=True)
 
 

@@ -68,7 +68,8 @@ pub enum Operation {
     /// `r`: the backfill has read this existing row.
     #[serde(rename = "r")]
     Read,
-    /// `t`: the watch reloads. Empty your copy; all rows follow as [`Read`](Self::Read).
+    /// `t`: the watch reloads. Delete the rows of your copy that have a lower [`seq`](ChangeSource::seq); all rows follow
+    /// as [`Read`](Self::Read).
     #[serde(rename = "t")]
     Truncate,
 }
@@ -83,7 +84,8 @@ pub struct ChangeSource {
     pub schema: String,
     /// The name of the table.
     pub table: String,
-    /// Identifies the event within its database, and grows with each event of a key. It has gaps.
+    /// Identifies the event within its database, and grows with each event of a key. It has gaps. A retried or
+    /// requeued event arrives late, so a copy must ignore one whose `seq` is not above that of its key and of the last `t`.
     pub seq: i64,
     #[serde(default)]
     snapshot: Option<String>,
