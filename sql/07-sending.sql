@@ -5,6 +5,15 @@
 -- SELECT, INSERT and DELETE on ssbroker.sent_messages, and EXECUTE on count_pending and pending_messages if it is no member of
 -- db_owner. A consumer outside db_owner needs EXECUTE on is_shared_dialog.
 -- Plain sending does without all of it.
+--
+-- It does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
+IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.count_pending')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 003')
+BEGIN
+    PRINT N'Skipped sql/07-sending.sql, because the database has a later version of its objects.';
+    SET NOEXEC ON;
+END;
+GO
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
@@ -78,4 +87,6 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[is_shared_dialog] @handle uniqueidentifie
     SET @is_shared = CASE WHEN @group LIKE N''55B0C0DE-0004-____-____-'' + @owner + N''%'' THEN 1 ELSE 0 END;
     IF OBJECT_ID(N''ssbroker_internal.dialogs'', N''U'') IS NOT NULL
         IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator) SET @is_shared = 1;');
+GO
+SET NOEXEC OFF;
 GO

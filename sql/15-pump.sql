@@ -4,6 +4,15 @@
 -- Run it after 07-sending.sql and 08-delayed-messages.sql, as a member of db_owner. Needs SQL Server 2016 SP1 or later. Nobody
 -- needs a permission on the schema ssbroker_internal. The procedures execute as the user ssbroker_pump, which has no login and
 -- therefore still works after a restore on another server. It is in db_owner, because only that role sees sys.transmission_queue.
+--
+-- It does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
+IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 003')
+BEGIN
+    PRINT N'Skipped sql/15-pump.sql, because the database has a later version of its objects.';
+    SET NOEXEC ON;
+END;
+GO
 IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0
     THROW 50000, N'sql/15-pump.sql creates a user. Run that script as a member of db_owner.', 1;
 -- The pump writes to tables in these schemas, so a trigger by one of their owners would run in db_owner.
@@ -139,6 +148,22 @@ IF OBJECT_ID(N'ssbroker_internal.subscribers', N'U') IS NULL
         watch_route binary(32) NOT NULL,
         route binary(32) NOT NULL
     );
+GO
+-- The watches without a queue of their own. The pump deletes the rows on their routes once the subscribers have their copies.
+IF OBJECT_ID(N'ssbroker_internal.queueless_watches', N'U') IS NULL
+    CREATE TABLE [ssbroker_internal].[queueless_watches] (
+        name nvarchar(100) NOT NULL CONSTRAINT [pk_queueless_watches] PRIMARY KEY,
+        route binary(32) NOT NULL
+    );
+GO
+-- A script of version 1 can have put its pump back, which sends nothing to subscribers. This must be recorded before that pump is
+-- replaced.
+IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker_internal.relay')
+        AND CHARINDEX(N'-- ssbroker schema version ', definition) = 0)
+    AND COL_LENGTH(N'ssbroker_internal.watches', N'stale_level') IS NOT NULL
+    EXEC (N'UPDATE [ssbroker_internal].[watches] SET stale_level = 2,
+        stale_reason = N''a pump of version 1 has run, which sends nothing to subscribers''
+    WHERE name IN (SELECT watch_name FROM [ssbroker_internal].[subscribers]);');
 GO
 -- The changes of version 2. Writers queue up behind a statement that waits for the log, so it waits for five seconds at most.
 --
@@ -658,6 +683,8 @@ BEGIN
         FROM @copied AS c JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = c.number
         JOIN [ssbroker_internal].[subscribers] AS s ON s.watch_route = o.route;
     END;
+    DELETE o FROM @rows AS r JOIN [ssbroker_internal].[outgoing] AS o WITH (ROWLOCK, FORCESEEK) ON o.number = r.number
+    WHERE r.route IN (SELECT route FROM [ssbroker_internal].[queueless_watches]);
     COMMIT;
 END;
 GO
@@ -812,7 +839,8 @@ BEGIN
     BEGIN
         INSERT INTO @rows SELECT number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
         WHERE hold_id = 0 AND number <= @last;
-        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)) EXEC [ssbroker_internal].[copy_for_subscribers] @rows;
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK)) OR EXISTS (SELECT 1 FROM [ssbroker_internal].[queueless_watches])
+            EXEC [ssbroker_internal].[copy_for_subscribers] @rows;
     END;
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes]) OR EXISTS (SELECT 1 FROM @rows WHERE lane = @fence_lane)
         OR EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE hold_id = @fence_hold)
@@ -934,4 +962,6 @@ IF NOT EXISTS (SELECT 1 FROM sys.service_queues
     ALTER QUEUE [ssbroker_internal].[pump_queue] WITH STATUS = ON, ACTIVATION (STATUS = ON,
         PROCEDURE_NAME = [ssbroker_internal].[pump], MAX_QUEUE_READERS = 1, EXECUTE AS 'ssbroker_pump'),
         POISON_MESSAGE_HANDLING (STATUS = OFF);
+GO
+SET NOEXEC OFF;
 GO

@@ -6,6 +6,15 @@
 -- it may RECEIVE from, as with BEGIN DIALOG. Any other user with EXECUTE on the procedure can send from every service.
 --
 -- Like any procedure that inserts a row, it can clear @@IDENTITY. Use SCOPE_IDENTITY().
+--
+-- It does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
+IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.send')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 003')
+BEGIN
+    PRINT N'Skipped sql/16-send.sql, because the database has a later version of its objects.';
+    SET NOEXEC ON;
+END;
+GO
 CREATE OR ALTER PROCEDURE [ssbroker].[send]
     @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
     @to nvarchar(4000),
@@ -110,4 +119,6 @@ BEGIN
 END;
 GO
 IF EXISTS (SELECT 1 FROM [ssbroker].[delayed_messages] WITH (NOLOCK)) EXEC [ssbroker].[wake_pump];
+GO
+SET NOEXEC OFF;
 GO

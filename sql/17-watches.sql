@@ -5,6 +5,15 @@
 -- outdated, and a backfill repairs it. At level 2 changes were missed, and it takes a reload.
 --
 -- Run it after 15-pump.sql, as a member of db_owner.
+--
+-- It does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
+IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker_internal.read_watches')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 003')
+BEGIN
+    PRINT N'Skipped sql/17-watches.sql, because the database has a later version of its objects.';
+    SET NOEXEC ON;
+END;
+GO
 IF SCHEMA_ID(N'ssbroker_watch') IS NULL EXEC (N'CREATE SCHEMA [ssbroker_watch] AUTHORIZATION [dbo]');
 IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = N'ssbroker_capture' AND type <> 'R')
     THROW 50000, N'The name ssbroker_capture belongs to a user. Rename it first.', 1;
@@ -56,6 +65,19 @@ IF COL_LENGTH(N'ssbroker_internal.watched_columns', N'column_id') IS NULL
     ALTER TABLE [ssbroker_internal].[watched_columns] ADD column_id int NULL, digits int NULL, is_sent bit NULL, is_key bit NULL,
         is_order bit NULL, is_filtered bit NULL, is_compared bit NULL;
 GO
+-- The changes of version 3. A collation is recorded only where it decides about events: for the key and for --where.
+IF COL_LENGTH(N'ssbroker_internal.watched_columns', N'collation_name') IS NULL
+    ALTER TABLE [ssbroker_internal].[watched_columns] ADD collation_name sysname NULL;
+-- Removed watches that had sent their rows. A consumer may still have that copy, so the next backfill under the name is a reload.
+IF OBJECT_ID(N'ssbroker_internal.removed_watches', N'U') IS NULL
+    CREATE TABLE [ssbroker_internal].[removed_watches] (name nvarchar(100) NOT NULL CONSTRAINT [pk_removed_watches] PRIMARY KEY);
+GO
+-- The queues that get the events of each watch, by their names in ssbroker_watch.
+CREATE OR ALTER VIEW [ssbroker_internal].[watch_queues] AS
+SELECT w.name AS watch_name, w.name FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK)
+WHERE NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[queueless_watches] AS q WITH (NOLOCK) WHERE q.name = w.name)
+UNION ALL SELECT watch_name, queue_name FROM [ssbroker_internal].[subscribers] WITH (NOLOCK);
+GO
 -- What a trigger has to report about its watch. Triggers only insert here, so that writers never wait for each other.
 IF OBJECT_ID(N'ssbroker_internal.watch_notes', N'U') IS NULL
 BEGIN
@@ -101,7 +123,8 @@ JOIN [ssbroker_internal].[watched_columns] AS s WITH (NOLOCK) ON s.watch_name = 
 OUTER APPLY (SELECT name FROM sys.columns WITH (NOLOCK) WHERE object_id = x.table_id
     AND column_id = ISNULL(s.column_id, COLUMNPROPERTY(x.table_id, s.column_name, 'ColumnId'))
     AND system_type_id = s.system_type_id AND scale = s.scale AND precision = ISNULL(s.digits, precision)
-    AND (max_length = s.max_length OR system_type_id IN (165, 167, 231))) AS c
+    AND (max_length = s.max_length OR system_type_id IN (165, 167, 231))
+    AND (s.collation_name IS NULL OR s.collation_name = collation_name COLLATE DATABASE_DEFAULT)) AS c
 WHERE c.name IS NULL OR c.name COLLATE Latin1_General_BIN2 <> s.column_name;
 GO
 -- Every reason why a watch is stale. `doctor` has a check of its own for each kind.
@@ -132,8 +155,12 @@ CROSS APPLY (
     UNION ALL SELECT 'tracking', 2, N'change tracking was disabled on its table'
     WHERE w.capture = N'tracking' AND NOT EXISTS (SELECT 1 FROM sys.change_tracking_tables WHERE object_id = x.table_id)
     UNION ALL SELECT 'service', 2, N'its service or that of a subscriber was dropped'
-    FROM (SELECT w.name UNION ALL SELECT queue_name FROM [ssbroker_internal].[subscribers] WITH (NOLOCK) WHERE watch_name = w.name) AS q (name)
-    WHERE NOT EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = N'//ssbroker/watch/' + q.name COLLATE Latin1_General_BIN2)
+    FROM [ssbroker_internal].[watch_queues] AS q WHERE q.watch_name = w.name
+        AND NOT EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = N'//ssbroker/watch/' + q.name COLLATE Latin1_General_BIN2)
+    UNION ALL SELECT 'missed', 2, N'a pump of version 1 is running, which sends nothing to subscribers'
+    WHERE EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WITH (NOLOCK) WHERE watch_name = w.name) AND EXISTS (
+        SELECT 1 FROM sys.sql_modules WITH (NOLOCK)
+        WHERE object_id = OBJECT_ID(N'ssbroker_internal.relay') AND CHARINDEX(N'-- ssbroker schema version ', definition) = 0)
     UNION ALL SELECT 'column', c.stale_level, CAST(c.column_name AS nvarchar(2048))
     FROM [ssbroker_internal].[changed_columns] AS c WHERE c.watch_name = w.name
     UNION ALL SELECT 'new column', 1, c.name COLLATE DATABASE_DEFAULT FROM sys.columns AS c WITH (NOLOCK)
@@ -295,31 +322,157 @@ BEGIN
     COMMIT;
 END;
 GO
+-- Creates what is missing of the user, the queue and the service of a watch or a subscriber. A dialog has the permissions of its
+-- sending service's owner, so each service has an owner who can send to no other service.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[create_queue] @name nvarchar(100), @only_user bit = 0 AS
+BEGIN
+    SET NOCOUNT ON;
+    -- Only Windows accounts can have a backslash in their name.
+    DECLARE @user sysname = LEFT(N'ssbroker_watch_' + REPLACE(@name, N'\', N'%5C'), 128), @service sysname = N'//ssbroker/watch/' + @name,
+        @queue nvarchar(300) = N'[ssbroker_watch].' + QUOTENAME(@name), @sql nvarchar(max), @problem nvarchar(2048);
+    SELECT @problem = CONCAT(N'The name ', REPLACE(@user, N'%', N'%%'), N' belongs to a role, or to a user who can log in. Rename it first.')
+    FROM sys.database_principals WHERE name = @user AND (type <> 'S' OR authentication_type <> 0);
+    IF @problem IS NOT NULL THROW 50000, @problem, 1;
+    SET @sql = N'CREATE USER ' + QUOTENAME(@user) + N' WITHOUT LOGIN;';
+    IF USER_ID(@user) IS NULL EXEC (@sql);
+    IF @only_user = 1 RETURN;
+
+    SET @sql = N'CREATE QUEUE ' + @queue + N' WITH POISON_MESSAGE_HANDLING (STATUS = OFF);';
+    IF OBJECT_ID(@queue, N'SQ') IS NULL EXEC (@sql);
+    SET @sql = N'CREATE SERVICE ' + QUOTENAME(@service) + N' AUTHORIZATION ' + QUOTENAME(@user) + N' ON QUEUE ' + @queue + N' ([DEFAULT]);';
+    IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @service) EXEC (@sql);
+    -- In version 1 the pump owned the service. Changing the owner drops the permissions on it, so SEND is granted again.
+    IF EXISTS (SELECT 1 FROM sys.services WHERE name = @service AND principal_id = USER_ID(N'ssbroker_pump'))
+    BEGIN
+        SET @sql = N'ALTER AUTHORIZATION ON SERVICE::' + QUOTENAME(@service) + N' TO ' + QUOTENAME(@user) + N';';
+        SELECT @sql += CASE p.state WHEN 'D' THEN N'DENY' ELSE N'GRANT' END + N' SEND ON SERVICE::' + QUOTENAME(@service)
+            + N' TO ' + QUOTENAME(USER_NAME(p.grantee_principal_id)) + N';'
+        FROM sys.database_permissions AS p JOIN sys.services AS s ON s.service_id = p.major_id
+        WHERE p.class = 17 AND p.type = 'SN' AND s.name = @service AND p.grantee_principal_id <> USER_ID(@user);
+        EXEC (@sql);
+    END;
+    SET @sql = N'GRANT VIEW DEFINITION ON ' + @queue + N' TO [ssbroker_monitor];';
+    IF DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') IS NOT NULL EXEC (@sql);
+END;
+GO
+-- How stale a watch would be with this table and these options, and why. It changes nothing and locks nothing.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[assess_change]
+    @name nvarchar(100), @table int, @operations nvarchar(3), @has_all_columns bit, @filter nvarchar(max),
+    @level tinyint OUTPUT, @reason nvarchar(2048) OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @is_same bit;
+    SELECT @is_same = CASE WHEN w.operations = @operations AND ISNULL(w.row_filter, N'') = ISNULL(@filter, N'') COLLATE Latin1_General_BIN2
+        AND @table = CASE WHEN x.is_recorded = 1 THEN x.bound_id ELSE ISNULL(x.bound_id, x.named_id) END THEN 1 ELSE 0 END
+    FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK) JOIN [ssbroker_internal].[watched_tables] AS x ON x.name = w.name
+    WHERE w.name = @name;
+    SELECT @level = 0, @reason = NULL;
+    SELECT TOP (1) @level = stale_level, @reason = CASE WHEN kind LIKE '%column' THEN N'its columns have changed' ELSE reason END
+    FROM [ssbroker_internal].[watch_problems] WHERE watch_name = @name AND (kind <> 'new column' OR @has_all_columns = 1)
+    ORDER BY stale_level DESC;
+    -- Objects without a row are left when a test suite empties all tables.
+    IF @is_same = 0 OR @is_same IS NULL AND ISNULL(OBJECT_ID(N'ssbroker_watch.' + QUOTENAME(@name), N'SQ'),
+        OBJECT_ID(N'ssbroker_internal.' + QUOTENAME(N'read:' + @name), N'P')) IS NOT NULL
+        SELECT @level = 2, @reason = ISNULL(@reason, N'its table or its options have changed');
+END;
+GO
+-- What a script sends for a watch that is stale at @level: nothing (0), a backfill (1) or a reload (2). @repair is one of these:
+--   'auto'  a backfill or a reload, as the level needs, if the watch captures all statements
+--   'force' a reload
+--   'never' nothing, and the watch is no longer stale
+--   'later' nothing, and the watch stays stale
+-- @backfill is 'never', 'again', or 'once' for a watch that has never had one.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[repair_of] (
+    @name nvarchar(100), @capture nvarchar(8), @operations nvarchar(3), @level tinyint, @repair varchar(5), @backfill varchar(5)
+) RETURNS tinyint AS
+BEGIN
+    DECLARE @backfills bit = CASE WHEN @repair = 'auto' AND @level = 1 AND LEN(@operations) = 3 OR @backfill = 'again' OR @backfill = 'once'
+        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK) WHERE name = @name AND backfilled_rows IS NOT NULL)
+        THEN 1 ELSE 0 END;
+    IF @backfills = 1 AND EXISTS (SELECT 1 FROM [ssbroker_internal].[removed_watches] WITH (NOLOCK) WHERE name = @name) SET @level = 2;
+    RETURN CASE WHEN @repair = 'force' OR @repair = 'auto' AND @level = 2 AND (LEN(@operations) = 3 OR @capture = N'tracking') THEN 2
+        ELSE @backfills END;
+END;
+GO
+-- Whether the table may have other rows than the trigger has counted. It takes no lock, so it looks for half a second for a moment
+-- without a running write. The server's number can include the rows of open transactions or not.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[suspect_rows] @name nvarchar(100), @is_suspect bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @checks int = 0, @uncounted bigint, @uncommitted bigint;
+    WHILE 1 = 1
+    BEGIN
+        SELECT @checks += 1, @uncounted = ISNULL([ssbroker_internal].[uncounted_rows](@name), 0), @uncommitted =
+            (SELECT ISNULL(SUM(added_rows), 0) FROM [ssbroker_internal].[watch_notes] WITH (NOLOCK) WHERE watch_name = @name)
+            - (SELECT ISNULL(SUM(added_rows), 0) FROM [ssbroker_internal].[watch_notes] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+                WHERE watch_name = @name);
+        SET @is_suspect = CASE WHEN @uncounted IN (0, -@uncommitted) THEN 0 ELSE 1 END;
+        IF @is_suspect = 0 OR @checks > 20 RETURN;
+        WAITFOR DELAY '00:00:00.025';
+    END;
+END;
+GO
+-- Whether a watch that is not stale has everything that a script would create, so that the script need not lock its table.
+-- The procedure `read:NAME` states the fingerprint of the script that wrote it.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_intact]
+    @name nvarchar(100), @table int, @user sysname, @fingerprint nvarchar(64), @has_queue bit, @is_intact bit OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @trigger int, @is_tracking bit, @is_suspect bit;
+    SELECT @trigger = x.trigger_id, @is_tracking = CASE w.capture WHEN N'tracking' THEN 1 ELSE 0 END
+    FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK) JOIN [ssbroker_internal].[watched_tables] AS x ON x.name = w.name
+    WHERE w.name = @name AND x.is_recorded = 1;
+    SET @is_intact = 0;
+    IF @is_tracking IS NULL OR NOT EXISTS (SELECT 1 FROM sys.sql_modules WITH (NOLOCK)
+        WHERE object_id = OBJECT_ID(N'ssbroker_internal.' + QUOTENAME(N'read:' + @name)) AND CHARINDEX(@fingerprint, definition) > 0) RETURN;
+    IF OBJECT_ID(N'ssbroker_internal.' + QUOTENAME(N'position:' + @name)) IS NULL
+        OR @is_tracking = 1 AND OBJECT_ID(N'ssbroker_internal.' + QUOTENAME(N'changes:' + @name)) IS NULL
+        OR NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watched_columns] WITH (NOLOCK) WHERE watch_name = @name) RETURN;
+    IF NOT EXISTS (SELECT 1 FROM sys.database_role_members WITH (NOLOCK)
+            WHERE role_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_capture') AND member_principal_id = USER_ID(@user))
+        OR (SELECT COUNT(*) FROM sys.database_permissions WITH (NOLOCK) WHERE class = 1 AND major_id = @table AND minor_id = 0
+            AND grantee_principal_id = USER_ID(@user) AND state = 'G' AND permission_name IN (N'SELECT', N'VIEW CHANGE TRACKING')) <= @is_tracking
+        RETURN;
+    -- The trigger can become the first one.
+    IF EXISTS (SELECT 1 FROM sys.trigger_events AS ours WITH (NOLOCK) WHERE ours.object_id = @trigger AND NOT EXISTS (
+        SELECT 1 FROM sys.triggers AS t WITH (NOLOCK) JOIN sys.trigger_events AS e WITH (NOLOCK) ON e.object_id = t.object_id
+        WHERE t.parent_id = @table AND e.type = ours.type AND e.is_first = 1)) RETURN;
+    -- An older pump sends to the queue although there is none.
+    IF @has_queue = 0 AND EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE to_service_name = N'//ssbroker/watch/' + @name)
+        RETURN;
+    EXEC [ssbroker_internal].[suspect_rows] @name, @is_suspect OUTPUT;
+    SET @is_intact = 1 - @is_suspect;
+END;
+GO
 -- The first step of adding or refreshing a watch, in the transaction of that script. It stores the options, and releases the table
 -- that the watch was on if that is not @table. @level and @reason say how stale the watch is.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[begin_change]
     @name nvarchar(100), @table int, @capture nvarchar(8), @operations nvarchar(3), @key_column sysname, @has_all_columns bit,
-    @filter nvarchar(max), @owns_table bit, @owns_database bit, @level tinyint OUTPUT, @reason nvarchar(2048) OUTPUT
+    @filter nvarchar(max), @owns_table bit, @owns_database bit, @level tinyint OUTPUT, @reason nvarchar(2048) OUTPUT, @has_queue bit = 1
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @old_capture nvarchar(8), @old_table int, @trigger int, @owned bit, @is_same bit, @sql nvarchar(max);
-    SELECT @old_capture = capture, @owned = owns_table_tracking, @is_same = CASE WHEN operations = @operations
-        AND ISNULL(row_filter, N'') = ISNULL(@filter, N'') COLLATE Latin1_General_BIN2 THEN 1 ELSE 0 END
-    FROM [ssbroker_internal].[watches] WITH (UPDLOCK, HOLDLOCK) WHERE name = @name;
+    DECLARE @old_capture nvarchar(8), @old_table int, @trigger int, @owned bit, @sql nvarchar(max);
+    SELECT @old_capture = capture, @owned = owns_table_tracking FROM [ssbroker_internal].[watches] WITH (UPDLOCK, HOLDLOCK) WHERE name = @name;
     IF @old_capture <> @capture THROW 50000, N'A watch with this name and another capture mode exists. Remove it first.', 1;
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @name)
         THROW 50000, N'A subscriber of another watch has a queue with this name. Choose another name with --as.', 1;
     SELECT @old_table = CASE WHEN is_recorded = 1 THEN ISNULL(bound_id, 0) ELSE ISNULL(bound_id, named_id) END
     FROM [ssbroker_internal].[watched_tables] WHERE name = @name;
-    SELECT @level = 0, @reason = NULL;
-    SELECT TOP (1) @level = stale_level, @reason = CASE WHEN kind LIKE '%column' THEN N'its columns have changed' ELSE reason END
-    FROM [ssbroker_internal].[watch_problems] WHERE watch_name = @name AND (kind <> 'new column' OR @has_all_columns = 1)
-    ORDER BY stale_level DESC;
-    -- A queue without a row is left when a test suite empties all tables.
-    IF @is_same = 0 OR @old_capture IS NOT NULL AND (ISNULL(@old_table, 0) <> @table OR @owns_table = 1)
-        OR @old_capture IS NULL AND OBJECT_ID(N'ssbroker_watch.' + QUOTENAME(@name), N'SQ') IS NOT NULL
-        SELECT @level = 2, @reason = ISNULL(@reason, N'its table or its options have changed');
+    EXEC [ssbroker_internal].[assess_change] @name, @table, @operations, @has_all_columns, @filter, @level OUTPUT, @reason OUTPUT;
+    IF @old_capture IS NOT NULL AND @owns_table = 1 SELECT @level = 2, @reason = ISNULL(@reason, N'change tracking was disabled on its table');
+
+    IF @has_queue = 1
+        DELETE FROM [ssbroker_internal].[queueless_watches] WHERE name = @name;
+    ELSE
+    BEGIN
+        EXEC [ssbroker_internal].[lock_pump] 'Exclusive';
+        IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[queueless_watches] WHERE name = @name)
+            INSERT INTO [ssbroker_internal].[queueless_watches] (name, route)
+            VALUES (@name, [ssbroker_internal].[route_of](N'//ssbroker/pump', N'//ssbroker/watch/' + @name, N'DEFAULT', NULL));
+    END;
 
     SELECT @trigger = object_id FROM sys.triggers WHERE name = N'ssbroker_watch_' + @name AND parent_id <> @table;
     SET @sql = N'DROP TRIGGER ' + QUOTENAME(OBJECT_SCHEMA_NAME(@trigger)) + N'.' + QUOTENAME(OBJECT_NAME(@trigger));
@@ -350,12 +503,7 @@ BEGIN
     WHERE name = @name;
 END;
 GO
--- The last step, when the new trigger has locked the table. It records the table, and repairs the copies as @repair says:
---   'auto'  with a backfill or a reload, as the level needs, if the watch captures all statements
---   'force' with a reload
---   'never' not at all, and the watch is no longer stale
---   'later' not at all, and the watch stays stale
--- @backfill is 'never', 'again', or 'once' for a watch that has never had one.
+-- The last step, when the new trigger has locked the table. It records the table, and starts what repair_of says.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[finish_change]
     @name nvarchar(100), @table int, @level tinyint, @reason nvarchar(2048), @repair varchar(5), @backfill varchar(5)
 AS
@@ -368,14 +516,10 @@ BEGIN
     ) AS found WHERE stale_level > @level ORDER BY stale_level DESC;
     DELETE FROM [ssbroker_internal].[watch_notes] WITH (ROWLOCK) WHERE watch_name = @name;
 
-    DECLARE @is_tracking bit, @is_complete bit, @has_backfilled bit, @done tinyint, @number bigint;
+    DECLARE @is_tracking bit, @is_complete bit, @done tinyint, @number bigint;
     SELECT @is_tracking = CASE capture WHEN N'tracking' THEN 1 ELSE 0 END, @is_complete = CASE LEN(operations) WHEN 3 THEN 1 ELSE 0 END,
-        @has_backfilled = CASE WHEN backfilled_rows IS NULL THEN 0 ELSE 1 END
+        @done = [ssbroker_internal].[repair_of](@name, capture, operations, @level, @repair, @backfill)
     FROM [ssbroker_internal].[watches] WHERE name = @name;
-    SET @done = CASE
-        WHEN @repair = 'force' OR @repair = 'auto' AND @level = 2 AND 1 IN (@is_complete, @is_tracking) THEN 2
-        WHEN @repair = 'auto' AND @level = 1 AND @is_complete = 1 OR @backfill = 'again' OR @backfill = 'once' AND @has_backfilled = 0 THEN 1
-        ELSE 0 END;
     UPDATE [ssbroker_internal].[watches] SET table_id = @table,
         table_created = (SELECT create_date FROM sys.tables WHERE object_id = @table),
         key_created = (SELECT create_date FROM sys.key_constraints WHERE parent_object_id = @table AND type = 'PK'),
@@ -393,6 +537,7 @@ BEGIN
     BEGIN
         DECLARE @is_reload bit = @done - 1;
         EXEC [ssbroker_internal].[start_backfill] @name, @is_reload;
+        DELETE FROM [ssbroker_internal].[removed_watches] WHERE name = @name;
     END;
     -- A changed key can move a row to another conversation.
     IF @is_tracking = 0 AND @level = 2 AND @done < 2 AND @repair <> 'later'
@@ -436,6 +581,8 @@ BEGIN
         END CATCH;
         IF @is_blocked = 0 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
             SELECT TOP (1) @is_blocked = 1 FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE service_name = @service;
+        IF @is_blocked = 0 AND OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+            SELECT TOP (1) @is_blocked = 1 FROM [ssbroker].[retries] WITH (NOLOCK) WHERE service_name = @service;
         IF @is_blocked = 0
             SELECT TOP (1) @is_blocked = 1 FROM sys.transmission_queue WITH (NOLOCK)
             WHERE to_service_name = @service AND message_type_name = N'DEFAULT';
@@ -505,28 +652,62 @@ BEGIN
             WHERE p.target_object_id = x.table_id AND p.predicate_type = 0 AND y.is_enabled = 1) AS bit) AS has_row_security,
         CAST((SELECT COUNT(*) FROM sys.partitions WITH (NOLOCK) WHERE object_id = x.table_id AND partition_number > 1) AS bit) AS is_partitioned,
         CAST((SELECT COUNT(*) FROM sys.configurations WHERE name = N'nested triggers' AND CAST(value_in_use AS int) = 0) AS bit)
-            AS lacks_nested_triggers
+            AS lacks_nested_triggers,
+        CAST((SELECT COUNT(*) FROM [ssbroker_internal].[queueless_watches] WITH (NOLOCK) WHERE name = w.name) AS bit) AS is_queueless
     FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK) JOIN [ssbroker_internal].[watched_tables] AS x ON x.name = w.name
     WHERE w.name = ISNULL(@only, w.name) ORDER BY w.name;
 
-    DECLARE @queues TABLE (name nvarchar(128) NOT NULL, id int NOT NULL, oldest datetime NULL);
-    DECLARE @oldest datetime;
+    DECLARE @queues TABLE (name nvarchar(128) NOT NULL, id int NOT NULL, depth bigint NULL, ready int NULL, groups int NULL, errors int NULL,
+        oldest datetime NULL, failing int NULL);
     INSERT INTO @queues (name, id) SELECT name, object_id FROM sys.service_queues WITH (NOLOCK)
     WHERE schema_id = SCHEMA_ID(N'ssbroker_watch') AND (@queue IS NULL OR object_id = OBJECT_ID(N'ssbroker_watch.' + QUOTENAME(@queue)));
-    DECLARE queues CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR SELECT name FROM @queues WHERE @queue IS NULL;
+    DECLARE @id int, @ready int, @groups int, @errors int, @oldest datetime, @failing int;
+    DECLARE queues CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR SELECT name, id FROM @queues WHERE @queue IS NULL;
     OPEN queues;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM queues INTO @name;
+        FETCH NEXT FROM queues INTO @name, @id;
         IF @@FETCH_STATUS <> 0 BREAK;
-        SET @sql = N'SELECT @oldest = MIN(message_enqueue_time) FROM (SELECT TOP (1000) message_enqueue_time FROM [ssbroker_watch].'
-            + QUOTENAME(@name) + N' WITH (NOLOCK) WHERE status = 1) AS first;';
-        EXEC sp_executesql @sql, N'@oldest datetime OUTPUT', @oldest OUTPUT;
-        UPDATE @queues SET oldest = @oldest WHERE name = @name;
+        SELECT @failing = 0, @sql = N'SELECT @ready = COUNT(*), @groups = COUNT(DISTINCT conversation_group_id), @oldest = MIN(message_enqueue_time),
+                @errors = SUM(CASE WHEN message_type_name LIKE N''%/ServiceBroker/Error'' THEN 1 ELSE 0 END)
+            FROM (SELECT TOP (1000) conversation_group_id, message_enqueue_time, message_type_name
+                FROM [ssbroker_watch].' + QUOTENAME(@name) + N' WITH (NOLOCK) WHERE status = 1) AS first;
+            IF @ready > 0 AND OBJECT_ID(N''ssbroker.attempts'', N''U'') IS NOT NULL
+                SELECT @failing = COUNT(*) FROM [ssbroker].[attempts] AS a WITH (NOLOCK) WHERE a.last_reason IS NOT NULL AND EXISTS (
+                    SELECT 1 FROM [ssbroker_watch].' + QUOTENAME(@name) + N' AS m WITH (NOLOCK) WHERE m.status = 1
+                        AND m.conversation_handle = a.conversation_handle AND m.message_sequence_number = a.message_sequence_number);';
+        EXEC sp_executesql @sql, N'@ready int OUTPUT, @groups int OUTPUT, @errors int OUTPUT, @oldest datetime OUTPUT, @failing int OUTPUT',
+            @ready OUTPUT, @groups OUTPUT, @errors OUTPUT, @oldest OUTPUT, @failing OUTPUT;
+        UPDATE @queues SET ready = @ready, groups = @groups, errors = @errors, oldest = @oldest, failing = @failing,
+            depth = (SELECT SUM(p.rows) FROM sys.internal_tables AS t WITH (NOLOCK) JOIN sys.partitions AS p WITH (NOLOCK)
+                ON p.object_id = t.object_id WHERE t.parent_object_id = @id AND p.index_id = 1)
+        WHERE id = @id;
     END;
-    SELECT q.name, q.id, ISNULL(w.name, s.watch_name) AS watch, s.name AS subscriber, DATEDIFF(second, q.oldest, GETUTCDATE()) AS seconds
+
+    -- The events that have left their queue without being handled. `since` is when they died, or when they were due.
+    DECLARE @stored TABLE (service nvarchar(512) NOT NULL, dead bigint NOT NULL, retrying bigint NOT NULL, since datetime2(3) NULL);
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @counts bit = CASE WHEN @queue IS NULL AND EXISTS (SELECT 1 FROM @queues) THEN 1 ELSE 0 END;
+    IF @counts = 1 AND OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
+        INSERT INTO @stored SELECT service_name, SUM(is_dead), SUM(1 - is_dead), MIN(parked) FROM (
+            SELECT service_name, parked, CASE cause WHEN N'requeued' THEN 0 ELSE 1 END AS is_dead FROM [ssbroker].[dead_letters] WITH (NOLOCK)
+            WHERE service_name LIKE N'//ssbroker/watch/%') AS d GROUP BY service_name, is_dead;
+    IF @counts = 1 AND OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+        INSERT INTO @stored SELECT service_name, 0, COUNT(*), MIN(due) FROM [ssbroker].[retries] WITH (NOLOCK)
+        WHERE service_name LIKE N'//ssbroker/watch/%' GROUP BY service_name;
+    -- While any work item is running, the due ones only wait for a free handler.
+    IF @counts = 1 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+        INSERT INTO @stored SELECT service_name, 0, SUM(CASE WHEN last_reason IS NULL THEN 0 ELSE 1 END),
+            CASE WHEN MAX(ISNULL(leased_until, @now)) > @now THEN @now ELSE MIN(due) END
+        FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE service_name LIKE N'//ssbroker/watch/%' GROUP BY service_name;
+
+    SELECT q.name, q.id, ISNULL(w.name, s.watch_name) AS watch, s.name AS subscriber, DATEDIFF(second, q.oldest, GETUTCDATE()) AS seconds,
+        q.depth, q.ready, q.groups, q.errors, q.failing, ISNULL(d.dead, 0) AS dead_letters, DATEDIFF_BIG(second, d.since, @now) AS dead_seconds,
+        ISNULL(r.retrying, 0) AS retrying, DATEDIFF_BIG(second, r.since, @now) AS overdue_seconds
     FROM @queues AS q LEFT JOIN [ssbroker_internal].[watches] AS w WITH (NOLOCK) ON w.name = q.name
-    LEFT JOIN [ssbroker_internal].[subscribers] AS s WITH (NOLOCK) ON s.queue_name = q.name ORDER BY q.name;
+    LEFT JOIN [ssbroker_internal].[subscribers] AS s WITH (NOLOCK) ON s.queue_name = q.name
+    LEFT JOIN @stored AS d ON d.service = N'//ssbroker/watch/' + q.name AND d.dead > 0
+    OUTER APPLY (SELECT SUM(retrying) AS retrying, MIN(since) AS since FROM @stored WHERE service = N'//ssbroker/watch/' + q.name AND dead = 0) AS r
+    ORDER BY q.name;
 END;
 GO
 -- NEW_BROKER deletes the pump's timer, and no trigger wakes the pump for a watch that reads change tracking. So ssbroker's consumers
@@ -576,9 +757,8 @@ BEGIN
         FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK) CROSS JOIN (VALUES (0), (1)) AS s (is_backfill)
         WHERE ISNULL(w.retry_at, @now) <= @now AND (s.is_backfill = 0 AND w.tracked_version IS NOT NULL
             OR s.is_backfill = 1 AND w.backfill_step IS NOT NULL AND EXISTS (
-                SELECT 1 FROM (SELECT w.name UNION ALL
-                    SELECT queue_name FROM [ssbroker_internal].[subscribers] WITH (NOLOCK) WHERE watch_name = w.name) AS q (name)
-                WHERE NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes] AS h
+                SELECT 1 FROM [ssbroker_internal].[watch_queues] AS q
+                WHERE q.watch_name = w.name AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[held_lanes] AS h
                     WHERE h.to_service_name = N'//ssbroker/watch/' + q.name COLLATE Latin1_General_BIN2)))
         ORDER BY s.is_backfill;
     OPEN steps;
@@ -609,4 +789,6 @@ BEGIN
         END CATCH;
     END;
 END;
+GO
+SET NOEXEC OFF;
 GO

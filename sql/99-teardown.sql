@@ -1,6 +1,6 @@
--- Removes the objects of scripts 02, 03 and 05 to 18, in the order that the server enforces. Running it again does nothing.
+-- Removes ssbroker's objects, in the order that the server enforces. Running it again does nothing.
 --
--- Every application in this database shares the tables of the schema ssbroker. If those tables or the example's queues hold
+-- Every application in this database shares the tables of the schema ssbroker. If what the script would drop holds
 -- messages, the script reports their number and removes nothing. Stop all senders and readers first. It is one batch, so that no
 -- client continues after that error.
 DECLARE @delete_messages bit = 0; -- Set it to 1 to delete the messages too.
@@ -8,12 +8,15 @@ DECLARE @delete_messages bit = 0; -- Set it to 1 to delete the messages too.
 IF OBJECT_ID(N'ssbroker_internal.watches', N'U') IS NOT NULL
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches])
         THROW 50000, N'This database has watches. Remove them first with `ssbroker watch remove`.', 1;
-DECLARE @messages bigint = (SELECT COUNT_BIG(*) FROM sys.transmission_queue
+DECLARE @messages bigint = 0;
+-- The example of scripts 02 and 03.
+SET @messages = (SELECT COUNT_BIG(*) FROM sys.transmission_queue
     WHERE from_service_name LIKE N'//ssbroker/digest/%' AND is_end_of_dialog = 0 AND is_conversation_error = 0);
 IF OBJECT_ID(N'dbo.DigestQueue', N'SQ') IS NOT NULL
     SELECT @messages += COUNT_BIG(*) FROM [dbo].[DigestQueue] WHERE message_type_name LIKE N'//ssbroker/digest/%';
 IF OBJECT_ID(N'dbo.DigestReplyQueue', N'SQ') IS NOT NULL
     SELECT @messages += COUNT_BIG(*) FROM [dbo].[DigestReplyQueue] WHERE message_type_name LIKE N'//ssbroker/digest/%';
+-- End of the example.
 IF OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
     SELECT @messages += COUNT_BIG(*) FROM [ssbroker].[dead_letters];
 IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NOT NULL
@@ -36,6 +39,7 @@ BEGIN
         N' messages. Handle them first, or set @delete_messages = 1 in this script.');
     THROW 50000, @error, 1;
 END;
+-- The example of scripts 02 and 03.
 IF EXISTS (SELECT 1 FROM sys.event_notifications WHERE name = N'DigestQueueActivation')
     DROP EVENT NOTIFICATION [DigestQueueActivation] ON QUEUE [dbo].[DigestQueue];
 IF EXISTS (SELECT 1 FROM sys.event_notifications WHERE name = N'DigestQueueDisabled')
@@ -54,6 +58,7 @@ IF EXISTS (SELECT 1 FROM sys.service_message_types WHERE name = N'//ssbroker/dig
     DROP MESSAGE TYPE [//ssbroker/digest/Reply];
 IF EXISTS (SELECT 1 FROM sys.service_message_types WHERE name = N'//ssbroker/EndOfStream')
     DROP MESSAGE TYPE [//ssbroker/EndOfStream];
+-- End of the example.
 DROP TRIGGER IF EXISTS [ssbroker].[delayed_messages_wake_pump];
 DROP PROCEDURE IF EXISTS [ssbroker].[send], [ssbroker].[wake_pump], [ssbroker].[resume_watches], [ssbroker].[pump_state],
     [ssbroker].[watch_states], [ssbroker].[pending_messages], [ssbroker].[count_pending], [ssbroker].[is_shared_dialog];

@@ -946,6 +946,13 @@ pub const CHECKS: &[Check] = &[
     ),
     check("watch-stale", Error, "A watch has missed changes", "sql/17-watches.sql", table_changes::stale),
     check(
+        "watch-without-queue",
+        Warning,
+        "No queue gets the events of a watch",
+        "sql/17-watches.sql",
+        table_changes::without_queue,
+    ),
+    check(
         "watch-table-renamed",
         Warning,
         "A watched table was renamed",

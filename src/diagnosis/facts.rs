@@ -162,7 +162,27 @@ impl<'a> Facts<'a> {
     }
 
     pub(super) fn contents(&self, queue: &Queue) -> Contents {
-        self.seen.contents.iter().find(|it| it.queue == queue.id).cloned().unwrap_or_default()
+        // A login that cannot read the queue of a watch still gets its counts.
+        let of_watch = || {
+            let it = self.seen.watch_queues.iter().find(|it| it.id == queue.id)?;
+            let (ready, groups, errors, seconds) = (it.ready?, it.groups, it.errors, it.seconds);
+            Some(Contents {
+                queue: it.id,
+                seen: ready,
+                ready,
+                groups,
+                errors,
+                seconds,
+                ..Contents::default()
+            })
+        };
+        self.seen
+            .contents
+            .iter()
+            .find(|it| it.queue == queue.id)
+            .cloned()
+            .or_else(of_watch)
+            .unwrap_or_default()
     }
 
     pub(super) fn monitor(&self, queue: &Queue) -> Option<&'a Monitor> {

@@ -41,6 +41,7 @@ mod sessions;
 mod stored;
 mod table_changes;
 mod waits;
+mod watch_queues;
 #[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) mod watching;
 

@@ -3,8 +3,8 @@
 use super::conversations::unread_in;
 use super::facts::{Facts, age, typed};
 use super::finding::Sightings;
-use super::fix;
 use super::sessions::is_stalled;
+use super::{fix, watch_queues};
 use crate::client::counted;
 use crate::client::inspect::snapshot::{QUEUED_MESSAGES, Queue};
 
@@ -96,10 +96,12 @@ pub(super) fn retention(facts: &Facts<'_>, found: &mut Sightings) {
 
 /// A queue also has no monitor while its broker or its activation is disabled, which other checks report.
 pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
-    if !facts.seen.server.sees_server_state || !facts.here.is_broker_enabled || facts.is_secondary() {
+    if !facts.here.is_broker_enabled || facts.is_secondary() {
         return;
     }
-    for queue in facts.queues().filter(|queue| queue.is_receive_enabled && queue.procedure.is_none()) {
+    let sees_monitors = facts.seen.server.sees_server_state;
+    for queue in facts.queues().filter(|it| sees_monitors && it.is_receive_enabled && it.procedure.is_none())
+    {
         let contents = facts.contents(queue);
         let Some(seconds) = contents.seconds.filter(|seconds| *seconds >= STUCK_SECONDS) else { continue };
         if contents.ready > 0 && facts.monitor(queue).is_none() && !is_stalled(facts, queue) {
@@ -107,10 +109,14 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
                 facts.queue(queue),
                 format!("a message has waited for {}, and the queue has no activation", age(seconds)),
                 format!("{} ready, no row in sys.dm_broker_queue_monitors", counted(contents.ready, "message")),
-                "Start the queue's reader, or have one started by ALTER QUEUE .. WITH ACTIVATION or by the activator.",
+                facts.seen.watch_queues.iter().find(|it| it.id == queue.id).map_or(
+                    "Start the queue's reader, or have one started by ALTER QUEUE .. WITH ACTIVATION or by the activator.",
+                    watch_queues::unread_advice,
+                ),
             );
         }
     }
+    watch_queues::unread(facts, found);
 }
 
 pub(super) fn without_service(facts: &Facts<'_>, found: &mut Sightings) {

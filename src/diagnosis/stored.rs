@@ -2,9 +2,9 @@
 
 use super::facts::{Facts, age, typed};
 use super::finding::{Sightings, Subject};
-use super::fix;
-use crate::client::counted;
+use super::{fix, watch_queues};
 use crate::client::engine::{WITHOUT_ORDER, describe_pause};
+use crate::client::{WATCH_SCHEMA, counted, quote};
 use crate::printable::shell_word;
 
 /// A retry is overdue this many seconds after it became due.
@@ -27,6 +27,8 @@ fn rows(facts: &Facts<'_>, table: &str) -> i64 {
 pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
     let at_least = if rows(facts, "dead_letters") > COUNTED_DEAD_LETTERS { "at least " } else { "" };
     for it in facts.seen.dead_letters.iter().filter(|it| it.count > 0) {
+        let is_of_watch = it.queue.to_lowercase().starts_with(&quote(WATCH_SCHEMA));
+        let advice = if is_of_watch { watch_queues::REQUEUE_EVENTS } else { REQUEUE };
         found.add(
             subject(facts, &it.queue),
             format!(
@@ -35,12 +37,14 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
                 age(it.seconds)
             ),
             "the first 1000 rows of ssbroker.dead_letters",
-            fix::command(&format!("ssbroker dlq list --queue {}", shell_word(&it.queue)), REQUEUE),
+            fix::command(&format!("ssbroker dlq list --queue {}", shell_word(&it.queue)), advice),
         );
     }
+    watch_queues::dead_letters(facts, found);
     // The row count is visible without SELECT on the table, and is all that older snapshots have.
     let count = rows(facts, "dead_letters");
-    if facts.seen.dead_letters.is_empty() && count > 0 {
+    let of_watches: i64 = facts.seen.watch_queues.iter().map(|it| it.dead_letters).sum();
+    if facts.seen.dead_letters.is_empty() && count > of_watches {
         found.add(
             facts.database(),
             format!("the dead-letter queue holds {}", counted(count, "failed message")),
@@ -67,6 +71,7 @@ pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings) {
             ),
         );
     }
+    watch_queues::retries_overdue(facts, found, OVERDUE_SECONDS);
 }
 
 fn list_jobs(queue: &str, then: &str) -> String {
@@ -157,6 +162,7 @@ pub(super) fn conversation_blocked(facts: &Facts<'_>, found: &mut Sightings) {
             ),
         );
     }
+    watch_queues::conversation_blocked(facts, found);
 }
 
 pub(super) fn unsent(facts: &Facts<'_>, found: &mut Sightings) {

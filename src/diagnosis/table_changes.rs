@@ -63,7 +63,7 @@ pub(super) fn object_missing(facts: &Facts<'_>, found: &mut Sightings) {
                     "This shows how many unread events --yes deletes. To keep them, add the new table with the same --as.",
                 ),
             );
-        } else if watch.lacks_service || lists_services && !has_service(watch) {
+        } else if watch.lacks_service || lists_services && !watch.is_queueless && !has_service(watch) {
             let fix = refresh(watch, RELOADS);
             found.add(
                 subject(watch),
@@ -93,6 +93,22 @@ pub(super) fn stale(facts: &Facts<'_>, found: &mut Sightings) {
             _ => continue,
         };
         found.add(subject(watch), seen, "ssbroker_internal.watch_problems", refresh(watch, note));
+    }
+}
+
+pub(super) fn without_queue(facts: &Facts<'_>, found: &mut Sightings) {
+    let has_queue =
+        |watch: &WatchState| facts.seen.watch_queues.iter().any(|it| it.watch.as_ref() == Some(&watch.name));
+    for watch in watches(facts).filter(|watch| watch.is_queueless && !has_queue(watch)) {
+        found.add(
+            subject(watch),
+            "it has neither a queue nor a subscriber, so its events are discarded",
+            "ssbroker_internal.watch_queues has no row for it",
+            fix::command(
+                &format!("ssbroker watch subscribe {} SUBSCRIBER --yes", shell_word(&watch.name)),
+                "Or run its `ssbroker watch add` command with --with-queue.",
+            ),
+        );
     }
 }
 

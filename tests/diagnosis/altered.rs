@@ -37,6 +37,7 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
     ("watch-row-security", |it| trigger_watch(it, "has_row_security", json!(true))),
     ("watch-nested-triggers", |it| trigger_watch(it, "lacks_nested_triggers", json!(true))),
     ("watch-partitioned", |it| trigger_watch(it, "is_partitioned", json!(true))),
+    ("watch-without-queue", |it| trigger_watch(it, "is_queueless", json!(true))),
     ("watch-incomplete", |it| it["watches"] = json!([{"name": "w"}])),
     ("watch-trigger-disabled", |it| it["watches"] = json!([{"has_table": true, "capture": "trigger"}])),
     ("watch-columns-changed", |it| it["watches"] = json!([{"has_table": true, "new_column": "c"}])),

@@ -48,7 +48,12 @@ impl Installation {
         Ok(Self { lacks_jobs, installed: seen.installed, has_roles })
     }
 
-    /// The script that a watch needs before its own. It is empty if the shared objects are current.
+    /// Whether the objects that all watches share exist in the current version.
+    pub(in crate::cli) fn is_current_for_watches(&self) -> bool {
+        self.has(WATCHES) && self.outdated().all(|name| ![PUMP, WATCHES].contains(&name))
+    }
+
+    /// The script that a watch needs in this database before its own. It is empty if the shared objects are current.
     pub(in crate::cli) fn script_for_watches(&self) -> String {
         if self.has(WATCHES) {
             self.upgrades().into_iter().map(|(_, script)| script).collect()

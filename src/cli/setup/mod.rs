@@ -2,9 +2,10 @@
 //!
 //! `topology` is what a person says about both sides, `topics` the scripts as templates, `print` puts them
 //! together; `run` runs scripts, `results` shows what they select. `installation` knows the versions of
-//! ssbroker's own objects, and `upgrade` replaces the outdated ones.
+//! ssbroker's own objects, and `upgrade` replaces the outdated ones. `lock` keeps two installations apart.
 
 mod installation;
+mod lock;
 mod print;
 mod results;
 mod run;
@@ -13,7 +14,8 @@ mod topology;
 mod upgrade;
 
 pub(super) use installation::Installation;
-pub(super) use print::{quoted_text, render};
+pub(super) use lock::{SetupLock, with_lock};
+pub(super) use print::{quoted_text, render, render_batch};
 pub(super) use topology::{check_address, check_name};
 pub(super) use upgrade::run as upgrade;
 

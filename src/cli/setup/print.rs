@@ -6,6 +6,7 @@ use minijinja::syntax::SyntaxConfig;
 use minijinja::value::{Serde, ValueKind};
 use minijinja::{AutoEscape, Environment, Error, ErrorKind, Value, context};
 
+use super::lock::with_lock;
 use super::topics::Topic;
 use super::topology::{Topology, TopologyArguments, check_name};
 use crate::cli::exit::{CliError, ExitStatus};
@@ -74,7 +75,11 @@ fn script(arguments: &Arguments) -> Result<String, CliError> {
     if arguments.switch && (topic != Topic::TransportSecurity || arguments.peer_is_windows()) {
         return Err(CliError::usage("--switch is for the script transport-security with a certificate"));
     }
-    let Some(template) = topic.template() else { return Ok(Table::script_of_all()) };
+    let Some(template) = topic.template() else { return Ok(with_lock(&Table::script_of_all())) };
+    let sides = [&topology.from, &topology.to];
+    if topic == Topic::Teardown && sides.iter().all(|side| side.service.is_none() && side.queue.is_none()) {
+        return own_teardown(&topology);
+    }
     let mut missing = topic.missing(&topology);
     if topic == Topic::TransportTrust && arguments.peer.is_none() {
         missing.push("--peer");
@@ -102,6 +107,19 @@ fn script(arguments: &Arguments) -> Result<String, CliError> {
         .map_err(|error| CliError::usage("the script cannot be written").because(error))
 }
 
+/// The script that removes ssbroker's own objects: `sql/99-teardown.sql` without the parts for its example.
+fn own_teardown(topology: &Topology) -> Result<String, CliError> {
+    let databases = [&topology.from.database, &topology.to.database];
+    if databases.iter().any(|database| database.is_some()) {
+        return Err(CliError::usage(
+            "without --from and --to, this script removes ssbroker's own objects from the database in which it runs; \
+             leave out --from-database and --to-database",
+        ));
+    }
+    let parts = include_str!("../../../sql/99-teardown.sql").split("-- The example of scripts 02 and 03.\n");
+    Ok(parts.map(|part| part.split_once("-- End of the example.\n").map_or(part, |(_, rest)| rest)).collect())
+}
+
 fn values(arguments: &Arguments, topology: &Topology) -> Value {
     let side = |name| arguments.side.is_none_or(|side| side == name);
     context! {
@@ -127,7 +145,21 @@ fn values(arguments: &Arguments, topology: &Topology) -> Value {
     }
 }
 
+/// Writes a script for sqlcmd or `setup run`.
 pub(in crate::cli) fn render(template: &str, values: Value) -> Result<String, Error> {
+    let script = fill(template, values)?;
+    Ok(match script.contains(ESCAPED_DOLLAR) {
+        true => DOLLAR_VARIABLE.to_owned() + &script.replace(ESCAPED_DOLLAR, "$(SsbrokerDollar)"),
+        false => script,
+    })
+}
+
+/// Writes one batch that goes to the server as it is.
+pub(in crate::cli) fn render_batch(template: &str, values: Value) -> Result<String, Error> {
+    Ok(fill(template, values)?.replace(ESCAPED_DOLLAR, "$"))
+}
+
+fn fill(template: &str, values: Value) -> Result<String, Error> {
     let mut environment = Environment::new();
     let mut syntax = SyntaxConfig::builder();
     environment.set_syntax(syntax.trim_blocks(true).lstrip_blocks(true).build()?);
@@ -152,11 +184,7 @@ pub(in crate::cli) fn render(template: &str, values: Value) -> Result<String, Er
     // Blocks of templates leave empty lines behind.
     let text = environment.get_template("script")?.render(values)?;
     let lines = text.lines().filter(|line| !line.trim().is_empty());
-    let script: String = lines.map(|line| format!("{}\n", line.trim_end())).collect();
-    Ok(match script.contains(ESCAPED_DOLLAR) {
-        true => DOLLAR_VARIABLE.to_owned() + &script.replace(ESCAPED_DOLLAR, "$(SsbrokerDollar)"),
-        false => script,
-    })
+    Ok(lines.map(|line| format!("{}\n", line.trim_end())).collect())
 }
 
 /// A quoted value that may be written to a script, with every `$(` protected from sqlcmd.

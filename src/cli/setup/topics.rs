@@ -27,7 +27,7 @@ pub(super) enum Topic {
     Routes,
     /// Message forwarding on a server between the two services
     Forwarding,
-    /// Remove everything that the other scripts created, except keys and logins
+    /// Remove everything that the other scripts created, except keys and logins; without services, ssbroker's own objects
     Teardown,
 }
 

@@ -4,6 +4,7 @@
 //! So an upgrade can stop at any point, and run again.
 
 use super::installation::Installation;
+use super::lock::SetupLock;
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::server::ServerArguments;
@@ -29,6 +30,7 @@ pub(in crate::cli) async fn run(
 ) -> Result<ExitStatus, CliError> {
     let (broker, _waits) =
         script::connect(arguments.server.options(environment)?.with_command_timeout(None)).await?;
+    let _lock = if arguments.yes { Some(SetupLock::acquire(&broker).await?) } else { None };
     let installation = Installation::read(&broker).await?;
     let (mut upgraded, mut failed) = (Vec::new(), Vec::new());
     for (part, script) in installation.upgrades() {

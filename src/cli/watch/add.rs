@@ -1,6 +1,5 @@
 //! `watch add`: creates a watch, or changes the options of one that exists.
 
-use super::Common;
 use super::definition::{Backfill, Capture, Operation, Repair, Watch, check_name, typed};
 use super::filter::Filter;
 use super::script::Plan;
@@ -8,6 +7,7 @@ use super::shape::Shape;
 use super::show::options;
 use super::stored::Stored;
 use super::target::Target;
+use super::{Common, change};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
@@ -51,6 +51,15 @@ pub(in crate::cli) struct Arguments {
     /// Also send the existing rows, unless this watch has done so before
     #[arg(long)]
     backfill: bool,
+    /// Do not send the table again although the watch is stale or its options change; copies stay as they are
+    #[arg(long)]
+    no_reload: bool,
+    /// Send the events to the subscribers only; this drops the watch's own queue with its unread events
+    #[arg(long)]
+    no_queue: bool,
+    /// Give a watch that has --no-queue its own queue again
+    #[arg(long, conflicts_with = "no_queue")]
+    with_queue: bool,
     #[command(flatten)]
     common: Common,
 }
@@ -65,7 +74,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     })?;
     let condition = arguments.filter.as_deref().filter(|text| !text.trim().is_empty());
     let filter = condition.map(Filter::parse).transpose().map_err(CliError::usage)?;
-    let target = Target::connect(&arguments.common, environment).await?;
+    let mut target = Target::connect(&arguments.common, environment).await?;
     let shape = target.shape(&table.quoted(), arguments.name.as_deref().unwrap_or(table.name())).await?;
     let name = arguments.name.clone().unwrap_or_else(|| shape.name.clone());
     check_name(&name, "choose another one with --as").map_err(CliError::usage)?;
@@ -83,13 +92,14 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
         ));
     }
     let backfill = if arguments.backfill { Backfill::Once } else { Backfill::Never };
-    target
-        .create(
-            &watch,
-            &shape,
-            Plan { repair: Repair::Auto, backfill, has_all_columns: watch.columns.is_none() },
-        )
-        .await
+    let repair = if arguments.no_reload { Repair::Never } else { Repair::Auto };
+    let plan = Plan { repair, backfill, has_all_columns: watch.columns.is_none() };
+    let changed = change::apply(&mut target, watch, &shape, plan).await?;
+    target.finish();
+    if let Some(changed) = changed {
+        changed.follow(&target).await?;
+    }
+    Ok(ExitStatus::Done)
 }
 
 impl Arguments {
@@ -100,6 +110,9 @@ impl Arguments {
         }
         if !self.on.is_empty() {
             watch.operations = Operation::ALL.into_iter().filter(|each| self.on.contains(each)).collect();
+        }
+        if self.no_queue || self.with_queue {
+            watch.has_queue = self.with_queue;
         }
         if self.filter.is_some() {
             watch.filter = filter;
@@ -127,8 +140,9 @@ fn continued(stored: &Stored, wanted: &Watch, shape: &Shape) -> Result<Watch, Cl
         || stored.watch.quoted_table() == wanted.quoted_table()
         || stored.captured_table() == Some(wanted.quoted_table());
     let has_lost_key = stored.watch.key.is_some() && watch.key.is_none();
-    if is_its_table && watch.capture == wanted.capture && (has_lost_key || watch.key == wanted.key) {
-        return Ok(Watch { key: wanted.key.clone(), ..watch });
+    let is_its_key = has_lost_key || wanted.key.is_none() || watch.key == wanted.key;
+    if is_its_table && watch.capture == wanted.capture && is_its_key {
+        return Ok(Watch { key: wanted.key.clone().or(watch.key), ..watch });
     }
     let Watch { name, schema, table, capture, .. } = &stored.watch;
     let key = watch.key.as_ref().map(|key| format!(" --key {}", shell_word(key))).unwrap_or_default();

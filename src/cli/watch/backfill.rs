@@ -19,13 +19,27 @@ const REPORT: Duration = Duration::from_secs(10);
 const STATE: &str = "SELECT ISNULL(backfilled_rows, 0) AS done, last_error, CAST(last_repair AS int) AS repair, CAST(CASE WHEN backfill_step IS NULL THEN 0 ELSE 1
     END AS bit) AS is_running, (SELECT ISNULL(SUM(rows), 0) FROM sys.partitions WHERE object_id = OBJECT_ID(@P2)
     AND index_id IN (0, 1)) AS total, CAST((SELECT COUNT(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK)
-    WHERE hold_id = (SELECT fence_hold FROM [ssbroker_internal].[codes]) AND to_service_name = @P3) AS bit) AS has_fence
+    WHERE hold_id = (SELECT fence_hold FROM [ssbroker_internal].[codes]) AND to_service_name IN (SELECT N'//ssbroker/watch/' + name
+    COLLATE Latin1_General_BIN2 FROM [ssbroker_internal].[watch_queues] WHERE watch_name = @P1)) AS bit) AS has_fence
     FROM [ssbroker_internal].[watches] WITH (NOLOCK) WHERE name = @P1;";
 
 async fn state(broker: &Broker, watch: &Watch) -> Result<Row, CliError> {
-    let values = [watch.name.as_str().into(), watch.quoted_table().into(), watch.names().service.into()];
+    let values = [watch.name.as_str().into(), watch.quoted_table().into()];
     let row = broker.execute(STATE, &values).await?.into_rows().pop();
     row.ok_or_else(|| CliError::not_well("the watch was removed during its backfill"))
+}
+
+/// What the script of a watch has done.
+#[derive(Clone, Copy)]
+pub(super) struct Outcome {
+    /// As `ssbroker_internal.repair_of` returns it, or `None` if the script had nothing to do.
+    repair: Option<i32>,
+    is_running: bool,
+}
+
+pub(super) async fn outcome(broker: &Broker, watch: &Watch) -> Result<Outcome, CliError> {
+    let state = state(broker, watch).await?;
+    Ok(Outcome { repair: state.get("repair")?, is_running: state.get("is_running")? })
 }
 
 /// Says what the script has started, and waits for that if the pump can run.
@@ -33,21 +47,31 @@ pub(super) async fn follow(
     broker: &Broker,
     watch: &Watch,
     plan: Plan,
+    outcome: Outcome,
     can_run: bool,
 ) -> Result<(), CliError> {
-    let state = state(broker, watch).await?;
-    match (state.get::<i32>("repair")?, plan.backfill) {
+    let name = &watch.name;
+    if outcome.repair.is_none() {
+        terminal::remark(format_args!("the watch {name} is up to date, so nothing was changed"));
+    }
+    match (outcome.repair.unwrap_or(0), plan.backfill) {
+        (0, _) if outcome.is_running => {
+            terminal::remark("its backfill continues; `ssbroker watch list` shows the progress");
+            return Ok(());
+        }
         (0, Backfill::Never) => return Ok(()),
-        (0, _) if !state.get::<bool>("is_running")? => {
+        (0, _) => {
             terminal::remark(
                 "the watch has sent its rows before; `ssbroker watch refresh --backfill` sends them again",
             );
             return Ok(());
         }
-        (1, Backfill::Never) => {
-            terminal::remark("the columns have changed, so the watch sends all rows again")
-        }
-        (2, _) => terminal::remark("the watch reloads: it sends the event `t`, and then all rows"),
+        (1, Backfill::Never) => terminal::remark(format_args!(
+            "the columns or --changed have changed, so the watch {name} sends all rows again"
+        )),
+        (2, _) => terminal::remark(format_args!(
+            "the watch {name} reloads: it sends the event `t`, and then all rows"
+        )),
         _ => {}
     }
     if can_run { wait(broker, watch).await } else { Ok(()) }

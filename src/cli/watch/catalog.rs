@@ -35,7 +35,7 @@ const TABLE: &str = "DECLARE @id int = OBJECT_ID(@P1);
 
 /// The watch `@P1`, its columns, its tables and its subscribers. In version 1, only a trigger shows where a renamed
 /// table is now.
-const WATCH: &str = "DECLARE @named int, @bound int, @trigger int;
+const WATCH: &str = "DECLARE @named int, @bound int, @trigger int, @has_queue bit = 1;
     SELECT * FROM [ssbroker_internal].[watches] WHERE name = @P1;
     SELECT * FROM [ssbroker_internal].[watched_columns] WHERE watch_name = @P1;
     SELECT @trigger = object_id, @bound = parent_id FROM sys.triggers WHERE name = N'ssbroker_watch_' + @P1;
@@ -43,15 +43,19 @@ const WATCH: &str = "DECLARE @named int, @bound int, @trigger int;
     FROM [ssbroker_internal].[watches] WHERE name = @P1;
     IF OBJECT_ID(N'ssbroker_internal.watched_tables') IS NOT NULL
         SELECT @bound = bound_id FROM [ssbroker_internal].[watched_tables] WHERE name = @P1;
+    IF OBJECT_ID(N'ssbroker_internal.queueless_watches') IS NOT NULL
+        SELECT @has_queue = 0 FROM [ssbroker_internal].[queueless_watches] WHERE name = @P1;
     SELECT OBJECT_SCHEMA_NAME(ISNULL(@named, @bound)) AS schema_name, OBJECT_NAME(ISNULL(@named, @bound)) AS table_name,
-        OBJECT_SCHEMA_NAME(@bound) AS captured_schema, OBJECT_NAME(@bound) AS captured_table, @trigger AS trigger_id;
+        OBJECT_SCHEMA_NAME(@bound) AS captured_schema, OBJECT_NAME(@bound) AS captured_table, @trigger AS trigger_id,
+        @has_queue AS has_queue;
     IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
         SELECT name, queue_name FROM [ssbroker_internal].[subscribers] WHERE watch_name = @P1 ORDER BY name;";
 
-/// The name of the queue `@P1` in the schema of the watches, unless it belongs to a subscriber.
-const ORPHAN: &str = "DECLARE @subscribers int = 0; IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
-        SELECT @subscribers = COUNT(*) FROM [ssbroker_internal].[subscribers] WHERE queue_name = @P1;
-    SELECT name FROM sys.service_queues WHERE schema_id = SCHEMA_ID(N'ssbroker_watch') AND name = @P1 AND @subscribers = 0;";
+/// The name `@P1` as a queue or a procedure of a watch spells it, and whether it is that of a subscriber's queue.
+const LEFT_OVER: &str = "DECLARE @is_subscriber bit = 0; IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
+        SELECT @is_subscriber = 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @P1;
+    SELECT ISNULL(OBJECT_NAME(OBJECT_ID(N'ssbroker_watch.' + QUOTENAME(@P1), N'SQ')),
+        SUBSTRING(OBJECT_NAME(OBJECT_ID(N'ssbroker_internal.' + QUOTENAME(N'read:' + @P1), N'P')), 6, 128)), @is_subscriber;";
 
 /// What the commands need to know about the database.
 pub(super) struct Database {
@@ -168,6 +172,7 @@ pub(super) async fn watch(
         key: row.get("key_column")?,
         filter: filter.as_deref().map(Filter::parse_stored).transpose().map_err(CliError::not_well)?,
         changed,
+        has_queue: tables.get("has_queue")?,
         subscribers: rows(&results, 3).iter().map(subscriber).collect::<Result<_, Error>>()?,
     };
     let has_trigger = tables.get::<Option<i32>>("trigger_id")?.is_some();
@@ -182,9 +187,33 @@ pub(super) async fn names(broker: &Broker) -> Result<Vec<String>, Error> {
     rows(&results, 0).iter().map(|row| row.get(0)).collect()
 }
 
-/// The name of the queue that a watch has left behind when its row was deleted.
-pub(super) async fn orphan(broker: &Broker, name: &str) -> Result<Option<String>, Error> {
-    broker.execute(ORPHAN, &[name.into()]).await?.first_row().map(|row| row.get(0)).transpose()
+/// The name of a watch that has left objects behind when its row was deleted.
+pub(super) async fn orphan(broker: &Broker, name: &str) -> Result<Option<String>, CliError> {
+    let results = broker.execute(LEFT_OVER, &[name.into()]).await?;
+    let Some(row) = results.first_row() else { return Ok(None) };
+    if row.get::<bool>(1)? {
+        return Err(CliError::not_well(format!(
+            "there is no watch {name}, but a subscriber has a queue with that name; `ssbroker watch unsubscribe` removes it"
+        )));
+    }
+    Ok(row.get(0)?)
+}
+
+/// The rows of a table that meet a condition. Without one, the server's count is enough.
+pub(super) async fn row_count(broker: &Broker, table: &str, condition: Option<&str>) -> Result<i64, Error> {
+    let results = match condition {
+        Some(condition) => {
+            broker
+                .batch(&format!("SELECT COUNT_BIG(*) FROM {table} WITH (NOLOCK) WHERE {condition};"))
+                .await?
+        }
+        None => {
+            let count = "SELECT ISNULL(SUM(rows), 0) FROM sys.partitions WITH (NOLOCK)
+                WHERE object_id = OBJECT_ID(@P1) AND index_id IN (0, 1);";
+            broker.execute(count, &[table.into()]).await?
+        }
+    };
+    results.first_row().map_or(Ok(0), |row| row.get(0))
 }
 
 /// The events that removing a queue deletes: those in it, in the log and in the transmission queue.

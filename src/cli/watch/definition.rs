@@ -70,7 +70,7 @@ pub(super) enum Backfill {
     Again,
 }
 
-/// How a script repairs the copies of a stale watch; see `ssbroker_internal.finish_change`.
+/// How a script repairs the copies of a stale watch; see `ssbroker_internal.repair_of`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Repair {
@@ -92,6 +92,12 @@ pub(super) struct Subscriber {
     pub(super) queue_name: String,
 }
 
+impl Subscriber {
+    pub(super) fn new(watch: &str, name: &str) -> Self {
+        Self { name: name.to_owned(), queue_name: format!("{watch}_{name}") }
+    }
+}
+
 /// A watch, as it is stored or asked for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Watch {
@@ -107,6 +113,8 @@ pub(super) struct Watch {
     pub(super) filter: Option<Filter>,
     /// An update is sent only if one of these columns has changed. Empty means every update.
     pub(super) changed: Vec<String>,
+    /// Without a queue of its own, only its subscribers get the events.
+    pub(super) has_queue: bool,
     pub(super) subscribers: Vec<Subscriber>,
 }
 
@@ -129,7 +137,7 @@ impl Names {
         Self {
             service: format!("{WATCH_SERVICES}{name}"),
             queue: qualified(WATCH_SCHEMA, name),
-            // Only Windows accounts can have a backslash in their name.
+            // As in `ssbroker_internal.create_queue`. Only Windows accounts can have a backslash in their name.
             user: format!("ssbroker_watch_{}", name.replace('\\', "%5C")).chars().take(128).collect(),
             reader: internal("read"),
             position: internal("position"),
@@ -153,6 +161,7 @@ impl Watch {
             key: None,
             filter: None,
             changed,
+            has_queue: true,
             subscribers,
         }
     }
@@ -165,9 +174,13 @@ impl Watch {
         Names::of(&self.name, &self.schema)
     }
 
-    /// Its own queue, and then those of its subscribers.
+    /// Its own queue if it has one, and then those of its subscribers.
     pub(super) fn queues(&self) -> Vec<Names> {
-        let names = std::iter::once(&self.name).chain(self.subscribers.iter().map(|it| &it.queue_name));
+        let names = self
+            .has_queue
+            .then_some(&self.name)
+            .into_iter()
+            .chain(self.subscribers.iter().map(|it| &it.queue_name));
         names.map(|name| Names::of(name, &self.schema)).collect()
     }
 }

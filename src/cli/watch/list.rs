@@ -2,15 +2,18 @@
 
 use serde::Serialize;
 
+use super::ListArguments;
 use super::definition::typed;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::{doctor, inspect, terminal};
 use crate::client::inspect::Snapshot;
-use crate::client::inspect::snapshot::WatchState;
-use crate::client::{Broker, WATCH_SCHEMA, WATCH_SERVICES};
+use crate::client::inspect::snapshot::{WatchQueue, WatchState};
+use crate::client::{Broker, WATCH_SCHEMA, WATCH_SERVICES, counted};
 use crate::diagnosis::{Finding, STALE_WATCH, Severity, age, findings_of_orphans, findings_of_watch};
 
 const HEADING: [&str; 8] = ["name", "table", "capture", "queue", "unread", "waiting", "lag", "state"];
+/// Stands for a number or a state that this login cannot see.
+pub(in crate::cli) const UNKNOWN: &str = "unknown";
 
 #[derive(Serialize)]
 pub(in crate::cli) struct ShownWatch {
@@ -24,6 +27,7 @@ pub(in crate::cli) struct ShownWatch {
     /// Whether a copy that is kept from the events may differ from the table.
     pub(in crate::cli) stale: bool,
     pub(in crate::cli) state: String,
+    /// They include the problems of its subscribers.
     pub(in crate::cli) findings: Vec<Finding>,
     pub(in crate::cli) subscribers: Vec<ShownSubscriber>,
 }
@@ -37,39 +41,54 @@ pub(in crate::cli) struct ShownSubscriber {
     pub(in crate::cli) findings: Vec<Finding>,
 }
 
-/// The events of one queue that its consumer has yet to get.
+/// The events of one queue that its consumer has yet to handle. A number is `None` if this login cannot see it.
 #[derive(Serialize)]
 pub(in crate::cli) struct Backlog {
-    pub(in crate::cli) queue: String,
-    pub(in crate::cli) service: String,
+    /// `None` for a watch without a queue of its own.
+    pub(in crate::cli) queue: Option<String>,
+    pub(in crate::cli) service: Option<String>,
     /// Messages in the queue.
-    pub(in crate::cli) unread: i64,
+    pub(in crate::cli) unread: Option<i64>,
     /// Events that the pump has yet to send to the queue.
-    pub(in crate::cli) waiting: i64,
+    pub(in crate::cli) waiting: Option<i64>,
     /// The age of the oldest event that is waiting or unread.
-    pub(in crate::cli) lag_seconds: i64,
+    pub(in crate::cli) lag_seconds: Option<i64>,
+    dead_letters: Option<i64>,
+    /// Events that have failed and will be delivered again.
+    retrying: Option<i64>,
+    /// Whether this login sees enough to call the queue healthy.
+    #[serde(skip)]
+    is_known: bool,
 }
 
 impl Backlog {
-    fn of(snapshot: &Snapshot, name: &str, id: Option<i32>) -> Self {
-        let service = format!("{WATCH_SERVICES}{name}");
+    /// `id` is `None` if there is no queue.
+    fn of(snapshot: &Snapshot, name: &str, id: Option<i32>, is_queueless: bool) -> Self {
+        let (server, service) = (&snapshot.server, format!("{WATCH_SERVICES}{name}"));
+        let sees_log = (server.is_owner || server.reads_pump_state)
+            && snapshot.unread.iter().all(|it| !["pumps", "outgoing"].contains(&it.part.as_str()));
         let waiting = snapshot.outgoing.iter().find(|waiting| waiting.service == service);
+        let queue = snapshot.queues.iter().find(|queue| Some(queue.id) == id);
+        let state = snapshot.watch_queues.iter().find(|it| Some(it.id) == id);
+        // Before version 3, `ssbroker.watch_states` counts nothing.
+        let counts = state.filter(|it| it.ready.is_some());
+        let count = |field: fn(&WatchQueue) -> i64| counts.map(field).or(id.is_none().then_some(0));
+        let unread =
+            queue.and_then(|it| it.depth).or(counts.and_then(|it| it.depth)).or(id.is_none().then_some(0));
         let ages = [
             snapshot.contents.iter().find(|it| Some(it.queue) == id).and_then(|it| it.seconds),
-            snapshot.watch_queues.iter().find(|it| Some(it.id) == id).and_then(|it| it.seconds),
+            state.and_then(|it| it.seconds),
             waiting.map(|it| it.seconds),
         ];
         Self {
-            queue: typed(WATCH_SCHEMA, name),
-            unread: snapshot
-                .queues
-                .iter()
-                .find(|queue| Some(queue.id) == id)
-                .and_then(|it| it.depth)
-                .unwrap_or(0),
-            waiting: waiting.map_or(0, |waiting| waiting.count),
-            lag_seconds: ages.into_iter().flatten().max().unwrap_or(0),
-            service,
+            queue: (!is_queueless).then(|| typed(WATCH_SCHEMA, name)),
+            unread,
+            waiting: sees_log.then(|| waiting.map_or(0, |waiting| waiting.count)),
+            lag_seconds: sees_log.then(|| ages.into_iter().flatten().max().unwrap_or(0)),
+            dead_letters: count(|it| it.dead_letters),
+            retrying: count(|it| it.retrying),
+            is_known: sees_log && (id.is_none() || queue.is_some() && (counts.is_some() || server.is_owner)),
+            service: (!is_queueless).then_some(service),
         }
     }
 }
@@ -78,38 +97,46 @@ impl ShownWatch {
     fn of(snapshot: &Snapshot, watch: &WatchState) -> Self {
         let subscribers = snapshot.watch_queues.iter().filter(|it| it.watch.as_ref() == Some(&watch.name));
         let subscribers = subscribers.filter_map(|it| {
-            let (name, backlog) = (it.subscriber.clone()?, Backlog::of(snapshot, &it.name, Some(it.id)));
-            let findings = findings_of_watch(snapshot, watch, Some(it.id), &backlog.service);
-            Some(ShownSubscriber { name, backlog, state: state(&findings, watch), findings })
+            let (name, backlog) =
+                (it.subscriber.clone()?, Backlog::of(snapshot, &it.name, Some(it.id), false));
+            let findings = findings_of_watch(snapshot, watch, Some(it.id), backlog.service.as_deref()?);
+            Some(ShownSubscriber { name, state: state(&findings, watch, &[&backlog]), backlog, findings })
         });
-        let findings = findings_of_watch(snapshot, watch, watch.queue, &watch.service());
+        let subscribers: Vec<ShownSubscriber> = subscribers.collect();
+        let mut findings = findings_of_watch(snapshot, watch, watch.queue, &watch.service());
+        for finding in subscribers.iter().flat_map(|it| &it.findings) {
+            if finding.severity != Severity::Info && !findings.contains(finding) {
+                findings.push(finding.clone());
+            }
+        }
+        findings.sort_by_key(|finding| finding.severity);
+        let backlog = Backlog::of(snapshot, &watch.name, watch.queue, watch.is_queueless);
+        let backlogs: Vec<&Backlog> = subscribers.iter().map(|it| &it.backlog).chain([&backlog]).collect();
         Self {
             name: watch.name.clone(),
             table: typed(&watch.schema, &watch.table),
             capture: watch.capture.clone(),
-            backlog: Backlog::of(snapshot, &watch.name, watch.queue),
             backfilled: watch.backfilled,
             stale: findings.iter().any(|finding| STALE_WATCH.contains(&finding.id)),
-            state: state(&findings, watch),
+            state: state(&findings, watch, &backlogs),
+            backlog,
             findings,
-            subscribers: subscribers.collect(),
+            subscribers,
         }
     }
 
     /// Its own line of the table, and one for each subscriber.
     fn lines(&self) -> Vec<[String; 8]> {
         let line = |name: String, capture: &str, it: &Backlog, state: &str| {
-            let [table, capture, queue, state] = [&self.table, capture, &it.queue, state].map(str::to_owned);
-            [
-                name,
-                table,
-                capture,
-                queue,
-                it.unread.to_string(),
-                it.waiting.to_string(),
-                age(it.lag_seconds),
-                state,
-            ]
+            let queue = it.queue.as_deref().unwrap_or("(none)");
+            let [table, capture, queue, state] = [&self.table, capture, queue, state].map(str::to_owned);
+            let numbers = [
+                it.unread.map(|n| n.to_string()),
+                it.waiting.map(|n| n.to_string()),
+                it.lag_seconds.map(age),
+            ];
+            let [unread, waiting, lag] = numbers.map(|text| text.unwrap_or_else(|| UNKNOWN.to_owned()));
+            [name, table, capture, queue, unread, waiting, lag, state]
         };
         let subscribers = self.subscribers.iter();
         let subscribers = subscribers
@@ -118,16 +145,30 @@ impl ShownWatch {
             .chain(subscribers)
             .collect()
     }
+
+    /// Whether a pipeline can go on. Most warnings pass, because some never end.
+    fn passes_check(&self) -> bool {
+        let fails = |it: &Finding| it.severity == Severity::Error || it.id == "dead-letters";
+        let is_known = self.backlog.is_known && self.subscribers.iter().all(|it| it.backlog.is_known);
+        is_known && !self.stale && !self.findings.iter().any(fails)
+    }
 }
 
 /// `findings` has the worst first.
-fn state(findings: &[Finding], watch: &WatchState) -> String {
-    let stale = findings.iter().find(|finding| STALE_WATCH.contains(&finding.id));
-    match (stale, findings.first().filter(|worst| worst.severity != Severity::Info), watch.backfilled) {
-        (Some(stale), ..) => format!("stale ({})", stale.id),
-        (None, Some(worst), _) => worst.id.to_owned(),
-        (None, None, Some(rows)) => format!("backfilling, {rows} rows read"),
-        (None, None, None) => "healthy".to_owned(),
+fn state(findings: &[Finding], watch: &WatchState, backlogs: &[&Backlog]) -> String {
+    let retrying: i64 = backlogs.iter().filter_map(|it| it.retrying).sum();
+    if let Some(stale) = findings.iter().find(|finding| STALE_WATCH.contains(&finding.id)) {
+        format!("stale ({})", stale.id)
+    } else if let Some(worst) = findings.first().filter(|worst| worst.severity != Severity::Info) {
+        worst.id.to_owned()
+    } else if backlogs.iter().any(|it| !it.is_known) {
+        UNKNOWN.to_owned()
+    } else if let Some(rows) = watch.backfilled {
+        format!("backfilling, {rows} rows read")
+    } else if retrying > 0 {
+        format!("retrying {}", counted(retrying, "event"))
+    } else {
+        "healthy".to_owned()
     }
 }
 
@@ -144,23 +185,41 @@ pub(in crate::cli) fn shown_watches(snapshot: &Snapshot) -> Result<Vec<ShownWatc
     Ok(snapshot.watches.iter().map(|watch| ShownWatch::of(snapshot, watch)).collect())
 }
 
-pub(super) async fn list(broker: &Broker, is_json: bool) -> Result<ExitStatus, CliError> {
+pub(super) async fn list(broker: &Broker, arguments: &ListArguments) -> Result<ExitStatus, CliError> {
     let snapshot = broker.snapshot(None).await?;
-    let rows = shown_watches(&snapshot)?;
-    let (orphans, nothing) = (findings_of_orphans(&snapshot), "no watch; `ssbroker watch add` creates one");
+    let (rows, orphans) = (shown_watches(&snapshot)?, findings_of_orphans(&snapshot));
+    print(&rows, &orphans, arguments.json)?;
+    if rows.iter().any(|row| row.state == UNKNOWN) {
+        terminal::remark(
+            "this login cannot see all that decides the state; that needs the role ssbroker_monitor, and the objects of \
+             `ssbroker setup upgrade`",
+        );
+    }
+    let failed = rows
+        .iter()
+        .filter(|row| !row.passes_check())
+        .map(|row| format!("watch {} ({})", row.name, row.state));
+    let failed: Vec<String> = failed.chain(orphans.iter().map(|it| it.subject.clone())).collect();
+    match arguments.check && !failed.is_empty() {
+        true => Err(CliError::not_well(format!("the check has failed for {}", failed.join(", ")))),
+        false => Ok(ExitStatus::Done),
+    }
+}
+
+fn print(rows: &[ShownWatch], orphans: &[Finding], is_json: bool) -> Result<(), CliError> {
+    let nothing = "no watch; `ssbroker watch add` creates one";
     if is_json {
         orphans.iter().for_each(|it| terminal::remark(format_args!("warning: {}: {}", it.subject, it.seen)));
-        return inspect::show(true, &rows, [], |_| [], nothing);
+        return inspect::show(true, rows, [], |_| [], nothing).map(drop);
     }
     let lines: Vec<[String; 8]> = rows.iter().flat_map(ShownWatch::lines).collect();
     inspect::show(false, &lines, HEADING, Clone::clone, nothing)?;
-    let of_subscribers = rows.iter().flat_map(|row| &row.subscribers).flat_map(|it| &it.findings);
     let mut findings: Vec<&Finding> = Vec::new();
-    for finding in rows.iter().flat_map(|row| &row.findings).chain(of_subscribers).chain(&orphans) {
+    for finding in rows.iter().flat_map(|row| &row.findings).chain(orphans) {
         if finding.severity != Severity::Info && !findings.contains(&finding) {
             findings.push(finding);
             terminal::say_styled(format!("\n{}", doctor::describe(finding)).trim_end());
         }
     }
-    Ok(ExitStatus::Done)
+    Ok(())
 }

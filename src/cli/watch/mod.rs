@@ -1,12 +1,13 @@
 //! `watch`: puts the changes of a table on a queue, through objects that run inside the database.
 //!
 //! `definition` says what a watch is, `catalog` reads it and its table, `stored` follows renamed columns, `shape`
-//! decides which columns it captures, and `script` writes its T-SQL. The other files are the commands. The objects that
-//! all watches share are in `sql/15-pump.sql` and `sql/17-watches.sql`.
+//! decides which columns it captures, and `script` writes its T-SQL, which `change` runs. The other files are the commands.
+//! The objects that all watches share are in `sql/15-pump.sql` and `sql/17-watches.sql`.
 
 mod add;
 mod backfill;
 mod catalog;
+mod change;
 mod column_text;
 mod definition;
 mod expressions;
@@ -25,7 +26,7 @@ mod target;
 pub(super) use refresh::upgrade;
 #[cfg(feature = "console")]
 pub(super) use {
-    list::{Backlog, ShownWatch, shown_watches},
+    list::{Backlog, ShownWatch, UNKNOWN, shown_watches},
     show::definition_lines,
 };
 
@@ -44,13 +45,15 @@ pub(super) enum Command {
     )]
     Add(add::Arguments),
     /// List the watches with their backlog, lag and problems
-    #[command(after_help = "Example:\n  ssbroker watch list")]
+    #[command(after_help = "Examples:\n  ssbroker watch list\n  ssbroker watch list --check")]
     List(ListArguments),
     /// Print the definition of a watch
     #[command(after_help = "Example:\n  ssbroker watch show Orders")]
     Show(show::Arguments),
     /// Repair a watch after its table has changed, and send the table again if the watch is stale
-    #[command(after_help = "Example:\n  ssbroker watch refresh Orders --yes")]
+    #[command(
+        after_help = "Examples:\n  ssbroker watch refresh Orders --yes\n  ssbroker watch refresh --all --yes"
+    )]
     Refresh(refresh::Arguments),
     /// Tell the consumers to empty their copies, and send all rows again
     #[command(after_help = "Example:\n  ssbroker watch reload Orders --yes")]
@@ -71,6 +74,9 @@ pub(super) struct ListArguments {
     /// Print one JSON object per line
     #[arg(long)]
     json: bool,
+    /// Exit with 1 if a watch is stale, has a dead letter or an error, or this login cannot see its state
+    #[arg(long)]
+    check: bool,
     #[command(flatten)]
     server: ServerArguments,
 }
@@ -100,7 +106,7 @@ pub(super) async fn run(command: Command, environment: &Environment) -> Result<E
         Command::Add(arguments) => add::run(&arguments, environment).await,
         Command::List(arguments) => {
             let (broker, _waits) = super::script::connect(arguments.server.options(environment)?).await?;
-            list::list(&broker, arguments.json).await
+            list::list(&broker, &arguments).await
         }
         Command::Show(arguments) => show::run(&arguments, environment).await,
         Command::Refresh(arguments) => refresh::refresh(&arguments, environment).await,

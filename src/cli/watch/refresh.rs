@@ -1,13 +1,13 @@
 //! `watch refresh`, `watch reload` and the watches' part of `setup upgrade`: they write a stored watch again for its
 //! table as that is now.
 
-use super::Named;
-use super::catalog;
+use super::change::{self, Changed, warnings};
 use super::definition::{Backfill, Capture, Repair, Watch, typed};
 use super::script::{self, Plan};
 use super::shape::Shape;
 use super::stored::Stored;
-use super::target::{Target, no_watch, warnings};
+use super::target::{Target, no_watch};
+use super::{Common, Named, catalog};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
@@ -16,14 +16,20 @@ use crate::printable::shell_word;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
-    #[command(flatten)]
-    watch: Named,
+    /// Name of the watch
+    #[arg(required_unless_present = "all")]
+    name: Option<String>,
+    /// Refresh every watch of the database
+    #[arg(long, conflicts_with = "name")]
+    all: bool,
     /// Also send the existing rows again
     #[arg(long)]
     backfill: bool,
     /// Do not send the table again although the watch is stale; copies stay as they are
     #[arg(long)]
     no_reload: bool,
+    #[command(flatten)]
+    common: Common,
 }
 
 pub(super) async fn refresh(
@@ -32,21 +38,73 @@ pub(super) async fn refresh(
 ) -> Result<ExitStatus, CliError> {
     let repair = if arguments.no_reload { Repair::Never } else { Repair::Auto };
     let backfill = if arguments.backfill { Backfill::Again } else { Backfill::Never };
-    rewrite(&arguments.watch, repair, backfill, environment).await
+    let target = Target::connect(&arguments.common, environment).await?;
+    match &arguments.name {
+        Some(name) => rewrite_one(target, name, repair, backfill).await,
+        None => rewrite_all(target, repair, backfill).await,
+    }
 }
 
 pub(super) async fn reload(arguments: &Named, environment: &Environment) -> Result<ExitStatus, CliError> {
-    rewrite(arguments, Repair::Force, Backfill::Never, environment).await
+    let target = Target::connect(&arguments.common, environment).await?;
+    rewrite_one(target, &arguments.name, Repair::Force, Backfill::Never).await
+}
+
+async fn rewrite_one(
+    mut target: Target<'_>,
+    name: &str,
+    repair: Repair,
+    backfill: Backfill,
+) -> Result<ExitStatus, CliError> {
+    let changed = rewrite(&mut target, name, repair, backfill).await?;
+    target.finish();
+    if let Some(changed) = changed {
+        changed.follow(&target).await?;
+    }
+    Ok(ExitStatus::Done)
+}
+
+/// One watch's trouble keeps no other from being refreshed.
+async fn rewrite_all(
+    mut target: Target<'_>,
+    repair: Repair,
+    backfill: Backfill,
+) -> Result<ExitStatus, CliError> {
+    let names = if target.database.has_watches { catalog::names(&target.broker).await? } else { Vec::new() };
+    if names.is_empty() {
+        terminal::remark("this database has no watch");
+    }
+    let (mut changed, mut failed) = (Vec::new(), Vec::new());
+    let mut fail = |name: &str, error: CliError| {
+        terminal::remark(format_args!("cannot refresh the watch {name}"));
+        terminal::complain(&error);
+        failed.push(name.to_owned());
+    };
+    for name in &names {
+        match rewrite(&mut target, name, repair, backfill).await {
+            Ok(outcome) => changed.extend(outcome.map(|it| (name, it))),
+            Err(error) => fail(name, error),
+        }
+    }
+    target.finish();
+    for (name, changed) in changed {
+        if let Err(error) = changed.follow(&target).await {
+            fail(name, error);
+        }
+    }
+    match failed.is_empty() {
+        true => Ok(ExitStatus::Done),
+        false => Err(CliError::not_well(format!("the refresh has failed for {}", failed.join(", ")))),
+    }
 }
 
 async fn rewrite(
-    arguments: &Named,
+    target: &mut Target<'_>,
+    name: &str,
     repair: Repair,
     backfill: Backfill,
-    environment: &Environment,
-) -> Result<ExitStatus, CliError> {
-    let target = Target::connect(&arguments.common, environment).await?;
-    let stored = target.stored(&arguments.name).await?;
+) -> Result<Option<Changed>, CliError> {
+    let stored = target.stored(name).await?;
     let (watch, shape, gone) = continued(&target.broker, &stored).await?;
     if stored.is_renamed {
         terminal::remark(format_args!(
@@ -57,7 +115,8 @@ async fn rewrite(
     for name in gone {
         terminal::remark(format_args!("the column {name} no longer exists and is left out"));
     }
-    target.create(&watch, &shape, Plan { repair, backfill, has_all_columns: watch.columns.is_none() }).await
+    let plan = Plan { repair, backfill, has_all_columns: watch.columns.is_none() };
+    change::apply(target, watch, &shape, plan).await
 }
 
 /// The stored watch on its table as that is now, the table, and the chosen columns that are gone.

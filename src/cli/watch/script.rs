@@ -8,9 +8,10 @@ use super::definition::{Backfill, Capture, Names, Operation, Repair, Subscriber,
 use super::row_json::json_text;
 use super::shape::{Column, Selection};
 use crate::cli::exit::CliError;
-use crate::cli::setup::{quoted_text, render};
+use crate::cli::setup::{quoted_text, render, render_batch};
 
 const QUEUE: &str = include_str!("templates/queue.sql");
+const ASSESS: &str = include_str!("templates/assess.sql");
 const ADD: &str = concat!(
     include_str!("templates/events.sql"),
     include_str!("templates/reader.sql"),
@@ -28,6 +29,25 @@ pub(super) struct Plan {
 }
 
 pub(super) fn add(watch: &Watch, selection: &Selection<'_>, plan: Plan) -> Result<String, CliError> {
+    let fingerprint = fingerprint(watch, selection, plan)?;
+    write(&format!("{ASSESS}{ADD}"), values(watch, selection, plan, &fingerprint))
+}
+
+/// The batch that finds out what that script would do. Its row has `is_intact`, `repair` and `reason`.
+pub(super) fn dry_run(watch: &Watch, selection: &Selection<'_>, plan: Plan) -> Result<String, CliError> {
+    let template = format!("{ASSESS}{}", include_str!("templates/dry_run.sql"));
+    let values = values(watch, selection, plan, &fingerprint(watch, selection, plan)?);
+    render_batch(&template, values).map_err(unwritable)
+}
+
+/// Identifies the objects that a script creates, whatever it sends.
+fn fingerprint(watch: &Watch, selection: &Selection<'_>, plan: Plan) -> Result<String, CliError> {
+    let plain = Plan { repair: Repair::Auto, backfill: Backfill::Never, ..plan };
+    let script = write(&format!("{ASSESS}{ADD}"), values(watch, selection, plain, ""))?;
+    Ok(hex::encode(Sha256::digest(script)))
+}
+
+fn values(watch: &Watch, selection: &Selection<'_>, plan: Plan, fingerprint: &str) -> Value {
     let statements: Vec<&str> = watch.operations.iter().map(|each| each.statement()).collect();
     let tracked: Vec<String> = statements.iter().map(|statement| format!("'{}'", &statement[..1])).collect();
     let text_or_null = |text: Option<&str>| text.map_or_else(|| "NULL".to_owned(), quoted_text);
@@ -35,7 +55,8 @@ pub(super) fn add(watch: &Watch, selection: &Selection<'_>, plan: Plan) -> Resul
     let own = context! {
         name => watch.name.clone(),
         names => Serde(&watch.names()),
-        queues => Serde(&watch.queues()),
+        has_queue => u8::from(watch.has_queue),
+        fingerprint,
         table => watch.quoted_table(),
         capture => watch.capture.word(),
         is_tracking => watch.capture == Capture::Tracking,
@@ -49,40 +70,37 @@ pub(super) fn add(watch: &Watch, selection: &Selection<'_>, plan: Plan) -> Resul
         key_column => text_or_null(watch.key.as_deref()),
         stored_filter => text_or_null(watch.filter.as_ref().map(ToString::to_string).as_deref()),
         has_all_columns => u8::from(plan.has_all_columns),
-        column_roles => column_roles(selection),
+        column_rows => column_rows(selection),
         source => format!("\",\"schema\":{},\"table\":{},\"seq\":", json_text(&watch.schema), json_text(&watch.table)),
         route => route.clone(),
     };
     let (common, reader) = (selection.common_parts(), selection.reader_parts(watch.capture));
-    write(ADD, minijinja::value::merge_maps([own, common, reader, selection.trigger_parts(&route)]))
+    minijinja::value::merge_maps([own, common, reader, selection.trigger_parts(&route)])
 }
 
-/// `tracked_table` is the table whose change tracking no other watch needs.
-pub(super) fn remove(
-    name: &str,
-    queues: &[Names],
-    tracked_table: Option<String>,
-) -> Result<String, CliError> {
-    let values = context! { name, names => Serde(&queues.first()), queues => Serde(&queues), tracked_table };
-    write(include_str!("templates/remove.sql"), values)
+pub(super) fn remove(name: &str) -> Result<String, CliError> {
+    write(include_str!("templates/remove.sql"), context! { name, names => Serde(&Names::of(name, "")) })
 }
 
-pub(super) fn subscribe(watch: &Watch, subscriber: &Subscriber) -> Result<String, CliError> {
+pub(super) fn subscribe(watch: &str, subscriber: &Subscriber) -> Result<String, CliError> {
     write(include_str!("templates/subscribe.sql"), of_subscriber(watch, subscriber))
 }
 
-pub(super) fn unsubscribe(watch: &Watch, subscriber: &Subscriber) -> Result<String, CliError> {
+pub(super) fn unsubscribe(watch: &str, subscriber: &Subscriber) -> Result<String, CliError> {
     write(include_str!("templates/unsubscribe.sql"), of_subscriber(watch, subscriber))
 }
 
-fn of_subscriber(watch: &Watch, subscriber: &Subscriber) -> Value {
-    let names = Names::of(&subscriber.queue_name, &watch.schema);
-    context! { name => watch.name.clone(), names => Serde(&names), subscriber => Serde(subscriber) }
+fn of_subscriber(watch: &str, subscriber: &Subscriber) -> Value {
+    let names = Names::of(&subscriber.queue_name, "");
+    context! { name => watch, names => Serde(&names), subscriber => Serde(subscriber) }
 }
 
 fn write(template: &str, values: Value) -> Result<String, CliError> {
-    render(&format!("{QUEUE}{template}"), values)
-        .map_err(|error| CliError::usage("the script cannot be written").because(error))
+    render(&format!("{QUEUE}{template}"), values).map_err(unwritable)
+}
+
+fn unwritable(error: minijinja::Error) -> CliError {
+    CliError::usage("the script cannot be written").because(error)
 }
 
 /// What `ssbroker_internal.route_of` returns for the events of this service, as a literal.
@@ -92,13 +110,22 @@ fn route(service: &str) -> String {
     format!("0x{}", hex::encode_upper(Sha256::digest(bytes)))
 }
 
-/// A row of VALUES for each column that the watch uses, which says what for.
-fn column_roles(selection: &Selection<'_>) -> Vec<String> {
+/// A row of VALUES for each column that the watch uses, with its type and what it is used for.
+fn column_rows(selection: &Selection<'_>) -> Vec<String> {
     let key: Vec<&Column> = selection.key.iter().map(|(column, _)| *column).collect();
     let roles = [&selection.columns, &key, &selection.order, &selection.filtered, &selection.compared];
     let row = |column: &&Column| {
         let flags = roles.map(|role| if column.is_among(role) { "1" } else { "0" });
-        format!("({}, {})", quoted_text(&column.name), flags.join(", "))
+        let Column { name, type_name, digits, scale, .. } = column;
+        let length = if column.is_among(&key) { column.max_length.to_string() } else { String::new() };
+        let details = match column.is_among(&key) || column.is_among(&selection.filtered) {
+            true => quoted_text(&format!(
+                "{digits},{scale},{},{length}",
+                column.collation.as_deref().unwrap_or("")
+            )),
+            false => "NULL".to_owned(),
+        };
+        format!("({}, {}, {details}, {})", quoted_text(name), quoted_text(type_name), flags.join(", "))
     };
     selection.used.iter().map(row).collect()
 }
@@ -128,6 +155,7 @@ mod tests {
             key: Some("json".to_owned()),
             filter: None,
             changed: Vec::new(),
+            has_queue: true,
             subscribers: Vec::new(),
         };
         let plan = Plan { repair: Repair::Auto, backfill: Backfill::Never, has_all_columns: true };

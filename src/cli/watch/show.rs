@@ -48,7 +48,8 @@ fn to_json(stored: &Stored) -> serde_json::Value {
     });
     json!({
         "name": watch.name, "table": typed(&watch.schema, &watch.table), "capture": watch.capture.word(),
-        "queue": typed(WATCH_SCHEMA, &watch.name), "service": watch.names().service, "columns": stored.sent,
+        "queue": watch.has_queue.then(|| typed(WATCH_SCHEMA, &watch.name)),
+        "service": watch.has_queue.then(|| watch.names().service), "columns": stored.sent,
         "all_columns": watch.columns.is_none(), "on": statements(watch), "key": watch.key,
         "where": watch.filter.as_ref().map(ToString::to_string), "changed": watch.changed,
         "subscribers": subscribers.collect::<Vec<_>>(), "command": command(watch),
@@ -67,11 +68,12 @@ pub(in crate::cli) async fn definition_lines(
         ("name", watch.name.clone()),
         ("table", typed(&watch.schema, &watch.table)),
         ("capture", watch.capture.word().to_owned()),
-        ("queue", typed(WATCH_SCHEMA, &watch.name)),
-        ("service", watch.names().service),
-        ("columns", format!("{}{all}", stored.sent.join(", "))),
-        ("on", statements(watch).join(", ")),
     ];
+    if watch.has_queue {
+        lines.extend([("queue", typed(WATCH_SCHEMA, &watch.name)), ("service", watch.names().service)]);
+    }
+    lines.push(("columns", format!("{}{all}", stored.sent.join(", "))));
+    lines.push(("on", statements(watch).join(", ")));
     lines.extend(watch.key.clone().map(|key| ("key", key)));
     lines.extend(watch.filter.as_ref().map(|filter| ("where", filter.to_string())));
     lines.extend((!watch.changed.is_empty()).then(|| ("changed", watch.changed.join(", "))));
@@ -101,7 +103,9 @@ pub(super) fn options(watch: &Watch) -> Vec<String> {
         ("where", watch.filter.as_ref().map(ToString::to_string)),
         ("changed", (!watch.changed.is_empty()).then(|| watch.changed.join(","))),
     ];
-    values.into_iter().filter_map(|(name, value)| Some(format!("--{name} {}", shell_word(value?)))).collect()
+    let given =
+        values.into_iter().filter_map(|(name, value)| Some(format!("--{name} {}", shell_word(value?))));
+    given.chain((!watch.has_queue).then(|| "--no-queue".to_owned())).collect()
 }
 
 fn statements(watch: &Watch) -> Vec<String> {

@@ -1,7 +1,7 @@
 //! `watch subscribe` and `watch unsubscribe`: further queues with the events of one watch.
 
 use super::definition::{Names, Subscriber, Watch, check_name};
-use super::target::Target;
+use super::target::{Removal, Target};
 use super::{Common, script};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
@@ -22,20 +22,29 @@ pub(super) async fn subscribe(
     arguments: &Arguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
-    let target = Target::connect(&arguments.common, environment).await?;
+    let mut target = Target::connect(&arguments.common, environment).await?;
     let watch = target.stored(&arguments.name).await?.watch;
-    let name = &arguments.subscriber;
-    let new = || Subscriber { name: name.clone(), queue_name: format!("{}_{name}", watch.name) };
-    let subscriber = find(&watch, name).cloned().unwrap_or_else(new);
+    let existing = find(&watch, &arguments.subscriber);
+    let subscriber = existing.cloned().unwrap_or_else(|| Subscriber::new(&watch.name, &arguments.subscriber));
     for name in [&subscriber.name, &subscriber.queue_name] {
         check_name(name, "choose another name for the subscriber").map_err(CliError::usage)?;
     }
-    if target.install_or_print(&script::subscribe(&watch, &subscriber)?).await? {
+    let has_run = target.install_or_print(&script::subscribe(&watch.name, &subscriber)?).await?;
+    target.finish();
+    if has_run && existing.is_none() {
+        let name = shell_word(&watch.name);
         terminal::remark(format_args!(
-            "the subscriber gets the events from now on; `ssbroker watch refresh {} --backfill --yes` sends the existing \
-             rows to every queue of the watch",
-            shell_word(&watch.name)
+            "the subscriber gets the events from now on; `ssbroker watch refresh {name} --backfill --yes` sends the existing \
+             rows to every queue of the watch"
         ));
+        if watch.has_queue {
+            terminal::remark(
+                "the watch's own queue still gets every event; if nothing reads it, run `ssbroker watch add` again with \
+                 --no-queue",
+            );
+        }
+    }
+    if has_run {
         target.report_queue(
             &subscriber.name,
             &subscriber.queue_name,
@@ -49,18 +58,19 @@ pub(super) async fn unsubscribe(
     arguments: &Arguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
-    let target = Target::connect(&arguments.common, environment).await?;
-    let watch = target.stored(&arguments.name).await?.watch;
-    let subscriber = find(&watch, &arguments.subscriber).ok_or_else(|| {
-        CliError::not_well(format!(
-            "the watch {} has no subscriber {}; `ssbroker watch show {}` lists them",
-            watch.name,
-            arguments.subscriber,
-            shell_word(&watch.name)
-        ))
-    })?;
-    let queues = [Names::of(&subscriber.queue_name, &watch.schema)];
-    target.remove("subscriber", &subscriber.name, &queues, &script::unsubscribe(&watch, subscriber)?).await?;
+    let absent = Subscriber::new(&arguments.name, &arguments.subscriber);
+    check_name(&absent.queue_name, "see `ssbroker watch list`").map_err(CliError::usage)?;
+    let mut target = Target::connect(&arguments.common, environment).await?;
+    let watch = target.find(&arguments.name).await?.map(|stored| stored.watch);
+    let existing = watch.as_ref().and_then(|watch| find(watch, &arguments.subscriber));
+    let subscriber = existing.unwrap_or(&absent);
+    let removal = Removal {
+        what: "subscriber",
+        name: &subscriber.name,
+        queue_name: &subscriber.queue_name,
+        queues: existing.map(|it| vec![Names::of(&it.queue_name, "")]),
+    };
+    target.remove(&removal, &script::unsubscribe(&arguments.name, subscriber)?).await?;
     Ok(ExitStatus::Done)
 }
 

@@ -8,7 +8,7 @@ use super::starter::Starter;
 use crate::activator::config::toml_string;
 use crate::cli::exit::CliError;
 use crate::cli::server::CONNECTION;
-use crate::cli::setup::{check_name, render};
+use crate::cli::setup::{check_name, render, with_lock};
 use crate::client::{Table, WATCH_SCHEMA, quote};
 use crate::printable::shell_word;
 
@@ -119,7 +119,7 @@ impl Plan<'_> {
         names.chain(self.sources()).flatten().try_for_each(check_name)?;
         let parts = self.sources().map(|watch| self.script_for(watch)).collect::<Result<Vec<_>, _>>()?;
         // The tables do not pass through the template, which would reformat them.
-        let tables = format!("\n{}\n", Table::script_of_all().trim_end());
+        let tables = format!("\n{}\n", with_lock(&Table::script_of_all()).trim_end());
         Ok(parts.join("\n").replacen(TABLES, &tables, 1).replace(TABLES, "\n"))
     }
 

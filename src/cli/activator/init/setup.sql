@@ -3,7 +3,7 @@
 {{ in_database(database) }}
 {% if is_watch %}
 IF OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL
-    THROW 50000, N'The watch does not exist. Create it with `ssbroker watch add`, or see `ssbroker watch list`.', 1;
+    THROW 50000, N'The watch does not exist, or has no queue of its own. Create it with `ssbroker watch add`, or see `ssbroker watch list`.', 1;
 GO
 {% endif %}
 {% if is_added %}
@@ -59,10 +59,13 @@ GO
 {% endif %}
 {{ notify(name ~ "_disabled", "BROKER_QUEUE_DISABLED") }}
 {% if login %}
--- The permissions of the activator's login. It owns the service, because only the owner may end its conversations.
+-- The permissions of the activator's login.
 {{ user(login, login) }}
 GO
+{% if not is_watch %}
+-- Only the owner of a service may end its conversations. Those of a watch are ended by the pump.
 {{ owner(service, login) }}
+{% endif %}
 GRANT RECEIVE, SELECT ON {{ queue|queue }} TO {{ login|name }};
 {% if not is_added %}
 GRANT RECEIVE ON {{ notification_queue|queue }} TO {{ login|name }};

@@ -7,7 +7,7 @@ use super::parts::{self, badge, copyable, empty, loaded, number, paged_table, pr
 use super::{frame, missing, problem, queue};
 use crate::cli::console::problems::{Health, Problem};
 use crate::cli::console::visit::Visit;
-use crate::cli::watch::{Backlog, ShownWatch, definition_lines};
+use crate::cli::watch::{Backlog, ShownWatch, UNKNOWN, definition_lines};
 use crate::diagnosis::{Finding, age};
 
 pub(super) fn address(visit: &Visit, name: &str) -> String {
@@ -15,7 +15,11 @@ pub(super) fn address(visit: &Visit, name: &str) -> String {
 }
 
 pub(super) fn health(watch: &ShownWatch) -> Health {
-    if watch.stale { Health::Stuck } else { Health::worst_of(&watch.findings) }
+    if watch.stale { Health::Stuck } else { health_of(&watch.state, &watch.findings) }
+}
+
+fn health_of(state: &str, findings: &[Finding]) -> Health {
+    if state == UNKNOWN { Health::Unknown } else { Health::worst_of(findings) }
 }
 
 pub(in crate::cli::console) async fn list(visit: Visit) -> Response {
@@ -52,7 +56,7 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     let subscribers = watch
         .subscribers
         .iter()
-        .map(|it| consumer(&visit, &it.backlog, Health::worst_of(&it.findings), &it.state));
+        .map(|it| consumer(&visit, &it.backlog, health_of(&it.state, &it.findings), &it.state));
     let content = html! {
         div #watch data-live {
             header.page { h1 { "Watch " (watch.name) } (badge(health(watch), &watch.state)) }
@@ -78,11 +82,13 @@ fn as_on_the_overview(visit: &Visit, finding: &Finding) -> Problem {
 }
 
 fn consumer(visit: &Visit, waiting: &Backlog, health: Health, state: &str) -> Markup {
+    let name = waiting.queue.as_deref().unwrap_or("(none)");
+    let service = waiting.service.as_ref();
     html! {
         th scope="row" {
-            @match visit.seen().queues.iter().find(|queue| queue.services.contains(&waiting.service)) {
-                Some(queue) => a href=(queue::address(visit, queue)) { (waiting.queue) },
-                None => (waiting.queue),
+            @match visit.seen().queues.iter().find(|queue| service.is_some_and(|it| queue.services.contains(it))) {
+                Some(queue) => a href=(queue::address(visit, queue)) { (name) },
+                None => (name),
             }
         }
         td { (badge(health, state)) }
@@ -92,8 +98,8 @@ fn consumer(visit: &Visit, waiting: &Backlog, health: Health, state: &str) -> Ma
 
 fn backlog(backlog: &Backlog) -> Markup {
     html! {
-        td.number { (number(backlog.unread)) }
-        td.number { (number(backlog.waiting)) }
-        td.number { (age(backlog.lag_seconds)) }
+        @for text in [backlog.unread.map(number), backlog.waiting.map(number), backlog.lag_seconds.map(age)] {
+            td.number { (text.as_deref().unwrap_or(UNKNOWN)) }
+        }
     }
 }

@@ -1,15 +1,20 @@
 -- Creates or updates a watch, which puts the changes of a table on a queue. Run it as a member of db_owner.
 -- It takes effect completely or not at all. It stops if an open transaction holds the table for five seconds, because writers
--- would queue up behind it.
+-- would queue up behind it. If nothing has changed, it takes no lock on the table and sends nothing.
 SET ANSI_NULLS ON;
 SET QUOTED_IDENTIFIER ON;
 GO
+SET NOCOUNT ON;
+{{ assess() }}
+IF @is_intact = 1
+BEGIN
+    UPDATE [ssbroker_internal].[watches] SET last_repair = NULL, reloaded = NULL WHERE name = @name AND (last_repair >= 0 OR reloaded IS NOT NULL);
+    EXEC [ssbroker].[resume_watches];
+    RETURN;
+END;
 {{ begin_settings() }}
-DECLARE @name nvarchar(100) = {{ name|text }}, @id int = OBJECT_ID({{ table|text }}, N'U'), @level tinyint, @reason nvarchar(2048),
-    @tracks_table bit = 0, @tracks_database bit = 0;
-DECLARE @before TABLE (name sysname NOT NULL, is_sent bit NULL, is_key bit NULL);
+DECLARE @tracks_table bit = 0, @tracks_database bit = 0;
 BEGIN TRY
-    IF @id IS NULL THROW 50000, N'The table of the watch does not exist.', 1;
 {% if is_tracking %}
     -- These steps must be committed before the watch starts. The CATCH block undoes them.
     IF NOT EXISTS (SELECT 1 FROM sys.change_tracking_databases WHERE database_id = DB_ID())
@@ -27,36 +32,48 @@ BEGIN TRY
 {% endif %}
     BEGIN TRANSACTION;
     EXEC [ssbroker_internal].[begin_change] @name, @id, {{ capture|text }}, {{ operations|text }}, {{ key_column|sql }}, {{ has_all_columns }},
-        {{ stored_filter|sql }}, @tracks_table, @tracks_database, @level OUTPUT, @reason OUTPUT;
-    DELETE FROM [ssbroker_internal].[watched_columns] OUTPUT deleted.column_name, deleted.is_sent, deleted.is_key INTO @before
-    WHERE watch_name = @name;
+        @filter, @tracks_table, @tracks_database, @level OUTPUT, @reason OUTPUT, {{ has_queue }};
+    {{ with_column_level() }}
+    DELETE FROM [ssbroker_internal].[watched_columns] WHERE watch_name = @name;
     INSERT INTO [ssbroker_internal].[watched_columns] (watch_name, column_name, column_id, system_type_id, max_length, digits, scale,
-        is_sent, is_key, is_order, is_filtered, is_compared)
+        collation_name, is_sent, is_key, is_order, is_filtered, is_compared)
     SELECT @name, c.name, c.column_id, c.system_type_id, c.max_length, c.precision, c.scale,
-        v.is_sent, v.is_key, v.is_order, v.is_filtered, v.is_compared
-    FROM (VALUES {{ column_roles|join(", ")|sql }}) AS v (name, is_sent, is_key, is_order, is_filtered, is_compared)
-    JOIN sys.columns AS c ON c.object_id = @id AND c.name = v.name COLLATE CATALOG_DEFAULT;
-    IF @@ROWCOUNT <> {{ column_roles|length }} THROW 50000, N'The columns of the table have changed since this script was written. Write it again.', 1;
-    -- Another key needs a reload, and other columns need a backfill. A watch of version 1 has not recorded its key.
-    SELECT @level = ISNULL(MAX(found), @level) FROM (
-        SELECT CASE WHEN ISNULL(b.is_key, 0) <> ISNULL(c.is_key, 0) AND EXISTS (SELECT 1 FROM @before WHERE is_key = 1) THEN 2
-            WHEN CASE WHEN b.name IS NULL THEN 0 ELSE ISNULL(b.is_sent, 1) END <> ISNULL(c.is_sent, 0) THEN 1 ELSE 0 END AS found
-        FROM @before AS b FULL JOIN (SELECT * FROM [ssbroker_internal].[watched_columns] WHERE watch_name = @name) AS c
-            ON c.column_name = b.name
-    ) AS compared WHERE found > @level AND EXISTS (SELECT 1 FROM @before);
-{% for it in queues %}
-{{ create_queue(it) }}
-{% endfor %}
+        CASE WHEN v.details IS NOT NULL THEN c.collation_name END, v.is_sent, v.is_key, v.is_order, v.is_filtered, v.is_compared
+    FROM @columns AS v JOIN sys.columns AS c ON c.object_id = @id AND c.name = v.name COLLATE CATALOG_DEFAULT;
+    IF @@ROWCOUNT <> {{ column_rows|length }} THROW 50000, N'The columns of the table have changed since this script was written. Write it again.', 1;
+{% if not has_queue %}
+    -- The watch has no queue of its own. Events that the pump has yet to copy stay for the subscribers.
+    EXEC [ssbroker_internal].[create_queue] @name, @only_user = 1;
+    DECLARE @queues TABLE (name nvarchar(100) NOT NULL);
+    INSERT INTO @queues VALUES (@name);
+{{ nested(drop_queues(), 1) }}
+    DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE to_service_name = {{ names.service|text }}
+        AND (is_copied = 1 OR hold_id <> 0 OR NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE watch_name = @name));
+    DELETE FROM [ssbroker_internal].[held_lanes] WHERE to_service_name = {{ names.service|text }};
+{% endif %}
+    DECLARE @queue nvarchar(100);
+    DECLARE queues CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR SELECT name FROM [ssbroker_internal].[watch_queues] WHERE watch_name = @name;
+    OPEN queues;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM queues INTO @queue;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        EXEC [ssbroker_internal].[create_queue] @queue;
+    END;
+    DEALLOCATE queues;
     ALTER ROLE [ssbroker_capture] ADD MEMBER {{ names.user|name }};
     GRANT SELECT{% if is_tracking %}, VIEW CHANGE TRACKING{% endif %} ON {{ table|sql }} TO {{ names.user|name }};
-    -- The last key that the backfill has read.
+    -- The last key that the backfill has read. A running backfill continues there, unless the key may be another one.
+    IF @level = 2 OR NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WHERE name = @name AND backfill_step IS NOT NULL)
+        OR EXISTS (SELECT name, max_length FROM @before WHERE is_key = 1
+            EXCEPT SELECT column_name, max_length FROM [ssbroker_internal].[watched_columns] WHERE watch_name = @name)
 {% if is_upgrade %}
-    IF @level > 0 OR NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WHERE name = @name AND backfill_step IS NOT NULL)
-        DROP TABLE IF EXISTS {{ names.position|sql }};
-{% else %}
-    UPDATE [ssbroker_internal].[watches] SET backfilled_rows = 0 WHERE name = @name AND backfill_step IS NOT NULL;
-    DROP TABLE IF EXISTS {{ names.position|sql }};
+        OR @level > 0
 {% endif %}
+    BEGIN
+        UPDATE [ssbroker_internal].[watches] SET backfilled_rows = 0 WHERE name = @name AND backfill_step IS NOT NULL;
+        DROP TABLE IF EXISTS {{ names.position|sql }};
+    END;
     IF OBJECT_ID({{ names.position|text }}) IS NULL EXEC ({{ ("CREATE TABLE " ~ names.position ~ " (" ~ key_declarations ~ ");")|text }});
 {% if is_tracking %}
     -- The changed keys that have yet to be sent.
@@ -78,6 +95,7 @@ BEGIN TRY
     IF @was_disabled = 1 EXEC ({{ (("DISABLE" if is_upgrade else "ENABLE") ~ " TRIGGER " ~ names.trigger ~ " ON " ~ table)|text }});
 {% endif %}
     EXEC [ssbroker_internal].[finish_change] @name, @id, @level, @reason, {{ repair|text }}, {{ backfill|text }};
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WHERE name = @name AND last_repair > 0) EXEC ({{ ("DELETE FROM " ~ names.position ~ ";")|text }});
     EXEC [ssbroker].[wake_pump];
     COMMIT;
 END TRY

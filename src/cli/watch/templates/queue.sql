@@ -1,35 +1,38 @@
-{# The queue, service and user of a watch or of a subscriber. #}
-{% from "shared" import owner %}
-{# A dialog has the permissions of its sending service's owner. So each service has an owner who can send to no other service. #}
-{% macro create_queue(it) %}
-    IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = {{ it.user|text }} AND (type <> 'S' OR authentication_type <> 0))
-        THROW 50000, {{ ("The name " ~ it.user ~ " belongs to a role, or to a user who can log in. Rename it first.")|replace("%", "%%")|text }}, 1;
-    IF USER_ID({{ it.user|text }}) IS NULL CREATE USER {{ it.user|name }} WITHOUT LOGIN;
-    IF OBJECT_ID({{ it.queue|text }}, N'SQ') IS NULL CREATE QUEUE {{ it.queue|sql }} WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
-    IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ it.service|text }})
-        CREATE SERVICE {{ it.service|name }} AUTHORIZATION {{ it.user|name }} ON QUEUE {{ it.queue|sql }} ([DEFAULT]);
-    IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ it.service|text }} AND principal_id = USER_ID(N'ssbroker_pump'))
-        EXEC ({{ owner(it.service, it.user)|trim|indent(8)|text }});
-    IF DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') IS NOT NULL GRANT VIEW DEFINITION ON {{ it.queue|sql }} TO [ssbroker_monitor];
-{%- endmacro %}
-{# Needs the variable @handle, and the pump's exclusive lock. #}
-{% macro drop_queue(it) %}
-DELETE FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE to_service_name = {{ it.service|text }};
+{# What the scripts of all commands share. #}
+{# Drops the queues and services with the names in the table variable @queues. It needs the pump's exclusive lock. #}
+{% macro drop_queues() %}
+DECLARE @dropped nvarchar(100), @service nvarchar(256), @handle uniqueidentifier, @drop nvarchar(max);
+DECLARE dropped CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR SELECT name, N'//ssbroker/watch/' + name FROM @queues;
+OPEN dropped;
 WHILE 1 = 1
 BEGIN
-    SET @handle = (SELECT TOP (1) conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE far_service = {{ it.service|text }}
-        OR service_id = (SELECT service_id FROM sys.services WHERE name = {{ it.service|text }}));
-    IF @handle IS NULL BREAK;
-    END CONVERSATION @handle WITH CLEANUP;
+    FETCH NEXT FROM dropped INTO @dropped, @service;
+    IF @@FETCH_STATUS <> 0 BREAK;
+    DELETE FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE to_service_name = @service;
+    WHILE 1 = 1
+    BEGIN
+        SET @handle = (SELECT TOP (1) conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE far_service = @service
+            OR service_id = (SELECT service_id FROM sys.services WHERE name = @service));
+        IF @handle IS NULL BREAK;
+        END CONVERSATION @handle WITH CLEANUP;
+    END;
+    SET @drop = N'DROP SERVICE ' + QUOTENAME(@service) + N';';
+    IF EXISTS (SELECT 1 FROM sys.services WHERE name = @service) EXEC (@drop);
+    SET @drop = N'DROP QUEUE [ssbroker_watch].' + QUOTENAME(@dropped) + N';';
+    IF OBJECT_ID(N'[ssbroker_watch].' + QUOTENAME(@dropped), N'SQ') IS NOT NULL EXEC (@drop);
 END;
-IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ it.service|text }}) DROP SERVICE {{ it.service|name }};
-IF OBJECT_ID({{ it.queue|text }}, N'SQ') IS NOT NULL DROP QUEUE {{ it.queue|sql }};
+DEALLOCATE dropped;
 {%- endmacro %}
-{% macro drop_events_and_user(it) %}
-DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE to_service_name = {{ it.service|text }};
-DELETE FROM [ssbroker_internal].[held_lanes] WHERE to_service_name = {{ it.service|text }};
-IF EXISTS (SELECT 1 FROM sys.database_principals WHERE name = {{ it.user|text }} AND type = 'S' AND authentication_type = 0)
-    DROP USER {{ it.user|name }};
+{# Follows drop_queues. #}
+{% macro drop_events_and_users() %}
+DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+WHERE to_service_name IN (SELECT N'//ssbroker/watch/' + name COLLATE Latin1_General_BIN2 FROM @queues);
+DELETE FROM [ssbroker_internal].[held_lanes] WHERE to_service_name IN (SELECT N'//ssbroker/watch/' + name COLLATE Latin1_General_BIN2 FROM @queues);
+SET @drop = N'';
+SELECT @drop += N'DROP USER ' + QUOTENAME(p.name) + N';' FROM @queues AS q
+JOIN sys.database_principals AS p ON p.principal_id = USER_ID(LEFT(N'ssbroker_watch_' + REPLACE(q.name, N'\', N'%5C'), 128))
+WHERE p.type = 'S' AND p.authentication_type = 0;
+EXEC (@drop);
 {%- endmacro %}
 {# Writers queue up behind a statement that waits for their table, and must never be the victim of a deadlock with it. #}
 {% macro begin_settings() %}

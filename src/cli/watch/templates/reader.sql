@@ -24,6 +24,7 @@ CREATE OR ALTER PROCEDURE {{ names.reader|sql }} @is_backfill bit, @rows bigint 
 WITH EXECUTE AS {{ names.user|text }} AS
 BEGIN
     -- ssbroker schema version 003
+    -- fingerprint {{ fingerprint|word }}
     SET NOCOUNT ON;
     DECLARE @name nvarchar(100) = {{ name|text }}, @id int, @step int, @done bigint, @since bigint, @begun bigint;
     SELECT @id = table_id, @step = backfill_step, @done = backfilled_rows, @since = tracked_version, @begun = begin_version

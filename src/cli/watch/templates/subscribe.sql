@@ -3,13 +3,20 @@
 {{ begin_settings() }}
 DECLARE @watch nvarchar(100) = {{ name|text }}, @queue nvarchar(100) = {{ subscriber.queue_name|text }};
 BEGIN TRY
+    -- Running it again must not pause the pump.
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @queue AND watch_name = @watch)
+        AND EXISTS (SELECT 1 FROM sys.services WHERE name = {{ names.service|text }})
+    BEGIN
+{{ end_settings()|trim|indent(8, true)|word }}
+        RETURN;
+    END;
     BEGIN TRANSACTION;
     IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (UPDLOCK) WHERE name = @watch)
         THROW 50000, N'The watch does not exist.', 1;
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (HOLDLOCK) WHERE name = @queue)
         OR EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @queue AND watch_name <> @watch)
         THROW 50000, N'Another watch uses the queue of this subscriber. Choose another name for the subscriber.', 1;
-{{ create_queue(names) }}
+    EXEC [ssbroker_internal].[create_queue] @queue;
     -- The pump is not copying events meanwhile.
     EXEC [ssbroker_internal].[lock_pump] 'Exclusive';
     IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @queue)

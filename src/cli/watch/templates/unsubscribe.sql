@@ -1,12 +1,14 @@
 -- Removes a subscriber of a watch, and deletes its unread events. Run it as a member of db_owner.
--- It takes effect completely or not at all.
+-- It takes effect completely or not at all, and does nothing if there is no such subscriber.
+IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NULL RETURN;
 {{ begin_settings() }}
-DECLARE @handle uniqueidentifier;
+DECLARE @queues TABLE (name nvarchar(100) NOT NULL);
 BEGIN TRANSACTION;
 EXEC [ssbroker_internal].[lock_pump] 'Exclusive';
-DELETE FROM [ssbroker_internal].[subscribers] WHERE queue_name = {{ subscriber.queue_name|text }};
-{{ drop_queue(names) }}
-{{ drop_events_and_user(names) }}
+DELETE FROM [ssbroker_internal].[subscribers] OUTPUT deleted.queue_name INTO @queues
+WHERE watch_name = {{ name|text }} AND queue_name = {{ subscriber.queue_name|text }};
+{{ drop_queues() }}
+{{ drop_events_and_users() }}
 COMMIT;
 {{ end_settings() }}
 GO

@@ -243,7 +243,8 @@ async fn fail_command(world: &World, is_remove: bool, random: &mut fastrand::Rng
     // A removal must not get to its end.
     let last = statement.containing("DELETE FROM [ssbroker_internal].[watches]");
     let at_last = is_remove.then(|| faults.plan(last, Fault::CutBefore));
-    let outcome = if is_remove { world.remove(&world.name).await } else { world.refresh(false).await };
+    let outcome =
+        if is_remove { world.remove(&world.name).await } else { world.refresh(random.bool()).await };
     assert!(outcome.is_err() || !is_remove, "{}", world.history());
     at_last.iter().chain([&anywhere]).for_each(|planned| planned.end());
 }

@@ -1,7 +1,8 @@
 //! A seeded simulation of migrations beside concurrent writers and consumers, on virtual time.
 //!
-//! After each migration, the consumers' copy equals the table or the watch says that it is stale. After a refresh, the
-//! copy equals the table. No write ever fails because of the watch.
+//! After each migration, the consumers' copy equals the table or the watch says that it is stale or has dead letters. After a
+//! refresh and a requeue, the copy equals the table, however late the failed events arrive. A second refresh does nothing.
+//! No write ever fails because of the watch.
 //!
 //! `SSBROKER_SIM_SEED` repeats a seed, after the earlier ones of its block. `SSBROKER_SIM_MINUTES` runs seeds for that long,
 //! from `SSBROKER_SIM_FIRST_SEED`.
@@ -14,6 +15,7 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use super::definition::Capture;
 use crate::client::test_hooks::Simulation;
+use copy::Rule;
 use migrations::Migration;
 use world::World;
 
@@ -40,8 +42,12 @@ async fn simulate(world: &mut World, seed: u64) {
             migration.apply(world, &mut random).await;
         });
         world.settle().await;
+        if random.bool() {
+            requeue(world, &mut random).await;
+        }
         let (is_stale, difference) = (world.is_stale().await, world.difference().await);
-        assert!(is_stale || difference.is_none(), "{}: healthy, but {difference:?}", world.history());
+        let is_explained = difference.is_none() || is_stale || world.has_dead_letters().await;
+        assert!(is_explained, "{}: healthy, but {difference:?}", world.history());
         assert!(
             !is_stale || was_stale || !migration.is_harmless(),
             "{}: stale without a reason",
@@ -53,27 +59,37 @@ async fn simulate(world: &mut World, seed: u64) {
             migrations::restore_key(world).await;
             tokio::join!(world.write_some(random.fork()), async { world.refresh(false).await.unwrap() });
             world.settle().await;
-            assert_eq!(
-                (world.is_stale().await, world.difference().await),
-                (false, None),
-                "{}",
-                world.history()
-            );
+            requeue(world, &mut random).await;
+            let (is_stale, difference) = (world.is_stale().await, world.difference().await);
+            assert!(!is_stale, "{}: stale after a refresh", world.history());
+            assert!(difference.is_none(), "{}: healthy, but {difference:?}", world.history());
             was_stale = false;
         }
+    }
+    if random.u8(..4) == 0 {
+        world.refresh(false).await.unwrap();
+        assert!(world.was_left_alone().await, "{}: a second refresh has changed the watch", world.history());
     }
     world.end().await;
 }
 
+async fn requeue(world: &World, random: &mut fastrand::Rng) {
+    if world.has_dead_letters().await {
+        world.note("requeue".to_owned());
+        world.requeue(random).await;
+        world.settle().await;
+    }
+}
+
 /// Simulates the seeds of one mode from the start of a block up to `last`, on one emulator. The same arguments give the
 /// same run.
-fn run_block(capture: Capture, first: u64, last: u64) {
+fn run_block(capture: Capture, rule: Rule, first: u64, last: u64) {
     let runtime =
         tokio::runtime::Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
     runtime.block_on(async {
         let mut random = fastrand::Rng::with_seed(first);
         let _client = Simulation::enter(UNIX_EPOCH + START, move || random.u128(..));
-        let mut world = World::start(capture, first).await;
+        let mut world = World::start(capture, rule, first).await;
         for seed in (first..=last).step_by(2) {
             simulate(&mut world, seed).await;
         }
@@ -85,7 +101,7 @@ fn run(capture: Capture, parity: u64) {
     let setting = |name: &str| std::env::var(name).ok().map(|value| value.parse::<u64>().unwrap());
     if let Some(seed) = setting("SSBROKER_SIM_SEED") {
         if seed % 2 == parity {
-            run_block(capture, seed - seed % BLOCK + parity, seed);
+            run_block(capture, Rule::ComparesSeq, seed - seed % BLOCK + parity, seed);
         }
         return;
     }
@@ -95,7 +111,7 @@ fn run(capture: Capture, parity: u64) {
     let start = setting("SSBROKER_SIM_FIRST_SEED").unwrap_or(0) / BLOCK * BLOCK;
     let mut next = start;
     while next < SEEDS || now() < until {
-        run_block(capture, next + parity, next + BLOCK - 1);
+        run_block(capture, Rule::ComparesSeq, next + parity, next + BLOCK - 1);
         next += BLOCK;
         println!("{}: the seeds from {start} to {} pass", capture.word(), next - 1);
     }
@@ -109,4 +125,11 @@ fn a_trigger_watch_survives_migrations() {
 #[test]
 fn a_tracking_watch_survives_migrations() {
     run(Capture::Tracking, 1);
+}
+
+/// Shows that the simulation notices what a late event can do.
+#[test]
+#[should_panic(expected = "requeue: healthy, but")]
+fn a_copy_that_ignores_seq_does_not_survive_late_events() {
+    run_block(Capture::Trigger, Rule::IgnoresSeq, 0, BLOCK - 1);
 }

@@ -12,8 +12,8 @@ use tokio_util::task::AbortOnDropHandle;
 use super::super::definition::{Backfill, Capture, Repair, Watch};
 use super::super::filter::Filter;
 use super::super::script::{self, Plan};
-use super::super::{catalog, refresh, remove};
-use super::copy::{Row, TableCopy, consume, row};
+use super::super::{catalog, refresh};
+use super::copy::{Row, Rule, TableCopy, consume, retry, row};
 use crate::cli::exit::CliError;
 use crate::client::{Broker, Table, Topology};
 use crate::diagnosis::{STALE_WATCH, findings_of_watch};
@@ -54,13 +54,14 @@ pub(super) struct World {
     /// Whether the table was renamed or replaced after the last refresh.
     pub(super) has_moved: Cell<bool>,
     has_filter: bool,
+    rule: Rule,
     copy: Arc<Mutex<TableCopy>>,
     consumers: Vec<AbortOnDropHandle<()>>,
     history: RefCell<Vec<String>>,
 }
 
 impl World {
-    pub(super) async fn start(capture: Capture, seed: u64) -> Self {
+    pub(super) async fn start(capture: Capture, rule: Rule, seed: u64) -> Self {
         let emulator = Emulator::builder().ids(SeededIds(fastrand::Rng::with_seed(!seed)));
         let server =
             TestBroker::start_with(emulator, &Topology::default(), &Table::script_of_all()).await.unwrap();
@@ -76,13 +77,14 @@ impl World {
             schema: RefCell::default(),
             has_moved: Cell::new(false),
             has_filter: false,
+            rule,
             copy: Arc::default(),
             consumers: Vec::new(),
             history: RefCell::default(),
         }
     }
 
-    /// Creates a table and its watch, and starts two consumers.
+    /// Creates a table and its watch, and starts two consumers. In every other pair of seeds, they fail now and then.
     pub(super) async fn begin(&mut self, seed: u64) {
         self.name = format!("w{seed}");
         self.has_moved.set(false);
@@ -97,8 +99,8 @@ impl World {
             self.name
         ))
         .await;
-        self.copy =
-            Arc::new(Mutex::new(TableCopy { key: key.clone(), next_key: key, ..TableCopy::default() }));
+        let (rule, keys, fails) = (self.rule, [(0, key.clone())].into(), seed % 4 >= 2);
+        self.copy = Arc::new(Mutex::new(TableCopy { rule, keys, next_key: key, ..TableCopy::default() }));
         self.has_filter = self.capture == Capture::Trigger && seed.is_multiple_of(3);
         let mut watch = Watch::new(self.name.clone(), "dbo".to_owned(), self.name.clone(), self.capture);
         watch.filter = self.has_filter.then(|| Filter::parse("shown = 1").unwrap());
@@ -112,10 +114,15 @@ impl World {
                 self.server.broker(),
                 queue,
                 Arc::clone(&self.copy),
+                fails,
                 random,
             )))
         };
         self.consumers = (0..2).map(consumer).collect();
+        if fails {
+            let retries = tokio::spawn(retry(self.server.broker(), Arc::clone(&self.copy)));
+            self.consumers.push(AbortOnDropHandle::new(retries));
+        }
     }
 
     /// Removes the watch and all tables.
@@ -175,8 +182,21 @@ impl World {
     }
 
     pub(super) async fn remove(&self, name: &str) -> Result<(), CliError> {
-        let database = catalog::database(&self.commands).await?;
-        self.run(&remove::Removal::of(&self.commands, &database, name).await?.script).await
+        self.run(&script::remove(name)?).await
+    }
+
+    /// `dlq requeue --all`, in a random order.
+    pub(super) async fn requeue(&self, random: &mut fastrand::Rng) {
+        let mut letters = self.sql("SELECT id FROM ssbroker.dead_letters;").await;
+        random.shuffle(&mut letters);
+        for letter in letters {
+            assert!(self.commands.dead_letters().hand_back(letter.get(0).unwrap()).await.unwrap());
+        }
+    }
+
+    /// Whether the last script has found nothing to do.
+    pub(super) async fn was_left_alone(&self) -> bool {
+        !self.sql("SELECT 1 FROM ssbroker_internal.watches WHERE last_repair IS NULL;").await.is_empty()
     }
 
     /// Runs a few random writes, a moment apart.
@@ -231,7 +251,8 @@ impl World {
         // One statement sees one state, and it waits for a batch that a consumer has not committed.
         let busy = format!(
             "SELECT 1 FROM ssbroker_internal.watches WHERE last_error IS NULL AND (backfill_step IS NOT NULL OR {has_changes})
-             UNION ALL SELECT 1 FROM ssbroker_internal.outgoing UNION ALL SELECT 1 FROM ssbroker_watch.{name};"
+             UNION ALL SELECT 1 FROM ssbroker_internal.outgoing UNION ALL SELECT 1 FROM ssbroker_watch.{name}
+             UNION ALL SELECT 1 FROM ssbroker.retries;"
         );
         for _ in 0..200 {
             // The pump polls change tracking within this time.
@@ -248,12 +269,20 @@ impl World {
         panic!("{}: the events never stop", self.history());
     }
 
-    /// What `watch list` says.
     pub(super) async fn is_stale(&self) -> bool {
+        self.findings().await.iter().any(|id| STALE_WATCH.contains(id))
+    }
+
+    pub(super) async fn has_dead_letters(&self) -> bool {
+        self.findings().await.contains(&"dead-letters")
+    }
+
+    /// What `watch list` says.
+    async fn findings(&self) -> Vec<&'static str> {
         let snapshot = self.server.look_at(&["watches", "services"]).await.unwrap();
         assert_eq!(snapshot.unread, [], "{}", self.history());
         let watch = snapshot.watches.iter().find(|watch| watch.name == self.name).unwrap();
-        findings_of_watch(&snapshot, watch, None, "").iter().any(|finding| STALE_WATCH.contains(&finding.id))
+        findings_of_watch(&snapshot, watch, watch.queue, "").iter().map(|finding| finding.id).collect()
     }
 
     /// How the table and the copy differ, if they do.
@@ -270,7 +299,13 @@ impl World {
         rows.sort();
         let copy = self.copy.lock().unwrap();
         assert_eq!(copy.invented, [] as [Value; 0], "{}", self.history());
-        let copied: Vec<Row> = copy.rows.values().cloned().collect::<BTreeSet<_>>().into_iter().collect();
+        let copied: Vec<Row> = copy
+            .rows
+            .values()
+            .filter_map(|(_, row)| row.clone())
+            .collect::<BTreeSet<_>>()
+            .into_iter()
+            .collect();
         (rows != copied)
             .then(|| format!("the table has {rows:?} and the copy {copied:?}, after {:?}", copy.applied))
     }

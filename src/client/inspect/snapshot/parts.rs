@@ -48,6 +48,21 @@ parts! {
         subscriber: Option<String>,
         /// The age of its oldest message.
         seconds: Option<i64>,
+        /// As in [`Queue`] and [`Contents`], for a login that cannot read the queue. `ready` is `None` if none of the
+        /// following fields was read.
+        depth: Option<i64>,
+        ready: Option<i64>,
+        groups: i64,
+        errors: i64,
+        /// The messages in the queue that have failed, and hold up their conversations.
+        failing: i64,
+        dead_letters: i64,
+        /// The age of the oldest dead letter.
+        dead_seconds: i64,
+        /// The events that have failed and wait in a table for their next attempt.
+        retrying: i64,
+        /// How long the first event in such a table has been due.
+        overdue_seconds: i64,
     }
 
     /// The messages between two services that wait in the pump's log, or that are delayed and due.
@@ -93,6 +108,8 @@ parts! {
         has_row_security: bool,
         is_partitioned: bool,
         lacks_nested_triggers: bool,
+        /// Whether only its subscribers get the events.
+        is_queueless: bool,
     }
 
     /// Who looked, where, when, and with which permissions.

@@ -59,9 +59,16 @@ impl Map {
             for backlog in
                 std::iter::once(&watch.backlog).chain(watch.subscribers.iter().map(|it| &it.backlog))
             {
-                let Some(&to) = services.get(backlog.service.as_str()) else { continue };
+                let Some(&to) = backlog.service.as_deref().and_then(|it| services.get(it)) else { continue };
                 let (description, address) = (watch.state.clone(), address.clone());
-                map.edges.push(Edge { from, to, description, address, health, waiting: backlog.waiting });
+                map.edges.push(Edge {
+                    from,
+                    to,
+                    description,
+                    address,
+                    health,
+                    waiting: backlog.waiting.unwrap_or(0),
+                });
             }
         }
         for app in visit.polled.activator.iter().flatten().flat_map(|status| &status.apps) {

@@ -1,0 +1,159 @@
+//! Creates a watch or writes it again, for `watch add`, `refresh` and `reload`. A dry run says what that would send.
+
+use super::backfill::{self, Outcome};
+use super::catalog::{self, Database};
+use super::definition::{Backfill, Capture, Repair, Watch, typed};
+use super::script::{self, Plan};
+use super::shape::{Selection, Shape};
+use super::target::Target;
+use crate::cli::exit::CliError;
+use crate::cli::setup::Installation;
+use crate::cli::terminal;
+use crate::client::counted;
+use crate::printable::shell_word;
+
+const OUTPUT_NOTE: &str = "note: SQL Server rejects OUTPUT without INTO (error 334) on a table with a trigger. In EF Core \
+     7 and later, declare the trigger with HasTrigger. If you cannot change the writers, use --capture tracking";
+
+/// A watch whose script has run.
+pub(super) struct Changed {
+    watch: Watch,
+    plan: Plan,
+    outcome: Outcome,
+}
+
+/// Runs or prints the script of a watch. Returns `None` after a dry run.
+pub(super) async fn apply(
+    target: &mut Target<'_>,
+    watch: Watch,
+    shape: &Shape,
+    plan: Plan,
+) -> Result<Option<Changed>, CliError> {
+    let selection = shape.select(&watch).map_err(CliError::not_well)?;
+    let before = target.find(&watch.name).await?;
+    let dropped_events = match &before {
+        Some(stored) if stored.watch.has_queue && !watch.has_queue => {
+            Some(counted(catalog::unread_events(&target.broker, &watch.names()).await?, "unread event"))
+        }
+        _ => None,
+    };
+    let has_run = target.install_or_print(&script::add(&watch, &selection, plan)?).await?;
+    if watch.capture == Capture::Trigger && before.is_none() {
+        terminal::remark(OUTPUT_NOTE);
+    }
+    for warning in warnings(&watch, shape, &target.database) {
+        terminal::remark(format_args!("warning: {warning}"));
+    }
+    if let Some(events) = dropped_events {
+        let verb = if has_run { "has deleted" } else { "would delete" };
+        terminal::remark(format_args!("dropping the queue of the watch {} {verb} {events}", watch.name));
+    }
+    if !has_run {
+        terminal::remark(forecast(target, &watch, &selection, plan, before.is_some()).await?);
+        return Ok(None);
+    }
+    let outcome = backfill::outcome(&target.broker, &watch).await?;
+    Ok(Some(Changed { watch, plan, outcome }))
+}
+
+impl Changed {
+    /// Waits for the rows that the script sends, and says where the events arrive.
+    pub(super) async fn follow(&self, target: &Target<'_>) -> Result<(), CliError> {
+        let Self { watch, plan, outcome } = self;
+        let can_run = target.database.is_broker_enabled && !watch.queues().is_empty();
+        backfill::follow(&target.broker, watch, *plan, *outcome, can_run).await?;
+        let changes = format!("the changes of {}", typed(&watch.schema, &watch.table));
+        if watch.has_queue {
+            target.report_queue(&watch.name, &watch.name, &changes);
+        } else {
+            let add = format!("ssbroker watch subscribe {} SUBSCRIBER --yes", shell_word(&watch.name));
+            target.report(
+                &watch.name,
+                None,
+                &format!("{changes} go to the subscribers only; `{add}` adds one"),
+            );
+        }
+        Ok(())
+    }
+}
+
+/// Says what the script would send in this database.
+async fn forecast(
+    target: &Target<'_>,
+    watch: &Watch,
+    selection: &Selection<'_>,
+    plan: Plan,
+    exists: bool,
+) -> Result<String, CliError> {
+    let (broker, name) = (&target.broker, &watch.name);
+    let rows = async || {
+        let count = catalog::row_count(broker, &watch.quoted_table(), selection.filter.as_deref()).await?;
+        Ok::<_, CliError>(counted(count, "row"))
+    };
+    let (repair, reason) = if Installation::read(broker).await?.is_current_for_watches() {
+        let results = broker.batch(&script::dry_run(watch, selection, plan)?).await?;
+        let row = results.first_row().ok_or_else(|| CliError::not_well("the dry run has returned no row"))?;
+        if row.get::<bool>("is_intact")? {
+            return Ok(format!("the watch {name} is up to date, so the script would leave it as it is"));
+        }
+        (row.get::<i32>("repair")?, row.get::<Option<String>>("reason")?)
+    } else if exists && plan.repair != Repair::Force {
+        return Ok(format!(
+            "the watch {name} may send {} again. This database has older objects, so that is not known before \
+             `ssbroker setup upgrade --yes`",
+            rows().await?
+        ));
+    } else if plan.repair == Repair::Force {
+        (2, None)
+    } else {
+        (i32::from(plan.backfill != Backfill::Never), None)
+    };
+    let first = match repair {
+        0 => return Ok(format!("the watch {name} would send no existing row")),
+        1 => "",
+        _ => "the event `t`, which empties the copies, and then ",
+    };
+    let reason = reason.filter(|_| plan.repair == Repair::Auto);
+    let why =
+        reason.map(|reason| format!(", because {reason}; --no-reload prevents that")).unwrap_or_default();
+    Ok(format!("the watch {name} would send {first}{} to each of its queues{why}", rows().await?))
+}
+
+/// What can keep a watch from capturing every change in order.
+pub(super) fn warnings(watch: &Watch, shape: &Shape, database: &Database) -> Vec<String> {
+    let is_trigger = watch.capture == Capture::Trigger;
+    let earlier = shape.earlier_triggers.iter().filter(|_| is_trigger).map(|trigger| {
+        format!(
+            "the trigger {trigger} can run before the watch's trigger. If it changes this table, its events come too \
+             early and the watch becomes stale; make it the last trigger with sp_settriggerorder, or use --capture tracking"
+        )
+    });
+    let row_security = format!(
+        "row-level security applies to this table. A backfill and --capture tracking send only the rows that the user {} \
+         may see",
+        watch.names().user
+    );
+    let partitioning = match is_trigger {
+        true => {
+            "the table is partitioned. A SWITCH or the TRUNCATE of a partition fires no trigger, and makes the watch stale"
+        }
+        false => {
+            "the table is partitioned. SQL Server rejects ALTER TABLE .. SWITCH on a table with change tracking"
+        }
+    };
+    let others = [
+        (shape.has_row_security, row_security.as_str()),
+        (shape.is_partitioned, partitioning),
+        (
+            is_trigger && database.lacks_nested_triggers,
+            "the server option `nested triggers` is off, so the watch misses the changes that other triggers make",
+        ),
+        (
+            !database.is_broker_enabled,
+            "Service Broker is disabled in this database, so events wait until you enable it; see `ssbroker setup print enable`",
+        ),
+    ];
+    earlier
+        .chain(others.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()))
+        .collect()
+}

@@ -1,0 +1,51 @@
+{# Finds out what the script of a watch has to do, without a change or a lock. A dry run does the same. #}
+{% macro assess() %}
+DECLARE @name nvarchar(100) = {{ name|text }}, @id int = OBJECT_ID({{ table|text }}, N'U'), @filter nvarchar(max) = {{ stored_filter|sql }},
+    @level tinyint, @column_level tinyint, @reason nvarchar(2048), @is_intact bit = 0;
+IF @id IS NULL THROW 50000, N'The table of the watch does not exist.', 1;
+IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID({{ names.reader|text }})
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 003')
+    THROW 50000, N'The watch has a later version than this script. Print the script again with a newer ssbroker.', 1;
+-- The columns that the script was written for. The code of the key and of --where also depends on the details of their types.
+DECLARE @columns TABLE (name sysname NOT NULL, type sysname NOT NULL, details nvarchar(200) NULL, is_sent bit NOT NULL, is_key bit NOT NULL,
+    is_order bit NOT NULL, is_filtered bit NOT NULL, is_compared bit NOT NULL);
+INSERT INTO @columns SELECT * FROM (VALUES {{ column_rows|join(",\n    ")|sql }}
+) AS v (name, type, details, is_sent, is_key, is_order, is_filtered, is_compared);
+DECLARE @problem nvarchar(2048) = (SELECT MIN(v.name) FROM @columns AS v WHERE NOT EXISTS (
+    SELECT 1 FROM sys.columns AS c WHERE c.object_id = @id AND c.name = v.name COLLATE CATALOG_DEFAULT
+        AND v.type = TYPE_NAME(CASE WHEN c.user_type_id < 256 OR c.system_type_id = 240 THEN c.user_type_id ELSE c.system_type_id END)
+            COLLATE DATABASE_DEFAULT
+        AND (v.details IS NULL OR v.details = CONCAT(c.precision, N',', c.scale, N',', c.collation_name, N',',
+            CASE WHEN v.is_key = 1 THEN c.max_length END) COLLATE DATABASE_DEFAULT)));
+{% if has_all_columns and not is_upgrade %}
+IF @problem IS NULL SELECT @problem = MIN(c.name) FROM sys.columns AS c WHERE c.object_id = @id AND c.is_hidden = 0
+    AND NOT EXISTS (SELECT 1 FROM @columns AS v WHERE c.name = v.name COLLATE CATALOG_DEFAULT);
+{% endif %}
+SET @problem = N'The column ' + REPLACE(@problem, N'%', N'%%') + N' is new, missing, or has another type or collation than where this '
+    + N'script was printed. Print it again with `ssbroker watch add`, from a database that has the table as it is here.';
+IF @problem IS NOT NULL THROW 50000, @problem, 1;
+
+-- Another key needs a reload. Other columns need a backfill, and so do the updates that --changed has left out and now would not.
+-- A watch of version 1 has not recorded its key.
+DECLARE @before TABLE (name sysname NOT NULL, max_length int NOT NULL, is_sent bit NOT NULL, is_key bit NOT NULL, is_compared bit NOT NULL);
+INSERT INTO @before SELECT column_name, max_length, ISNULL(is_sent, 1), ISNULL(is_key, 0), ISNULL(is_compared, 0)
+FROM [ssbroker_internal].[watched_columns] WITH (NOLOCK) WHERE watch_name = @name;
+SELECT @column_level = ISNULL(MAX(found), 0) FROM (
+    SELECT CASE WHEN ISNULL(b.is_key, 0) <> ISNULL(c.is_key, 0) AND EXISTS (SELECT 1 FROM @before WHERE is_key = 1) THEN 2
+        WHEN ISNULL(b.is_sent, 0) <> ISNULL(c.is_sent, 0) THEN 1
+        WHEN b.is_compared = 1 AND NOT EXISTS (SELECT 1 FROM @columns WHERE is_compared = 1) THEN 1
+        WHEN c.is_compared = 1 AND ISNULL(b.is_compared, 0) = 0 AND EXISTS (SELECT 1 FROM @before WHERE is_compared = 1) THEN 1
+        ELSE 0 END AS found
+    FROM @before AS b FULL JOIN @columns AS c ON c.name = b.name
+) AS compared WHERE EXISTS (SELECT 1 FROM @before);
+EXEC [ssbroker_internal].[assess_change] @name, @id, {{ operations|text }}, {{ has_all_columns }}, @filter, @level OUTPUT, @reason OUTPUT;
+{{ with_column_level() }}
+IF @level = 0 AND {{ repair_of() }} = 0
+    EXEC [ssbroker_internal].[check_intact] @name, @id, {{ names.user|text }}, {{ fingerprint|text }}, {{ has_queue }}, @is_intact OUTPUT;
+{%- endmacro %}
+{% macro with_column_level() -%}
+IF @column_level > @level SELECT @level = @column_level, @reason = N'its key, its columns or --changed have changed';
+{%- endmacro %}
+{% macro repair_of() -%}
+[ssbroker_internal].[repair_of](@name, {{ capture|text }}, {{ operations|text }}, @level, {{ repair|text }}, {{ backfill|text }})
+{%- endmacro %}

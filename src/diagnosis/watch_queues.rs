@@ -1,0 +1,116 @@
+//! The consumers of watches, as `ssbroker.watch_states` shows them to a login that cannot read their queues or ssbroker's
+//! tables.
+//!
+//! Each function completes a check of all queues, and reports only the queues for which that has found nothing.
+
+use super::facts::{Facts, age};
+use super::finding::{Sightings, Subject};
+use super::fix;
+use super::sessions::is_stalled;
+use crate::client::inspect::snapshot::WatchQueue;
+use crate::client::{WATCH_SCHEMA, counted, quote};
+use crate::printable::shell_word;
+
+/// Follows a command that lists the dead letters of a watch.
+pub(super) const REQUEUE_EVENTS: &str = "This shows why each event failed. Fix the handler, then use ssbroker dlq requeue. \
+     The events then arrive late, so a copy must compare their seq. If it does not, or if you delete them, also run ssbroker \
+     watch reload.";
+/// An event counts as unread after this many seconds.
+const UNREAD_SECONDS: i64 = 600;
+/// The same if the server has notified an activator, which has not begun to read.
+const NOTIFIED_SECONDS: i64 = 60;
+
+fn unreported<'a>(facts: &Facts<'a>, found: &Sightings) -> Vec<&'a WatchQueue> {
+    let is_reported = |id: i32| found.0.iter().any(|sighting| sighting.subject.queues.contains(&id));
+    facts.seen.watch_queues.iter().filter(|it| !is_reported(it.id)).collect()
+}
+
+fn subject(queue: &WatchQueue) -> Subject {
+    let label = format!("queue {WATCH_SCHEMA}.{}", queue.name);
+    Subject { label, queues: vec![queue.id], services: Vec::new() }
+}
+
+fn quoted(queue: &WatchQueue) -> String {
+    shell_word(format!("{}.{}", quote(WATCH_SCHEMA), quote(&queue.name)))
+}
+
+/// Unlike other queues, this one fills by itself, so its age counts whatever is meant to read it.
+pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in unreported(facts, found) {
+        let queue = facts.queues().find(|queue| queue.id == it.id);
+        let has_other_cause =
+            queue.is_some_and(|queue| !queue.is_receive_enabled || is_stalled(facts, queue));
+        let is_notified = facts.seen.monitor(it.id).is_some_and(|monitor| monitor.state == "NOTIFIED");
+        let limit = if is_notified { NOTIFIED_SECONDS } else { UNREAD_SECONDS };
+        let Some(seconds) = it.seconds.filter(|seconds| *seconds >= limit && !has_other_cause) else {
+            continue;
+        };
+        found.add(
+            subject(it),
+            format!("an event has waited for {}, so its consumer is not running or is behind", age(seconds)),
+            "the oldest ready message, as ssbroker.watch_states reports it",
+            unread_advice(it),
+        );
+    }
+}
+
+pub(super) fn unread_advice(queue: &WatchQueue) -> &'static str {
+    match queue.subscriber {
+        Some(_) => {
+            "Start the subscriber's consumer. If it has none, `ssbroker watch unsubscribe` deletes its events."
+        }
+        None => {
+            "Start the watch's consumer. If only subscribers need the events, `ssbroker watch add` with --no-queue deletes \
+             this queue."
+        }
+    }
+}
+
+pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in unreported(facts, found).into_iter().filter(|it| it.dead_letters > 0) {
+        found.add(
+            subject(it),
+            format!(
+                "the dead-letter queue holds {} from this queue, the oldest for {}",
+                counted(it.dead_letters, "failed message"),
+                age(it.dead_seconds)
+            ),
+            "ssbroker.dead_letters, as ssbroker.watch_states counts it",
+            fix::command(&format!("ssbroker dlq list --queue {}", quoted(it)), REQUEUE_EVENTS),
+        );
+    }
+}
+
+pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings, limit: i64) {
+    // Jobs have a check of their own for a login that sees them.
+    let has_jobs = |it: &WatchQueue| facts.seen.jobs.iter().any(|jobs| shell_word(&jobs.queue) == quoted(it));
+    for it in unreported(facts, found).into_iter().filter(|it| it.overdue_seconds >= limit && !has_jobs(it)) {
+        found.add(
+            subject(it),
+            format!(
+                "no consumer has handled the events in ssbroker's tables, due for up to {}",
+                age(it.overdue_seconds)
+            ),
+            "ssbroker.retries and ssbroker.work_items, as ssbroker.watch_states counts them",
+            fix::command(
+                &format!("ssbroker retries --queue {}", quoted(it)),
+                "This lists them. Start the consumer.",
+            ),
+        );
+    }
+}
+
+pub(super) fn conversation_blocked(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in unreported(facts, found).into_iter().filter(|it| it.failing > 0) {
+        found.add(
+            subject(it),
+            format!("a failed event holds up {}", counted(it.failing, "conversation")),
+            "ssbroker.attempts, as ssbroker.watch_states counts it",
+            fix::command(
+                &format!("ssbroker dlq add {} --failing", quoted(it)),
+                "This lists the events, for a login that can read the queue. Do nothing during an outage: the consumer \
+                 keeps trying.",
+            ),
+        );
+    }
+}
