@@ -10,7 +10,7 @@ mod waits;
 pub(super) use include::file_beside;
 pub(super) use sqlcmd::Surroundings;
 use sqlcmd::{Batch, read};
-pub(super) use waits::{WaitReport, connect};
+pub(super) use waits::{WaitReport, connect, connect_after};
 
 use super::exit::CliError;
 use super::input::{InputArguments, TEXT_LIMIT};

@@ -40,7 +40,15 @@ pub(in crate::cli) struct WaitReport {
 }
 
 /// Connects for a command that can wait for other sessions.
-pub(in crate::cli) async fn connect(mut options: BrokerOptions) -> Result<(Broker, WaitReport), CliError> {
+pub(in crate::cli) async fn connect(options: BrokerOptions) -> Result<(Broker, WaitReport), CliError> {
+    connect_after(options, async |_| Ok(())).await.map(|(broker, (), report)| (broker, report))
+}
+
+/// The same, but the report begins after `first`, whose wait is no reason to end another session.
+pub(in crate::cli) async fn connect_after<T>(
+    mut options: BrokerOptions,
+    first: impl AsyncFnOnce(&Broker) -> Result<T, CliError>,
+) -> Result<(Broker, T, WaitReport), CliError> {
     // Idle connections of its own would keep ENABLE_BROKER waiting.
     options.min_pool_size = 0;
     // The report finds the command's sessions by their program name. A name that the user has chosen stays.
@@ -48,7 +56,8 @@ pub(in crate::cli) async fn connect(mut options: BrokerOptions) -> Result<(Broke
         options.application_name = format!("ssbroker (process {})", std::process::id());
     }
     let broker = server::connect(options.clone()).await?;
-    Ok((broker, WaitReport { _task: AbortOnDropHandle::new(tokio::spawn(report(options))) }))
+    let value = first(&broker).await?;
+    Ok((broker, value, WaitReport { _task: AbortOnDropHandle::new(tokio::spawn(report(options))) }))
 }
 
 async fn report(options: BrokerOptions) {

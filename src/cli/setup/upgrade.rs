@@ -28,9 +28,8 @@ pub(in crate::cli) async fn run(
     arguments: &Arguments,
     environment: &Environment,
 ) -> Result<ExitStatus, CliError> {
-    let (broker, _waits) =
-        script::connect(arguments.server.options(environment)?.with_command_timeout(None)).await?;
-    let _lock = if arguments.yes { Some(SetupLock::acquire(&broker).await?) } else { None };
+    let (broker, lock, _waits) =
+        SetupLock::connect(arguments.server.options(environment)?, !arguments.yes).await?;
     let installation = Installation::read(&broker).await?;
     let (mut upgraded, mut failed) = (Vec::new(), Vec::new());
     for (part, script) in installation.upgrades() {
@@ -54,6 +53,9 @@ pub(in crate::cli) async fn run(
                 failed.push(part);
             }
         }
+    }
+    if let Some(lock) = lock {
+        lock.release().await;
     }
     match (arguments.yes, arguments.json) {
         (true, true) => {

@@ -95,7 +95,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     let repair = if arguments.no_reload { Repair::Never } else { Repair::Auto };
     let plan = Plan { repair, backfill, has_all_columns: watch.columns.is_none() };
     let changed = change::apply(&mut target, watch, &shape, plan).await?;
-    target.finish();
+    target.finish().await;
     if let Some(changed) = changed {
         changed.follow(&target).await?;
     }

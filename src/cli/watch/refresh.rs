@@ -57,7 +57,7 @@ async fn rewrite_one(
     backfill: Backfill,
 ) -> Result<ExitStatus, CliError> {
     let changed = rewrite(&mut target, name, repair, backfill).await?;
-    target.finish();
+    target.finish().await;
     if let Some(changed) = changed {
         changed.follow(&target).await?;
     }
@@ -86,7 +86,7 @@ async fn rewrite_all(
             Err(error) => fail(name, error),
         }
     }
-    target.finish();
+    target.finish().await;
     for (name, changed) in changed {
         if let Err(error) = changed.follow(&target).await {
             fail(name, error);

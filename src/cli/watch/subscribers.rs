@@ -30,7 +30,7 @@ pub(super) async fn subscribe(
         check_name(name, "choose another name for the subscriber").map_err(CliError::usage)?;
     }
     let has_run = target.install_or_print(&script::subscribe(&watch.name, &subscriber)?).await?;
-    target.finish();
+    target.finish().await;
     if has_run && existing.is_none() {
         let name = shell_word(&watch.name);
         terminal::remark(format_args!(

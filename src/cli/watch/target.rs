@@ -28,10 +28,8 @@ pub(super) struct Target<'a> {
 
 impl<'a> Target<'a> {
     pub(super) async fn connect(options: &'a Common, environment: &Environment) -> Result<Self, CliError> {
-        let (broker, waits) =
-            crate::cli::script::connect(options.server.options(environment)?.with_command_timeout(None))
-                .await?;
-        let lock = if options.yes { Some(SetupLock::acquire(&broker).await?) } else { None };
+        let (broker, lock, waits) =
+            SetupLock::connect(options.server.options(environment)?, !options.yes).await?;
         let database = catalog::database(&broker).await?;
         Ok(Self {
             options,
@@ -45,8 +43,10 @@ impl<'a> Target<'a> {
     }
 
     /// Lets other commands change the database, or prints the scripts of a dry run.
-    pub(super) fn finish(&mut self) {
-        self.lock = None;
+    pub(super) async fn finish(&mut self) {
+        if let Some(lock) = self.lock.take() {
+            lock.release().await;
+        }
         if !self.unprinted.is_empty() {
             terminal::say_exactly(with_lock(&std::mem::take(&mut self.unprinted)).as_bytes());
             terminal::remark("nothing was changed; add --yes to run this script");
@@ -103,7 +103,7 @@ impl<'a> Target<'a> {
                 self.run_or_print(script).await?;
                 terminal::remark(absent);
             }
-            self.finish();
+            self.finish().await;
             return Ok(());
         };
         let mut unread = 0;
@@ -116,7 +116,7 @@ impl<'a> Target<'a> {
         } else {
             terminal::remark(format_args!("removing the {what} {name} would delete {events}"));
         }
-        self.finish();
+        self.finish().await;
         Ok(())
     }
 

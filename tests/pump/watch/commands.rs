@@ -69,7 +69,9 @@ async fn remove_counts_the_unread_events_and_leaves_nothing() {
         assert_eq!(stage.events("ssbroker_watch.other", 4).await[3]["op"], "d");
         stage.succeed(&["watch", "remove", "other", "--yes"]).await;
         assert_eq!(objects(&stage).await, before, "{mode}");
-        assert!(stage.fail(&["watch", "remove", "other"]).await.contains("there is no watch other"));
+        assert!(
+            stage.succeed(&["watch", "remove", "other", "--yes"]).await.contains("there is no watch other")
+        );
     }
 }
 

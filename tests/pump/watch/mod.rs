@@ -1,6 +1,7 @@
 //! `ssbroker watch`, from the command to the events.
 
 mod commands;
+mod deployments;
 mod events;
 mod findings;
 mod keys;
@@ -62,7 +63,11 @@ impl Stage {
 
     /// Receives the events of `dbo.Orders`, each as `op id=n`. The rows of one statement have no order, so they are sorted.
     async fn changes(&self, count: usize) -> Vec<String> {
-        let mut changes: Vec<String> = self.events(QUEUE, count).await.iter().map(brief).collect();
+        self.changes_in(QUEUE, count).await
+    }
+
+    async fn changes_in(&self, queue: &str, count: usize) -> Vec<String> {
+        let mut changes: Vec<String> = self.events(queue, count).await.iter().map(brief).collect();
         changes.sort();
         changes
     }

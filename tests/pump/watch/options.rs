@@ -144,9 +144,7 @@ async fn adding_a_watch_again_keeps_its_options_and_they_follow_renamed_columns(
             serde_json::from_str(&stage.succeed(&["watch", "show", "orders", "--json"]).await).unwrap();
         json!([watch["columns"], watch["on"], watch["where"], watch["changed"], watch["key"]])
     };
-    let again = stage
-        .run_with(&["watch", "add", "Orders", "--capture", "trigger", "--key", "buyer", "--yes"], "")
-        .await;
+    let again = stage.run_with(&["watch", "add", "Orders", "--capture", "trigger", "--yes"], "").await;
     assert!(String::from_utf8_lossy(&again.stderr).contains("keeps the options"), "{again:?}");
     assert_eq!(shown().await, json!([["id", "n", "buyer"], ["insert", "update"], "[n] > 0", ["n"], "buyer"]));
 

@@ -103,3 +103,28 @@ async fn the_python_copy_survives_a_dropped_trigger_and_a_renamed_column() {
     has_rows(r#"{"id": 2, "total": 20}"#).await;
     warns(false).await;
 }
+
+#[cfg(unix)]
+#[test]
+fn the_python_copy_is_right_in_every_order_of_its_events() {
+    let check = r#"
+import itertools, json, pathlib, sqlite3, sys, tempfile
+sys.path.insert(0, sys.argv[1])
+import keep_copy
+history = [("c", 1), ("t", None), ("r", 2), ("r", 3), ("u", 2), ("d", 3)]
+for order in itertools.permutations(enumerate(history, 1)):
+    copy = sqlite3.connect(":memory:")
+    copy.executescript(keep_copy.TABLES + "INSERT INTO rows VALUES ('[9]', 'from before the table versions');")
+    for seq, (op, key) in order + order[:2]:
+        row = key and {"id": key, "n": seq}
+        event = {"op": op, "before": row, "after": None if op == "d" else row, "source": {"seq": seq}}
+        keep_copy.apply(copy, event, ["id"])
+    assert copy.execute("SELECT row FROM rows").fetchall() == [('{"id": 2, "n": 5}',)], order
+with tempfile.NamedTemporaryFile() as large:
+    pathlib.Path(large.name).write_bytes("größer".encode("utf-16-le"))
+    assert keep_copy.text_of({"file": large.name}) == "größer"
+"#;
+    let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/samples/copy");
+    let output = std::process::Command::new("python3").args(["-B", "-c", check, folder]).output().unwrap();
+    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+}

@@ -56,9 +56,9 @@ async fn each_subscriber_gets_the_same_events_and_a_stuck_one_delays_no_other() 
         );
         assert!(
             stage
-                .fail(&["watch", "unsubscribe", "Orders", "audit"])
+                .succeed(&["watch", "unsubscribe", "Orders", "audit", "--yes"])
                 .await
-                .contains("has no subscriber audit")
+                .contains("there is no subscriber audit")
         );
         stage.has(1, &search).await;
         assert!(

@@ -5,7 +5,7 @@ SET ANSI_NULLS ON;
 SET QUOTED_IDENTIFIER ON;
 GO
 SET NOCOUNT ON;
-{{ assess() }}
+{{ assess(true) }}
 IF @is_intact = 1
 BEGIN
     UPDATE [ssbroker_internal].[watches] SET last_repair = NULL, reloaded = NULL WHERE name = @name AND (last_repair >= 0 OR reloaded IS NOT NULL);

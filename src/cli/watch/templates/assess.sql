@@ -1,5 +1,6 @@
-{# Finds out what the script of a watch has to do, without a change or a lock. A dry run does the same. #}
-{% macro assess() %}
+{# Finds out what the script of a watch has to do, without a change or a lock. A dry run does the same, but need not check
+   the columns, which it has just read. #}
+{% macro assess(checks_columns) %}
 DECLARE @name nvarchar(100) = {{ name|text }}, @id int = OBJECT_ID({{ table|text }}, N'U'), @filter nvarchar(max) = {{ stored_filter|sql }},
     @level tinyint, @column_level tinyint, @reason nvarchar(2048), @is_intact bit = 0;
 IF @id IS NULL THROW 50000, N'The table of the watch does not exist.', 1;
@@ -11,6 +12,7 @@ DECLARE @columns TABLE (name sysname NOT NULL, type sysname NOT NULL, details nv
     is_order bit NOT NULL, is_filtered bit NOT NULL, is_compared bit NOT NULL);
 INSERT INTO @columns SELECT * FROM (VALUES {{ column_rows|join(",\n    ")|sql }}
 ) AS v (name, type, details, is_sent, is_key, is_order, is_filtered, is_compared);
+{% if checks_columns %}
 DECLARE @problem nvarchar(2048) = (SELECT MIN(v.name) FROM @columns AS v WHERE NOT EXISTS (
     SELECT 1 FROM sys.columns AS c WHERE c.object_id = @id AND c.name = v.name COLLATE CATALOG_DEFAULT
         AND v.type = TYPE_NAME(CASE WHEN c.user_type_id < 256 OR c.system_type_id = 240 THEN c.user_type_id ELSE c.system_type_id END)
@@ -24,6 +26,7 @@ IF @problem IS NULL SELECT @problem = MIN(c.name) FROM sys.columns AS c WHERE c.
 SET @problem = N'The column ' + REPLACE(@problem, N'%', N'%%') + N' is new, missing, or has another type or collation than where this '
     + N'script was printed. Print it again with `ssbroker watch add`, from a database that has the table as it is here.';
 IF @problem IS NOT NULL THROW 50000, @problem, 1;
+{% endif %}
 
 -- Another key needs a reload. Other columns need a backfill, and so do the updates that --changed has left out and now would not.
 -- A watch of version 1 has not recorded its key.

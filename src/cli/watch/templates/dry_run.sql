@@ -1,5 +1,5 @@
 SET NOCOUNT ON;
-{{ assess() }}
+{{ assess(false) }}
 DECLARE @is_suspect bit = 0;
 IF @is_intact = 0 AND @level < 2 EXEC [ssbroker_internal].[suspect_rows] @name, @is_suspect OUTPUT;
 IF @is_suspect = 1 SELECT @level = 2, @reason = N'rows were added or removed without its trigger, unless a long write is still running';
