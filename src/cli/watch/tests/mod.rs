@@ -49,7 +49,7 @@ async fn simulate(world: &mut World, seed: u64) {
         let is_explained = difference.is_none() || is_stale || world.has_dead_letters().await;
         assert!(is_explained, "{}: healthy, but {difference:?}", world.history());
         assert!(
-            !is_stale || was_stale || !migration.is_harmless(),
+            !is_stale || was_stale || !migration.is_harmless() || world.has_deleted_after_rename().await,
             "{}: stale without a reason",
             world.history()
         );

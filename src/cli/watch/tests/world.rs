@@ -273,6 +273,14 @@ impl World {
         self.findings().await.iter().any(|id| STALE_WATCH.contains(id))
     }
 
+    /// Whether that is the only reason why the watch is stale. The writers cause it during any later migration.
+    pub(super) async fn has_deleted_after_rename(&self) -> bool {
+        let reasons = self.sql("SELECT reason FROM ssbroker_internal.watch_problems;").await;
+        let is_that =
+            |row: &crate::client::Row| row.get::<String>(0).unwrap().contains("after its table was renamed");
+        !reasons.is_empty() && reasons.iter().all(is_that)
+    }
+
     pub(super) async fn has_dead_letters(&self) -> bool {
         self.findings().await.contains(&"dead-letters")
     }
