@@ -208,7 +208,7 @@ const ABSENCES: &[Absence] = &[
             "sd_notify",
             "sysinfo",
         ],
-        why: "what depends on the operating system is asked of the platform room",
+        why: "what depends on the operating system is asked of the platform module",
     },
     Absence {
         below: &["src", "emulator/src"],
@@ -233,8 +233,8 @@ fn nothing_names_what_it_must_not_know() {
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
-/// The rooms of the activator, each with those below it that it may name.
-const ROOMS: &[(&str, &[&str])] = &[
+/// The modules of the activator, each with those below it that it may name.
+const ACTIVATOR_MODULES: &[(&str, &[&str])] = &[
     ("text", &[]),
     ("tasks", &[]),
     ("launch", &[]),
@@ -291,19 +291,19 @@ const ROOMS: &[(&str, &[&str])] = &[
     ),
 ];
 
-/// `daemon` puts the rooms together and may name all of them.
+/// `daemon` puts the modules together and may name all of them.
 #[test]
-fn the_rooms_of_the_activator_name_only_those_below_them() {
+fn the_modules_of_the_activator_use_only_those_below_them() {
     let mut faults = Vec::new();
     let mut seen = 0;
-    for (room, below) in ROOMS {
-        let place = root().join("src/activator").join(room);
+    for (module, below) in ACTIVATOR_MODULES {
+        let place = root().join("src/activator").join(module);
         let place = if place.is_dir() { place } else { place.with_extension("rs") };
         for file in rust_files(&place).iter().filter(|file| !is_test(&relative(file))) {
             for (number, named) in modules_named(file, "crate::activator::") {
                 seen += 1;
-                if named != *room && !below.contains(&&*named) {
-                    faults.push(format!("{}:{number}: {room} names {named}", relative(file)));
+                if named != *module && !below.contains(&&*named) {
+                    faults.push(format!("{}:{number}: {module} names {named}", relative(file)));
                 }
             }
         }
@@ -318,8 +318,9 @@ fn every_module_of_the_activator_has_a_rule() {
     for file in rust_files(&folder) {
         let first = file.strip_prefix(&folder).unwrap().iter().next().unwrap().to_str().unwrap();
         let module = first.trim_end_matches(".rs");
-        let is_known = matches!(module, "mod" | "daemon") || ROOMS.iter().any(|(room, _)| *room == module);
-        assert!(is_known || is_test(&relative(&file)), "add the module `{module}` to ROOMS");
+        let is_known =
+            matches!(module, "mod" | "daemon") || ACTIVATOR_MODULES.iter().any(|(name, _)| *name == module);
+        assert!(is_known || is_test(&relative(&file)), "add the module `{module}` to ACTIVATOR_MODULES");
     }
 }
 

@@ -5,7 +5,7 @@
 //! closure gets a [`Tx`] with one method per operation. What cannot go on answers [`Step::Blocked`] and is
 //! run again after a wake-up.
 //!
-//! | room | holds |
+//! | module | holds |
 //! |---|---|
 //! | `instance` | sessions, transactions, locks, and the life of one statement among them |
 //! | `broker` | conversations, messages, delivery, and who reads them |

@@ -7,7 +7,7 @@
 //! evaluated by `relational` in the environment of `run::scope`. This module must not know the wire, and
 //! holds no lock across a wait.
 //!
-//! | room | holds |
+//! | module | holds |
 //! |---|---|
 //! | `program` | batches laid out flat and kept by their text; what is wrong or not supported in them |
 //! | `session` | what a session keeps: state, settings, cursors; its requests from beginning to end |

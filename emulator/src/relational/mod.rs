@@ -5,7 +5,7 @@
 //! the catalog gives. It must not know batches, control flow, the wire or a clock; what is session-bound
 //! comes through [`Environment`].
 //!
-//! | room | holds |
+//! | module | holds |
 //! |---|---|
 //! | `types` | what is known of types without values |
 //! | `convert` | conversions, by family of the target |

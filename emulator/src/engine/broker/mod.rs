@@ -2,7 +2,7 @@
 //!
 //! One file for each statement about conversations (`begin_dialog`, `send`, `receive`, `conversation` for the
 //! others); a commit hands what was sent to `delivery`, and `activation` decides whether a queue needs
-//! another reader. This room must not know who created queues, services and contracts, or how.
+//! another reader. This module must not know who created queues, services and contracts, or how.
 
 pub(super) mod activation;
 pub(super) mod begin_dialog;

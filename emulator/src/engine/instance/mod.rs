@@ -1,7 +1,7 @@
 //! The instance: sessions, transactions, locks, and the life of one statement among them.
 //!
 //! [`statement`] runs a statement and undoes it when it fails or has to wait; [`core`] wakes whom it waited
-//! for; what statements do are methods of [`tx::Tx`], which the other rooms add. This room must not know what
+//! for; what statements do are methods of [`tx::Tx`], which the other modules add. This module must not know what
 //! a conversation is: it tells the broker about ends of statements and transactions through `broker::hooks`.
 
 pub(super) mod activity;

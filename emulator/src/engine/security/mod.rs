@@ -1,7 +1,7 @@
 //! Logins, users, roles, permissions, master keys and certificates: their statements, and the rule that says who may do
 //! what.
 //!
-//! This room must not know what a permission opens; operations ask before they act.
+//! This module must not know what a permission opens; operations ask before they act.
 
 mod certificate_errors;
 pub(super) mod certificates;

@@ -126,11 +126,12 @@ const WAITING: [(&str, &str); 8] = [
 /// As measured on SQL Server, SELECT on the catalog, the transmission queue and queues waits for open transactions.
 #[test]
 fn m061_what_only_looks_waits_for_nobody() {
-    const CHANGING: [&str; 13] = [
+    const CHANGING: [&str; 14] = [
         "INSERT ",
         "UPDATE ",
         "DELETE ",
         "RECEIVE ",
+        "GET CONVERSATION GROUP",
         "CREATE ",
         "ALTER ",
         "DROP ",

@@ -1,6 +1,6 @@
 //! Queries that are watched for changes: which can be, and which rows count for them.
 //!
-//! This room must not know who watches, or what becomes of a change.
+//! This module must not know who watches, or what becomes of a change.
 
 mod rows;
 mod rules;
