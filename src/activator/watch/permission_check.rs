@@ -49,7 +49,9 @@ pub(super) async fn of_app(
     let options = BrokerOptions::from_connection_string(service.connection.expose())?;
     let broker = Broker::with_options(options.with_database(&app.on.database).with_max_pool_size(1)).await?;
     let ownership = broker.ownership(&QueueName::in_schema(&app.on.schema, &app.on.queue)?).await?;
-    let mut found = Vec::from_iter(cannot_end(app, &ownership));
+    // The pump ends both sides of a watch's dialogs.
+    let is_watch = app.on.schema.eq_ignore_ascii_case(WATCH_SCHEMA);
+    let mut found = Vec::from_iter(cannot_end(app, &ownership).filter(|_| !is_watch));
     if app.kind.feed().is_some() && !ownership.is_db_owner {
         let of_jobs = app.kind.feed().and_then(|feed| feed.jobs).map(|_| OF_JOBS);
         let needs: Vec<_> = OF_FEEDS.into_iter().chain(of_jobs).collect();
@@ -58,7 +60,7 @@ pub(super) async fn of_app(
             found.push((Severity::Warning, no_procedures(app, &ownership.user)));
         }
     }
-    if app.on.schema.eq_ignore_ascii_case(WATCH_SCHEMA) {
+    if is_watch {
         found.extend(missing_on_objects(&broker, &OF_WATCHES).await?.map(|found| (Severity::Warning, found)));
     }
     Ok(found)

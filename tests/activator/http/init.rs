@@ -121,6 +121,16 @@ async fn four_commands_lead_from_a_table_to_its_changes_at_an_endpoint() {
     }
     let checked = succeed(&mut user.limited("activator check --live activator.toml")).await;
     assert!(checked.contains("no problems"), "{checked}");
+    let keeps_owner = "IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = N'//ssbroker/watch/Orders' \
+                       AND principal_id = USER_ID(N'ssbroker_watch_Orders')) THROW 50000, N'another owner', 1;";
+    user.owner.batch(keeps_owner).await.unwrap();
+
+    // The login cannot end the watch's conversations, and an ended one must not stop it.
+    let end = "DECLARE @h uniqueidentifier = (SELECT TOP (1) conversation_handle FROM sys.conversation_endpoints \
+               WHERE far_service = N'//ssbroker/watch/Orders'); END CONVERSATION @h;";
+    user.owner.batch(end).await.unwrap();
+    user.owner.batch("UPDATE dbo.Orders SET city = N'Ulm'").await.unwrap();
+    assert!(endpoint.requests(3).await[2].text().contains("Ulm"));
     stop(activator).await;
 }
 
