@@ -78,7 +78,7 @@ pub(super) async fn pending_seen_by_modules(scratch: &Scratch) -> Outcome<String
     Ok(seen.join(", "))
 }
 
-/// The library assumes that the target rejects both, and so does not send them.
+/// The library and `ssbroker.send` assume that the target accepts both.
 pub(super) async fn xml_fragments(scratch: &Scratch) -> Outcome<String> {
     scratch
         .run(
@@ -91,7 +91,7 @@ pub(super) async fn xml_fragments(scratch: &Scratch) -> Outcome<String> {
         scratch
             .run(&format!(
                 "DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE [a_#] TO SERVICE N'b_#' ON CONTRACT [c_#]
-                 WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h MESSAGE TYPE [x_#] (N'{body}');"
+                 WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h MESSAGE TYPE [x_#] ('{body}');"
             ))
             .await?;
         let outcome = "SELECT N'accepted' FROM [qb_#] WITH (NOLOCK) UNION SELECT N'rejected' FROM [qa_#] WITH (NOLOCK);";
