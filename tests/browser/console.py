@@ -100,10 +100,11 @@ def an_update_keeps_a_half_filled_form_and_a_selection(page, demo):
 
 def an_application_is_paused_and_resumed(page, _demo):
     open_section(page, "Applications")
-    page.get_by_role("button", name="Pause").click()
-    expect(page.get_by_role("row", name="shipping")).to_contain_text("Paused")
-    page.get_by_role("row", name="shipping").get_by_role("button", name="Resume").click()
-    expect(page.get_by_role("button", name="Pause")).to_be_visible()
+    row = page.get_by_role("row", name="shipping")
+    row.get_by_role("button", name="Pause").click()
+    expect(row).to_contain_text("Paused")
+    row.get_by_role("button", name="Resume").click()
+    expect(row.get_by_role("button", name="Pause")).to_be_visible()
 
 
 def markup_stays_text_and_a_deletion_asks_first(page, demo):

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use ssbroker::client::setup::Table;
 use ssbroker::client::{Body, PoisonPolicy};
 use ssbroker::{Delivery, HandlerResult};
 use tokio::sync::{Semaphore, oneshot};
@@ -15,6 +16,7 @@ const JOBS: &str = "SELECT COUNT(*) FROM ssbroker.work_items";
 #[tokio::test]
 async fn failed_jobs_are_run_now_or_dead_lettered_and_a_running_one_is_left_alone() {
     let server = start_with_tables().await;
+    server.owner.ensure_tables(&[Table::WorkItems]).await.unwrap().into_result().unwrap();
     for body in ["slow", "mail", "mail", "spam"] {
         send(&server, Body::utf8(body)).await;
     }
