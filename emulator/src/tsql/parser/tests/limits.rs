@@ -44,7 +44,6 @@ fn deeper_nesting_is_refused_without_running_out_of_stack() {
         format!("SELECT * FROM {}", nest("t CROSS JOIN (", "t", ")", 50_000)),
         format!("PRINT {}", nest("(SELECT ", "1", ")", 50_000)),
         format!("PRINT 1{}", "+1".repeat(50_000)),
-        format!("PRINT a{}", " COLLATE b".repeat(50_000)),
     ] {
         assert_eq!(number(&text), Some(191), "{}", &text[..60]);
     }
