@@ -170,6 +170,8 @@ def main(program: str, chromium: str, axe: str, nginx: str, pictures: str | None
 
         page, root = browser.new_page(), f"http://127.0.0.1:{port}/ops/broker/"
         page.goto(f"{root}?{console.query}")
+        page.goto(root + PAGES["queue"])
+        expect(page.get_by_role("heading", name="Blocked conversations")).to_be_visible()
         faults = faults_of_pages(page, root, Path(axe).read_text(encoding="utf-8"), pictures)
         assert not faults, "\n".join(faults)
         print(f"passed: {len(PAGES)} pages are accessible in light, in dark and on a phone", flush=True)

@@ -210,7 +210,7 @@ fn blockers(visit: &Visit, queue: &QueueView) -> Markup {
             ("sequence", blocker.sequence.to_string()),
         ];
         html! {
-            td { code { (blocker.conversation.to_lowercase()) } }
+            td { code.handle { (blocker.conversation.to_lowercase()) } }
             td.number data-label="Message" { (blocker.sequence) }
             td.number data-label="Counted attempts" { (blocker.attempts) }
             td.number data-label="Behind it" { (number(blocker.behind)) }
