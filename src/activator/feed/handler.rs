@@ -36,15 +36,17 @@ pub(super) struct Input {
 }
 
 impl Input {
-    /// Writes one line.
-    pub(super) async fn write(&mut self, mut line: &[u8]) -> Result<(), String> {
-        let failed = |error: io::Error| format!("it does not read its standard input: {error}");
+    /// Writes one line. It becomes the last line at once, even if the future is never polled.
+    pub(super) fn write(&mut self, mut line: &[u8]) -> impl Future<Output = Result<(), String>> {
         self.written = 0;
-        let pipe = self.pipe.as_mut().ok_or_else(|| failed(io::ErrorKind::BrokenPipe.into()))?;
-        while !line.is_empty() {
-            self.written += pipe.write_buf(&mut line).await.map_err(failed)? as u64;
+        async move {
+            let failed = |error: io::Error| format!("it does not read its standard input: {error}");
+            let pipe = self.pipe.as_mut().ok_or_else(|| failed(io::ErrorKind::BrokenPipe.into()))?;
+            while !line.is_empty() {
+                self.written += pipe.write_buf(&mut line).await.map_err(failed)? as u64;
+            }
+            pipe.flush().await.map_err(failed)
         }
-        pipe.flush().await.map_err(failed)
     }
 
     /// Asks the handler to exit.
@@ -184,6 +186,20 @@ mod tests {
     use std::sync::Arc;
     use std::time::Duration;
     use tokio::io::AsyncWriteExt;
+
+    #[cfg(unix)]
+    #[tokio::test]
+    async fn a_line_whose_write_never_began_has_not_been_read() {
+        let mut command = tokio::process::Command::new("sh");
+        let mut child =
+            command.args(["-c", "read line"]).stdin(std::process::Stdio::piped()).spawn().unwrap();
+        let mut input = super::Input { pipe: child.stdin.take(), written: 0 };
+        input.write(b"first\n").await.unwrap();
+        child.wait().await.unwrap();
+        assert!(input.has_begun_reading());
+        drop(input.write(b"second\n"));
+        assert!(!input.has_begun_reading());
+    }
 
     #[tokio::test(start_paused = true)]
     async fn blank_lines_and_a_byte_order_mark_are_ignored() {
