@@ -47,4 +47,6 @@ fn deeper_nesting_is_refused_without_running_out_of_stack() {
     ] {
         assert_eq!(number(&text), Some(191), "{}", &text[..60]);
     }
+    // The second COLLATE is already a syntax error.
+    assert_eq!(number(&format!("PRINT a{}", " COLLATE b".repeat(50_000))), Some(156));
 }
