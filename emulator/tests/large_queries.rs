@@ -71,6 +71,62 @@ async fn indexes_and_hash_tables_change_no_result() {
     }
 }
 
+/// Each is cut by TOP in the order of an index, and sorts ties by `id`.
+const FIRST_ROWS: &[&str] = &[
+    "SELECT TOP ({n}) * FROM {t} WHERE a = 1 ORDER BY b, id",
+    "SELECT TOP ({n}) id FROM {t} WHERE a = 0 AND b <= 6 AND id % 3 = 0 ORDER BY b, id DESC",
+    "SELECT TOP ({n}) id FROM {t} WITH (UPDLOCK, READPAST) WHERE a = 1 AND b < {n} AND b > -3 ORDER BY b, id",
+    "SELECT TOP ({n}) id FROM {t} WHERE a = 1 ORDER BY b DESC, id",
+    "SELECT TOP ({n}) id FROM {t} WHERE a = NULL ORDER BY b, id",
+];
+
+#[tokio::test]
+async fn the_first_rows_of_an_index_are_those_of_a_sorted_scan() {
+    let emulator = Emulator::start().await.unwrap();
+    let connection = &mut connect(&emulator).await;
+    let columns = "id int NOT NULL, a int, b int";
+    rows(
+        connection,
+        &format!("CREATE TABLE plain ({columns}); CREATE TABLE indexed ({columns}, INDEX i (a, b))"),
+    )
+    .await;
+    let mut random = StdRng::seed_from_u64(56);
+    for id in 0..80 {
+        let (b, n, shift) =
+            (random.random_range(-5..10), random.random_range(0..9), random.random_range(-9..9));
+        // The queries run before the commit, while the index also has the old values.
+        let change = format!(
+            "INSERT {{t}} VALUES ({id}, {id} % 2, NULLIF({b}, 0)); BEGIN TRANSACTION; UPDATE {{t}} SET b += {shift} \
+             WHERE id % 7 = {n}; DELETE {{t}} WHERE id = {n} * {b}"
+        );
+        for table in ["plain", "indexed"] {
+            rows(connection, &change.replace("{t}", table)).await;
+        }
+        for query in FIRST_ROWS.iter().map(|it| it.replace("{n}", &n.to_string())) {
+            let scanned = rows(connection, &query.replace("{t}", "plain")).await;
+            assert_eq!(
+                rows(connection, &query.replace("{t}", "indexed")).await,
+                scanned,
+                "{query} after {id} rows"
+            );
+        }
+        rows(connection, "COMMIT; COMMIT").await;
+    }
+}
+
+#[tokio::test]
+async fn top_in_the_order_of_an_index_does_not_read_later_rows() {
+    let emulator = Emulator::start().await.unwrap();
+    let (holder, reader) = (&mut connect(&emulator).await, &mut connect(&emulator).await);
+    rows(holder, "CREATE TABLE t (id int PRIMARY KEY, a int, b int, INDEX i (a, b))").await;
+    rows(holder, "INSERT t VALUES (1, 0, 30), (2, 0, 20), (3, 0, 10)").await;
+    rows(holder, "BEGIN TRANSACTION; DELETE t WHERE id = 1").await;
+    let first = rows(reader, "SET LOCK_TIMEOUT 0; SELECT TOP (2) id FROM t WHERE a = 0 ORDER BY b, id").await;
+    assert_eq!(first, ["[I32(Some(3))]", "[I32(Some(2))]"]);
+    let moved = "BEGIN TRANSACTION; UPDATE t SET b = 40 WHERE id = 3; SELECT TOP (1) id FROM t WHERE a = 0 ORDER BY b";
+    assert_eq!(rows(reader, moved).await, ["[I32(Some(2))]"]);
+}
+
 #[tokio::test]
 async fn the_first_rows_and_the_pages_of_broker_rows_are_those_of_the_whole() {
     let emulator = Emulator::start().await.unwrap();

@@ -182,20 +182,45 @@ impl TableData {
         values: &[Value],
         limit: Option<&Value>,
     ) -> Option<Vec<RowId>> {
-        let is_wanted =
-            |key: &KeyDef| *key.name == *name && (!key.unique || values.len() < key.columns.len());
-        let Some((_, index)) = self.ordered.iter().find(|(key, _)| is_wanted(key)) else {
+        let Some((_, entries)) = self.entries(name, values, limit) else {
             return self.find(name, values).map(<[RowId]>::to_vec);
         };
+        let mut rows: Vec<RowId> = entries.collect();
+        rows.sort_unstable();
+        rows.dedup();
+        Some(rows)
+    }
+
+    /// The value of the next column in one of the rows that [`seek`](TableData::seek) finds. `position` counts from 0
+    /// in the order of the index, without the rows that an open transaction may have moved.
+    pub(in crate::engine) fn value_in_index(
+        &self,
+        name: &str,
+        values: &[Value],
+        limit: Option<&Value>,
+        position: usize,
+    ) -> Option<&Value> {
+        let (key, entries) = self.entries(name, values, limit)?;
+        let mut unmoved = entries.filter_map(|id| self.rows.get(&id)).filter(|row| row.superseded.is_none());
+        unmoved.nth(position)?.values.get(*key.columns.get(values.len())?)
+    }
+
+    /// An ordered index and the part of it that a seek reads.
+    fn entries(
+        &self,
+        name: &str,
+        values: &[Value],
+        limit: Option<&Value>,
+    ) -> Option<(&KeyDef, impl Iterator<Item = RowId>)> {
+        let is_wanted =
+            |key: &KeyDef| *key.name == *name && (!key.unique || values.len() < key.columns.len());
+        let (key, index) = self.ordered.iter().find(|(key, _)| is_wanted(key))?;
         let prefix = RowKey::of_values(values.iter());
         let last = RowKey::of_values(values.iter().chain(limit));
         let entries = index
             .range((prefix, RowId(0))..)
-            .take_while(|(key, _)| *key <= last || key.0.starts_with(&last.0));
-        let mut rows: Vec<RowId> = entries.map(|(_, id)| *id).collect();
-        rows.sort_unstable();
-        rows.dedup();
-        Some(rows)
+            .take_while(move |(key, _)| *key <= last || key.0.starts_with(&last.0));
+        Some((key, entries.map(|(_, id)| *id)))
     }
 
     /// Whether a change from `before` to `after` moves a row in an index that [`seek`](TableData::seek) reads.

@@ -169,6 +169,17 @@ impl Tx<'_> {
         self.state().tables.get(&table)?.row_after(after, backwards)
     }
 
+    /// The value of the next column at a position among the rows that [`Access::KeyUpTo`] or, without a limit,
+    /// [`Access::Key`] finds. The position counts from 0 in the order of the index, and may skip uncommitted rows.
+    pub(crate) fn value_in_index(
+        &self,
+        table: TableKey,
+        (index, prefix, limit): (&str, &[Value], Option<&Value>),
+        position: usize,
+    ) -> Option<Value> {
+        self.state().tables.get(&table)?.value_in_index(index, prefix, limit, position).cloned()
+    }
+
     /// One of these rows, unless it is gone or has to be skipped. No lock stays on it: the reader decides
     /// whether it takes the row, and [`keep_locked`](Tx::keep_locked) locks those taken and no others.
     ///

@@ -85,11 +85,15 @@ impl Restriction<'_> {
 
     /// Whether this is an upper limit at which the search of an index on the column can stop.
     fn limits_index(&self, column: &TableColumn) -> bool {
-        let is_ordered = matches!(self.ty, SqlType::Int | SqlType::BigInt | SqlType::DateTime2(_));
         matches!(self.op, CompareOp::Less | CompareOp::LessOrEqual)
-            && is_ordered
+            && is_ordered_in_index(self.ty)
             && column.column.ty == self.ty
     }
+}
+
+/// Whether an index lists the values of this type in their order.
+pub(super) fn is_ordered_in_index(ty: SqlType) -> bool {
+    matches!(ty, SqlType::Int | SqlType::BigInt | SqlType::DateTime2(_))
 }
 
 /// The restrictions that all rows satisfy for which `filter` holds.

@@ -29,6 +29,7 @@ mod broker_rows;
 mod change_table;
 mod common_tables;
 mod cursor;
+mod first_rows;
 mod from;
 mod group;
 mod hashed;

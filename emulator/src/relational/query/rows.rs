@@ -172,10 +172,24 @@ pub(crate) fn scan(
     outer: Option<&Frame<'_>>,
     ctx: &mut Context<'_, '_>,
 ) -> Op<Option<Vec<Vec<Value>>>> {
-    let Source::Table { key, options, table_lock, recomputed, policy, .. } = source else { return Ok(None) };
+    let Source::Table { key, options, table_lock, .. } = source else { return Ok(None) };
     table_lock.map_or(Ok(()), |(mode, duration)| ctx.tx.lock_object(*key, mode, duration))?;
+    let ids = row_ids(*key, *options, &Reading::new(filter, outer), ctx)?;
+    matching_rows(source, ids, filter, limit, outer, ctx).map(Some)
+}
+
+/// Like [`scan`], for the rows with these ids.
+pub(super) fn matching_rows(
+    source: &Source,
+    ids: Vec<RowId>,
+    filter: Option<&Predicate>,
+    limit: Option<usize>,
+    outer: Option<&Frame<'_>>,
+    ctx: &mut Context<'_, '_>,
+) -> Op<Vec<Vec<Value>>> {
     let mut taken = Vec::new();
-    for id in row_ids(*key, *options, &Reading::new(filter, outer), ctx)? {
+    let Source::Table { key, options, recomputed, policy, .. } = source else { return Ok(taken) };
+    for id in ids {
         if limit.is_some_and(|limit| taken.len() >= limit) {
             break;
         }
@@ -189,43 +203,7 @@ pub(crate) fn scan(
             taken.push(row);
         }
     }
-    Ok(Some(taken))
-}
-
-/// The first `limit` rows of a table in the order of a column, as [`scan`] returns them, without reading the others.
-///
-/// `None` unless the table is stored in that order, no index narrows the rows down, and the reader neither waits for
-/// locks nor takes any.
-pub(super) fn scan_in_order(
-    source: &Source,
-    filter: Option<&Predicate>,
-    (column, descending): (usize, bool),
-    limit: usize,
-    outer: Option<&Frame<'_>>,
-    ctx: &mut Context<'_, '_>,
-) -> Op<Option<Vec<Vec<Value>>>> {
-    let Source::Table { key, options, table_lock: None, recomputed, policy: None, .. } = source else {
-        return Ok(None);
-    };
-    let only_looks = matches!(options.hint, ReadHint::NoLock | ReadHint::ReadPast) && options.lock.is_none();
-    let has_index =
-        ctx.tx.table_def(*key).and_then(|table| Seek::best(table, &restrictions(filter))).is_some();
-    if !only_looks || has_index || !recomputed.is_empty() || !ctx.tx.is_sorted_by(*key, column, *options)? {
-        return Ok(None);
-    }
-    let (mut taken, mut last) = (Vec::new(), None);
-    while taken.len() < limit
-        && let Some(id) = ctx.tx.row_after(*key, last, descending)
-    {
-        last = Some(id);
-        ctx.env.note_work()?;
-        let Some(row) = ctx.tx.read_row(*key, id, *options)? else { continue };
-        let row = with_row_id(&row);
-        if satisfies(filter, &row, outer, ctx)? {
-            taken.push(row);
-        }
-    }
-    Ok(Some(taken))
+    Ok(taken)
 }
 
 /// Whether the condition, if there is one, is true for a row.
@@ -285,11 +263,45 @@ fn recompute(mut row: Vec<Value>, columns: &[(usize, Bound)], ctx: &mut Context<
     Ok(row)
 }
 
-fn with_row_id(row: &RowRead) -> Vec<Value> {
+pub(super) fn with_row_id(row: &RowRead) -> Vec<Value> {
     let mut values = Vec::with_capacity(row.values.len() + 1);
     values.extend_from_slice(&row.values);
     values.push(row_id(row.id.0));
     values
+}
+
+/// A [`Seek`] with the values of its restrictions.
+pub(super) struct KeyRange {
+    /// The name of the index.
+    pub(super) index: Arc<str>,
+    pub(super) prefix: Vec<Value>,
+    /// The column of the index after those of the prefix, and its upper limit.
+    pub(super) next_column: Option<usize>,
+    pub(super) limit: Option<Value>,
+}
+
+impl KeyRange {
+    /// `None` if no index narrows the rows down.
+    pub(super) fn of(
+        table: TableKey,
+        reading: &Reading<'_>,
+        ctx: &mut Context<'_, '_>,
+    ) -> Op<Option<KeyRange>> {
+        let seek = ctx.tx.table_def(table).and_then(|table| Seek::best(table, &reading.restrictions));
+        let Some(Seek { key, prefix: restrictions, limit }) = seek else { return Ok(None) };
+        let (index, next_column) = (Arc::clone(&key.name), key.columns.get(restrictions.len()).copied());
+        let mut prefix = Vec::new();
+        for restriction in restrictions {
+            let Some(value) = restriction.value(reading.outer, ctx)? else { return Ok(None) };
+            let is_null = value.is_null();
+            prefix.push(in_collation(value, restriction.collation.of_values()));
+            if is_null {
+                return Ok(Some(KeyRange { index, prefix, next_column: None, limit: None }));
+            }
+        }
+        let limit = limit.map_or(Ok(None), |it| it.value(reading.outer, ctx))?;
+        Ok(Some(KeyRange { index, prefix, next_column, limit }))
+    }
 }
 
 /// The rows to look at: those that an index finds for the restrictions, or all.
@@ -299,22 +311,14 @@ fn row_ids(
     reading: &Reading<'_>,
     ctx: &mut Context<'_, '_>,
 ) -> Op<Vec<RowId>> {
-    let seek = ctx.tx.table_def(table).and_then(|table| Seek::best(table, &reading.restrictions));
-    let Some((key, prefix, limit)) = seek.map(|seek| (Arc::clone(&seek.key.name), seek.prefix, seek.limit))
-    else {
-        return ctx.tx.row_ids(table, Access::Scan, options);
+    let range = KeyRange::of(table, reading, ctx)?;
+    let access = match &range {
+        None => Access::Scan,
+        // Nothing equals NULL.
+        Some(KeyRange { prefix, .. }) if prefix.iter().any(Value::is_null) => return Ok(Vec::new()),
+        Some(KeyRange { index, prefix, limit: None, .. }) => Access::Key(index, prefix),
+        Some(KeyRange { index, prefix, limit: Some(limit), .. }) => Access::KeyUpTo(index, prefix, limit),
     };
-    let mut wanted = Vec::new();
-    for restriction in prefix {
-        match restriction.value(reading.outer, ctx)? {
-            None => return ctx.tx.row_ids(table, Access::Scan, options),
-            // Nothing equals NULL.
-            Some(Value::Null) => return Ok(Vec::new()),
-            Some(value) => wanted.push(in_collation(value, restriction.collation.of_values())),
-        }
-    }
-    let limit = limit.map_or(Ok(None), |it| it.value(reading.outer, ctx))?;
-    let access = limit.as_ref().map_or(Access::Key(&key, &wanted), |it| Access::KeyUpTo(&key, &wanted, it));
     ctx.tx.row_ids(table, access, options)
 }
 

@@ -5,10 +5,11 @@ use std::cmp::Ordering;
 use std::collections::HashSet;
 
 use super::broker_rows::VIEW_HANDLE;
+use super::first_rows;
 use super::group::grouped;
 use super::order::{SortColumn, row_order};
 use super::plan::{Body, Plan, SelectPlan, SetPlan, TopPlan};
-use super::rows::{Reading, RowOrder, Sink, each_row, feed, keep_locked, satisfies, scan, scan_in_order};
+use super::rows::{Reading, RowOrder, Sink, each_row, feed, keep_locked, satisfies, scan};
 use super::source::Source;
 use super::window::windowed;
 use crate::engine::{BrokerRows, Op};
@@ -216,11 +217,7 @@ impl SelectPlan {
         outer: Option<&Frame<'_>>,
         ctx: &mut Context<'_, '_>,
     ) -> Op<Vec<Vec<Value>>> {
-        if let [SortColumn { index, descending, .. }] = *order
-            && let Node::Column { level: 0, index: column } = self.items[index].node
-            && let Some(rows) =
-                scan_in_order(&self.source, self.filter.as_ref(), (column, descending), count, outer, ctx)?
-        {
+        if let Some(rows) = self.first_of_table(count, order, outer, ctx)? {
             return rows.iter().map(|row| self.projected(row, &[], outer, ctx)).collect();
         }
         let by_handle = matches!(order, [SortColumn { index, descending: false, .. }]
@@ -237,6 +234,26 @@ impl SelectPlan {
             Ok(!is_sorted || rows.len() < count)
         })?;
         Ok(rows)
+    }
+
+    /// Rows of a table that include the first `count` in this order, if they are found without reading all.
+    fn first_of_table(
+        &self,
+        count: usize,
+        order: &[SortColumn],
+        outer: Option<&Frame<'_>>,
+        ctx: &mut Context<'_, '_>,
+    ) -> Op<Option<Vec<Vec<Value>>>> {
+        let [first, further @ ..] = order else { return Ok(None) };
+        let Node::Column { level: 0, index } = self.items[first.index].node else { return Ok(None) };
+        let (source, filter, sorted_by) =
+            (&self.source, self.filter.as_ref(), SortColumn { index, ..*first });
+        if further.is_empty()
+            && let Some(rows) = first_rows::in_stored_order(source, filter, sorted_by, count, outer, ctx)?
+        {
+            return Ok(Some(rows));
+        }
+        first_rows::in_index_order(source, filter, sorted_by, count, outer, ctx)
     }
 
     fn projected(
