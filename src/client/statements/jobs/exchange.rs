@@ -181,14 +181,18 @@ fn is_first_of_group(hints: &str) -> String {
     )
 }
 
-/// Leases up to `count` free rows that satisfy `filter`.
-fn lease_rows(count: &str, (filter, order): (&str, &str), assignments: &str) -> String {
+/// Defines `next` as the first `count` free rows that satisfy `filter`, which is empty or begins with AND.
+fn next_rows(count: &str, filter: &str, order: &str) -> String {
     format!(
-        "WITH next AS (SELECT TOP ({count}) * FROM [ssbroker].[work_items] AS w WITH ({LOCKING}) WHERE {IS_FREE} AND \
-         {filter} ORDER BY {order}) UPDATE next SET {assignments}, lease = @lease, leased_until = @until OUTPUT \
-         inserted.id INTO @taken (id); SET @got = @@ROWCOUNT; SET @left -= @got;"
+        "WITH next AS (SELECT TOP ({count}) * FROM [ssbroker].[work_items] AS w WITH ({LOCKING}) WHERE {IS_FREE}{filter} \
+         ORDER BY {order})"
     )
 }
+
+/// The end of the SET clause of an UPDATE that leases rows.
+const TAKE_LEASE: &str = "lease = @lease, leased_until = @until OUTPUT inserted.id INTO @taken (id)";
+/// What follows such an UPDATE.
+const COUNT_LEASES: &str = "SET @got = @@ROWCOUNT; SET @left -= @got;";
 
 fn claim_in_order(order: ItemOrder) -> String {
     let (filter, order) = match order {
@@ -199,27 +203,30 @@ fn claim_in_order(order: ItemOrder) -> String {
         }
     };
     // The first row of a group may be locked because it is being completed. The next one is free only afterwards.
-    lease_rows("@left", (&format!("{}{filter}", is_first_of_group("")), order), "attempts = attempts + 1")
+    let next = next_rows("@left", &format!(" AND {}{filter}", is_first_of_group("")), order);
+    format!("{next} UPDATE next SET attempts = attempts + 1, {TAKE_LEASE}; {COUNT_LEASES}")
 }
 
 /// Due rows get the first part of the leases, and then whatever the queue has left over.
 fn claim_jobs(queue: &QueueName, is_by_name: bool) -> String {
     let lost = "ISNULL(lost_leases, 0) + CASE WHEN lease IS NULL THEN 0 ELSE 1 END";
-    let lease = |count, comparison| {
-        let filter = format!("{lost} {comparison} {SUSPECT_AFTER}");
-        lease_rows(count, (&filter, "w.due, w.id"), &format!("lost_leases = {lost}, due = @until"))
-    };
+    let (order, set) = ("w.due, w.id", format!("SET lost_leases = {lost}, due = @until, {TAKE_LEASE}"));
+    // A suspect waits for its turn. Looking further would read every due row in every request.
+    let suspect = format!(
+        "{} UPDATE TOP (1) next {set} WHERE {lost} >= {SUSPECT_AFTER}; {COUNT_LEASES}",
+        next_rows("@left", "", order)
+    );
     let due_rows = format!(
-        "IF @has_rows = 1 AND @take > 0 BEGIN {} IF @got < @take SET @has_rows = 0; END;",
-        lease("@take", "<")
+        "IF @has_rows = 1 AND @take > 0 BEGIN {} UPDATE next {set}; {COUNT_LEASES} IF @got < @take SET @has_rows = 0; \
+         END;",
+        next_rows("@take", &format!(" AND {lost} < {SUSPECT_AFTER}"), order)
     );
     let columns = [("lease", "@lease"), ("leased_until", "@until"), ("lost_leases", "0")];
     format!(
         "{RECEIVED_TABLE} DECLARE @take int, @meets_requester int = 0, @handle uniqueidentifier; IF @has_rows = 1 AND \
-         @takes_suspect = 1 BEGIN {} END; SET @take = CASE WHEN @rows_first < @left THEN @rows_first ELSE @left END; \
+         @takes_suspect = 1 BEGIN {suspect} END; SET @take = CASE WHEN @rows_first < @left THEN @rows_first ELSE @left END; \
          {due_rows} IF @has_messages = 1 AND @left > 0 BEGIN {} {}; SET @left -= @@ROWCOUNT; END; SET @take = @left; \
          {due_rows}",
-        lease("1", ">="),
         receive(queue, is_by_name),
         insert_received("@queue", "@until", &columns, " OUTPUT inserted.id INTO @taken (id)")
     )
