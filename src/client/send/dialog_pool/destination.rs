@@ -183,7 +183,9 @@ pub struct PoolOptions {
 }
 
 /// How many destinations a pool remembers. It forgets those that it has not used for the longest time.
-pub(crate) const MAX_DESTINATIONS: usize = 4_096;
+///
+/// It is just below a capacity of the standard hash table, so the tables have their final size soon after they are full.
+pub(crate) const MAX_DESTINATIONS: usize = 3_500;
 
 /// How long a call waits for its slot, if not set.
 pub(crate) const DEFAULT_PLACE_TIMEOUT: Duration = Duration::from_secs(60);

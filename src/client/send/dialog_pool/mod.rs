@@ -96,7 +96,7 @@ pub(crate) type Attachment = Arc<dyn Any + Send + Sync>;
 /// of its own. A pool with an [end-of-stream](PoolOptions::end_of_stream) message has dialogs of its own instead:
 /// give them a [lifetime](PoolOptions::lifetime) to bound what a crash leaves behind.
 ///
-/// A pool remembers the 4,096 destinations that it has used last. The dialogs to the others stay open for the next send.
+/// A pool remembers the 3,500 destinations that it has used last. The dialogs to the others stay open for the next send.
 ///
 /// A pool does not read replies; see [`Sender`](crate::client::Sender#replies-and-errors).
 #[derive(Clone)]
