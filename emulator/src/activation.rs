@@ -1,7 +1,6 @@
 //! Internal activation: runs the procedures that queues call for, each in a session of its own (spec 5.4).
 //!
-//! What a procedure prints or fails with goes to the log; its result sets go nowhere. This file must not know
-//! when a procedure is called for.
+//! What a procedure prints or fails with goes to the log; its result sets go nowhere.
 
 use std::future::Future;
 use std::io;

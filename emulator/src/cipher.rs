@@ -1,7 +1,7 @@
 //! Symmetric encryption of values, in the layout that ENCRYPTBYKEY gives: the key's guid, a version, the initialisation vector,
 //! and in AES-CBC a header with the text.
 //!
-//! Pure. It must not know who may use which key.
+//! Pure.
 
 use aws_lc_rs::cipher::{
     AES_128, AES_192, AES_256, Algorithm, DecryptionContext, EncryptionContext, PaddedBlockDecryptingKey,

@@ -1,7 +1,7 @@
 //! One server error or notice as a client sees it: number, severity, state, text, place.
 //!
-//! Every part of the emulator answers with this type. The texts live beside the code that raises them
-//! (`engine/errors.rs`, `relational/errors`, ...), so this file must not know any number but its own.
+//! Every part of the emulator answers with this type. The message texts are beside the code that raises them
+//! (`engine/errors.rs`, `relational/errors`, ...).
 
 use std::fmt;
 

@@ -1,7 +1,7 @@
 //! The event types and groups that CREATE EVENT NOTIFICATION can name, as
 //! `sys.event_notification_event_types` lists them.
 //!
-//! Pure; the table is `event_types.txt`. It must not know who is told of an event, or when one happens.
+//! Pure; the table is `event_types.txt`.
 
 use std::sync::LazyLock;
 

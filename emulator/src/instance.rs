@@ -1,8 +1,7 @@
 //! One running server: the engine behind its mutex, the clock, wake-ups of waiting sessions, the timer task,
 //! and the start of activated procedures.
 //!
-//! The mutex is held for one synchronous engine call at a time and never across a wait. This file must not
-//! know T-SQL or the wire.
+//! The mutex is held for one synchronous engine call at a time and never across a wait.
 
 use std::collections::HashMap;
 use std::future::pending;

@@ -1,7 +1,7 @@
 //! What running a request yields, as a stream of events, and the sink that takes them.
 //!
-//! The interpreter emits events; the wire encodes them as tokens, a test collects them, an activated
-//! procedure's sink writes them to the log. This file must not know tokens or packets.
+//! The interpreter emits events; the wire encodes them as tokens, a test collects them, an activated procedure's sink
+//! writes them to the log.
 
 use std::future::Future;
 use std::io;

@@ -1,6 +1,4 @@
 //! Sessions: logging in, answering requests, and being closed. With or without a wire before them.
-//!
-//! This file must not know tokens or statements.
 
 use std::sync::Arc;
 

@@ -1,7 +1,6 @@
 //! Long runs of random input, for the tests that ask for them: as long as `FUZZ_SECONDS` says, from the seed `FUZZ_SEED`.
 //!
-//! Every round has a seed of its own. When one fails the run says which, and `FUZZ_SEED` with that number begins there. This
-//! file must not know what is tried.
+//! Every round has a seed of its own. When one fails the run says which, and `FUZZ_SEED` with that number begins there.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::{Duration, Instant};

@@ -1,10 +1,9 @@
 //! Golden scripts of the embedded broker: `testscripts/<area>/<name>`, each on a broker of its own with a
 //! clock the script moves.
 //!
-//! A script says what several sessions do and what each of them sees; the syntax is that of the crate
-//! `goldenscript`, the commands are those of `golden/commands.rs`. `UPDATE_GOLDENFILES=1` writes what the
-//! emulator answers into the scripts: read the difference against the specification before it is kept. This
-//! file must not know what a script contains.
+//! A script says what several sessions do and what each of them sees; the syntax is that of the crate `goldenscript`,
+//! the commands are those of `golden/commands.rs`. `UPDATE_GOLDENFILES=1` writes what the emulator answers into the
+//! scripts: read the difference against the specification before it is kept.
 
 #[path = "golden/mod.rs"]
 mod support;

@@ -26,7 +26,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `text`, `tasks` | tools that know nothing of the activator |
+//! | `text`, `tasks` | utilities that do not depend on the activator |
 //! | [`launch`] | what names a launch, a process and its end |
 //! | `platform` | all that is asked of the operating system, the same names on each |
 //! | [`config`] | two file formats, one meaning |

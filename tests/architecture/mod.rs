@@ -1,5 +1,5 @@
-//! The map in ARCHITECTURE.md and the directions of design: every path named exists, and nothing imports what it must
-//! not know. Each invariant is the absence of a word in the code of a folder.
+//! Checks ARCHITECTURE.md: every path that it names exists, and every import follows the direction of its layers. Each
+//! invariant is the absence of a word in the code of a folder.
 
 mod citations;
 mod client_layers;

@@ -1,7 +1,7 @@
 //! Where one vector plays: its own services and queues, and the passing of time.
 //!
-//! There is an initiator `a_#` on `qa_#` and a target `b_#` on `qb_#`; `#` is the vector's identifier (see
-//! [`Sql`]). Everything whose name ends in it is removed afterwards. It must not know single vectors.
+//! There is an initiator `a_#` on `qa_#` and a target `b_#` on `qb_#`; `#` is the vector's identifier (see [`Sql`]).
+//! Everything whose name ends in it is removed afterwards.
 
 use std::future::Future;
 use std::sync::Arc;

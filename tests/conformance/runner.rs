@@ -1,4 +1,4 @@
-//! Plays a vector on every backend and reports how it went. It must not know single vectors.
+//! Plays a vector on every backend and reports how it went.
 
 use std::fs::OpenOptions;
 use std::io::Write;

@@ -1,6 +1,6 @@
 //! One connection that a vector keeps to itself, for transactions that stay open across requests.
 //!
-//! It uses the driver directly, since the client lends its connections for one request each. It must not know vectors.
+//! It uses the driver directly, since the client lends its connections for one request each.
 
 use futures_util::TryStreamExt;
 use ssbroker::client::{ResultSet, Row, SqlValue};

@@ -1,7 +1,7 @@
 //! T-SQL over a connection, whichever it is: the statements that nearly every vector needs, and what they answer.
 //!
 //! In every text `#` stands for the identifier of the running vector, so that names differ from those of all other
-//! vectors. It must not know which server answers.
+//! vectors.
 
 use ssbroker::client::{FromSqlValue, Row};
 use uuid::Uuid;

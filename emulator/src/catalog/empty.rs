@@ -1,6 +1,6 @@
 //! Views that every server has and that hold nothing here, so that tools which ask for them go on.
 //!
-//! Their columns are in `empty_views.txt`. This file must not know who reads them.
+//! Their columns are in `empty_views.txt`.
 
 use std::sync::LazyLock;
 

@@ -1,9 +1,9 @@
 //! Catalog views and management views: the state of the instance, read as tables.
 //!
-//! Each view is a list of columns and a function that makes its rows from the engine's state; nothing is
-//! stored. Column names, types and order are those of SQL Server 2022 (spec 3.4, 4.2, 5.1, 8 and the manual
-//! pages they name), since scripts say `SELECT *`. Columns about what the emulator lacks say in the list what
-//! they always hold. This module must not know T-SQL.
+//! Each view is a list of columns and a function that makes its rows from the engine's state; nothing is stored. Column
+//! names, types and order are those of SQL Server 2022 (spec 3.4, 4.2, 5.1, 8 and the manual pages they name), since
+//! scripts say `SELECT *`. Columns about what the emulator lacks say in the list what they always hold. This module is
+//! independent of T-SQL.
 
 mod broker;
 mod certificates;

@@ -12,8 +12,8 @@
 //! # Ok(()) }
 //! ```
 //!
-//! A plan is deterministic: it counts occasions, and all its times are those of the emulator's clock. This
-//! module must not know statements or packets.
+//! A plan is deterministic: it counts occasions, and all its times are those of the emulator's clock. This module is
+//! independent of statements and packets.
 
 mod conditions;
 mod gate;

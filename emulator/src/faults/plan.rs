@@ -1,5 +1,4 @@
-//! Which fault strikes at which occasion. Counts; must not know how an occasion comes about or how a fault is
-//! done.
+//! Which fault strikes at which occasion. It only counts the occasions.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};

@@ -1,11 +1,10 @@
 //! Runs T-SQL: control of flow, variables, errors, settings, procedures, and the statements that change the
 //! engine.
 //!
-//! A request becomes a flat `program`, which `run` goes through step by step. Each statement is one function
-//! in `statements`, found by one table. What a statement does to the engine it does in one operation
-//! (`run::operation`), which waits and runs again when the engine says so. Expressions and queries are
-//! evaluated by `relational` in the environment of `run::scope`. This module must not know the wire, and
-//! holds no lock across a wait.
+//! A request becomes a flat `program`, which `run` goes through step by step. Each statement is one function in
+//! `statements`, found by one table. What a statement does to the engine it does in one operation (`run::operation`),
+//! which waits and runs again when the engine says so. Expressions and queries are evaluated by `relational` in the
+//! environment of `run::scope`. This module is independent of TDS, and holds no lock across a wait.
 //!
 //! | module | holds |
 //! |---|---|

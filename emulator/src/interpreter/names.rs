@@ -1,7 +1,6 @@
 //! Names as written, turned into the engine's names of objects.
 //!
-//! Whether anything by such a name exists is the engine's to say. This file must not know any particular
-//! statement.
+//! Whether anything by such a name exists is the engine's to say.
 
 use crate::engine::{self, FoldedName, Securable, Tx};
 use crate::error::SqlError;

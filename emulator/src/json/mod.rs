@@ -7,9 +7,9 @@
 //! | `find` | a path followed through a text |
 //! | `change` | a value put into a text or taken out of it |
 //!
-//! A general parser would not do: JSON_QUERY answers with the text as it was written, numbers keep their
-//! digits, a name may stand twice, errors tell a position, and what comes after a value that was found is not
-//! looked at. Pure; it must not know T-SQL or SQL values.
+//! A general parser would not do: JSON_QUERY answers with the text as it was written, numbers keep their digits, a name
+//! may stand twice, errors tell a position, and what comes after a value that was found is not looked at. It is pure,
+//! and independent of T-SQL and SQL values.
 
 mod change;
 mod fault;

@@ -1,7 +1,6 @@
 //! What a statement knows of its session: variables, `@@` functions, facts.
 //!
-//! The interpreter implements [`Environment`]; nothing behind it takes locks or waits. Must not know how
-//! variables are kept.
+//! The interpreter implements [`Environment`]; nothing behind it takes locks or waits.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;

@@ -1,9 +1,8 @@
 //! The relational half of the emulator: expressions, functions, conversions, queries and data changes.
 //!
-//! Everything here is synchronous and runs inside one engine operation. A statement arrives as syntax, is
-//! bound (names to columns and variables, operators to types), then evaluated over rows that the engine or
-//! the catalog gives. It must not know batches, control flow, the wire or a clock; what is session-bound
-//! comes through [`Environment`].
+//! Everything here is synchronous and runs inside one engine operation. A statement arrives as syntax, is bound (names
+//! to columns and variables, operators to types), then evaluated over rows that the engine or the catalog gives. It is
+//! independent of batches, control flow, TDS and the clock. It reaches the session through [`Environment`].
 //!
 //! | module | holds |
 //! |---|---|

@@ -1,7 +1,6 @@
 //! Bytes on their way out, without packet headers: small fields are gathered, large bodies kept by reference.
 //!
-//! A body of 20 MB that a row carries is put here as a reference to the engine's own bytes. This file must
-//! not know tokens or packets.
+//! A body of 20 MB that a row carries is put here as a reference to the engine's own bytes.
 
 use std::collections::VecDeque;
 

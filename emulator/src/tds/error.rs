@@ -1,6 +1,6 @@
 //! Why a message of a client could not be understood.
 //!
-//! This file must not know the messages themselves; each decoder names what it was reading.
+//! Each decoder names what it was reading.
 
 use std::fmt;
 

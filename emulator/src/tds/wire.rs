@@ -1,6 +1,6 @@
 //! Reads the fields of one message: every read is checked against what is left, before anything is allocated.
 //!
-//! Byte strings come out as slices that share the message's memory. This file must not know any message.
+//! Byte strings come out as slices that share the message's memory.
 
 use bytes::{Buf, Bytes};
 

@@ -1,6 +1,4 @@
 //! What is wrong with a text that is no T-SQL, in the server's numbers and words.
-//!
-//! Must not know which token stream or grammar rule found it.
 
 use std::error::Error;
 use std::fmt;

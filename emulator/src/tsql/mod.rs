@@ -1,7 +1,7 @@
 //! T-SQL as text: lexer, syntax tree and parser.
 //!
-//! Pure text in, tree or error out. Knows no engine, no catalog, no value of the emulator, no session and
-//! no clock; whether what a statement names exists is decided when it runs.
+//! It turns text into a tree or an error, and is independent of the engine, the catalog, values, sessions and the clock.
+//! Names are resolved when a statement runs.
 //!
 //! A batch is parsed as a whole before any of it runs, so a mistake anywhere stops all of it, as on a
 //! server. [`parse_batch`] is the way in; [`parse_parameter_declarations`] reads the second argument of

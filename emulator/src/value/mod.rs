@@ -1,9 +1,8 @@
 //! Values and their SQL types: what an expression yields, a column stores and the wire carries.
 //!
-//! A value carries what cannot be derived from its bytes: a text knows whether it is Unicode and its
-//! collation, a decimal its scale. Declared types ([`SqlType`]) belong to columns, variables and expressions.
-//! This module must not know T-SQL, the engine or the wire; conversions between types live in
-//! `relational::convert`.
+//! A value carries what cannot be derived from its bytes: a text knows whether it is Unicode and its collation, a
+//! decimal its scale. Declared types ([`SqlType`]) belong to columns, variables and expressions. This module is
+//! independent of T-SQL, the engine and TDS. Conversions between types are in `relational::convert`.
 
 mod best_fit;
 mod collation;

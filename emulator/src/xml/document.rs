@@ -1,7 +1,6 @@
 //! The tree of an XML value: a document or a fragment, whose top-level nodes are the children of its root.
 //!
-//! Nodes are numbered in the order of the document as it was read; what is added later comes after. Must not
-//! know text.
+//! Nodes are numbered in the order of the document as it was read; what is added later comes after.
 
 /// How many levels of elements a value may have (error 6335).
 pub(super) const DEEPEST: usize = 128;

@@ -8,7 +8,7 @@
 //! | `schemas` | XML schemas, and what is valid by them |
 //! | `write` | tree to text, with the namespaces that each piece needs |
 //!
-//! Pure. It must not know T-SQL, values of other types or XQuery.
+//! Pure. This module is independent of T-SQL, values of other types and XQuery.
 
 mod document;
 pub(crate) mod encoding;

@@ -9,9 +9,9 @@
 //! | `evaluate`, `steps`, `functions`, `construct` | the tree run over a document |
 //! | `edit` | insert, delete, replace value of |
 //!
-//! No crate fits: the dialect is that of a draft of 2004, with refusals that depend on the shape of an
-//! expression alone. What SQL Server has and this folder has not is refused with 40510. Pure; it must not
-//! know T-SQL or SQL values.
+//! No crate fits: the dialect is that of a draft of 2004, with refusals that depend on the shape of an expression
+//! alone. What SQL Server has and this folder has not is refused with 40510. It is pure, and independent of T-SQL and
+//! SQL values.
 
 mod ast;
 mod atomic;

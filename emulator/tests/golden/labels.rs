@@ -2,7 +2,7 @@
 //! compared.
 //!
 //! `h1` is a conversation handle, `g1` a conversation group, `c1` a conversation id, `u1` any other: the
-//! column in which it was seen first decides. This file must not know events or sessions.
+//! column in which it was seen first decides.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,4 @@
-//! Runs the scripts of a folder, one broker for each. Must not know the commands.
+//! Runs the scripts of a folder, one broker for each.
 
 mod client;
 mod commands;

@@ -1,5 +1,4 @@
-//! What a session answered, as text: result sets in aligned columns, counts, notices and errors. Must not
-//! know sessions.
+//! What a session answered, as text: result sets in aligned columns, counts, notices and errors.
 
 use ssbroker_emulator::error::SqlError;
 use ssbroker_emulator::output::{Command, Event};

@@ -1,6 +1,6 @@
 //! What a person says about a conversation's two sides: with options, in a file, or both.
 //!
-//! Names are checked here and quoted where they are written into a script. This file must not know any script.
+//! Names are checked here and quoted where they are written into a script.
 
 use std::path::PathBuf;
 

@@ -1,6 +1,6 @@
 //! BEGIN DIALOG CONVERSATION (spec 2.1): a new initiator endpoint and its conversation group.
 //!
-//! Nothing is sent and the target is not looked for. It must not know delivery.
+//! Nothing is sent and the target is not looked for.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,8 @@
 //! Statements about one conversation: END CONVERSATION, MOVE CONVERSATION, BEGIN CONVERSATION TIMER and
 //! GET_TRANSMISSION_STATUS (spec 2.6 to 2.9).
 //!
-//! They change the endpoint's own side under the lock of its group; what the peer, the queue and the clock
-//! see of it is left to the commit. It must not know delivery.
+//! They change the endpoint's own side under the lock of its group; what the peer, the queue and the clock see of it is
+//! left to the commit.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! The errors of Service Broker statements (spec 9): number, severity, text.
 //!
 //! One function per number; the wording is ours. General engine errors (208, 229, 1205, ...) live in
-//! `engine/errors.rs`. This file must not know when an error is raised, only how it reads.
+//! `engine/errors.rs`.
 
 use uuid::Uuid;
 

@@ -1,8 +1,7 @@
 //! Event notifications (spec 1.9, 5.5, 5.6): CREATE and DROP, and posting events to their subscribers.
 //!
-//! A notification keeps one dialog to its service, begun with it and owned by the broker. An event about a
-//! queue is posted as it happens, one of a definition statement when its transaction has committed. This file
-//! must not know when events happen or what a statement defines.
+//! A notification keeps one dialog to its service, begun with it and owned by the broker. An event about a queue is
+//! posted as it happens, one of a definition statement when its transaction has committed.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! Events that are lost or come late, because a test has asked for it.
-//!
-//! This file must not know who is told of events.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
 //! Look-ups that several broker statements share: the queue of an endpoint, its definition, names for
 //! messages.
 //!
-//! Reading only. It must not know locks or what the caller is about to do.
+//! Reading only.
 
 use std::sync::Arc;
 

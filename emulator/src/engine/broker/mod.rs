@@ -1,8 +1,8 @@
 //! Service Broker: conversations, messages, and who reads them.
 //!
-//! One file for each statement about conversations (`begin_dialog`, `send`, `receive`, `conversation` for the
-//! others); a commit hands what was sent to `delivery`, and `activation` decides whether a queue needs
-//! another reader. This module must not know who created queues, services and contracts, or how.
+//! One file for each statement about conversations (`begin_dialog`, `send`, `receive`, `conversation` for the others);
+//! a commit hands what was sent to `delivery`, and `activation` decides whether a queue needs another reader. The `ddl`
+//! module creates queues, services and contracts.
 
 pub(super) mod activation;
 pub(super) mod begin_dialog;

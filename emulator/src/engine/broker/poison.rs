@@ -1,6 +1,6 @@
 //! The poison rule (spec 6): five roll backs in a row of transactions that had received switch the queue off.
 //!
-//! Roll backs to a savepoint never get here. It must not know what was received.
+//! Roll backs to a savepoint never get here.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! Which level a new conversation endpoint gets (spec 1.8): the best matching broker priority.
 //!
-//! Pure: it is given the priorities of a database. It must not know endpoints, queues or DDL.
+//! Pure: it is given the priorities of a database.
 
 use crate::engine::state::definitions::BrokerPriority;
 use crate::engine::state::ids::{ContractId, ServiceId};

@@ -1,8 +1,7 @@
 //! RECEIVE and GET CONVERSATION GROUP (spec 2.3, 2.5): choosing a group, locking it, taking messages.
 //!
-//! A received row is marked as taken by the transaction and stays in the queue until that ends. What the
-//! queue's monitor is to see is noted and reaches it only if the whole statement ends well. It must not know
-//! monitors or delivery.
+//! A received row is marked as taken by the transaction and stays in the queue until that ends. What the queue's
+//! monitor is to see is noted and reaches it only if the whole statement ends well.
 
 use std::sync::Arc;
 

@@ -1,8 +1,7 @@
 //! What the broker remembers between calls and no transaction may undo: queue monitors, waiting receivers,
 //! counts.
 //!
-//! Nothing in here is durable: after a restart it starts empty and is built anew from the state. It must not
-//! know how a message is delivered or received.
+//! Nothing in here is durable: after a restart it starts empty and is built anew from the state.
 
 use std::collections::{BTreeMap, BTreeSet};
 

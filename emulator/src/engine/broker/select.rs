@@ -1,9 +1,9 @@
 //! What SELECT sees of queues, conversations and messages on their way, and whom it waits for.
 //!
-//! What a transaction does to others takes place when it commits. Its own statements see that before (M040):
-//! the effects are applied, the rows read, and everything is put back, within one engine call. Readers of
-//! other transactions wait for the one that has touched what they read (M061); so only readers pay for this,
-//! never SEND or RECEIVE. This file must not know columns.
+//! What a transaction does to others takes place when it commits. Its own statements see that before (M040): the
+//! effects are applied, the rows read, and everything is put back, within one engine call. Readers of other
+//! transactions wait for the one that has touched what they read (M061); so only readers pay for this, never SEND or
+//! RECEIVE.
 
 use std::sync::Arc;
 

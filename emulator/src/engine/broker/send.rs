@@ -1,7 +1,7 @@
 //! SEND ON CONVERSATION (spec 2.2) on one or several handles.
 //!
-//! Everything is checked for every handle before anything is changed. The messages wait in the transaction
-//! until it commits (U-28). It must not know where they go then.
+//! Everything is checked for every handle before anything is changed. The messages wait in the transaction until it
+//! commits (U-28).
 
 use std::sync::Arc;
 

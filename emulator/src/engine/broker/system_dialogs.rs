@@ -1,6 +1,4 @@
 //! Dialogs of the broker's own services, on which it notifies whoever has asked for it.
-//!
-//! This file must not know what is notified.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! Names, bodies and validation of messages: system message types, the Error body, event bodies,
 //! well-formedness.
 //!
-//! Pure functions over texts and bytes. It must not know queues, conversations or the state of the engine.
+//! Pure functions over texts and bytes.
 
 use bytes::Bytes;
 

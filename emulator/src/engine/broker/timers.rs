@@ -1,7 +1,6 @@
 //! What time does to conversations: timers, lifetimes, purge of closed endpoints (spec 2.7, 2.13, 3.6).
 //!
-//! Time is passed in; whoever owns the core calls [`Core::tick`] at [`Core::next_deadline`]. It must not know
-//! a clock.
+//! Time is passed in; whoever owns the core calls [`Core::tick`] at [`Core::next_deadline`].
 
 use uuid::Uuid;
 

@@ -1,8 +1,7 @@
 //! Which sessions that wait on a queue get their turn.
 //!
-//! As many are woken as there are groups they can have, in order of waiting: no herd for one message, and
-//! when one that was woken gives up, the next settling wakes another. It must not know what the sessions do
-//! then.
+//! As many are woken as there are groups they can have, in order of waiting: no herd for one message, and when one that
+//! was woken gives up, the next settling wakes another.
 
 use uuid::Uuid;
 

@@ -1,7 +1,7 @@
 //! The broker's options of a database: ENABLE_BROKER, DISABLE_BROKER, NEW_BROKER, ERROR_BROKER_CONVERSATIONS
 //! and HONOR_BROKER_PRIORITY (spec 1.10).
 //!
-//! It must not know delivery: what the options change for conversations waits for the commit.
+//! Their effects on conversations take place at the commit.
 
 use std::sync::Arc;
 

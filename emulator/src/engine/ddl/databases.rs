@@ -1,6 +1,4 @@
 //! CREATE, ALTER and DROP DATABASE, apart from what is about the broker.
-//!
-//! It must not know what the broker keeps in a database beyond that it has to go with it.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,6 +1,4 @@
 //! CREATE, ALTER and DROP MESSAGE TYPE; CREATE and DROP CONTRACT (spec 1.2, 1.3).
-//!
-//! It must not know conversations beyond telling those of a dropped contract.
 
 use std::sync::Arc;
 

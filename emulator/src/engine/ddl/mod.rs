@@ -1,7 +1,6 @@
 //! CREATE, ALTER and DROP of everything but logins and users: one file for each kind of object.
 //!
-//! This module must not know what the objects are used for: what a change means for conversations and sessions
-//! is left to the commit.
+//! The effects of a change on conversations and sessions take place at the commit.
 
 pub(super) mod broker_options;
 pub(super) mod broker_priorities;

@@ -1,6 +1,4 @@
 //! CREATE, ALTER and DROP QUEUE, and reading a queue as a table (spec 1.4, 8).
-//!
-//! It must not know how messages get in or out.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! CREATE, ALTER and DROP ROUTE and REMOTE SERVICE BINDING (spec 1.6, 1.7).
-//!
-//! This file must not know how routes and bindings are used.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,6 +1,4 @@
 //! CREATE, ALTER and DROP XML SCHEMA COLLECTION.
-//!
-//! It must not know what schemas say.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! CREATE, ALTER and DROP SERVICE (spec 1.5).
 //!
-//! What it does to conversations and waiting sessions waits for the commit. It must not know delivery.
+//! What it does to conversations and waiting sessions waits for the commit.
 
 use std::sync::Arc;
 

@@ -1,7 +1,6 @@
 //! CREATE, ALTER and DROP ENDPOINT FOR SERVICE_BROKER.
 //!
-//! No socket is opened for an endpoint's port. This file must not know what the numbers of its
-//! settings mean.
+//! No socket is opened for an endpoint's port.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! CREATE, ALTER and DROP TRIGGER, switching triggers on and off, and their order.
-//!
-//! This file must not know what a trigger's text means, or when triggers fire.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! CREATE and DROP TYPE, and what depends on a type.
-//!
-//! It must not know how types are written.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! Acknowledgements that are held back on request: a message has arrived, and its sender cannot know.
 //!
 //! Inside one instance a message that arrives is acknowledged at once (spec 3.2); between two servers the
-//! acknowledgement may be late or lost, and the message stays in the sender's transmission queue with an
-//! empty status (spec 4.2). This file must not know why a message arrived.
+//! acknowledgement may be late or lost, and the message stays in the sender's transmission queue with an empty status
+//! (spec 4.2).
 
 use crate::engine::instance::core::Core;
 use crate::engine::instance::tx::Tx;

@@ -1,7 +1,5 @@
 //! Faults that the engine itself does on request: deadlock victims, sessions killed, brokers renewed, queues
 //! switched off. Events that are lost or late are in `broker/held_events.rs`.
-//!
-//! It must not know which occasion calls for a fault.
 
 use std::sync::Arc;
 

@@ -1,7 +1,6 @@
 //! What a session is doing at this moment, for `sys.dm_exec_requests`.
 //!
-//! The session notes it itself, without the instance's lock, since every statement does. This file must not
-//! know statements or the engine.
+//! The session notes it itself, without the instance's lock, since every statement does.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 

@@ -1,8 +1,7 @@
 //! Application locks (`sp_getapplock`): named locks of a transaction or a session.
 //!
-//! A lock is asked for by the running transaction, so that waits and deadlocks are those of every other lock;
-//! one that the session is to own changes hands when it is granted. Each granted request is counted and needs
-//! its own release. This file must not know procedures or their return codes.
+//! A lock is asked for by the running transaction, so that waits and deadlocks are those of every other lock; one that
+//! the session is to own changes hands when it is granted. Each granted request is counted and needs its own release.
 
 use std::sync::Arc;
 

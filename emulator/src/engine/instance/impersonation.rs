@@ -1,6 +1,4 @@
 //! As whom a session acts: EXECUTE AS, REVERT, and the users that activated procedures run as.
-//!
-//! This file must not know what the principal may do.
 
 use std::sync::Arc;
 

@@ -1,7 +1,6 @@
 //! Sessions: who is connected, in which database, with which settings, and as whom it acts.
 //!
-//! A session needs no socket: activated procedures have one too. This file must not know how a client logs in
-//! or what a session runs.
+//! A session needs no socket: activated procedures have one too.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The life of one statement: it runs to its end, fails and is undone, or has to wait and is run again.
 //!
-//! Nothing here waits: a statement that cannot go on is undone and answers [`Step::Blocked`], and its session
-//! waits outside. This file must not know what a statement does.
+//! Nothing here waits: a statement that cannot go on is undone and answers [`Step::Blocked`], and its session waits
+//! outside.
 
 use super::core::Core;
 use super::locks::Resource;

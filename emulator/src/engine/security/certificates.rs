@@ -1,7 +1,7 @@
 //! CREATE, ALTER, DROP and BACKUP CERTIFICATE.
 //!
-//! What BACKUP writes stays in the memory of the instance under the file's name, as with master keys: nobody's
-//! file system is touched. This file must not know what certificates are used for.
+//! What BACKUP writes stays in the memory of the instance under the file's name, as with master keys: nobody's file
+//! system is touched.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

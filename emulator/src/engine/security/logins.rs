@@ -1,6 +1,6 @@
 //! CREATE, ALTER and DROP LOGIN, and membership in server roles.
 //!
-//! Sessions and passwords at login are `sessions`' matter; this file must not know them.
+//! The `sessions` module checks passwords at login.
 
 use std::sync::Arc;
 

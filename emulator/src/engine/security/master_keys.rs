@@ -1,8 +1,7 @@
 //! CREATE, ALTER, DROP, OPEN, CLOSE, BACKUP and RESTORE MASTER KEY.
 //!
-//! Keys and their protection are undone with the transaction; what a session has open and what was backed up
-//! are not (measured). Backups stay in the memory of the instance under the file's name: nobody's file system
-//! is touched. This file must not know what keys are used for.
+//! Keys and their protection are undone with the transaction; what a session has open and what was backed up are not
+//! (measured). Backups stay in the memory of the instance under the file's name: nobody's file system is touched.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Logins, users, roles, permissions, master keys and certificates: their statements, and the rule that says who may do
 //! what.
 //!
-//! This module must not know what a permission opens; operations ask before they act.
+//! Each operation checks its own permission before it acts.
 
 mod certificate_errors;
 pub(super) mod certificates;

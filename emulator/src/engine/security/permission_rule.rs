@@ -1,6 +1,6 @@
 //! The rule that turns grants, denials, ownership and fixed roles into yes or no (spec 1.11).
 //!
-//! Pure reading of the state. It must not know who asks or why.
+//! Pure reading of the state.
 
 use std::collections::BTreeSet;
 

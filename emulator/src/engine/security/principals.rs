@@ -1,8 +1,7 @@
 //! Who somebody is: users of logins, membership in roles, impersonation; and the questions operations ask
 //! before they act.
 //!
-//! Pure reading of the state. The rule that decides about permissions is in `permission_rule`; this file must
-//! not know statements, which name a permission and a securable.
+//! Pure reading of the state. `permission_rule` decides whether a principal has a permission on a securable.
 
 use std::collections::BTreeSet;
 

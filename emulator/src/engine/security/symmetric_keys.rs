@@ -1,6 +1,6 @@
 //! CREATE, DROP, OPEN and CLOSE SYMMETRIC KEY.
 //!
-//! Keys are undone with the transaction; what a session has open is not. This file must not know what keys encrypt.
+//! Keys are undone with the transaction; what a session has open is not.
 
 use std::sync::Arc;
 

@@ -1,6 +1,6 @@
 //! Users and roles of a database: CREATE, ALTER, DROP, membership.
 //!
-//! It must not know what permissions mean; see `permission_rule`.
+//! `permission_rule` evaluates permissions.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

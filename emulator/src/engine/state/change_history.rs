@@ -1,8 +1,7 @@
 //! What change tracking remembers of one table: an entry for each key that has changed, in the order of the
 //! versions in which it changed last.
 //!
-//! An entry knows enough to tell the net change since any version. This file is pure: versions and times are
-//! handed in. It must not know transactions or definitions.
+//! An entry knows enough to tell the net change since any version. This file is pure: versions and times are handed in.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;

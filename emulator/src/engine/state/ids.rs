@@ -1,6 +1,6 @@
 //! Identifiers of everything the engine keeps, and the source of new uuids.
 //!
-//! Plain data: this file must not know what the identifiers stand for beyond their names.
+//! They are plain data.
 
 use std::cmp::Ordering;
 use std::hash::{Hash, Hasher};

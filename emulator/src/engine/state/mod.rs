@@ -1,8 +1,8 @@
 //! Everything the instance keeps, as maps with their indexes.
 //!
-//! Reading is free to all of the engine and to catalog views. Every change goes through `put` functions that
-//! only [`crate::engine::Tx`] and undo call, so that each change has its undo record. This module must not
-//! know locks, sessions or permissions.
+//! Reading is free to all of the engine and to catalog views. Every change goes through `put` functions that only
+//! [`crate::engine::Tx`] and undo call, so that each change has its undo record. This module is independent of locks,
+//! sessions and permissions.
 
 mod catalog;
 pub(super) mod change_history;

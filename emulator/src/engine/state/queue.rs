@@ -1,8 +1,7 @@
 //! The messages of one queue: rows by queuing order, the rows of each conversation, and which can be
 //! received.
 //!
-//! It keeps its indexes right whatever is put; it must not know transactions, locks or undo beyond the mark
-//! of the transaction that has taken a row.
+//! It keeps its indexes up to date. Of transactions, it stores only which one has taken a row.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::iter::successors;

@@ -1,9 +1,8 @@
 //! Which messages of one queue can be received, in the order RECEIVE takes them (spec 2.3.2, 2.3.3).
 //!
-//! Three sorted levels: groups by priority and age, conversations of a group likewise, messages of a
-//! conversation by kind and age. Every change costs O(log n), and taking k messages O(k log n), whatever the
-//! backlog. It must not know messages, locks or transactions: a message that is taken is simply no longer in
-//! here.
+//! Three sorted levels: groups by priority and age, conversations of a group likewise, messages of a conversation by
+//! kind and age. Every change costs O(log n), and taking k messages O(k log n), whatever the backlog. A message that a
+//! transaction has taken is removed from it.
 
 use std::cmp::Reverse;
 use std::collections::BTreeSet;

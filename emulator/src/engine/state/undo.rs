@@ -1,8 +1,7 @@
 //! The undo log: what each change of a transaction replaced, and what its commit has to do.
 //!
-//! A record names a map entry and holds its value before, so undoing is putting back in reverse order, and
-//! the keys of a committed log tell a store what to write. There are no closures. This file must not know
-//! locks or sessions.
+//! A record names a map entry and holds its value before, so undoing is putting back in reverse order, and the keys of
+//! a committed log tell a store what to write. There are no closures.
 
 use std::sync::Arc;
 

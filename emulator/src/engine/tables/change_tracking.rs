@@ -1,9 +1,8 @@
 //! Change tracking: which tables are tracked, what transactions note of their rows, and what a commit makes
 //! of it.
 //!
-//! A transaction keeps its notes in its log, so that they go with what is rolled back. The commit draws one
-//! version for each database they are about. A table that is not tracked costs a look into a map. This file
-//! must not know how changes are asked for.
+//! A transaction keeps its notes in its log, so that they go with what is rolled back. The commit draws one version for
+//! each database they are about. A table that is not tracked costs a look into a map.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Rows of tables: reading under the isolation levels and hints, inserting, updating, deleting.
 //!
-//! Writers lock their rows X until the transaction ends; a deleted row stays as a ghost until then. Readers
-//! under READ COMMITTED need no lock on a row nobody else has locked, since nothing runs between looking and
-//! reading; where somebody has, they wait. Expressions are the caller's; this file must not know them.
+//! Writers lock their rows X until the transaction ends; a deleted row stays as a ghost until then. Readers under READ
+//! COMMITTED need no lock on a row nobody else has locked, since nothing runs between looking and reading; where
+//! somebody has, they wait. The caller evaluates expressions.
 
 use std::sync::Arc;
 

@@ -1,7 +1,6 @@
 //! Triggers of tables and views: which of them an action fires, and in which order.
 //!
-//! A table's definition lists its triggers, so that a table without any costs nothing. This file must not
-//! know how triggers are defined.
+//! A table's definition lists its triggers, so that a table without any costs nothing.
 
 use std::sync::Arc;
 

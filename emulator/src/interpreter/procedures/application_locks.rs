@@ -1,7 +1,6 @@
 //! `sp_getapplock` and `sp_releaseapplock`.
 //!
-//! What goes wrong is told by the return code, not by an error, unless the call itself is wrong. This file
-//! must not know how locks are kept.
+//! What goes wrong is told by the return code, not by an error, unless the call itself is wrong.
 
 use std::time::Duration;
 

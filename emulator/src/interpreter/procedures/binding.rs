@@ -1,6 +1,6 @@
 //! Arguments matched with declared parameters, by position and by name.
 //!
-//! Pure. This file must not know where declarations or arguments come from.
+//! Pure.
 
 use std::sync::Arc;
 

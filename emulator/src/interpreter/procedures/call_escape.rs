@@ -1,6 +1,6 @@
 //! The call escape of ODBC: `{CALL procedure(?, ?)}` and `{? = CALL procedure}`.
 //!
-//! Pure. This file must not know procedures or how they are called.
+//! Pure.
 
 use crate::error::SqlError;
 use crate::interpreter::errors;

@@ -1,8 +1,7 @@
 //! `sp_datatype_info` and `sp_datatype_info_100`: the types of the server as ODBC describes them.
 //!
-//! Drivers ask for four of them before they bind long values (`clients` measurements: 12, -9, -3, 93). Source
-//! of the rows: the ODBC type catalogue (SQLGetTypeInfo) as documented for SQL Server. This file must not
-//! know sessions.
+//! Drivers ask for four of them before they bind long values (`clients` measurements: 12, -9, -3, 93). Source of the
+//! rows: the ODBC type catalogue (SQLGetTypeInfo) as documented for SQL Server.
 
 use std::sync::Arc;
 

@@ -18,7 +18,7 @@
 //! | `trigger_order` | `sp_settriggerorder` |
 //! | `datatype_info` | the rows of `sp_datatype_info` |
 //!
-//! This folder must not know how calls arrive.
+//! They are independent of how a call arrives.
 
 mod application_locks;
 mod binding;

@@ -1,7 +1,6 @@
 //! A program run inside another: nesting level, what ends with it, and the transaction count on leaving.
 //!
-//! Settings, current database and impersonation made inside are undone on leaving. This file must not know
-//! what the program is.
+//! Settings, current database and impersonation made inside are undone on leaving.
 
 use std::future::poll_fn;
 

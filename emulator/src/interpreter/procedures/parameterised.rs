@@ -1,8 +1,7 @@
 //! Texts with parameters, and calls kept by a handle: `sp_executesql`, `sp_prepare`, `sp_execute`,
 //! `sp_prepexec`, `sp_prepexecrpc`, `sp_unprepare`.
 //!
-//! Their own first parameters count by position, whatever clients call them. What is prepared belongs to its
-//! session. This file must not know how calls arrive.
+//! Their own first parameters count by position, whatever clients call them. What is prepared belongs to its session.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! What the parameters of a called program begin with: values, and the tables of table-valued parameters.
-//!
-//! This file must not know which argument is for which parameter.
 
 use std::sync::Arc;
 

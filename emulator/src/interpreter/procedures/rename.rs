@@ -1,6 +1,4 @@
 //! `sp_rename`: another name for an object, column, index, constraint or database.
-//!
-//! This file must not know how things are kept.
 
 use super::binding::{Callee, Parameter, bind};
 use super::{Argument, Returned};

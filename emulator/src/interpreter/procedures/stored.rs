@@ -1,7 +1,7 @@
 //! Stored procedures: CREATE and ALTER PROCEDURE, and calling them.
 //!
-//! A procedure is kept as its text; what that text means is worked out when it is called. Names in it are
-//! looked up when its statements run. This file must not know how calls arrive.
+//! A procedure is kept as its text; what that text means is worked out when it is called. Names in it are looked up
+//! when its statements run.
 
 use std::sync::Arc;
 

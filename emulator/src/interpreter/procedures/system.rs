@@ -1,6 +1,6 @@
 //! Procedures of the server that are written in T-SQL: `system.sql` and `reflection.sql`.
 //!
-//! They run like those of users, with the rights of whoever calls them. This file must not know what they do.
+//! They run like those of users, with the rights of whoever calls them.
 
 use std::sync::{Arc, LazyLock};
 

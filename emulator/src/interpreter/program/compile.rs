@@ -1,9 +1,8 @@
 //! Compiling: what is wrong with a program, or not supported, found before anything of it runs.
 //!
-//! Every statement is bound against the catalog as it is now, those in branches that never run too. A
-//! statement about a table that is not there is left until it runs, when it is bound again in any case.
-//! Nothing is locked, and a program that was found right is not looked at again until the catalog changes.
-//! This file must not know how statements run.
+//! Every statement is bound against the catalog as it is now, those in branches that never run too. A statement about a
+//! table that is not there is left until it runs, when it is bound again in any case. Nothing is locked, and a program
+//! that was found right is not looked at again until the catalog changes.
 
 use std::hash::{BuildHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,6 +1,4 @@
 //! Laying out: nested blocks become steps in the order of the text, with jumps between them.
-//!
-//! This file must not know what statements do.
 
 use super::{Action, DeclaredContent, DeclaredVariable, Step};
 use crate::error::SqlError;

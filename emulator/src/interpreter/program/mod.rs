@@ -1,8 +1,7 @@
 //! A batch made ready to run: its statements laid out flat, with jumps for the flow of control.
 //!
-//! Nested blocks become steps in the order of the text. Each step knows the CATCH block that guards it and
-//! how many CATCH blocks it stands in, so BREAK, GOTO, RETURN and errors leave blocks by merely going
-//! elsewhere. Pure; this file must not know sessions or values.
+//! Nested blocks become steps in the order of the text. Each step knows the CATCH block that guards it and how many
+//! CATCH blocks it stands in, so BREAK, GOTO, RETURN and errors leave blocks by merely going elsewhere. Pure.
 
 pub(super) mod compile;
 mod layout;

@@ -1,6 +1,4 @@
 //! The columns that the RECEIVE statements of a program ask for, found once: workers run the same one for ever.
-//!
-//! This file must not know statements.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

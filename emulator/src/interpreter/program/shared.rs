@@ -1,6 +1,4 @@
 //! The programs that the sessions of an instance share: what was parsed for one is ready for the others.
-//!
-//! This file must not know sessions or the engine.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

@@ -1,7 +1,6 @@
 //! What was made of a text, by that text, so that a batch or procedure used again is not parsed again.
 //!
-//! Bounded by number and by the size of a text; the oldest goes first. This file must not know what is made
-//! of texts.
+//! Bounded by number and by the size of a text; the oldest goes first.
 
 use std::collections::VecDeque;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Statements that the text alone shows to be beyond the embedded broker, however well they parse.
 //!
-//! What names and types show beyond that, binding finds. A construct that comes to be supported loses its
-//! line here. Pure; this file must not know sessions or the catalog.
+//! What names and types show beyond that, binding finds. A construct that comes to be supported loses its line here.
+//! Pure.
 
 use crate::interpreter::session::options::{Options, refuses_value};
 use crate::tsql::ast::cursor::{CursorDefinition, CursorModel, CursorStatement};

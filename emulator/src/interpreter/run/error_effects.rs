@@ -2,7 +2,7 @@
 //! connection.
 //!
 //! Pure; one table. Sources: answers captured from a server (`.ci/truth` replays them), `SET XACT_ABORT` and
-//! `TRY...CATCH` in the T-SQL reference. This file must not know sessions, frames or sinks.
+//! `TRY...CATCH` in the T-SQL reference.
 
 use crate::error::SqlError;
 use crate::interpreter::session::options::Options;

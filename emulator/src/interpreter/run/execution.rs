@@ -1,6 +1,4 @@
 //! The running of one request: session state, sink and cancellation, and what every statement needs of them.
-//!
-//! This file must not know any particular statement.
 
 use std::sync::Arc;
 

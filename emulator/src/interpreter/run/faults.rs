@@ -1,6 +1,4 @@
 //! Faults of the plan as they strike a session: before something is done, and after it.
-//!
-//! This file must not know how a fault is planned.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! The server's functions without parentheses: `@@ROWCOUNT`, `@@TRANCOUNT`, `@@VERSION` and so on.
 //!
-//! Pure. This file must not know when their values change.
+//! Pure.
 
 use crate::interpreter::session::state::SessionState;
 use crate::relational::SessionFacts;

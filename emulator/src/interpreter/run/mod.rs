@@ -1,6 +1,6 @@
 //! The loop that runs a program step by step, and what becomes of errors.
 //!
-//! This file must not know any particular statement beyond RETURN.
+//! RETURN is the only statement that it handles itself.
 
 pub(super) mod error_effects;
 pub(super) mod execution;

@@ -1,7 +1,7 @@
 //! Operands of statements: what their expressions, names and variables come to, in the type the statement
 //! wants.
 //!
-//! All are evaluated inside the operation that uses them. This file must not know any particular statement.
+//! All are evaluated inside the operation that uses them.
 
 use uuid::Uuid;
 

@@ -1,7 +1,7 @@
 //! Leaf operations: one synchronous engine call, run again after every wait until it is done.
 //!
-//! A blocked operation has been undone by the engine, and nothing of it has left: its assignments are dropped
-//! and its rows were never sent. This file must not know any particular statement.
+//! A blocked operation has been undone by the engine, and nothing of it has left: its assignments are dropped and its
+//! rows were never sent.
 
 use std::future::pending;
 

@@ -1,8 +1,8 @@
 //! What one operation sees of its session: the [`Environment`] that expressions and statements are evaluated
 //! in.
 //!
-//! Assignments are kept apart until the operation is done, since a blocked one runs again from its beginning;
-//! table variables are put back then. This file must not know what operations do.
+//! Assignments are kept apart until the operation is done, since a blocked one runs again from its beginning; table
+//! variables are put back then.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! The types that a program's variables and parameters may have, looked up before anything of it runs.
-//!
-//! This file must not know what is declared.
 
 use super::execution::Execution;
 use crate::engine::ObjectKey;

@@ -1,7 +1,6 @@
 //! The variables of a running program, found by their names.
 //!
-//! Requests bring hundreds of parameters, so a name is looked up by a hash that ignores case. This file must
-//! not know what runs.
+//! Requests bring hundreds of parameters, so a name is looked up by a hash that ignores case.
 
 use std::sync::Arc;
 

@@ -1,8 +1,8 @@
 //! Cursors: a query, and once opened its rows with a place among them.
 //!
 //! A cursor over one table follows changes unless it is STATIC or FAST_FORWARD: as a dynamic cursor where an index
-//! gives its order, otherwise as a keyset cursor. Any other cursor is a copy of its rows. One over a join fails
-//! when its copy is out of date. Pure; this file must not know how queries run.
+//! gives its order, otherwise as a keyset cursor. Any other cursor is a copy of its rows. One over a join fails when
+//! its copy is out of date. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

@@ -1,6 +1,6 @@
 //! What a session keeps between its requests, and its requests from beginning to end.
 //!
-//! This module must not know any particular statement.
+//! It is independent of any particular statement.
 
 pub(super) mod cursor;
 pub(super) mod options;

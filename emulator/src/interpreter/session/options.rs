@@ -1,8 +1,7 @@
 //! The settings of a session that SET changes, and which of them the emulator obeys.
 //!
-//! Pure. Every option that drivers send is known; one that would change results in a way the emulator does
-//! not imitate is refused with 40510 instead of being stored without effect. This file must not know how
-//! options are obeyed.
+//! Pure. Every option that drivers send is known; one that would change results in a way the emulator does not imitate
+//! is refused with 40510 instead of being stored without effect.
 
 use std::time::Duration;
 

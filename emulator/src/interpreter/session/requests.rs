@@ -1,6 +1,4 @@
 //! The requests of a session, run to their end: batches, procedure calls, transaction requests.
-//!
-//! This file must not know how requests arrive.
 
 use std::sync::Arc;
 

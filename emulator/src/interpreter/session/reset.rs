@@ -1,7 +1,5 @@
 //! What resets a session and what ends a request: options and database as they were at login, no doomed
 //! transaction left.
-//!
-//! This file must not know how resets are asked for.
 
 use std::sync::Arc;
 

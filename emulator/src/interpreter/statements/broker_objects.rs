@@ -1,7 +1,7 @@
 //! CREATE, ALTER and DROP of broker objects: message types, contracts, queues, services, routes, bindings,
 //! priorities, event notifications.
 //!
-//! Turns what was written into the engine's options. This file must not know what the options do.
+//! Turns what was written into the engine's options.
 
 use crate::engine::errors::not_found_or_not_allowed;
 use crate::engine::{

@@ -1,6 +1,6 @@
 //! CREATE, ALTER, DROP and BACKUP CERTIFICATE.
 //!
-//! Turns what was written into the engine's certificates. This file must not know what they are used for.
+//! Turns what was written into the engine's certificates.
 
 use std::time::Duration;
 

@@ -1,7 +1,6 @@
 //! Statements looked at without being run: names and types bound, definitions read.
 //!
-//! One line for each kind of statement that [`super::run`] knows. This file must not know what becomes of
-//! errors.
+//! One line for each kind of statement that [`super::run`] knows.
 
 use super::{receive, variables};
 use crate::engine::{Interrupt, Op, Tx};

@@ -1,6 +1,4 @@
 //! What `sys.dm_exec_requests` calls the running statement.
-//!
-//! This file must not know what statements do.
 
 use crate::tsql::ast::StatementKind;
 use crate::tsql::ast::broker::BrokerStatement;

@@ -1,6 +1,6 @@
 //! Statements about cursors: DECLARE, OPEN, FETCH, CLOSE, DEALLOCATE.
 //!
-//! Cursors are GLOBAL unless they or CURSOR_DEFAULT say LOCAL. This file must not know how rows are kept.
+//! Cursors are GLOBAL unless they or CURSOR_DEFAULT say LOCAL.
 
 use std::sync::Arc;
 

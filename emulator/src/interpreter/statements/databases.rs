@@ -1,6 +1,4 @@
 //! CREATE, ALTER and DROP of databases and schemas, and DROP of everything that is no broker object.
-//!
-//! This file must not know what the options do.
 
 use crate::engine::{self, BrokerOption, ChangeTrackingOption, ModuleKind, Op, Tx, UserAccess};
 use crate::error::SqlError;

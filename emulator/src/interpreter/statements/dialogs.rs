@@ -1,7 +1,6 @@
 //! Statements about conversations other than RECEIVE: BEGIN DIALOG, SEND, END, MOVE, TIMER.
 //!
-//! Each evaluates its operands and calls the engine within one operation. This file must not know what a
-//! conversation is made of.
+//! Each evaluates its operands and calls the engine within one operation.
 
 use bytes::Bytes;
 use uuid::Uuid;

@@ -1,6 +1,4 @@
 //! EXECUTE of procedures and of texts.
-//!
-//! This file must not know what a procedure does.
 
 use std::sync::Arc;
 

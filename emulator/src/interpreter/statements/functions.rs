@@ -1,6 +1,4 @@
 //! CREATE and ALTER FUNCTION.
-//!
-//! This file must not know how functions are called.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! Statements that say something: PRINT, RAISERROR, THROW.
-//!
-//! This file must not know what becomes of an error once it is raised.
 
 use crate::engine::{Op, Tx};
 use crate::error::SqlError;

@@ -1,6 +1,6 @@
 //! The statements: one function each, found by the table in [`run`].
 //!
-//! This folder must not know the order in which statements run.
+//! The `run` module decides the order in which they run.
 
 mod broker_objects;
 mod certificates;

@@ -1,6 +1,4 @@
 //! Statements of a request that asks for query notifications, and those that would fire one.
-//!
-//! This file must not know how subscribers are told.
 
 use std::sync::Arc;
 

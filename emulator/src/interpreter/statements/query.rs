@@ -1,6 +1,4 @@
 //! SELECT, INSERT, UPDATE, DELETE and MERGE: hands them to `relational` and the results to the client.
-//!
-//! This file must not know how queries are evaluated.
 
 use std::future::Future;
 use std::io;

@@ -1,7 +1,6 @@
 //! RECEIVE and GET CONVERSATION GROUP, alone and inside WAITFOR.
 //!
-//! The column expressions are evaluated inside the operation that takes the messages: if one fails, nothing
-//! was taken. This file must not know how messages are chosen.
+//! The column expressions are evaluated inside the operation that takes the messages: if one fails, nothing was taken.
 
 use std::sync::Arc;
 use std::time::Duration;

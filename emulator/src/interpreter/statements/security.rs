@@ -1,6 +1,6 @@
 //! Statements about principals and permissions: logins, users, roles, GRANT, EXECUTE AS, KILL.
 //!
-//! This file must not know who may do what; the engine decides.
+//! The engine checks the permissions.
 
 use crate::engine::{
     GrantAction, LoginChange, MasterKeyChange, ModuleDef, ModuleKind, NewSymmetricKey, ObjectKey, ObjectKind,

@@ -1,6 +1,4 @@
 //! CREATE and ALTER SEQUENCE.
-//!
-//! This file must not know how values are given out.
 
 use crate::engine::SequenceDef;
 use crate::error::SqlError;

@@ -1,6 +1,4 @@
 //! Statements about the session: SET options and USE.
-//!
-//! This file must not know what the options do.
 
 use bytes::Bytes;
 

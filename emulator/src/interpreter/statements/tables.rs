@@ -1,7 +1,5 @@
 //! Tables and their indexes: CREATE, ALTER, TRUNCATE; CREATE, ALTER and DROP INDEX;
 //! CREATE SECURITY POLICY.
-//!
-//! This file must not know what a definition means to rows.
 
 use crate::error::SqlError;
 use crate::interpreter::errors;

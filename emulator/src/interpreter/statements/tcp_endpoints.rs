@@ -1,7 +1,6 @@
 //! CREATE, ALTER and DROP ENDPOINT.
 //!
-//! Turns words into the numbers of `sys.service_broker_endpoints`. This file must not know what an endpoint is
-//! for.
+//! Turns words into the numbers of `sys.service_broker_endpoints`.
 
 use crate::engine::{LoginId, Op, TcpEndpoint, TcpEndpointId, TcpEndpointOptions, Tx};
 use crate::tsql::ast::name::Ident;

@@ -1,7 +1,5 @@
 //! BEGIN, COMMIT, ROLLBACK and SAVE TRANSACTION, as statements and as requests of a client's transaction
 //! manager.
-//!
-//! This file must not know what a transaction holds.
 
 use crate::faults::Point;
 use crate::interpreter::errors;

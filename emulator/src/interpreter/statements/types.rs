@@ -1,6 +1,4 @@
 //! CREATE TYPE; CREATE and ALTER XML SCHEMA COLLECTION.
-//!
-//! This file must not know where types are used.
 
 use crate::interpreter::names::object_name;
 use crate::interpreter::run::execution::{Done, Execution, Stop};

@@ -1,6 +1,4 @@
 //! Statements about variables: DECLARE and SET.
-//!
-//! This file must not know how expressions are evaluated.
 
 use super::cursors;
 use crate::engine::{Op, Tx};

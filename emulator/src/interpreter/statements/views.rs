@@ -1,6 +1,4 @@
 //! CREATE and ALTER VIEW, and reading a view's definition anew.
-//!
-//! This file must not know how views are read.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! WAITFOR DELAY and WAITFOR TIME. WAITFOR around a RECEIVE lives with RECEIVE.
-//!
-//! This file must not know the engine.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
 //! The proleptic Gregorian calendar in days since 0001-01-01, and the clock of a day in 100 ns units.
 //!
-//! Pure arithmetic; must not know SQL types' ranges or texts.
+//! Pure arithmetic.
 
 /// Days from 0001-01-01 to 9999-12-31, the last day any SQL type can hold.
 pub(crate) const LAST_DAY: i32 = 3_652_058;

@@ -1,7 +1,7 @@
 //! Dates and times as text: reading every usual notation, writing CONVERT's styles.
 //!
 //! The language is us_english: English month names, month before day unless the style or DATEFORMAT says otherwise,
-//! two-digit years up to 49 belong to this century. Must not know ranges of types.
+//! two-digit years up to 49 belong to this century.
 
 use super::calendar::{Civil, Clock, weekday};
 use super::moment::Moment;

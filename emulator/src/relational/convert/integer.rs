@@ -1,7 +1,7 @@
 //! Conversions to `bit`, `tinyint`, `smallint`, `int` and `bigint`.
 //!
-//! Decimal and float numbers lose their fraction, money rounds, bytes are taken from the right, text must be
-//! a whole number. Must not know styles: none applies.
+//! Decimal and float numbers lose their fraction, money rounds, bytes are taken from the right, text must be a whole
+//! number. No style applies.
 
 use super::moment::{Moment, moment_of};
 use super::number_text::{text_type, trimmed};

@@ -1,8 +1,8 @@
 //! Conversions between types: one file per family of target types.
 //!
-//! [`convert`] is the only way in. Whether a pair of types may be converted at all is asked of [`allowed`]
-//! when an expression is bound, with declared types; here a value meets a target. Must not know expressions,
-//! columns or sessions.
+//! [`convert`] is the only way in. Whether a pair of types may be converted at all is asked of [`allowed`] when an
+//! expression is bound, with declared types; here a value meets a target. This module is independent of expressions,
+//! columns and sessions.
 
 mod allowed;
 mod binary;

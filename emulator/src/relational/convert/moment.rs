@@ -1,6 +1,6 @@
 //! Conversions to the date and time types, over one common form: a day and a time of that day.
 //!
-//! Must not know texts; reading and writing them is `date_text`'s.
+//! `date_text` parses and formats them.
 
 use super::Target;
 use super::calendar::LAST_DAY;

@@ -1,6 +1,6 @@
 //! Conversions to `decimal`, `numeric`, `money` and `smallmoney`.
 //!
-//! Rounding is half away from zero. Must not know arithmetic between decimals, which has rules of its own.
+//! Rounding is half away from zero.
 
 use super::moment::{Moment, moment_of};
 use super::number_text::{parse_decimal, text_type, trimmed};

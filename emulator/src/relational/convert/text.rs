@@ -1,7 +1,7 @@
 //! Conversions to the character types, and the text of any value.
 //!
-//! Bytes become text unread: two to a character of Unicode types, one otherwise. Must not know how dates and
-//! floats look; `date_text` and `number_text` do.
+//! Bytes become text unread: two to a character of Unicode types, one otherwise. `date_text` and `number_text` format
+//! dates and floats.
 
 use super::date_text::{self, Shown};
 use super::number_text::{float_scientific, float_text, money_text};

@@ -1,7 +1,7 @@
 //! Conversions to `xml`: which characters the value has, and the form in which they are stored.
 //!
-//! A value may be a fragment (several roots, bare text, nothing). The declaration is checked and dropped,
-//! white space between elements too, unless CONVERT asks for it (style 1). Must not know schemas or paths.
+//! A value may be a fragment (several roots, bare text, nothing). The declaration is checked and dropped, white space
+//! between elements too, unless CONVERT asks for it (style 1).
 
 use super::Target;
 use crate::error::SqlError;

@@ -1,6 +1,4 @@
 //! Rows that come into a table variable without an INSERT: from a client as a parameter, or from RECEIVE.
-//!
-//! Must not know how they have arrived.
 
 use std::sync::Arc;
 

@@ -1,6 +1,4 @@
 //! The columns an INSERT gives values for, and whether as many values come as are wanted.
-//!
-//! This file must not know where the values come from.
 
 use super::matching::Matching;
 use super::shape::{RowStore, Shape, is_view};

@@ -1,6 +1,4 @@
 //! The clauses of a MERGE, bound: which of them deals with a row, and what it does.
-//!
-//! This file must not know how rows are matched.
 
 use super::insert::check_assignable;
 use super::insert_columns::Columns;

@@ -1,7 +1,7 @@
 //! Foreign keys while rows change: new values must refer to a row, and rows that refer to a key which goes
 //! follow it.
 //!
-//! Everything is checked when the statement has made all its changes. This file must not know statements.
+//! Everything is checked when the statement has made all its changes.
 
 use super::new_row::{RowMaker, stored};
 use super::shape::Shape;

@@ -1,7 +1,6 @@
 //! What triggers see of a change: the rows before and after it, and the columns it names.
 //!
-//! A statement asks once for the triggers of its target; without any it keeps nothing. This file must not
-//! know how triggers run.
+//! A statement asks once for the triggers of its target; without any it keeps nothing.
 
 use super::shape::{RowStore, Shape};
 use crate::engine::{FiredTriggers, ObjectKey, RowAction, TableColumn, TableKey};

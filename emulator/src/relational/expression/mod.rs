@@ -1,7 +1,7 @@
 //! Bound expressions: every name resolved, every operator with its types, ready to be evaluated over rows.
 //!
 //! `bind*` turn syntax into [`Bound`] and [`Predicate`]; `evaluate` runs them. A bound expression lives for
-//! one execution of a statement. Must not know how rows are found.
+//! one execution of a statement. The `query` module finds the rows.
 
 mod bind;
 mod call;

@@ -2,7 +2,6 @@
 //! evaluated.
 //!
 //! Scopes and frames nest alike: a subquery sees its own columns first, then those of the query around it.
-//! Must not know expressions beyond the keys of a grouped query.
 
 use std::cell::Cell;
 

@@ -1,7 +1,7 @@
 //! Messages with places for arguments, as RAISERROR writes them: `%s %d %i %u %x %X %o %%`, flags, width,
 //! precision.
 //!
-//! Pure. Source: the RAISERROR page of the T-SQL reference. This file must not know where messages go.
+//! Pure. Source: the RAISERROR page of the T-SQL reference.
 
 use crate::error::SqlError;
 use crate::relational::errors;

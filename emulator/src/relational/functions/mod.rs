@@ -1,8 +1,8 @@
 //! Built-in functions: a table per family from name to descriptor.
 //!
-//! A descriptor says how many arguments a function takes, what they are converted to, its type, and its body.
-//! The body gets values of those types. Functions that treat their arguments in a special way (COALESCE,
-//! aggregates) are bound in `expression`. Must not know expressions or rows.
+//! A descriptor says how many arguments a function takes, what they are converted to, its type, and its body. The body
+//! gets values of those types. Functions that treat their arguments in a special way (COALESCE, aggregates) are bound
+//! in `expression`. This module is independent of expressions and rows.
 
 mod application_locks;
 mod certificates;

@@ -1,7 +1,7 @@
 //! The operators `+ - * / % & | ^ ~ -x` on values, and the types of their results.
 //!
-//! [`result_type`] decides when an expression is bound; [`compute`] works on values already converted to the
-//! operand type it names. Must not know NULL (the caller answers NULL) or expressions.
+//! [`result_type`] decides when an expression is bound; [`compute`] works on values already converted to the operand
+//! type it names.
 
 use super::arithmetic_types::operator_name;
 use super::wide::{Rounding, mul_div};

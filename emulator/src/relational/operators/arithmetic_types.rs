@@ -1,6 +1,4 @@
 //! The types of `+ - * / % & | ^`: what operands are converted to, and what comes out.
-//!
-//! This file must not know values.
 
 use crate::error::SqlError;
 use crate::relational::errors;

@@ -1,7 +1,6 @@
 //! LIKE and PATINDEX: patterns with `%`, `_`, `[set]` and `[^set]`.
 //!
-//! Letters compare as the collation says; a range holds what sorts between its ends. Must
-//! not know NULL or types.
+//! Letters compare as the collation says; a range holds what sorts between its ends.
 
 use std::cmp::Ordering;
 

@@ -1,6 +1,6 @@
 //! The operators of expressions on values: arithmetic, order and equality, LIKE.
 //!
-//! Both sides have been converted before; this module must not know NULL or expressions.
+//! The caller has converted both sides and has handled NULL.
 
 pub(super) mod arithmetic;
 pub(super) mod arithmetic_types;

@@ -1,6 +1,6 @@
 //! Aggregate functions: their types, and the running state of each over the rows of a group.
 //!
-//! NULL is skipped by all but COUNT(*). Must not know how groups are formed.
+//! NULL is skipped by all but COUNT(*).
 
 use std::cmp::Ordering;
 use std::collections::HashSet;

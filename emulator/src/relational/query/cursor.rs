@@ -1,7 +1,5 @@
 //! Rows of a cursor over one table, each with the id of its row in the table and its place in the order, and the
 //! tables of a cursor over a join.
-//!
-//! This file must not know what a cursor is.
 
 use std::cmp::Ordering;
 use std::sync::Arc;

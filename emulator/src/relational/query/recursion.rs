@@ -1,7 +1,5 @@
 //! Recursive common table expressions: rows to begin with, and queries that find more from the rows of the
 //! step before.
-//!
-//! Must not know who reads the rows.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

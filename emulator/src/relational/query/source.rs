@@ -1,6 +1,4 @@
 //! What rows come from: tables, queues, views, values, joins of these.
-//!
-//! This file must not know how they are bound or read.
 
 use super::access::EqualColumns;
 use super::change_table::Changes;

@@ -1,6 +1,4 @@
 //! The columns that sources show: their qualifiers, aliases, and the id by which a change finds its rows.
-//!
-//! This file must not know how sources are bound.
 
 use super::plan::Plan;
 use super::source::{BoundSource, Join, Source};

@@ -1,6 +1,4 @@
 //! Views: the query in a view's text, and the names of its columns.
-//!
-//! Must not know where a view is read.
 
 use std::sync::Arc;
 

@@ -1,7 +1,7 @@
 //! Window functions: each row gets a value that is computed from the rows of its partition.
 //!
-//! A partition is kept as its groups of peers, rows that ORDER BY does not tell apart, in their order. Must
-//! not know where the rows come from; calls are bound in `expression::window`.
+//! A partition is kept as its groups of peers, rows that ORDER BY does not tell apart, in their order. Calls are bound
+//! in `expression::window`.
 
 use std::cmp::Ordering;
 use std::collections::HashMap;

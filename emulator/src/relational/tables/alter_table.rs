@@ -1,7 +1,5 @@
 //! ALTER TABLE, and CREATE, ALTER and DROP INDEX: another definition, and the rows that exist brought into its
 //! shape.
-//!
-//! This file must not know how a statement got here.
 
 use super::computed::{bind_computed, compute, type_computed};
 use super::create_table::apply_null_default;

@@ -1,6 +1,4 @@
 //! Computed columns: their types when a table is made, and their values in rows that exist.
-//!
-//! This file must not know statements.
 
 use crate::engine::{Op, TableColumn, TableDef, TableKey};
 use crate::error::SqlError;

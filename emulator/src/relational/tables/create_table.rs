@@ -1,6 +1,4 @@
 //! CREATE TABLE: its definition, then the foreign keys, which may refer to the table itself.
-//!
-//! This file must not know how a statement got here.
 
 use super::computed::type_computed;
 use super::definition::table_definition;

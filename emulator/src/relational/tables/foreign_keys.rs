@@ -1,6 +1,4 @@
 //! FOREIGN KEY as written, turned into what a table keeps of it.
-//!
-//! This file must not know what becomes of rows.
 
 use crate::engine::{
     ForeignKeyDef, ObjectKind, Op, Permission, ReferentialAction, Securable, TableDef, TableKey,

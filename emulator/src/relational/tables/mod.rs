@@ -1,6 +1,4 @@
 //! Tables as written, turned into the definitions that the engine keeps, and such definitions changed.
-//!
-//! This module must not know how a statement got here.
 
 pub(super) mod alter_table;
 pub(super) mod computed;

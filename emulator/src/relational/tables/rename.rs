@@ -1,6 +1,4 @@
 //! What `sp_rename` renames: an object, or a column, index or constraint in the definition of a table.
-//!
-//! This file must not know how a call got here.
 
 use crate::engine::errors;
 use crate::engine::{ObjectKey, ObjectKind, ObjectName, Op, TableDef, Tx, same_name};

@@ -1,6 +1,4 @@
 //! `ALTER TABLE .. CHECK | NOCHECK CONSTRAINT`.
-//!
-//! This file must not know how a statement got here.
 
 use super::alter_table::check_rows;
 use crate::engine::{Op, TableDef, TableKey};

@@ -1,6 +1,6 @@
 //! What a declaration means once the types and schema collections of a database are looked at.
 //!
-//! The catalog is asked only for names that are no types of the system. Must not know what is declared.
+//! The catalog is asked only for names that are no types of the system.
 
 use std::sync::Arc;
 

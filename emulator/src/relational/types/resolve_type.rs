@@ -1,7 +1,6 @@
 //! Data types as written, resolved to the types of values.
 //!
-//! Only types of the system; those of users are `declared`'s. Must not know where the type stands, except for
-//! the length that goes without saying.
+//! Only types of the system; those of users are `declared`'s.
 
 use crate::error::SqlError;
 use crate::relational::errors;

@@ -1,7 +1,6 @@
 //! The statements of a function's body, run one after the other.
 //!
-//! A body changes nothing but its own variables, so it needs no more than this. Must not know the session's
-//! programs.
+//! A body changes nothing but its own variables, so it needs no more than this.
 
 use super::locals::Locals;
 use crate::engine::{Op, Tx};

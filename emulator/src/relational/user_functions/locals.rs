@@ -1,6 +1,4 @@
 //! What the body of a user function sees: variables of its own, and the session of its caller.
-//!
-//! Must not know statements.
 
 use crate::error::SqlError;
 use crate::relational::environment::{Environment, SessionFacts};

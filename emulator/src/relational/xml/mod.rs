@@ -1,7 +1,6 @@
 //! The methods of xml values over SQL values: value, query, exist, nodes, modify.
 //!
 //! The language they take is `crate::xquery`; here its expressions meet documents, variables and columns.
-//! Must not know how expressions of T-SQL are bound.
 
 mod documents;
 mod external;

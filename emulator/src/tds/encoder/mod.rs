@@ -1,7 +1,7 @@
 //! Turns the events of a request into the tokens of its reply.
 //!
-//! A DONE is held back until it is known whether anything follows, so that its MORE bit is right. This file
-//! must not know packets or sockets; [`super::reply`] sends what is gathered here.
+//! A DONE is held back until it is known whether anything follows, so that its MORE bit is right. [`super::reply`]
+//! splits the output into packets and sends it.
 
 use std::sync::Arc;
 

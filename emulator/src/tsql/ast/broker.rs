@@ -1,7 +1,6 @@
 //! Service Broker statements: conversations, and the definition of broker objects.
 //!
-//! Must not know the engine; every name is as written. Handles and group ids are expressions, most
-//! often a variable or a string constant.
+//! Every name is as written. Handles and group ids are expressions, most often a variable or a string constant.
 
 use super::expr::Expr;
 use super::name::{Ident, ObjectName, VariableName};

@@ -1,6 +1,4 @@
 //! Cursor statements.
-//!
-//! Must not know how a cursor keeps its rows.
 
 use super::expr::Expr;
 use super::name::{Ident, VariableName};

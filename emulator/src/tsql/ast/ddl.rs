@@ -1,6 +1,4 @@
 //! Definition of tables, procedures, schemas and databases.
-//!
-//! Must not know the catalog.
 
 use super::expr::{Condition, Expr};
 use super::name::{DataTypeName, Ident, ObjectName, Span, VariableName};

@@ -1,6 +1,4 @@
 //! INSERT, UPDATE, DELETE and MERGE.
-//!
-//! Must not know how rows are stored.
 
 use super::cursor::CursorName;
 use super::expr::{AssignOp, Condition, Expr};

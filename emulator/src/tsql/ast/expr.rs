@@ -1,7 +1,7 @@
 //! Scalar expressions and conditions.
 //!
-//! T-SQL keeps the two apart: a comparison is no value, and a value is no condition. The tree does too,
-//! so an evaluator has one function per kind. Must not know any value type of the emulator.
+//! T-SQL keeps the two apart: a comparison is no value, and a value is no condition. The tree does too, so an evaluator
+//! has one function per kind.
 
 use super::name::{DataTypeName, Ident, ObjectName, VariableName};
 use super::query::{OrderItem, Query};

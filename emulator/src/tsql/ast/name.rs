@@ -1,6 +1,4 @@
 //! Names as they stand in the text: identifiers, multi-part names, variables, data types.
-//!
-//! Must not know whether anything by such a name exists.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};

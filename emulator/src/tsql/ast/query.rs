@@ -1,6 +1,4 @@
 //! SELECT: query expressions, table sources, hints, FOR XML and FOR JSON.
-//!
-//! Must not know how a query is run.
 
 use super::expr::{AssignOp, Condition, Expr};
 use super::name::{DataTypeName, Ident, ObjectName, VariableName};

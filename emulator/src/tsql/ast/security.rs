@@ -1,6 +1,4 @@
 //! Logins, users, roles, permissions, EXECUTE AS.
-//!
-//! Must not know who exists or who may do what.
 
 use super::broker::TextOrVariable;
 use super::name::{Ident, ObjectName};

@@ -1,7 +1,5 @@
 //! Batches and the statements around data: control flow, variables, session settings, EXECUTE,
 //! transactions.
-//!
-//! Must not know what any statement does.
 
 use super::broker::{BrokerDdl, BrokerStatement, GetConversationGroup, Receive};
 use super::cursor::{CursorDefinition, CursorStatement};

@@ -1,6 +1,6 @@
 //! The lexer: a batch as tokens with their place in the text.
 //!
-//! Must not know any grammar.
+//! It is independent of the grammar.
 
 mod scan;
 mod token;

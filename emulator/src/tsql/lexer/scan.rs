@@ -1,7 +1,7 @@
 //! Text to tokens: what each stretch of a batch is, where it starts and on which line.
 //!
-//! Must not know any grammar. A string or comment without an end becomes an [`TokenKind::Invalid`] token that
-//! ends the stream, so that an earlier mistake of grammar is still reported first, as a server does.
+//! A string or comment without an end becomes an [`TokenKind::Invalid`] token that ends the stream, so that an earlier
+//! mistake of grammar is still reported first, as a server does.
 
 use super::token::{Token, TokenKind, Tokens};
 use crate::tsql::error::ParseError;

@@ -1,7 +1,6 @@
 //! What a token is.
 //!
-//! Must not know how tokens are found. A token holds no text of its own; the parser cuts it out of the batch
-//! when it needs it.
+//! A token holds no text of its own; the parser cuts it out of the batch when it needs it.
 
 use crate::tsql::error::ParseError;
 use crate::tsql::keywords::Keyword;

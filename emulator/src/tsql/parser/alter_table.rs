@@ -1,6 +1,4 @@
 //! ALTER TABLE and DBCC CHECKIDENT.
-//!
-//! Must not know how tables are stored.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser};

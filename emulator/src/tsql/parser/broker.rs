@@ -1,7 +1,7 @@
 //! Conversation statements: BEGIN DIALOG, SEND, RECEIVE and the others.
 //!
-//! Must not know the engine. SEND, RECEIVE, GET and MOVE are no reserved words; which of them begins a
-//! statement is decided where statements begin.
+//! SEND, RECEIVE, GET and MOVE are no reserved words; which of them begins a statement is decided where statements
+//! begin.
 
 use super::stream::{Parsed, Parser};
 use super::variables::VariableRole;

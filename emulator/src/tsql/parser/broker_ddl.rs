@@ -1,6 +1,6 @@
 //! CREATE, ALTER and DROP of broker objects; the options of queues have a file of their own.
 //!
-//! Each rule starts after the words that name its kind. Must not know the catalog.
+//! Each rule starts after the words that name its kind.
 
 use super::stream::{Parsed, Parser, fail};
 use crate::event_types::{self, EventType, Watched};

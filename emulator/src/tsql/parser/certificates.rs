@@ -1,6 +1,4 @@
 //! Statements about certificates.
-//!
-//! Must not know which there are.
 
 use super::definitions::security;
 use super::stream::{Parsed, Parser};

@@ -1,6 +1,4 @@
 //! Change tracking: the options of databases and tables, CHANGETABLE, and the context of a change.
-//!
-//! Must not know what is tracked.
 
 use super::stream::{Parsed, Parser, fail};
 use crate::tsql::ast::ddl::{AlterTableAction, DatabaseOption, RetentionOptions, RetentionUnit};

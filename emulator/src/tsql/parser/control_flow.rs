@@ -1,6 +1,4 @@
 //! Blocks, IF, WHILE, TRY and CATCH, labels and GOTO, RETURN, WAITFOR, USE, KILL.
-//!
-//! Must not know how any of them runs.
 
 use super::statements::broker;
 use super::stream::{Failure, Parsed, Parser, fail};

@@ -1,6 +1,4 @@
 //! Cursor statements.
-//!
-//! Must not know which cursors are declared.
 
 use super::stream::{Parsed, Parser};
 use crate::tsql::ast::StatementKind;

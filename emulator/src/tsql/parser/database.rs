@@ -1,6 +1,6 @@
 //! CREATE DATABASE and ALTER DATABASE.
 //!
-//! Must not know which databases exist. Files, sizes and filegroups are read and dropped.
+//! Files, sizes and filegroups are read and dropped.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser, fail};

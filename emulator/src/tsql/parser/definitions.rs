@@ -1,6 +1,4 @@
 //! Which CREATE, ALTER or DROP it is.
-//!
-//! Must not know the inside of any definition.
 
 use super::certificates::certificate;
 use super::stream::{Parsed, Parser};

@@ -1,6 +1,4 @@
 //! INSERT, UPDATE, DELETE and their OUTPUT.
-//!
-//! Must not know what a target is.
 
 use super::names::is_ident;
 use super::stream::{Parsed, Parser, fail};

@@ -1,6 +1,4 @@
 //! Statements about endpoints that other instances come in by.
-//!
-//! Must not know what the words mean.
 
 use super::definitions::security;
 use super::stream::{Parsed, Parser};

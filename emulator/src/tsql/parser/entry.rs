@@ -1,6 +1,4 @@
 //! The two ways into the parser.
-//!
-//! Must not know any single statement.
 
 use super::stream::{Failure, Parsed, Parser};
 use crate::tsql::ast::Batch;

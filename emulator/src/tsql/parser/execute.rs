@@ -1,6 +1,4 @@
 //! EXECUTE of procedures and of text; EXECUTE AS is handed to the security rules.
-//!
-//! Must not know which procedures exist.
 
 use super::stream::{Parsed, Parser, fail};
 use super::variables::VariableRole;

@@ -2,8 +2,6 @@
 //!
 //! One rule reads both, since only what follows a parenthesis tells `(a) = 1` from `(a = 1)`; the two are
 //! told apart on the way up. From weakest to strongest: OR, AND, NOT, comparisons, `+ - & | ^`, `* / %`.
-//!
-//! Must not know what is at the leaves.
 
 use super::stream::{Cost, Parsed, Parser, fail};
 use crate::tsql::ast::expr::{AssignOp, BinaryOp, CompareOp};

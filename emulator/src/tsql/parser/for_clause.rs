@@ -1,6 +1,4 @@
 //! FOR XML, FOR JSON, FOR BROWSE.
-//!
-//! Must not know how rows become XML or JSON.
 
 use super::stream::{Parsed, Parser};
 use crate::tsql::ast::query::{ForClause, ForJson, ForXml, XmlElements, XmlMode};

@@ -1,6 +1,4 @@
 //! Function calls: ordinary ones, those with a syntax of their own, and windows.
-//!
-//! Must not know which functions exist, beyond those whose arguments are not plain expressions.
 
 use super::stream::{Parsed, Parser};
 use crate::tsql::ast::expr::{FrameBound, FunctionArguments, FunctionCall, Window, WindowFrame};

@@ -1,6 +1,6 @@
 //! GROUP BY: plain expressions, GROUPING SETS, ROLLUP and CUBE.
 //!
-//! What is grouped by becomes one list of expressions, and sets of places in it. Must not know aggregates.
+//! What is grouped by becomes one list of expressions, and sets of places in it.
 
 use super::stream::{Parsed, Parser};
 use crate::tsql::ast::Expr;

@@ -1,6 +1,4 @@
 //! Table hints and `OPTION (..)`.
-//!
-//! Must not know what a hint does.
 
 use super::stream::{Parsed, Parser, fail};
 use crate::tsql::ast::query::{QueryOption, TableHint};

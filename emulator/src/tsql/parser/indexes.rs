@@ -1,6 +1,4 @@
 //! CREATE, ALTER and DROP INDEX. Indexes of other kinds than rows by keys are known by name only.
-//!
-//! Must not know how an index is kept.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser};

@@ -1,6 +1,4 @@
 //! Statements about the master key of a database.
-//!
-//! Must not know whether there is one.
 
 use super::definitions::security;
 use super::stream::{Parsed, Parser, fail};

@@ -1,6 +1,4 @@
 //! MERGE.
-//!
-//! Must not know how rows are matched.
 
 use super::stream::{Parsed, Parser, fail};
 use crate::tsql::ast::Ident;

@@ -1,6 +1,4 @@
 //! PRINT, RAISERROR, THROW.
-//!
-//! Must not know how messages are sent.
 
 use super::stream::{Parsed, Parser, fail};
 use crate::tsql::ast::statement::{RaiseError, Throw};

@@ -1,6 +1,4 @@
 //! Identifiers, object names, variables, constants in option lists, data types.
-//!
-//! Must not know what the names are for.
 
 use super::stream::{Parsed, Parser, fail};
 use crate::tsql::ast::{DataTypeName, Ident, ObjectName, TypeArguments, VariableName};

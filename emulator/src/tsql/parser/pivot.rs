@@ -1,6 +1,4 @@
 //! PIVOT and UNPIVOT after a table source.
-//!
-//! Must not know what a name refers to.
 
 use super::stream::{Parsed, Parser, fail};
 use crate::tsql::ast::query::{Pivot, TableAlias, TableSource, Unpivot};

@@ -1,6 +1,4 @@
 //! The leaves of expressions: constants, variables, columns, CASE, subqueries, and what may follow a value.
-//!
-//! Must not know operators of two operands.
 
 use super::expressions::{Level, Operand};
 use super::stream::{Cost, Parsed, Parser, fail};

@@ -1,6 +1,4 @@
 //! CREATE, ALTER, CREATE OR ALTER PROCEDURE, and parameter lists.
-//!
-//! Must not know how a procedure is kept or run.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser, fail};

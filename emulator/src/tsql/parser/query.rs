@@ -1,6 +1,4 @@
 //! SELECT: query expressions, select lists, WITH before a statement.
-//!
-//! Must not know table sources beyond asking for them.
 
 use super::names::is_ident;
 use super::stream::{Cost, Parsed, Parser, fail};

@@ -1,6 +1,4 @@
 //! CREATE QUEUE and ALTER QUEUE with their options.
-//!
-//! Must not know the catalog.
 
 use super::stream::{Parsed, Parser, fail};
 use crate::tsql::ast::broker::{Activation, ActivationOptions, AlterQueueAction, BrokerDdl, QueueOptions};

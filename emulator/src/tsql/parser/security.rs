@@ -1,6 +1,4 @@
 //! Logins, users, roles, permissions, EXECUTE AS, REVERT.
-//!
-//! Must not know who exists.
 
 use super::definitions::security;
 use super::stream::{Parsed, Parser};

@@ -1,6 +1,4 @@
 //! CREATE and ALTER SEQUENCE.
-//!
-//! Must not know what a sequence does.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser};

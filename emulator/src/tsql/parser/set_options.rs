@@ -1,6 +1,6 @@
 //! SET of session options.
 //!
-//! Must not know what an option does. Unknown names are error 195, as on a server.
+//! Unknown names are error 195, as on a server.
 
 use super::stream::{Parsed, Parser, fail};
 use crate::tsql::ast::statement::{IsolationLevel, SetOption};

@@ -1,6 +1,4 @@
 //! Which statement starts here, and where it ends.
-//!
-//! Must not know the inside of any statement.
 
 use super::stream::{Cost, Failure, Parsed, Parser, fail};
 use crate::tsql::ast::broker::BrokerStatement;

@@ -1,6 +1,4 @@
 //! The token stream as the grammar sees it: looking ahead, taking tokens, refusing them.
-//!
-//! Must not know any statement.
 
 use super::control_flow::Labels;
 use super::entry::ParseOptions;

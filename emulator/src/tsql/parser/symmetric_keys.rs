@@ -1,6 +1,4 @@
 //! Statements about symmetric keys.
-//!
-//! Must not know which there are.
 
 use super::definitions::security;
 use super::stream::{Parsed, Parser};

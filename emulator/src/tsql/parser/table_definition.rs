@@ -1,7 +1,6 @@
 //! CREATE TABLE and every list of columns and constraints.
 //!
-//! Must not know how tables are stored. Storage clauses (filegroups, compression, fill factors) are read and
-//! dropped.
+//! Storage clauses (filegroups, compression, fill factors) are read and dropped.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser};

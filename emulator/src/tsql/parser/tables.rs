@@ -1,6 +1,4 @@
 //! FROM: tables, joins, derived tables, table-valued functions.
-//!
-//! Must not know what a name refers to.
 
 use super::stream::{Cost, Parsed, Parser, fail};
 use super::variables::VariableRole;

@@ -1,6 +1,4 @@
 //! BEGIN, COMMIT, ROLLBACK and SAVE TRANSACTION.
-//!
-//! Must not know what a transaction does.
 
 use super::stream::{Parsed, Parser};
 use crate::tsql::ast::StatementKind;

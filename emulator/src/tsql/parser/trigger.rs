@@ -1,6 +1,4 @@
 //! CREATE, ALTER, CREATE OR ALTER TRIGGER; ENABLE and DISABLE TRIGGER.
-//!
-//! Must not know how a trigger is kept or run.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser, fail};

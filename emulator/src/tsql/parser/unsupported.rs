@@ -2,8 +2,6 @@
 //!
 //! A statement of this kind is no error of syntax; it says what it is when it runs. Its end is found without
 //! its grammar: at a semicolon or before a word that begins a statement, outside parentheses.
-//!
-//! Must not know any grammar.
 
 use super::stream::{Failure, Parsed, Parser, fail};
 use crate::tsql::ast::StatementKind;

@@ -1,6 +1,4 @@
 //! CREATE, ALTER, CREATE OR ALTER FUNCTION.
-//!
-//! Must not know how a function is kept or run.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser, fail};

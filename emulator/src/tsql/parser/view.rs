@@ -1,6 +1,4 @@
 //! CREATE, ALTER, CREATE OR ALTER VIEW.
-//!
-//! Must not know how a view is kept or read.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser};

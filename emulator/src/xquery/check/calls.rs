@@ -1,6 +1,4 @@
 //! Calls of functions, checked: their arguments, and what they yield.
-//!
-//! This file must not know any other expression.
 
 use super::{Checker, Found, atomized};
 use crate::error::SqlError;

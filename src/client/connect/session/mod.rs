@@ -4,7 +4,7 @@
 //! after the response was read completely; a future that is dropped half-way therefore leaves it busy, and a
 //! session that is not clean is never used again: its next request fails, and the pool discards it. The
 //! server then rolls back whatever was open. This folder and `session_pool.rs` are the only places that name
-//! the driver; they know nothing of dialogs or queues.
+//! the driver; they are independent of dialogs and queues.
 
 #[cfg(feature = "cli")]
 mod batch_output;

@@ -1,7 +1,7 @@
 //! Activation: which queues are monitored, and what happens when a monitor calls for a reader (spec 5).
 //!
-//! The decision itself is [`Monitor`]'s, which is pure; here it is fed from the state and its answer becomes
-//! events and activation requests. This folder must not know how messages are delivered.
+//! The decision itself is [`Monitor`]'s, which is pure; here it is fed from the state and its answer becomes events and
+//! activation requests. It is independent of message delivery.
 
 mod monitor;
 mod tasks;

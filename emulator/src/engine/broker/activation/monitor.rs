@@ -1,7 +1,6 @@
 //! The queue monitor: the state machine that decides when a queue needs another reader (spec 5.2, 5.3).
 //!
-//! Pure: it is told what happened and what the queue looks like, and answers whether subscribers must be
-//! told. It must not know queues, messages, notifications or a clock.
+//! Pure: it is told what happened and what the queue looks like, and answers whether subscribers must be told.
 
 use std::time::Duration;
 

@@ -1,7 +1,6 @@
 //! Activated procedures: which run for which queue, who starts them, and what follows their end (spec 5.4).
 //!
-//! A task counts from the moment it is called for, so that no more than MAX_QUEUE_READERS are ever on their
-//! way. It must not know how a procedure is run.
+//! A task counts from the moment it is called for, so that no more than MAX_QUEUE_READERS are ever on their way.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,8 +1,7 @@
 //! Whether the receiving side takes a message, and where that side is (spec 1.6, 4.4): location of the target
 //! service, its contracts, permission to send, type, direction and body.
 //!
-//! Reading only; every refusal is a [`DeliveryFailure`] for the sender. It must not know queues or what
-//! follows.
+//! Reading only; every refusal is a [`DeliveryFailure`] for the sender.
 
 use std::sync::Arc;
 

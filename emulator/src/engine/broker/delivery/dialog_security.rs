@@ -1,10 +1,10 @@
 //! The security of a dialog that leaves its database (spec 1.7): which certificates it needs, and as whom the
 //! initiating service acts in the target's database.
 //!
-//! Judged when the first message is delivered; later messages and replies follow it. Reading only; what is
-//! missing becomes the status of the message that waits. The rules are those that Microsoft's pages on dialog
-//! security and certificates give for dialogs between instances; that they hold between two databases of one
-//! instance, too, is assumed from the page on BEGIN DIALOG. This file must not know messages or queues.
+//! Judged when the first message is delivered; later messages and replies follow it. Reading only; what is missing
+//! becomes the status of the message that waits. The rules are those that Microsoft's pages on dialog security and
+//! certificates give for dialogs between instances; that they hold between two databases of one instance, too, is
+//! assumed from the page on BEGIN DIALOG.
 
 use std::sync::Arc;
 

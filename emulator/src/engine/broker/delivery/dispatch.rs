@@ -1,7 +1,7 @@
 //! What becomes of one sent message (spec 4.1 to 4.4): put into the peer's queue, refused with an Error, or
 //! held in the transmission queue.
 //!
-//! [`Tx::decide`] reads the state and decides; the rest carries that out. It must not know statements.
+//! [`Tx::decide`] reads the state and decides; the rest carries that out.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;

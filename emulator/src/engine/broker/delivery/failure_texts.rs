@@ -1,8 +1,7 @@
 //! What the broker tells about a message that did not get through: the status of one that waits, and the
 //! Error for the application whose message was refused or whose conversation broke (spec 2.12, 4.2, 4.4).
 //!
-//! Texts only: those of `transmission_status` are the server's, because scripts match on them; the others are
-//! ours. This file must not know when they are used.
+//! Texts only: those of `transmission_status` are the server's, because scripts match on them; the others are ours.
 
 use uuid::Uuid;
 

@@ -1,8 +1,7 @@
 //! Errors for the sender of a refused message, which arrive a moment after the SEND (M048).
 //!
-//! Until then the sender's endpoint converses, and what it sends is accepted and held. The moment is over
-//! when the request that sent has ended or waits, at the latest after [`ERROR_DELAY`]. This file must not know why
-//! a message was refused.
+//! Until then the sender's endpoint converses, and what it sends is accepted and held. The moment is over when the
+//! request that sent has ended or waits, at the latest after [`ERROR_DELAY`].
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! Delivery: what the effects of a committing transaction do to other endpoints and queues (spec 4).
 //!
-//! Runs inside the commit, so it needs no locks of conversation groups (spec 2.10), and nothing of it fails:
-//! what cannot be delivered waits in the transmission queue, what may not be delivered comes back as an Error
-//! message. Which of these it is, `dispatch.rs` decides. This file must not know statements.
+//! Runs inside the commit, so it needs no locks of conversation groups (spec 2.10), and nothing of it fails: what
+//! cannot be delivered waits in the transmission queue, what may not be delivered comes back as an Error message. Which
+//! of these it is, `dispatch.rs` decides. It is independent of statements.
 
 mod admission;
 mod dialog_security;

@@ -1,8 +1,8 @@
 //! Where the first message of a conversation goes (spec 1.6): matching routes, choosing one, locating the
 //! service.
 //!
-//! Pure: it is given the routes of the database that began the conversation and what the databases of the
-//! instance host. Later messages follow the endpoints. It must not know messages or queues.
+//! Pure: it is given the routes of the database that began the conversation and what the databases of the instance
+//! host. Later messages follow the endpoints.
 
 use std::sync::Arc;
 

@@ -1,9 +1,9 @@
 //! Query notifications: who watches which tables, and what commits, definitions and time do to that (M150 to
 //! M154).
 //!
-//! A subscription belongs to no transaction: what a client has read it may keep, whatever becomes of the
-//! transaction it read in. Each has a dialog, on which one message goes out. This file must not know queries:
-//! whoever subscribes says which tables and rows count.
+//! A subscription belongs to no transaction: what a client has read it may keep, whatever becomes of the transaction it
+//! read in. Each has a dialog, on which one message goes out. The subscriber, not this module, decides which tables and
+//! rows a query depends on.
 
 mod errors;
 mod fired;

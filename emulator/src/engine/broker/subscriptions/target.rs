@@ -1,6 +1,6 @@
 //! Whom a query notification is for, as the client has written it: `service=..;local database=..`.
 //!
-//! Pure. It must not know which services and databases there are.
+//! Pure.
 
 use super::errors;
 use crate::error::SqlError;

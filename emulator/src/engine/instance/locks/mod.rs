@@ -1,10 +1,9 @@
 //! The lock manager: who holds what, who waits, and whether a wait closes a cycle.
 //!
-//! Pure bookkeeping: it never waits. A request that cannot be granted keeps its place in the queue; when it
-//! is granted later, its owner is reported as woken. Owners are transactions; each waits for at most one
-//! lock. Requests are served in order of arrival, only conversions (an owner asking for more than it holds)
-//! go first, so nobody starves. This module must not know sessions, rows or conversations beyond their
-//! identifiers.
+//! Pure bookkeeping: it never waits. A request that cannot be granted keeps its place in the queue; when it is granted
+//! later, its owner is reported as woken. Owners are transactions; each waits for at most one lock. Requests are served
+//! in order of arrival, only conversions (an owner asking for more than it holds) go first, so nobody starves.
+//! Sessions, rows and conversations are only identifiers here.
 
 mod cycle;
 mod mode;

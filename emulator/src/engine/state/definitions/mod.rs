@@ -1,7 +1,7 @@
 //! What the engine keeps: plain data, one struct per catalog row or stored thing.
 //!
-//! Definitions are immutable once put (they are shared by `Arc`, and an old one is the undo record), so a
-//! change is a new value. This module must not know how they are stored, locked or undone.
+//! Definitions are immutable once put (they are shared by `Arc`, and an old one is the undo record), so a change is a
+//! new value. They are independent of storage, locks and undo.
 
 mod broker;
 mod certificates;

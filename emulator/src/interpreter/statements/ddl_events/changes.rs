@@ -1,6 +1,4 @@
 //! What a definition statement changes, by its tree alone.
-//!
-//! This file must not know the catalog.
 
 use super::{Change, Container, Elements, Verb};
 use crate::engine::EventValue;

@@ -1,7 +1,7 @@
 //! What definition statements do, told to the event notifications that ask for it (M024, M130).
 //!
-//! A statement is described before it runs, while what it drops is still there, and told of by the
-//! transaction it is part of. This file must not know how subscribers are kept.
+//! A statement is described before it runs, while what it drops is still there, and told of by the transaction it is
+//! part of.
 
 mod changes;
 mod command_text;

@@ -1,6 +1,6 @@
 //! Queries that are watched for changes: which can be, and which rows count for them.
 //!
-//! This module must not know who watches, or what becomes of a change.
+//! It is independent of subscribers and their notifications.
 
 mod rows;
 mod rules;
