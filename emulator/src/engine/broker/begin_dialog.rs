@@ -1,6 +1,6 @@
 //! BEGIN DIALOG CONVERSATION (spec 2.1): a new initiator endpoint and its conversation group.
 //!
-//! Nothing is sent and the target is not looked for.
+//! Nothing is sent and the target is not looked up.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +31,7 @@ const LONGEST_INSTANCE: usize = 128;
 pub enum Related {
     /// RELATED_CONVERSATION: joins the group of that conversation.
     Conversation(Uuid),
-    /// RELATED_CONVERSATION_GROUP: joins that group, which is made if it does not exist.
+    /// RELATED_CONVERSATION_GROUP: joins that group, which is created if it does not exist.
     Group(Uuid),
 }
 
@@ -55,8 +55,8 @@ pub struct BeginDialog {
 }
 
 impl Tx<'_> {
-    /// Begins a dialog and returns its handle. Errors: 208 for the names of the own service and the contract,
-    /// 8412, 8413, 8411, 8426, 8414, 9610, 1088, 229. Waits for the lock of the group that the dialog joins.
+    /// Begins a dialog and returns its handle. Errors: 208 for an unknown initiating service or contract, 8412, 8413,
+    /// 8411, 8426, 8414, 9610, 1088, 229. Waits for the lock of the group that the dialog joins.
     pub fn begin_dialog(&mut self, dialog: &BeginDialog) -> Op<Uuid> {
         self.require_writable()?;
         let (service, contract) = self.parties(dialog)?;
@@ -91,7 +91,7 @@ impl Tx<'_> {
         Ok(handle)
     }
 
-    /// The level of a new endpoint of `service` (spec 1.8).
+    /// The priority level of a new endpoint of `service` (spec 1.8).
     pub(super) fn priority_of(
         &self,
         database: DatabaseId,
@@ -105,7 +105,7 @@ impl Tx<'_> {
         priorities::level(all.map(|priority: &Arc<BrokerPriority>| &**priority), rated)
     }
 
-    /// Makes the group unless it exists.
+    /// Creates the group unless it exists.
     pub(super) fn put_group_of(
         &mut self,
         database: DatabaseId,
@@ -119,7 +119,7 @@ impl Tx<'_> {
         }
     }
 
-    /// The initiating service and the contract, and the right to use both.
+    /// Looks up the initiating service and the contract, and checks the permission to use both.
     fn parties(&mut self, dialog: &BeginDialog) -> Result<(Arc<Service>, Arc<Contract>), SqlError> {
         let database = self.database();
         let name = dialog.from_service.as_str();
@@ -136,7 +136,7 @@ impl Tx<'_> {
         Ok((service, contract))
     }
 
-    /// The broker instance a dialog names, in the form endpoints keep.
+    /// The broker instance that a dialog names, in the form that endpoints store.
     fn named_instance(&self, dialog: &BeginDialog) -> Result<Option<Arc<str>>, SqlError> {
         let Some(text) = dialog.broker_instance.as_deref() else { return Ok(None) };
         if text.eq_ignore_ascii_case("CURRENT DATABASE") {
@@ -148,7 +148,7 @@ impl Tx<'_> {
             .ok_or_else(|| error_numbers::malformed_broker_instance(text))
     }
 
-    /// The broker guid of the current database as endpoints keep it.
+    /// The broker guid of the current database, in the form that endpoints store.
     pub(super) fn own_instance(&self) -> Arc<str> {
         let database = self.state().database(self.database());
         instance_text(database.map(|database| database.def.broker_guid).unwrap_or_default())
@@ -178,7 +178,7 @@ impl Tx<'_> {
         Ok(related.group)
     }
 
-    /// U-48: an unknown id makes the group; one held elsewhere cannot be used.
+    /// U-48: an unknown id creates the group. A group of another database or service cannot be used.
     fn joinable_group(&self, group: Uuid, service: &Service) -> Result<Uuid, SqlError> {
         match self.state().groups.get(&group) {
             Some(known) if known.database != self.database() => Err(error_numbers::group_not_usable(group)),
@@ -190,7 +190,7 @@ impl Tx<'_> {
     }
 }
 
-/// A broker guid as texts show it.
+/// Formats a broker guid for display.
 pub(super) fn instance_text(guid: Uuid) -> Arc<str> {
     guid.to_string().to_uppercase().into()
 }

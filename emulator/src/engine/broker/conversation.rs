@@ -1,8 +1,8 @@
 //! Statements about one conversation: END CONVERSATION, MOVE CONVERSATION, BEGIN CONVERSATION TIMER and
 //! GET_TRANSMISSION_STATUS (spec 2.6 to 2.9).
 //!
-//! They change the endpoint's own side under the lock of its group; what the peer, the queue and the clock see of it is
-//! left to the commit.
+//! These statements change the endpoint's own side while holding the lock of its group. Their effects on the peer, the
+//! queue and timers are deferred to the commit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -34,7 +34,7 @@ pub enum End {
         /// DESCRIPTION
         text: String,
     },
-    /// WITH CLEANUP: everything of this side goes, the peer is told nothing.
+    /// WITH CLEANUP: removes everything on this side without notifying the peer.
     Cleanup,
 }
 
@@ -101,19 +101,21 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Why the oldest waiting message of a conversation waits; empty when none does or the handle is unknown.
+    /// Why the oldest pending message of a conversation is held. Empty if there is no such message or the handle is
+    /// unknown.
     pub fn transmission_status(&self, handle: Uuid) -> String {
         let mut pending = self.state().transmission.of_handle(handle);
         pending.find(|row| !row.arrived).map_or_else(String::new, |row| row.status.to_string())
     }
 
-    /// The endpoint of a handle whose own side has not ended, with the lock of its group.
+    /// Locks the group of a handle and returns its endpoint, provided that this side has not ended.
     pub(super) fn locked_endpoint(&mut self, handle: Uuid, named_by: Naming) -> Op<Arc<Endpoint>> {
         self.lock_endpoint(handle, named_by)?;
         Ok(self.open_endpoint(self.database(), handle, named_by)?)
     }
 
-    /// Any endpoint with the lock of its group, read again once the lock is held.
+    /// Locks the group of a handle and returns its endpoint, even an ended one. The endpoint is read again once the
+    /// lock is held.
     fn lock_endpoint(&mut self, handle: Uuid, named_by: Naming) -> Op<Arc<Endpoint>> {
         let unknown = || error_numbers::handle_not_found(handle, named_by);
         let group = self.endpoint_in(self.database(), handle).ok_or_else(unknown)?.group;
@@ -133,7 +135,7 @@ impl Tx<'_> {
         self.lock(Resource::Group(group), LockMode::X, LockDuration::Transaction)
     }
 
-    /// Changes what the endpoint's own application has done.
+    /// Replaces the part of an endpoint that records its own application's actions.
     pub(super) fn put_own_side(&mut self, endpoint: &Endpoint, own: OwnSide) {
         self.put_endpoint(endpoint.handle, Some(Arc::new(Endpoint { own, ..endpoint.clone() })));
     }
@@ -148,7 +150,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Ends the broker's own side of one of its dialogs, whatever has become of it.
+    /// Ends the broker's side of one of its own dialogs, in any state.
     pub(super) fn end_quietly(&mut self, endpoint: &Endpoint) {
         if !is_finished(endpoint.state()) {
             self.finish_side(endpoint, &End::Plain);
@@ -158,10 +160,10 @@ impl Tx<'_> {
     fn finish_side(&mut self, endpoint: &Endpoint, end: &End) {
         let own = OwnSide { ended: true, ..endpoint.own.clone() };
         match endpoint.state() {
-            // U-22: nothing was ever sent, so nobody has to be told.
+            // U-22: nothing was ever sent, so there is no peer to notify.
             EndpointState::StartedOutbound => self.put_own_side(endpoint, OwnSide { removed: true, ..own }),
             EndpointState::Conversing => self.announce_end(endpoint, own, end),
-            // The peer knows already; what is still pending for it is dropped (spec 4.2).
+            // The peer already knows. Messages still pending for it are dropped (spec 4.2).
             _ => {
                 self.put_own_side(endpoint, own);
                 self.push_effect(Effect::DropPending(endpoint.handle));
@@ -170,7 +172,7 @@ impl Tx<'_> {
         self.push_effect(Effect::Settle(endpoint.handle));
     }
 
-    /// Sends EndDialog after what was sent before, or Error instead of what still waits.
+    /// Sends an EndDialog after the earlier messages, or an Error that replaces the pending messages.
     fn announce_end(&mut self, endpoint: &Endpoint, own: OwnSide, end: &End) {
         let sequence = own.send_sequence;
         let (kind, message_type, body) = match end {
@@ -204,7 +206,7 @@ impl Tx<'_> {
     }
 }
 
-/// Whether this side is through with the conversation, though its row may still exist.
+/// Whether this side has finished the conversation, though its row may still exist.
 pub(in crate::engine) fn is_finished(state: EndpointState) -> bool {
     matches!(state, EndpointState::DisconnectedOutbound | EndpointState::Closed)
 }

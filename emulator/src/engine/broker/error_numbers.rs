@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::error::SqlError;
 
-/// 8402: a clause was given a value of a kind or range it cannot take. U-38: also what has no number of its
+/// 8402: a clause was given a value of the wrong kind or range. U-38: also used for errors that have no number of their
 /// own.
 pub(crate) fn clause_value(clause: &str, problem: &str) -> SqlError {
     SqlError::new(
@@ -24,7 +24,7 @@ pub(crate) fn no_user_for_notification(name: &str, login: &str) -> SqlError {
     SqlError::new(2102, text).state(2)
 }
 
-/// 2104: the right to create the event notification is missing (M127).
+/// 2104: the permission to create the event notification is missing (M127).
 pub(crate) fn notification_denied(name: &str) -> SqlError {
     let text = format!("event notification '{name}' cannot be created: permission is missing");
     SqlError::with_severity(2104, 14, text).state(5)
@@ -396,7 +396,7 @@ pub(crate) fn priority_level_out_of_range(level: i64, priority: &str) -> SqlErro
     )
 }
 
-/// 33303: the name of a broker priority, or what it is for, is taken (M018).
+/// 33303: a broker priority with the same name or the same criteria already exists (M018).
 pub(crate) fn priority_exists(priority: &str) -> SqlError {
     SqlError::new(
         33303,

@@ -1,7 +1,7 @@
 //! Event notifications (spec 1.9, 5.5, 5.6): CREATE and DROP, and posting events to their subscribers.
 //!
-//! A notification keeps one dialog to its service, begun with it and owned by the broker. An event about a queue is
-//! posted as it happens, one of a definition statement when its transaction has committed.
+//! Each notification has one dialog to its service. The dialog begins when the notification is created, and the broker
+//! owns it. A queue event is posted immediately. A DDL event is posted when its transaction has committed.
 
 use std::sync::Arc;
 
@@ -26,14 +26,14 @@ use crate::value::Timestamp;
 
 /// A reader is needed.
 pub(in crate::engine) const QUEUE_ACTIVATION: &str = "QUEUE_ACTIVATION";
-/// The poison rule switched the queue off.
+/// Poison message handling disabled the queue.
 pub(in crate::engine) const BROKER_QUEUE_DISABLED: &str = "BROKER_QUEUE_DISABLED";
-/// msdb keeps the notifications ON SERVER.
+/// msdb stores the notifications created ON SERVER.
 const MSDB: DatabaseId = DatabaseId(4);
 /// master and model, whose brokers have no guid.
 const WITHOUT_BROKER: [DatabaseId; 2] = [DatabaseId(1), DatabaseId(3)];
 
-/// What a notification is created on.
+/// The scope that a notification is created on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum NotifyOn {
     /// ON SERVER
@@ -62,9 +62,8 @@ pub struct NewNotification {
 }
 
 impl Tx<'_> {
-    /// Creates an event notification and begins its dialog. Errors: 2714, 9718, 2104 without the right, 2102
-    /// without a user in msdb for those ON SERVER, 2116 for `current database` in master and model, 40510 for
-    /// trace events.
+    /// Creates an event notification and begins its dialog. Errors: 2714, 9718, 2104 without permission, 2102 for ON
+    /// SERVER without a user in msdb, 2116 for `current database` in master and model, 40510 for trace events.
     pub fn create_event_notification(&mut self, new: &NewNotification) -> Op<()> {
         self.require_writable()?;
         let events = known_events(&new.events)?;
@@ -127,8 +126,8 @@ impl Tx<'_> {
         self.push_effect(Effect::CatalogChanged);
     }
 
-    /// Who asks for an event of a definition statement in a database, apart from what other transactions are
-    /// creating.
+    /// The subscribers to a DDL event in a database. Notifications that other transactions are still creating are left
+    /// out.
     pub(crate) fn ddl_subscribers(
         &self,
         database: DatabaseId,
@@ -148,8 +147,8 @@ impl Tx<'_> {
         }
     }
 
-    /// Posts an event on the dialogs of a notification. A dialog whose subscriber has ended it is the end of
-    /// the notification (spec 1.9); on one that failed, messages wait (M129).
+    /// Posts an event on the dialogs of a notification. If the subscriber has ended a dialog, the notification is
+    /// dropped (spec 1.9). On a dialog that failed, messages are held (M129).
     fn post(&mut self, database: DatabaseId, notification: &EventNotification, body: &bytes::Bytes) {
         for dialog in &notification.dialogs {
             match self.state().endpoints.get(*dialog).cloned() {
@@ -226,7 +225,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Any text is taken (M125); one that names no broker leaves the messages waiting.
+    /// Accepts any text (M125). If the text does not name a broker, the messages are held.
     fn notified_instance(&self, text: &str) -> Result<Arc<str>, SqlError> {
         if !text.eq_ignore_ascii_case("current database") {
             return Ok(Uuid::try_parse(text).map_or_else(|_| text.into(), instance_text));
@@ -240,14 +239,14 @@ impl Tx<'_> {
 }
 
 impl Core {
-    /// Posts an event about a queue to everybody who asked for it.
+    /// Posts an event about a queue to all its subscribers.
     pub(super) fn post_queue_event(&mut self, queue: QueueKey, event: &str, now: Timestamp) {
         if !self.withholds_event(queue, event, now) {
             self.post_event_now(queue, event, (now, now));
         }
     }
 
-    /// Posts an event that occurred at the first of two moments and is told at the second.
+    /// Posts an event at time `now`. `occurred` is when the event happened.
     pub(in crate::engine) fn post_event_now(
         &mut self,
         queue: QueueKey,
@@ -278,7 +277,7 @@ impl Core {
         .collect()
     }
 
-    /// Posts what committed definition statements have done.
+    /// Posts the events of committed DDL statements.
     pub(in crate::engine) fn tell(&mut self, effects: &[Effect], now: Timestamp) {
         for effect in effects {
             let Effect::Tell(database, notification, body) = effect else { continue };
@@ -323,12 +322,13 @@ fn can_send(endpoint: &Endpoint) -> bool {
     endpoint.state() != EndpointState::DisconnectedInbound && !endpoint.own.ended && !endpoint.own.removed
 }
 
-/// Whether one of these events and event groups is or holds the event.
+/// Whether the event is one of these events or belongs to one of these event groups.
 fn covers(wanted: &[Arc<str>], event: &EventType) -> bool {
     wanted.iter().filter_map(|name| event_types::find(name)).any(|wanted| event.is_in(wanted))
 }
 
-/// SQL Trace is not there: a subscription to its events would wait for ever, so it is refused.
+/// Resolves event names. SQL Trace is not emulated, so its events are rejected: a subscription to them would wait
+/// forever.
 fn known_events(events: &[String]) -> Result<Vec<Arc<str>>, SqlError> {
     let known = |event: &String| match event_types::find(event) {
         Some(event) if event.source() != Source::Trace => Ok(event.name.into()),

@@ -1,4 +1,4 @@
-//! Events that are lost or come late, because a test has asked for it.
+//! Fault injection: events that are dropped or delayed at a test's request.
 
 use std::time::Duration;
 
@@ -6,15 +6,15 @@ use crate::engine::instance::core::Core;
 use crate::engine::state::ids::QueueKey;
 use crate::value::Timestamp;
 
-/// What happens to events that event notifications ask for.
+/// The fault to apply to the events of event notifications.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum EventFault {
-    /// Nothing.
+    /// No fault.
     #[default]
     None,
-    /// The next so many are lost.
+    /// This many of the next events are dropped.
     Drop(u64),
-    /// They come so much later.
+    /// Events are delayed by this long.
     Delay(Duration),
 }
 
@@ -34,7 +34,7 @@ struct HeldEvent {
 }
 
 impl Core {
-    /// Decides what becomes of events from now on. Those held back already come when they are due.
+    /// Sets the fault for future events. Events that are already held back are still posted when they are due.
     pub(crate) fn set_event_fault(&mut self, fault: EventFault) {
         self.broker.held_events.fault = fault;
     }

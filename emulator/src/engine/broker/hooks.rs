@@ -1,8 +1,8 @@
-//! Where the substrate calls the broker: at the end of statements and transactions, and when a wait is given
-//! up.
+//! The hooks through which the rest of the engine calls the broker: at the end of statements and transactions, and when
+//! a wait is cancelled.
 //!
-//! This is the only file the substrate calls the broker through; what the events mean is decided in the files
-//! it names.
+//! The underlying engine calls the broker only through this file. The hooks delegate to the files that handle each
+//! event.
 
 use super::activation::CompletedReceive;
 use crate::engine::instance::core::Core;
@@ -12,12 +12,12 @@ use crate::engine::state::definitions::Effect;
 use crate::engine::state::ids::{DatabaseId, QueueKey, SessionId};
 use crate::engine::state::undo::Undo;
 
-/// A transaction commits: its effects take place, in order.
+/// Applies the effects of a committing transaction, in order.
 pub(in crate::engine) fn apply_effects(tx: &mut Tx<'_>, effects: &[Effect]) {
     tx.apply(effects);
 }
 
-/// A transaction is about to commit what its log says, and still holds its locks.
+/// Called when a transaction is about to commit the changes in `log` and still holds its locks.
 pub(in crate::engine) fn committing(core: &mut Core, call: &Call, log: &[Undo]) {
     core.fire_subscriptions(call, log);
 }
@@ -31,8 +31,8 @@ pub(in crate::engine) fn committed(core: &mut Core, call: &Call, effects: &[Effe
     core.tell_subscribers(call.now);
 }
 
-/// A transaction was rolled back as a whole and has released its locks; `effects` are those that never took
-/// place. The poison rule counts here (spec 6).
+/// Called when a transaction has been fully rolled back and has released its locks. `effects` are the effects that were
+/// never applied. Poison message handling counts the rollback here (spec 6).
 pub(in crate::engine) fn rolled_back(core: &mut Core, call: &Call, effects: &[Effect]) {
     core.count_roll_back(effects, call.now);
     core.settle(call, true);
@@ -43,8 +43,8 @@ pub(in crate::engine) fn rolled_back_to_savepoint(core: &mut Core, call: &Call) 
     core.settle(call, false);
 }
 
-/// A statement has run to its end with these receives. An autocommit transaction commits right after this,
-/// and only then its locks are free.
+/// Called when a statement has completed with these receives. An autocommit transaction commits right after this, and
+/// only then releases its locks.
 pub(in crate::engine) fn statement_done(
     core: &mut Core,
     call: &Call,
@@ -57,15 +57,15 @@ pub(in crate::engine) fn statement_done(
     }
 }
 
-/// A session gave up its wait; if it waited on a queue and was woken, the next waiter gets its turn.
+/// Called when a session stops waiting. If it waited on a queue and was woken, the next waiter gets its turn.
 pub(in crate::engine) fn cancel_queue_wait(core: &mut Core, session: SessionId) {
     core.broker.leave_all(session);
     core.serve_waiters();
 }
 
 impl Core {
-    /// Brings monitors and waiters up to date with the state. `ended`: a transaction has ended, so that
-    /// changes of the catalogs count.
+    /// Brings monitors and waiters up to date with the state. `ended` means that a transaction has ended, so catalog
+    /// changes take effect.
     pub(in crate::engine) fn settle(&mut self, call: &Call, ended: bool) {
         let version = self.state.catalog_version();
         if ended && (self.broker.catalog_changed || self.broker.seen_catalog != version) {

@@ -1,7 +1,7 @@
 //! Look-ups that several broker statements share: the queue of an endpoint, its definition, names for
 //! messages.
 //!
-//! Reading only.
+//! This module only reads state.
 
 use std::sync::Arc;
 
@@ -48,7 +48,7 @@ impl State {
         Some((Arc::clone(&schema.name), Arc::clone(&object.name)))
     }
 
-    /// A queue as messages name it: `schema.queue`.
+    /// A queue's name as it appears in messages: `schema.queue`.
     pub(in crate::engine) fn queue_title(&self, queue: QueueKey) -> String {
         self.queue_names(queue).map_or_else(String::new, |(schema, name)| format!("{schema}.{name}"))
     }
@@ -98,13 +98,13 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// The endpoint of a handle in a database, unless it is about to go.
+    /// The endpoint of a handle in a database, unless it is about to be removed.
     pub(super) fn endpoint_in(&self, database: DatabaseId, handle: Uuid) -> Option<Arc<Endpoint>> {
         let found = self.state().endpoints.get(handle);
         found.filter(|endpoint| endpoint.database == database && !endpoint.own.removed).cloned()
     }
 
-    /// The endpoint of a handle whose own side has not ended. One that has is as good as gone (M071).
+    /// The endpoint of a handle whose own side has not ended. An ended endpoint is treated as missing (M071).
     ///
     /// # Errors
     /// 8426

@@ -1,7 +1,7 @@
-//! Service Broker: conversations, messages, and who reads them.
+//! Service Broker: conversations, messages and queue readers.
 //!
-//! One file for each statement about conversations (`begin_dialog`, `send`, `receive`, `conversation` for the others);
-//! a commit hands what was sent to `delivery`, and `activation` decides whether a queue needs another reader. The `ddl`
+//! The conversation statements are in `begin_dialog`, `send`, `receive` and, for the rest, `conversation`. A commit
+//! passes the sent messages to `delivery`, and `activation` decides whether a queue needs another reader. The `ddl`
 //! module creates queues, services and contracts.
 
 pub(super) mod activation;

@@ -1,6 +1,7 @@
-//! The poison rule (spec 6): five roll backs in a row of transactions that had received switch the queue off.
+//! Poison message handling (spec 6): a queue is disabled after five consecutive rollbacks of transactions that received
+//! from it.
 //!
-//! Roll backs to a savepoint never get here.
+//! Rollbacks to a savepoint never reach this module.
 
 use std::sync::Arc;
 
@@ -10,11 +11,11 @@ use crate::engine::state::definitions::{Effect, Object, ObjectKind, QueueDef};
 use crate::engine::state::ids::QueueKey;
 use crate::value::Timestamp;
 
-/// Roll backs in a row that make a queue's messages poisonous.
+/// The number of consecutive rollbacks that disables a queue.
 const LIMIT: u32 = 5;
 
 impl Core {
-    /// A transaction with these effects was rolled back as a whole, by whomever (U-35).
+    /// Counts a full rollback of a transaction with these effects, regardless of who rolled it back (U-35).
     pub(super) fn count_roll_back(&mut self, effects: &[Effect], now: Timestamp) {
         for queue in received_from(effects) {
             let count = self.broker.roll_backs.entry(queue).or_default();
@@ -26,14 +27,14 @@ impl Core {
         }
     }
 
-    /// A transaction with these effects has committed: its queues start counting anew (U-34).
+    /// Resets the rollback count of the queues that a committed transaction received from (U-34).
     pub(super) fn forgive(&mut self, effects: &[Effect]) {
         for queue in received_from(effects) {
             self.broker.roll_backs.remove(&queue);
         }
     }
 
-    /// Queues that are off start counting anew when they are switched on (U-34).
+    /// Resets the rollback count of disabled queues, so that they start from zero when they are enabled (U-34).
     pub(super) fn forgive_disabled(&mut self) {
         let state = &self.state;
         self.broker

@@ -1,6 +1,6 @@
-//! Which level a new conversation endpoint gets (spec 1.8): the best matching broker priority.
+//! Chooses the priority level of a new conversation endpoint from the best matching broker priority (spec 1.8).
 //!
-//! Pure: it is given the priorities of a database.
+//! This module is pure: the caller passes in the priorities of a database.
 
 use crate::engine::state::definitions::BrokerPriority;
 use crate::engine::state::ids::{ContractId, ServiceId};
@@ -8,7 +8,7 @@ use crate::engine::state::ids::{ContractId, ServiceId};
 /// Level of an endpoint that no broker priority matches, and of a priority that names none.
 pub(crate) const DEFAULT_LEVEL: u8 = 5;
 
-/// What of an endpoint decides its level. Local and remote are seen from the endpoint itself.
+/// The properties of an endpoint that determine its level. Local and remote are relative to the endpoint.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Rated<'a> {
     /// Contract of the conversation.
@@ -19,7 +19,7 @@ pub(crate) struct Rated<'a> {
     pub(crate) remote_service: &'a str,
 }
 
-/// The level of the best match: contract counts more than local service, that more than remote service.
+/// The level of the best match. The contract outranks the local service, which outranks the remote service.
 pub(crate) fn level<'a>(priorities: impl Iterator<Item = &'a BrokerPriority>, endpoint: Rated<'_>) -> u8 {
     priorities
         .filter(|priority| matches(priority, endpoint))

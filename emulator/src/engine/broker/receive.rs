@@ -1,7 +1,7 @@
 //! RECEIVE and GET CONVERSATION GROUP (spec 2.3, 2.5): choosing a group, locking it, taking messages.
 //!
-//! A received row is marked as taken by the transaction and stays in the queue until that ends. What the queue's
-//! monitor is to see is noted and reaches it only if the whole statement ends well.
+//! A received row is marked as taken by the transaction and stays in the queue until the transaction ends. The receive
+//! is recorded for the queue's monitor, which sees it only if the whole statement succeeds.
 
 use std::sync::Arc;
 
@@ -32,15 +32,15 @@ pub enum Filter {
     Group(Uuid),
 }
 
-/// What to do when nothing can be had at once.
+/// What to do when no message is available immediately.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Waiting {
-    /// A plain RECEIVE: an empty result, though the lock of a group named in WHERE is waited for (U-17).
+    /// A plain RECEIVE returns an empty result, but it does wait for the lock of a group named in WHERE (U-17).
     #[default]
     No,
     /// Inside WAITFOR: block until there is something.
     Yes,
-    /// The last try when WAITFOR's time is over: an empty result whatever is locked (U-17).
+    /// The last attempt after WAITFOR has timed out. It returns an empty result instead of waiting for any lock (U-17).
     Over,
 }
 
@@ -53,7 +53,7 @@ pub struct Receive {
     pub top: Option<u64>,
     /// WHERE
     pub filter: Filter,
-    /// Whether it stands in a WAITFOR.
+    /// Whether the statement is inside a WAITFOR.
     pub waiting: Waiting,
 }
 
@@ -96,7 +96,7 @@ impl Tx<'_> {
         if allowed { Ok(()) } else { Err(errors::not_found_or_not_allowed(&self.state().queue_title(queue))) }
     }
 
-    /// Leaves the waiters and checks that the queue can be received from.
+    /// Removes the session from the queue's waiters and checks that it can receive from the queue.
     fn open_queue(&mut self, queue: QueueKey) -> Op<QueueDef> {
         let waited = self.core.broker.leave(queue, self.call().session);
         if let Some(error) = waited.and_then(|waiter| waiter.error) {
@@ -112,7 +112,7 @@ impl Tx<'_> {
         Ok(def)
     }
 
-    /// Orders of the messages to take, at most TOP.
+    /// The queuing orders of the messages to take, at most TOP of them.
     fn find_messages(&mut self, receive: &Receive) -> Op<Vec<i64>> {
         let most = receive.top.map_or(usize::MAX, |top| usize::try_from(top).unwrap_or(usize::MAX));
         let named = match receive.filter {

@@ -1,7 +1,7 @@
-//! What the broker remembers between calls and no transaction may undo: queue monitors, waiting receivers,
-//! counts.
+//! The broker's in-memory state, which lasts between calls and is never rolled back: queue monitors, waiting receivers
+//! and counters.
 //!
-//! Nothing in here is durable: after a restart it starts empty and is built anew from the state.
+//! None of it is durable. After a restart it starts empty and is rebuilt from the stored state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,18 +17,18 @@ use crate::engine::state::ids::{QueueKey, ServiceId, SessionId};
 use crate::error::SqlError;
 use crate::value::Timestamp;
 
-/// How often things happened since the instance started.
+/// Counts of broker activity since the instance started.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct BrokerCounters {
     /// BEGIN DIALOG statements.
     pub begin_dialogs: u64,
     /// Messages sent by SEND, one per handle.
     pub sends: u64,
-    /// RECEIVE statements that ran to their end.
+    /// Completed RECEIVE statements.
     pub receives: u64,
     /// Messages they returned.
     pub messages_received: u64,
-    /// Messages put into a queue, whoever made them.
+    /// Messages put into a queue, from any source.
     pub messages_delivered: u64,
     /// END CONVERSATION statements.
     pub conversations_ended: u64,
@@ -36,7 +36,7 @@ pub struct BrokerCounters {
     pub messages_held: u64,
     /// QUEUE_ACTIVATION events, one per subscriber.
     pub activation_events: u64,
-    /// Queues switched off by the poison rule.
+    /// Queues disabled by poison message handling.
     pub queues_disabled: u64,
     /// Explicit transactions committed.
     pub commits: u64,
@@ -44,7 +44,7 @@ pub struct BrokerCounters {
     pub rollbacks: u64,
 }
 
-/// What a waiting session asks for.
+/// What a session is waiting for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum WaitFor {
     /// Any group of the queue.
@@ -66,33 +66,33 @@ pub(crate) struct Waiter {
     pub(crate) service: Option<ServiceId>,
     /// It was woken and has not run again yet.
     pub(crate) woken: bool,
-    /// What it has to answer when it runs again.
+    /// The error that it must return when it runs again.
     pub(crate) error: Option<SqlError>,
 }
 
-/// Memory of the broker.
+/// The broker's in-memory state.
 #[derive(Debug, Default)]
 pub(crate) struct BrokerState {
     /// Monitors of the queues that have activation or a QUEUE_ACTIVATION notification.
     pub(crate) monitors: BTreeMap<QueueKey, Monitor>,
-    /// The queues whose monitors have to be judged: they are new, have seen a RECEIVE, or had unread messages
-    /// when they were last judged. No other monitor has a deadline.
+    /// The queues whose monitors must be evaluated: they are new, have seen a RECEIVE, or had unread messages when they
+    /// were last evaluated. No other monitor has a deadline.
     pub(crate) monitors_to_judge: BTreeSet<QueueKey>,
     /// Sessions that wait on a queue, the longest waiting in front.
     pub(crate) waiters: BTreeMap<QueueKey, Vec<Waiter>>,
     /// Consecutive roll backs of transactions that had received from the queue (U-34).
     pub(crate) roll_backs: BTreeMap<QueueKey, u32>,
-    /// Endpoints whose timer, lifetime or error waits for their queue to be switched on.
+    /// Endpoints whose timer, lifetime or error is waiting for their queue to be enabled.
     pub(crate) overdue: BTreeSet<Uuid>,
     /// Counts.
     pub(crate) counters: BrokerCounters,
     /// Activated procedures.
     pub(crate) tasks: Tasks,
-    /// Errors on their way to the senders of refused messages.
+    /// Pending errors for the senders of rejected messages.
     pub(crate) late_errors: Vec<LateError>,
     /// Events that a fault plan holds back.
     pub(crate) held_events: HeldEvents,
-    /// Queries that are watched.
+    /// Query notification subscriptions.
     pub(crate) subscriptions: Subscriptions,
     /// Whether a fault plan holds acknowledgements back.
     pub(crate) withholds_acknowledgements: bool,
@@ -102,18 +102,18 @@ pub(crate) struct BrokerState {
     pub(crate) seen_catalog: u64,
     /// When waiting messages were last tried.
     pub(crate) settled_at: Option<Timestamp>,
-    /// A transaction that changed the catalogs has just committed: what it changed counts from now on.
+    /// Whether a transaction that changed the catalogs has just committed, so that its changes now take effect.
     pub(crate) catalog_changed: bool,
 }
 
 impl Core {
-    /// How often things happened since the instance started.
+    /// Counts of broker activity since the instance started.
     pub fn broker_counters(&self) -> BrokerCounters {
         self.broker.counters
     }
 }
 
-/// What the broker's memory held before something was tried.
+/// A snapshot of the broker's in-memory state, taken before a tentative operation.
 #[derive(Debug)]
 pub(crate) struct Remembered {
     counters: BrokerCounters,
@@ -123,7 +123,7 @@ pub(crate) struct Remembered {
 }
 
 impl BrokerState {
-    /// What delivering a message changes of this.
+    /// Takes a snapshot of the parts that delivering a message changes.
     pub(crate) fn remember(&self) -> Remembered {
         Remembered {
             counters: self.counters,
@@ -133,7 +133,7 @@ impl BrokerState {
         }
     }
 
-    /// Forgets what has happened since.
+    /// Restores a snapshot, discarding the changes made since.
     pub(crate) fn recall(&mut self, remembered: Remembered) {
         self.counters = remembered.counters;
         self.overdue = remembered.overdue;
@@ -141,8 +141,8 @@ impl BrokerState {
         self.transport.outbox.truncate(remembered.packets);
     }
 
-    /// Takes over from `other` what belongs to its stored queues and conversations, and drops the subscriptions and
-    /// simulated faults. Waiting sessions, running procedures and counters stay.
+    /// Copies from `other` the state that belongs to its stored queues and conversations, and drops the subscriptions
+    /// and simulated faults. Waiting sessions, running procedures and counters are kept.
     pub(crate) fn copy_stored_parts(&mut self, other: &BrokerState) {
         *self = BrokerState {
             monitors: other.monitors.clone(),
@@ -157,12 +157,12 @@ impl BrokerState {
         };
     }
 
-    /// Sessions that wait on the queue for any group; they suppress activation (spec 5.2).
+    /// Whether a session is waiting on the queue for any group. Such sessions suppress activation (spec 5.2).
     pub(crate) fn has_open_waiter(&self, queue: QueueKey) -> bool {
         self.waiters.get(&queue).is_some_and(|waiters| waiters.iter().any(|it| it.wants == WaitFor::Any))
     }
 
-    /// Gives the sessions that wait for a conversation or group of a service an error to answer (U-06).
+    /// Sets the error that the sessions waiting for a conversation or group of a service will return (U-06).
     pub(crate) fn interrupt(&mut self, queue: QueueKey, service: ServiceId, error: &SqlError) {
         for waiter in self.waiters.get_mut(&queue).into_iter().flatten() {
             if waiter.service == Some(service) {
@@ -182,7 +182,7 @@ impl BrokerState {
         Some(waiter)
     }
 
-    /// Takes a session out of whatever queue it waits on.
+    /// Removes a session from the waiters of every queue.
     pub(crate) fn leave_all(&mut self, session: SessionId) {
         let queues: Vec<QueueKey> = self.waiters.keys().copied().collect();
         for queue in queues {

@@ -1,9 +1,9 @@
-//! What SELECT sees of queues, conversations and messages on their way, and whom it waits for.
+//! How SELECT reads queues, conversations and messages in transit, and which transactions it waits for.
 //!
-//! What a transaction does to others takes place when it commits. Its own statements see that before (M040): the
-//! effects are applied, the rows read, and everything is put back, within one engine call. Readers of other
-//! transactions wait for the one that has touched what they read (M061); so only readers pay for this, never SEND or
-//! RECEIVE.
+//! A transaction's effects on other endpoints and queues are applied when it commits, but its own statements see them
+//! earlier (M040). To provide that, one engine call applies the effects, reads the rows and undoes everything. Readers
+//! in other transactions wait for any transaction that has touched the rows they read (M061). Only readers bear this
+//! cost, never SEND or RECEIVE.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::engine::state::ids::{DatabaseId, QueueKey, TxnId};
 use crate::engine::state::undo::{Mark, Undo};
 use crate::engine::tables::rows::ReadHint;
 
-/// The rows of the broker that a reader looks at.
+/// The set of broker rows that a reader accesses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum BrokerRows {
     /// The messages of a queue.
@@ -26,7 +26,7 @@ pub enum BrokerRows {
     Endpoints(DatabaseId, Option<Uuid>),
     /// The conversation groups of a database.
     Groups(DatabaseId),
-    /// The transmission queue of a database, or what is in it of one conversation.
+    /// The transmission queue of a database, or only the rows of one conversation in it.
     Transmission(DatabaseId, Option<Uuid>),
 }
 
@@ -40,7 +40,7 @@ impl BrokerRows {
         }
     }
 
-    /// Whether a change was one of these rows.
+    /// Whether a change affects one of these rows.
     fn include(self, change: &Undo, state: &State) -> bool {
         let database = match (self, change) {
             (BrokerRows::Queue(queue), Undo::Message(changed, ..)) => return queue == *changed,
@@ -69,7 +69,7 @@ impl Tx<'_> {
     /// the changes of others, as the hint says.
     ///
     /// # Errors
-    /// Those of `read`; 1205, 1222; blocks on a transaction that has touched the rows.
+    /// Any error from `read`; 1205, 1222. Blocks on a transaction that has touched the rows.
     pub fn read_broker<T>(
         &mut self,
         rows: BrokerRows,
@@ -79,8 +79,8 @@ impl Tx<'_> {
         self.read_conversation(rows, None, hint, read)
     }
 
-    /// Like [`read_broker`](Self::read_broker). If `read` looks only at the endpoints of one conversation, what this
-    /// transaction has sent on others or has ended is not applied first.
+    /// Like [`read_broker`](Self::read_broker). If `read` accesses only the endpoints of one conversation, this
+    /// transaction's sends on other conversations and its ends are not applied first.
     pub(crate) fn read_conversation<T>(
         &mut self,
         rows: BrokerRows,
@@ -133,8 +133,8 @@ impl Tx<'_> {
         !self.has_effects() && self.core.transactions.values().map(|it| it.log.cost()).sum::<usize>() < 64
     }
 
-    /// Waits until no other transaction has uncommitted changes of these rows. The lock waited for is taken
-    /// in the writer's name here, where somebody cares.
+    /// Waits until no other transaction has uncommitted changes to these rows. The lock to wait for is acquired here on
+    /// the writer's behalf, because only a reader needs it.
     fn wait_for_writers(&mut self, rows: BrokerRows) -> Op<()> {
         let mut writers: Vec<TxnId> = self.core.transactions.keys().copied().collect();
         writers.sort_unstable();
@@ -167,7 +167,7 @@ impl Tx<'_> {
         self.transaction.log.records_since(mark)
     }
 
-    /// Does something to the state and puts everything back, the broker's own memory included.
+    /// Runs `f` and then undoes its changes, including those to the broker's in-memory state.
     fn tentatively<T>(&mut self, f: impl FnOnce(&mut Tx<'_>) -> T) -> T {
         let mark = self.transaction.log.mark();
         let remembered = self.core.broker.remember();
@@ -177,7 +177,7 @@ impl Tx<'_> {
         outcome
     }
 
-    /// Applies effects as a commit would, except for those that tell sessions something.
+    /// Applies effects as a commit would, except for those that notify sessions.
     fn apply_own(&mut self, effects: &[Effect]) {
         for effect in effects {
             if !matches!(effect, Effect::Interrupt(..) | Effect::CatalogChanged) {
@@ -186,7 +186,8 @@ impl Tx<'_> {
         }
     }
 
-    /// Takes back what open transactions have done to the broker's rows, or the rows with it.
+    /// Undoes the changes that open transactions have made to the broker's rows, or hides the changed rows, as `others`
+    /// specifies.
     fn show_others(&mut self, others: Others, rows: BrokerRows) {
         if others == Others::AsTheyAre {
             return;
@@ -203,12 +204,12 @@ impl Tx<'_> {
             }
         }
         let keeps = others == Others::AsCommitted;
-        // Messages first: when all is put back, they are put under the group of their endpoint.
+        // Messages come first, so that when everything is restored they are filed under the group of their endpoint.
         for (queue, order, row) in messages {
             self.put_message(queue, order, row.filter(|_| keeps));
         }
         if !keeps && matches!(rows, BrokerRows::Queue(_)) {
-            // READPAST skips messages that somebody has, not the others of their conversations.
+            // READPAST skips the messages that a transaction holds, but not the other messages of their conversations.
             return;
         }
         for (handle, row) in endpoints {
@@ -220,8 +221,8 @@ impl Tx<'_> {
         }
     }
 
-    /// An older state of an endpoint with what has arrived there since, which no transaction of its own side
-    /// undoes.
+    /// Combines an older version of an endpoint with its current inbound state, which transactions on the endpoint's
+    /// own side never undo.
     fn with_arrivals(&self, before: &Endpoint) -> Arc<Endpoint> {
         let current = self.state().endpoints.get(before.handle);
         let inbound = current.map_or(&before.inbound, |current| &current.inbound).clone();

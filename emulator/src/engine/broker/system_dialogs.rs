@@ -1,4 +1,4 @@
-//! Dialogs of the broker's own services, on which it notifies whoever has asked for it.
+//! Dialogs of the broker's own services, on which it sends notifications to subscribers.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,9 +21,9 @@ pub(super) struct SystemDialog<'a> {
     pub(super) from: &'static str,
     /// Its contract.
     pub(super) contract: &'static str,
-    /// The service that is told.
+    /// The service that is notified.
     pub(super) to: &'a str,
-    /// The broker instance of that service; without one routes decide.
+    /// The broker instance of that service. If it is `None`, routes decide.
     pub(super) instance: Option<Arc<str>>,
 }
 

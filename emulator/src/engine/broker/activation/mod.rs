@@ -1,6 +1,6 @@
-//! Activation: which queues are monitored, and what happens when a monitor calls for a reader (spec 5).
+//! Activation: which queues are monitored, and what happens when a monitor requests a reader (spec 5).
 //!
-//! The decision itself is [`Monitor`]'s, which is pure; here it is fed from the state and its answer becomes events and
+//! The pure [`Monitor`] makes the decision. This module gives it the current state and turns its result into events and
 //! activation requests. It is independent of message delivery.
 
 mod monitor;
@@ -28,7 +28,7 @@ pub struct MonitorRow {
     pub state: MonitorState,
     /// `last_empty_rowset_time`, UTC; U-30: the view shows local server time.
     pub last_empty_rowset_time: Option<Timestamp>,
-    /// `last_activated_time`, likewise.
+    /// `last_activated_time`, also in UTC.
     pub last_activated_time: Option<Timestamp>,
     /// `tasks_waiting`
     pub tasks_waiting: usize,
@@ -40,7 +40,7 @@ impl Core {
         self.broker.monitors.iter().map(|(queue, monitor)| self.monitor_row(*queue, monitor)).collect()
     }
 
-    /// The monitors of the queues with this id, in whatever database.
+    /// The monitors of the queues with this id, across all databases.
     pub(in crate::engine) fn monitors_of(&self, queue: ObjectId) -> Vec<MonitorRow> {
         let queues = self.state.databases.keys().map(|database| QueueKey::new(*database, queue));
         queues.filter_map(|queue| Some(self.monitor_row(queue, self.broker.monitors.get(&queue)?))).collect()
@@ -56,7 +56,7 @@ impl Core {
         }
     }
 
-    /// Tells the monitors about receives that ran to their end.
+    /// Reports completed receives to the monitors.
     pub(super) fn note_receives(&mut self, receives: &[(QueueKey, CompletedReceive)], now: Timestamp) {
         for (queue, receive) in receives {
             if let Some(monitor) = self.broker.monitors.get_mut(queue) {
@@ -66,8 +66,8 @@ impl Core {
         }
     }
 
-    /// Makes monitors for queues that have come to need one and removes the others (spec 5.1). U-36: a queue
-    /// that was off starts anew as INACTIVE.
+    /// Creates monitors for queues that now need one and removes those no longer needed (spec 5.1). U-36: a queue that
+    /// was disabled restarts as INACTIVE.
     pub(super) fn compare_monitors(&mut self, now: Timestamp) {
         let timeout = self.options.notified_timeout;
         for queue in std::mem::take(&mut self.state.redefined_queues) {
@@ -77,15 +77,16 @@ impl Core {
                 continue;
             }
             self.broker.monitors.remove(&queue);
-            // A notification counts once its transaction has committed, which changes no entry of the catalog.
+            // A notification takes effect when its transaction commits. The commit changes no catalog entry, so check
+            // the queue again later.
             if !self.notifications_of(queue.database, NotificationScope::Queue(queue.object)).is_empty() {
                 self.state.redefined_queues.insert(queue);
             }
         }
     }
 
-    /// Judges the monitors that may have to act, and calls for readers where they are needed. U-32: a monitor over a queue that
-    /// was not empty when the monitor was made calls at once.
+    /// Evaluates the monitors that may have to act, and requests readers where they are needed. U-32: if the queue was
+    /// not empty when its monitor was created, the monitor requests a reader immediately.
     pub(super) fn judge_monitors(&mut self, now: Timestamp) {
         let filled = std::mem::take(&mut self.state.filled_queues).into_iter();
         self.broker.monitors_to_judge.extend(filled.filter(|queue| self.broker.monitors.contains_key(queue)));
@@ -96,13 +97,13 @@ impl Core {
                 self.broker.monitors_to_judge.remove(&queue);
             }
             if monitor.is_some_and(|monitor| monitor.judge(view, now)) {
-                // The commit of a notification judges all monitors again, so a burst nests.
+                // Committing a notification evaluates all monitors again, so a burst of notifications recurses.
                 with_room(|| self.call_for_reader(queue, now));
             }
         }
     }
 
-    /// When a monitor has to be judged though nothing happens.
+    /// The next time a monitor must be evaluated even if nothing happens.
     pub(super) fn monitor_deadline(&self) -> Option<Timestamp> {
         let deadline = |queue: &QueueKey| self.broker.monitors.get(queue)?.deadline(self.queue_view(*queue));
 

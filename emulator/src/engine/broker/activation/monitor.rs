@@ -1,13 +1,13 @@
 //! The queue monitor: the state machine that decides when a queue needs another reader (spec 5.2, 5.3).
 //!
-//! Pure: it is told what happened and what the queue looks like, and answers whether subscribers must be told.
+//! It is pure: the caller passes in what happened and the state of the queue, and it returns whether subscribers must
+//! be notified.
 
 use std::time::Duration;
 
 use crate::value::Timestamp;
 
-/// How long receives may go on without one of them coming back empty before one more reader is called for
-/// (spec 5.2 b).
+/// How long receives may continue without an empty result before another reader is requested (spec 5.2 b).
 const GROWTH_THRESHOLD: Duration = Duration::from_secs(5);
 
 /// The three states of `sys.dm_broker_queue_monitors`.
@@ -15,9 +15,9 @@ const GROWTH_THRESHOLD: Duration = Duration::from_secs(5);
 pub enum MonitorState {
     /// Nothing to receive.
     Inactive,
-    /// Subscribers were told and nobody has received since.
+    /// Subscribers were notified and no session has received since.
     Notified,
-    /// Somebody receives from the queue.
+    /// A session is receiving from the queue.
     ReceivesOccurring,
 }
 
@@ -32,10 +32,10 @@ impl MonitorState {
     }
 }
 
-/// What a monitor must know of its queue at the moment it is asked.
+/// A snapshot of the queue, with the facts that a monitor needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct QueueView {
-    /// Whether a message of status 1 waits, in whatever group.
+    /// Whether any group has a waiting message with status 1.
     pub(crate) unread: bool,
     /// Whether a session waits in RECEIVE without WHERE or in GET CONVERSATION GROUP.
     pub(crate) waiter: bool,
@@ -49,13 +49,13 @@ impl QueueView {
     }
 }
 
-/// A RECEIVE or GET CONVERSATION GROUP that ran to its end.
+/// A completed RECEIVE or GET CONVERSATION GROUP.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct CompletedReceive {
     /// Whether it returned nothing.
     pub(crate) empty: bool,
-    /// Whether it named a conversation or group; such a one is no sign that the queue is served (spec 5.3,
-    /// 8).
+    /// Whether it named a conversation or group. A filtered receive does not show that the queue is being served (spec
+    /// 5.3, 8).
     pub(crate) filtered: bool,
 }
 
@@ -63,7 +63,7 @@ pub(crate) struct CompletedReceive {
 #[derive(Debug, Clone)]
 pub(crate) struct Monitor {
     state: MonitorState,
-    /// Start of the growth timer, or the moment of the last notification, by state.
+    /// Depending on the state, the start of the growth timer or the time of the last notification.
     since: Timestamp,
     last_empty: Option<Timestamp>,
     last_activated: Option<Timestamp>,
@@ -71,8 +71,8 @@ pub(crate) struct Monitor {
 }
 
 impl Monitor {
-    /// A monitor over a queue not looked at yet. `notified_timeout`: how long NOTIFIED lasts without a
-    /// RECEIVE before the case is looked at anew; `None` is forever (U-20).
+    /// Creates a monitor for a queue that has not been evaluated yet. `notified_timeout` is how long NOTIFIED lasts
+    /// without a RECEIVE before the queue is evaluated again; `None` means forever (U-20).
     pub(crate) fn new(now: Timestamp, notified_timeout: Option<Duration>) -> Monitor {
         Monitor {
             state: MonitorState::Inactive,
@@ -93,14 +93,14 @@ impl Monitor {
         self.last_empty
     }
 
-    /// When a reader was last called for.
+    /// When a reader was last requested.
     pub(crate) fn last_activated(&self) -> Option<Timestamp> {
         self.last_activated
     }
 
-    /// Takes note of a RECEIVE that ran to its end, before the queue is judged again.
+    /// Records a completed RECEIVE. Call this before the queue is evaluated again.
     pub(crate) fn received(&mut self, receive: CompletedReceive, now: Timestamp) {
-        // U-31: a RECEIVE with WHERE leaves NOTIFIED too; it only is no evidence of an empty queue.
+        // U-31: a RECEIVE with WHERE also leaves the NOTIFIED state, but it does not prove that the queue is empty.
         if self.state != MonitorState::ReceivesOccurring {
             self.state = MonitorState::ReceivesOccurring;
             self.since = now;
@@ -111,8 +111,8 @@ impl Monitor {
         }
     }
 
-    /// Judges the queue after something changed or time passed. `true`: one more reader is needed, tell all
-    /// subscribers.
+    /// Evaluates the queue after a change or after time has passed. Returns `true` if another reader is needed, in
+    /// which case the caller notifies all subscribers.
     #[must_use]
     pub(crate) fn judge(&mut self, queue: QueueView, now: Timestamp) -> bool {
         if self.state == MonitorState::ReceivesOccurring && !queue.unread {
@@ -120,7 +120,7 @@ impl Monitor {
         }
         let fire = queue.wants_reader() && self.next_call(queue).is_some_and(|moment| now >= moment);
         if fire {
-            // U-39: a repeated call for readers leads to NOTIFIED like the first.
+            // U-39: a repeated request for readers leads to NOTIFIED, as the first request does.
             self.state = MonitorState::Notified;
             self.since = now;
             self.last_activated = Some(now);
@@ -128,12 +128,12 @@ impl Monitor {
         fire
     }
 
-    /// When the queue has to be judged again though nothing happens to it.
+    /// When the queue must be evaluated again even if nothing happens to it.
     pub(crate) fn deadline(&self, queue: QueueView) -> Option<Timestamp> {
         if queue.wants_reader() { self.next_call(queue) } else { None }
     }
 
-    /// The moment from which on a reader that is wanted is called for.
+    /// The earliest time at which a needed reader is requested.
     fn next_call(&self, queue: QueueView) -> Option<Timestamp> {
         match self.state {
             // While activated procedures run, another one joins them after five seconds at the earliest

@@ -8,7 +8,7 @@ use crate::value::Timestamp;
 /// One thing that happens to the monitored queue.
 #[derive(Clone, Copy)]
 enum Step {
-    /// The queue is judged with this many unread messages and waiters.
+    /// The queue is evaluated with this many unread messages and waiters.
     Judge { unread: u32, waiters: u32 },
     /// A RECEIVE returned messages.
     Found,
@@ -110,8 +110,8 @@ fn a_deadline_exists_only_while_growth_is_possible() {
     assert_eq!(bench.monitor.deadline(QueueView { unread: false, ..backlog }), None);
 }
 
-/// M110: one procedure at once, another when the running ones had five seconds, though the queue was empty
-/// meanwhile.
+/// M110: the first procedure starts immediately. Another starts after the running ones have had five seconds, even if
+/// the queue was empty in between.
 #[test]
 fn an_activated_procedure_gets_five_seconds_before_another_joins_it() {
     let mut bench = Bench::new(None);

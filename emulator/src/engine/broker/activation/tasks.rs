@@ -1,6 +1,7 @@
-//! Activated procedures: which run for which queue, who starts them, and what follows their end (spec 5.4).
+//! Activated procedures: which ones run for each queue, how they are started, and what happens when they end (spec
+//! 5.4).
 //!
-//! A task counts from the moment it is called for, so that no more than MAX_QUEUE_READERS are ever on their way.
+//! A task counts from the moment it is requested, so running and pending tasks never exceed MAX_QUEUE_READERS.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +16,7 @@ use crate::engine::state::definitions::{Activation, ActivationUser, Object, User
 use crate::engine::state::ids::{PrincipalId, QueueKey, SessionId};
 use crate::value::Timestamp;
 
-/// How long a queue waits for another try when its procedure has failed (M112).
+/// How long a queue waits before retrying a procedure that failed (M112).
 const RETRY: Duration = Duration::from_secs(5);
 
 /// A procedure to start for a queue.
@@ -31,7 +32,7 @@ pub struct ActivationRequest {
     pub queue_title: String,
     /// The procedure, each part in brackets.
     pub procedure: String,
-    /// As whom it runs.
+    /// The principal that the procedure runs as.
     pub principal: Principal,
 }
 
@@ -80,7 +81,7 @@ struct Task {
 pub(crate) struct Tasks {
     last: u64,
     running: BTreeMap<u64, Task>,
-    /// Called for and not taken by the one who starts them.
+    /// Requests that the caller has not yet collected to start.
     requested: Vec<ActivationRequest>,
     /// Queues whose procedure has failed, and when it is tried again.
     retries: BTreeMap<QueueKey, Timestamp>,
@@ -94,20 +95,20 @@ impl Tasks {
 }
 
 impl Core {
-    /// Procedures to start, each once. The caller starts them and reports their end.
+    /// Returns the procedures to start, each only once. The caller starts them and reports when they end.
     pub fn take_activations(&mut self) -> Vec<ActivationRequest> {
         std::mem::take(&mut self.broker.tasks.requested)
     }
 
-    /// A task has got its session.
+    /// Records the session of a task.
     pub fn task_started(&mut self, task: u64, session: SessionId) {
         if let Some(task) = self.broker.tasks.running.get_mut(&task) {
             task.session = Some(session);
         }
     }
 
-    /// A task has ended. If messages are left, another one is called for: at once after one that had issued a
-    /// RECEIVE, in a while after one that failed before (M111, M112).
+    /// Records that a task has ended. If messages remain, another task is requested: immediately if this one had issued
+    /// a RECEIVE, or after a delay if it failed before doing so (M111, M112).
     pub fn task_ended(&mut self, task: u64, end: TaskEnd, now: Timestamp) {
         let Some(ended) = self.broker.tasks.running.remove(&task) else { return };
         if ended.received {
@@ -117,7 +118,7 @@ impl Core {
         }
     }
 
-    /// The activated procedures that run.
+    /// The activated procedures that are running.
     pub fn activated_tasks(&self) -> Vec<TaskRow> {
         let running = self.broker.tasks.running.values();
         let row = |task: &Task| {
@@ -128,7 +129,7 @@ impl Core {
         running.filter_map(row).collect()
     }
 
-    /// Calls for one more reader, unless the queue has as many as it may have.
+    /// Requests another reader, unless the queue already has its maximum number.
     pub(super) fn call_for_task(&mut self, queue: QueueKey, activation: &Activation) {
         let running = self.broker.tasks.running.values().filter(|task| task.queue == queue).count();
         if running >= usize::from(activation.max_readers) {
@@ -154,7 +155,7 @@ impl Core {
         tasks.requested.push(request);
     }
 
-    /// Notes that a session has received: its task has proved that it reads the queue.
+    /// Records a session's receives, which show that its task reads the queue.
     pub(in crate::engine) fn note_task_receives(
         &mut self,
         session: SessionId,
@@ -171,7 +172,7 @@ impl Core {
         self.broker.tasks.retries.values().min().copied()
     }
 
-    /// Starts again what has failed.
+    /// Restarts the failed procedures whose retry is due.
     pub(in crate::engine) fn retry_tasks(&mut self, now: Timestamp) {
         let due: Vec<QueueKey> =
             self.broker.tasks.retries.iter().filter(|(_, at)| **at <= now).map(|(queue, _)| *queue).collect();
@@ -196,7 +197,7 @@ impl Core {
     }
 }
 
-/// As whom the procedure runs; OWNER is the queue's owner at this moment.
+/// The principal that the procedure runs as. OWNER means the queue's current owner.
 fn principal_of(state: &State, queue: QueueKey, object: &Object, execute_as: ActivationUser) -> Principal {
     let user = match execute_as {
         ActivationUser::User(user) => user,

@@ -1,7 +1,7 @@
-//! Whether the receiving side takes a message, and where that side is (spec 1.6, 4.4): location of the target
-//! service, its contracts, permission to send, type, direction and body.
+//! Locates the receiving side and checks whether it accepts a message (spec 1.6, 4.4). The checks cover the target
+//! service's location, its contracts, the permission to send, and the message's type, direction and body.
 //!
-//! Reading only; every refusal is a [`DeliveryFailure`] for the sender.
+//! This module only reads state. Every rejection is a [`DeliveryFailure`] for the sender.
 
 use std::sync::Arc;
 
@@ -37,7 +37,7 @@ impl Tx<'_> {
         database.into_iter().flat_map(|it| it.routes.iter()).map(|route| &**route).collect()
     }
 
-    /// Whether a service takes a new conversation, and on which of its contracts (spec 4.4).
+    /// Checks that a service accepts a new conversation, and returns the matching contract (spec 4.4).
     pub(super) fn admit(
         &self,
         sender: &Endpoint,
@@ -56,10 +56,10 @@ impl Tx<'_> {
         Ok(contract)
     }
 
-    /// Whether a database lets a conversation of another one in (C066, C098): the initiator's database has to
-    /// be TRUSTWORTHY, also for what the broker itself sends, unless the dialog is secured. What the target sends back needs nothing
-    /// (Microsoft's tutorial of a conversation between two databases sets the option for the initiator
-    /// alone).
+    /// Whether a database accepts a conversation from another database (C066, C098). Unless the dialog is secured, the
+    /// initiator's database must be TRUSTWORTHY, even for messages that the broker itself sends. Replies from the
+    /// target have no such requirement (Microsoft's tutorial on a conversation between two databases sets the option
+    /// only for the initiator).
     pub(super) fn is_trusted_in(&self, sender: &Endpoint, database: DatabaseId) -> bool {
         let own = || self.state().database(sender.database);
         !sender.is_initiator
@@ -68,7 +68,7 @@ impl Tx<'_> {
             || own().is_some_and(|own| own.def.trustworthy)
     }
 
-    /// Checks type, direction and body as the receiver declares them, and gives the receiver's type.
+    /// Checks type, direction and body against the receiver's declarations, and returns the receiver's message type.
     pub(super) fn accept(
         &self,
         database: DatabaseId,
@@ -126,7 +126,7 @@ fn check_direction(
     }
 }
 
-/// Whether the broker of a database takes and sends messages (spec 1.10).
+/// Whether the broker of a database accepts and sends messages (spec 1.10).
 pub(super) fn takes_part(database: &DatabaseState) -> bool {
     database.def.broker_enabled
         && database.def.user_access != UserAccess::Single

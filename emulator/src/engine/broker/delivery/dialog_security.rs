@@ -1,10 +1,10 @@
-//! The security of a dialog that leaves its database (spec 1.7): which certificates it needs, and as whom the
-//! initiating service acts in the target's database.
+//! Security for a dialog that leaves its database (spec 1.7): which certificates it needs, and which principal the
+//! initiating service acts as in the target's database.
 //!
-//! Judged when the first message is delivered; later messages and replies follow it. Reading only; what is missing
-//! becomes the status of the message that waits. The rules are those that Microsoft's pages on dialog security and
-//! certificates give for dialogs between instances; that they hold between two databases of one instance, too, is
-//! assumed from the page on BEGIN DIALOG.
+//! Security is checked when the first message is delivered, and the result applies to later messages and replies. This
+//! module only reads state. A missing prerequisite becomes the status of the held message. The rules come from
+//! Microsoft's pages on dialog security and certificates, which describe dialogs between instances. Based on the page
+//! on BEGIN DIALOG, we assume that they also apply between two databases of one instance.
 
 use std::sync::Arc;
 
@@ -18,10 +18,10 @@ use crate::engine::state::definitions::{
 use crate::engine::state::ids::{DatabaseId, PrincipalId};
 use crate::value::Timestamp;
 
-/// As whom the initiating service acts in the target's database.
+/// The principal that the initiating service acts as in the target's database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Initiator {
-    /// Its own owner: there is no dialog security.
+    /// The service's owner, because there is no dialog security.
     Owner,
     /// `public`: the dialog comes from another server without dialog security.
     Public,
@@ -37,16 +37,16 @@ pub(super) enum Initiator {
 /// The certificates with which an initiator begins a secured dialog.
 #[derive(Debug)]
 pub(super) struct Credentials {
-    /// Its own; `None` if the binding is anonymous.
+    /// The initiator's own certificate; `None` if the binding is anonymous.
     own: Option<Arc<Certificate>>,
-    /// That of the binding's user.
+    /// The certificate of the binding's user.
     far: Arc<Certificate>,
     /// The binding's user.
     pub(super) target: PrincipalId,
 }
 
 impl Tx<'_> {
-    /// Who the initiator of a new dialog is at the target; otherwise why its first message waits.
+    /// Identifies the initiator of a new dialog at the target. On failure, returns why the first message is held.
     pub(super) fn identify(
         &self,
         sender: &Endpoint,
@@ -78,7 +78,7 @@ impl Tx<'_> {
         }
     }
 
-    /// The target's half of it.
+    /// The target's half of identifying the initiator of a dialog from another server.
     pub(super) fn identify_remote(
         &self,
         credentials: Option<&Credentials>,
@@ -150,7 +150,7 @@ impl Tx<'_> {
             let name = self.database_state(database).def.name.to_string();
             return Err(SecurityFault::TargetWithoutMasterKey(name).status().into());
         }
-        // What is encrypted for the target has to be meant for this service.
+        // The certificate used to encrypt for the target must be meant for this service.
         let known = self.same_certificate(database, far);
         let known = known.filter(|it| matches!(it.key, PrivateKey::ByMasterKey)).ok_or_else(unknown)?;
         let service_id = Securable::Service(database, service.id);
@@ -174,7 +174,7 @@ impl Tx<'_> {
         certificates.iter().find(|it| it.x509.thumbprint == wanted.x509.thumbprint).cloned()
     }
 
-    /// The certificate that stands for a user: of those that can be used the one that expires last.
+    /// The certificate that represents a user: the usable certificate that expires last.
     fn certificate_of(
         &self,
         database: DatabaseId,
@@ -209,13 +209,13 @@ fn fault_of(certificate: &Certificate, now: Timestamp, with_key: bool) -> Option
     (certificate.x509.expires <= now).then_some(SecurityFault::Expired(owner))
 }
 
-/// The target knows no such certificate, or has not its key. Between instances the target could not even tell:
-/// the message would be dropped and sent again, with a blank status.
+/// The status when the target lacks the certificate or its key. Between instances the target could not even report
+/// this: the message would be dropped and sent again, with a blank status.
 fn unknown() -> Arc<str> {
     SecurityFault::UnknownAtTarget.status().into()
 }
 
-/// A user of a database by whose certificate somebody is known there.
+/// The principal for a database user that was identified by its certificate.
 fn local(database: DatabaseId, user: PrincipalId) -> Principal {
     Principal { login: None, database, user, confined: true }
 }

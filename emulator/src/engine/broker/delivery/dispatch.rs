@@ -1,7 +1,7 @@
-//! What becomes of one sent message (spec 4.1 to 4.4): put into the peer's queue, refused with an Error, or
+//! Dispatches one sent message (spec 4.1 to 4.4). The message is put into the peer's queue, rejected with an Error, or
 //! held in the transmission queue.
 //!
-//! [`Tx::decide`] reads the state and decides; the rest carries that out.
+//! [`Tx::decide`] reads the state and makes the decision. The rest of the module carries it out.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -26,26 +26,26 @@ use crate::engine::state::ids::{DatabaseId, QueueKey};
 
 /// What is to be done with a message.
 pub(super) enum Decision {
-    /// It waits, for the queue if one is given.
+    /// The message is held. If a queue is given, the message is waiting for that queue.
     Hold(Arc<str>, Option<QueueKey>),
-    /// Its sender gets an Error, and it waits with the rest until the conversation is ended (spec 4.5).
+    /// The sender gets an Error, and the message is held with the others until the conversation is ended (spec 4.5).
     Refuse(DeliveryFailure),
     /// The target of a running conversation gets the Error, and its sender learns that there is no target any
     /// more (M094).
     Break(Arc<Endpoint>, DeliveryFailure),
-    /// It comes too late for anybody to care and is thrown away.
+    /// The message is too late to matter and is discarded.
     Discard,
     /// It goes into the queue of the peer's endpoint.
     Enqueue(Arc<Endpoint>, QueueKey, Arc<MessageType>),
-    /// It is the first one: the target endpoint is made for it.
+    /// This is the first message, so the target endpoint is created for it.
     Open(Opening),
-    /// The peer has ended too: both sides are through.
+    /// The peer has also ended, so both sides are finished.
     BothEnded(Arc<Endpoint>),
     /// It goes to another server, and waits until that acknowledges it.
     Transmit(Departure),
 }
 
-/// What a target endpoint is made of.
+/// The data needed to create a target endpoint.
 pub(super) struct Opening {
     database: DatabaseId,
     pub(super) service: Arc<Service>,
@@ -54,7 +54,7 @@ pub(super) struct Opening {
     initiator: Initiator,
 }
 
-/// A message that waits for that reason, for the queue if one is given.
+/// The decision to hold a message for this reason. If a queue is given, the message waits for that queue.
 pub(super) fn held(reason: Held, waits_for: Option<QueueKey>) -> Decision {
     Decision::Hold(reason.status().into(), waits_for)
 }
@@ -64,7 +64,7 @@ impl Tx<'_> {
     pub(in crate::engine) fn dispatch(&mut self, send: &PendingSend) {
         let Some(sender) = self.state().endpoints.get(send.handle).cloned() else { return };
         self.keep_sent_copy(&sender, send);
-        // Behind others that wait, so that the order of the conversation is kept (spec 2.11).
+        // Hold it behind earlier held messages to preserve the order of the conversation (spec 2.11).
         let ahead = self.state().transmission.of_handle(send.handle).find(|row| !row.arrived);
         let ahead = ahead.map(|row| (Arc::clone(&row.status), row.waits_for));
         if let Some((status, waits_for)) = ahead {
@@ -141,7 +141,7 @@ impl Tx<'_> {
         self.state().transmission.of_handle(handle).find(|row| !row.arrived).cloned()
     }
 
-    /// An ended endpoint whose last message has just gone out is closed now.
+    /// Closes an ended endpoint whose last message has just been sent.
     fn settle_if_closed(&mut self, handle: Uuid) {
         let endpoint = self.state().endpoints.get(handle);
         if endpoint.is_some_and(|it| it.state() == EndpointState::Closed && it.inbound.purge_after.is_none())
@@ -150,7 +150,8 @@ impl Tx<'_> {
         }
     }
 
-    /// Changes why a message waits, and with it those behind it: the status is the conversation's (spec 4.2).
+    /// Changes the status of a held message and of the messages behind it, because the status applies to the whole
+    /// conversation (spec 4.2).
     pub(super) fn restate(&mut self, first: &TransmissionRow, status: Arc<str>, waits_for: Option<QueueKey>) {
         if first.status == status && first.waits_for == waits_for {
             return;
@@ -209,7 +210,7 @@ impl Tx<'_> {
         if sender.encryption && !self.state().has_server_key(sender.database) {
             return held(Held::NoMasterKey, None);
         }
-        // U-19: the end of a conversation is not announced while the own queue is off either.
+        // U-19: the end of a conversation is also held while the sender's own queue is disabled.
         let own_queue = self.state().queue_of(sender).filter(|queue| !self.state().takes_messages(*queue));
         if own_queue.is_some() && !is_user {
             return held(Held::TargetQueueOff, own_queue);
@@ -247,8 +248,8 @@ impl Tx<'_> {
         }
     }
 
-    /// Whether another transaction has changed the endpoint and may yet take that back; then messages still
-    /// arrive, and its commit clears them away.
+    /// Whether another transaction has changed the endpoint and may still roll back. If so, messages still arrive, and
+    /// that transaction's commit removes them.
     pub(super) fn is_being_changed(&self, endpoint: &Endpoint) -> bool {
         self.core.locks.is_contended(self.transaction(), &Resource::Group(endpoint.group))
     }
@@ -298,7 +299,7 @@ impl Tx<'_> {
         accepted.unwrap_or_else(Decision::Refuse)
     }
 
-    /// What both sides of a secured dialog know of each other from its first message on.
+    /// Creates the security state that each side of a secured dialog keeps from the first message on.
     fn exchange_keys(&mut self, initiator: Initiator) -> (Option<DialogSecurity>, Option<DialogSecurity>) {
         let Initiator::Secured { user, target } = initiator else { return (None, None) };
         let (there, back) = (self.new_uuid(), self.new_uuid());
@@ -362,7 +363,7 @@ impl Tx<'_> {
         self.change_inbound(peer, |inbound| Inbound { peer: standing, receive_sequence, ..inbound })
     }
 
-    /// The end of one side reaches another that has ended already (spec 3.2).
+    /// Handles an end message that reaches a side that has already ended (spec 3.2).
     pub(super) fn meet_ended_peer(&mut self, peer: &Endpoint, send: &PendingSend) {
         if send.kind == MessageKind::Error
             && let Some(queue) = self.state().queue_of(peer)
@@ -373,7 +374,7 @@ impl Tx<'_> {
         self.settle_if_closed(peer.handle)
     }
 
-    /// The sender learns that its message has been taken: for local delivery at once (spec 3.2).
+    /// Acknowledges a message to its sender. For local delivery this happens immediately (spec 3.2).
     pub(in crate::engine) fn acknowledge(
         &mut self,
         sender: &Endpoint,
@@ -403,8 +404,8 @@ impl Tx<'_> {
         }
     }
 
-    /// Puts a message into the transmission queue: that of the target's database while the target queue is
-    /// off, else that of the sender's (spec 4.3).
+    /// Puts a message into a transmission queue: that of the target's database while the target queue is disabled,
+    /// otherwise that of the sender's database (spec 4.3).
     fn hold(&mut self, sender: &Endpoint, send: &PendingSend, status: Arc<str>, waits_for: Option<QueueKey>) {
         let order = self.allocate_transmission();
         let database = waits_for.map_or(sender.database, |queue| queue.database);
@@ -417,7 +418,7 @@ impl Tx<'_> {
         self.put_transmission(row.order, Some(Arc::new(row)));
     }
 
-    /// The row of a message that nothing is known of yet.
+    /// Builds the transmission queue row for a message that has no status yet.
     pub(in crate::engine) fn pending_row(
         &self,
         order: i64,
@@ -453,7 +454,7 @@ impl Tx<'_> {
 }
 
 fn arrival(send: &PendingSend, message_type: Arc<MessageType>) -> Arrival {
-    // An Error has no place among the numbered messages, whoever made it (M075).
+    // An Error has no sequence number, regardless of who created it (M075).
     let sequence = if send.kind == MessageKind::Error { -1 } else { send.sequence };
     Arrival { kind: send.kind, message_type, sequence, body: send.body.clone(), message_id: send.message_id }
 }

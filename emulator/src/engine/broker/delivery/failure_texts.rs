@@ -1,7 +1,8 @@
-//! What the broker tells about a message that did not get through: the status of one that waits, and the
-//! Error for the application whose message was refused or whose conversation broke (spec 2.12, 4.2, 4.4).
+//! Texts for messages that were not delivered: the status of a held message, and the Error sent to an application whose
+//! message was rejected or whose conversation broke (spec 2.12, 4.2, 4.4).
 //!
-//! Texts only: those of `transmission_status` are the server's, because scripts match on them; the others are ours.
+//! This module contains only texts. The `transmission_status` texts are SQL Server's, because scripts match on them.
+//! The others use our own wording.
 
 use uuid::Uuid;
 
@@ -10,7 +11,7 @@ use crate::engine::state::ids::{DatabaseId, PrincipalId};
 /// Why a message stays in the transmission queue (spec 4.2): the text of `transmission_status`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Held {
-    /// The broker of the sender's database is off (9791).
+    /// The broker of the sender's database is disabled (9791).
     SenderBrokerOff,
     /// No route matches (9750).
     NoRoute,
@@ -18,14 +19,14 @@ pub(crate) enum Held {
     NoLocalService,
     /// The named broker instance is not in this server instance (9795).
     NoSuchInstance,
-    /// The broker of the target's database is off (28012 with reason 28013).
+    /// The broker of the target's database is disabled (28012 with reason 28013).
     TargetBrokerOff,
-    /// The target is in another database, where nobody answers for those of the sender's (916): that is not
-    /// TRUSTWORTHY.
+    /// The target is in another database, which does not trust the sender's principals because the sender's database is
+    /// not TRUSTWORTHY (916).
     SenderNotTrusted,
     /// The owner of the sender's or the target's database is not a login of this server (15517).
     OwnerUnknown,
-    /// The target queue is off (28021, M090).
+    /// The target queue is disabled (28021, M090).
     TargetQueueOff,
     /// The dialog was begun with encryption, or leaves the instance, and the sender's database has no master
     /// key that the broker can use (28050, M030, M096).
@@ -92,8 +93,8 @@ impl Held {
     }
 }
 
-/// What dialog security lacks (spec 1.7); the texts are those of the server's errors, with the numbers of the
-/// principals they name.
+/// A missing prerequisite of dialog security (spec 1.7). The texts are those of SQL Server's errors, including the ids
+/// of the principals they name.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum SecurityFault {
     /// ENCRYPTION = ON without a remote service binding (9727).
@@ -102,7 +103,7 @@ pub(crate) enum SecurityFault {
     NoCertificate(PrincipalId),
     /// The private key of the user's certificate is not here (9733).
     NoPrivateKey(PrincipalId),
-    /// A password protects it, which nobody gives to the broker (9737).
+    /// The private key is protected by a password, which the broker does not have (9737).
     KeyByPassword(PrincipalId),
     /// The certificate is not ACTIVE FOR BEGIN_DIALOG (9767).
     Inactive(PrincipalId),
@@ -221,7 +222,7 @@ impl DeliveryFailure {
         )
     }
 
-    /// -8499: the same with a later message (M094).
+    /// -8499: the body of a later message fails a validation other than XML (M094).
     pub(crate) fn later_body_invalid(message_type: &str) -> DeliveryFailure {
         DeliveryFailure::new(
             8499,
@@ -229,7 +230,7 @@ impl DeliveryFailure {
         )
     }
 
-    /// -8437: the target sent what its peer's contract reserves for the initiator.
+    /// -8437: the target sent a message type that its peer's contract reserves for the initiator.
     pub(crate) fn sent_by_target(message_type: &str) -> DeliveryFailure {
         DeliveryFailure::new(
             8437,
@@ -237,7 +238,7 @@ impl DeliveryFailure {
         )
     }
 
-    /// -8457: the initiator sent what its peer's contract reserves for the target.
+    /// -8457: the initiator sent a message type that its peer's contract reserves for the target.
     pub(crate) fn sent_by_initiator(message_type: &str) -> DeliveryFailure {
         DeliveryFailure::new(
             8457,
@@ -294,8 +295,8 @@ impl DeliveryFailure {
         )
     }
 
-    /// -9615: the body is no well-formed XML (U-04: also for schema failures). The parts are in the server's
-    /// order (M095).
+    /// -9615: the body is not well-formed XML (U-04: also used for schema failures). The parts of the text are in SQL
+    /// Server's order (M095).
     pub(crate) fn xml_invalid(
         message_type: &str,
         problem: &str,

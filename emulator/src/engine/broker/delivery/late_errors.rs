@@ -1,7 +1,7 @@
-//! Errors for the sender of a refused message, which arrive a moment after the SEND (M048).
+//! Errors for the sender of a rejected message. They arrive shortly after the SEND (M048).
 //!
-//! Until then the sender's endpoint converses, and what it sends is accepted and held. The moment is over when the
-//! request that sent has ended or waits, at the latest after [`ERROR_DELAY`].
+//! Until the Error arrives, the sender's endpoint stays in the conversing state, and further messages are accepted and
+//! held. The Error arrives when the sending request ends or starts to wait, or after [`ERROR_DELAY`] at the latest.
 
 use std::time::Duration;
 
@@ -15,10 +15,10 @@ use crate::engine::state::definitions::Endpoint;
 use crate::engine::state::ids::SessionId;
 use crate::value::Timestamp;
 
-/// How long an Error is on its way to a request that goes on.
+/// How long an Error is delayed if the request keeps running.
 const ERROR_DELAY: Duration = Duration::from_millis(20);
 
-/// An Error on its way.
+/// An Error that has not been delivered yet.
 #[derive(Debug, Clone)]
 pub(crate) struct LateError {
     session: SessionId,
@@ -28,14 +28,14 @@ pub(crate) struct LateError {
 }
 
 impl LateError {
-    /// The session whose message was refused.
+    /// The session whose message was rejected.
     pub(in crate::engine) fn session(&self) -> SessionId {
         self.session
     }
 }
 
 impl Tx<'_> {
-    /// Tells the sender of a refused message.
+    /// Notifies the sender of a rejected message.
     pub(super) fn refuse(&mut self, sender: &Endpoint, fault: DeliveryFailure) {
         let session = self.call().session;
         if session == SessionId::SYSTEM {
@@ -49,14 +49,14 @@ impl Tx<'_> {
 }
 
 impl Core {
-    /// A request of the session has ended: what it caused and was still on its way has arrived. Gives what is
-    /// left of its transaction, as [`Core::xact_state`].
+    /// Ends a request of the session and delivers the pending errors that it caused. Returns the state of its
+    /// transaction, as [`Core::xact_state`] does.
     pub fn end_request(&mut self, call: &Call) -> i8 {
         self.deliver_errors(call.now, |late| late.session == call.session);
         self.xact_state(call.session)
     }
 
-    /// Delivers the errors whose moment is over.
+    /// Delivers the errors that are due.
     pub(in crate::engine) fn deliver_due_errors(&mut self, now: Timestamp) {
         self.deliver_errors(now, |late| late.due <= now);
     }
@@ -66,7 +66,7 @@ impl Core {
         self.broker.late_errors.iter().map(|late| late.due).min()
     }
 
-    /// Delivers those that have arrived.
+    /// Delivers the errors for which `has_arrived` returns true.
     pub(in crate::engine) fn deliver_errors(
         &mut self,
         now: Timestamp,

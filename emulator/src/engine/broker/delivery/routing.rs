@@ -1,8 +1,8 @@
 //! Where the first message of a conversation goes (spec 1.6): matching routes, choosing one, locating the
 //! service.
 //!
-//! Pure: it is given the routes of the database that began the conversation and what the databases of the instance
-//! host. Later messages follow the endpoints.
+//! This module is pure. Its inputs are the routes of the database that began the conversation and the services that the
+//! instance's databases host. Later messages follow the endpoints.
 
 use std::sync::Arc;
 
@@ -13,20 +13,20 @@ use crate::engine::state::definitions::{Endpoint, Route};
 use crate::engine::state::ids::DatabaseId;
 use crate::value::Timestamp;
 
-/// A database of the instance, as far as routing looks at it.
+/// The facts about a database that routing needs.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Host {
     /// The database.
     pub(crate) database: DatabaseId,
     /// Its broker guid.
     pub(crate) broker: Uuid,
-    /// Whether its broker takes messages.
+    /// Whether its broker accepts messages.
     pub(crate) available: bool,
-    /// Whether it has a service of the name looked for.
+    /// Whether it has a service with the requested name.
     pub(crate) has_service: bool,
 }
 
-/// What is looked for.
+/// The destination to locate.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Destination<'a> {
     /// Name of the target service, compared ordinally.
@@ -35,7 +35,7 @@ pub(crate) struct Destination<'a> {
     pub(crate) instance: Option<Uuid>,
     /// The conversation, which picks one instance among several.
     pub(crate) conversation: Uuid,
-    /// The database that began it.
+    /// The database that began the conversation.
     pub(crate) home: DatabaseId,
 }
 
@@ -51,7 +51,7 @@ impl<'a> Destination<'a> {
     }
 }
 
-/// The servers that a message is given to.
+/// The servers that a message is sent to next.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct NextHops {
     /// The broker instance that the dialog or the routes name.
@@ -132,7 +132,8 @@ fn matching<'a>(routes: &[&'a Route], to: Destination<'_>) -> Vec<&'a Route> {
         .unwrap_or_default()
 }
 
-/// Step 3: the routes of one instance; the conversation's id decides, so a dialog always gets the same.
+/// Step 3: selects the routes of one instance. The conversation's id decides, so a dialog always gets the same
+/// instance.
 fn one_of_the_instances<'a>(routes: &[&'a Route], conversation: Uuid) -> Vec<&'a Route> {
     let mut instances: Vec<Uuid> = routes.iter().copied().filter_map(route_instance).collect();
     instances.sort_unstable();
@@ -158,7 +159,7 @@ fn locate_here(hosts: &[Host], to: Destination<'_>, instance: Option<Uuid>) -> L
     }
 }
 
-/// The named instance is this database: the service is there, or it is an error.
+/// Locates the service in the database that the named instance identifies. A missing service is an error.
 fn reach(host: &Host) -> Located {
     match (host.available, host.has_service) {
         (false, _) => Located::Delayed(Held::TargetBrokerOff),

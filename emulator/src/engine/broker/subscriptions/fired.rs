@@ -1,4 +1,4 @@
-//! Which subscriptions a committing transaction ends, read from its log.
+//! Determines from a committing transaction's log which subscriptions it fires.
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ struct Change {
 }
 
 impl Tx<'_> {
-    /// Whether the transaction has changed a table that somebody watches.
+    /// Whether the transaction has changed a table that a subscription watches.
     pub(crate) fn changes_watched_table(&self) -> bool {
         let active = &self.core.broker.subscriptions.active;
         let is_watched = |table: &TableKey| active.values().any(|it| it.query.tables.contains(table));
@@ -32,8 +32,8 @@ impl Tx<'_> {
 }
 
 impl Core {
-    /// Takes away the subscriptions that a transaction ends, while its log can still be read. Where nobody has
-    /// subscribed this costs nothing.
+    /// Removes the subscriptions that a transaction fires, while its log can still be read. This costs nothing if there
+    /// are no subscriptions.
     pub(in crate::engine) fn fire_subscriptions(&mut self, call: &Call, log: &[Undo]) {
         if self.broker.subscriptions.active.is_empty() {
             return;
@@ -54,7 +54,7 @@ impl Core {
         }
     }
 
-    /// Tells the subscribers of what has been committed, and closes the dialogs that they have ended.
+    /// Notifies subscribers of committed changes, and closes the dialogs that they have ended.
     pub(in crate::engine) fn tell_subscribers(&mut self, now: Timestamp) {
         for (subscription, reason) in std::mem::take(&mut self.broker.subscriptions.fired) {
             self.in_background(subscription.database, now, |tx| tx.notify(&subscription, reason));

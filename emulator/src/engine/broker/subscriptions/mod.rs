@@ -1,9 +1,9 @@
-//! Query notifications: who watches which tables, and what commits, definitions and time do to that (M150 to
+//! Query notifications: which subscriptions watch which tables, and how commits, DDL and timeouts affect them (M150 to
 //! M154).
 //!
-//! A subscription belongs to no transaction: what a client has read it may keep, whatever becomes of the transaction it
-//! read in. Each has a dialog, on which one message goes out. The subscriber, not this module, decides which tables and
-//! rows a query depends on.
+//! A subscription is not transactional, because a client may keep the data it has read regardless of how the reading
+//! transaction ends. Each subscription has a dialog, on which one message is sent. The subscriber, not this module,
+//! decides which tables and rows a query depends on.
 
 mod errors;
 mod fired;
@@ -30,13 +30,13 @@ use crate::request::NotificationRequest;
 use crate::value::{Timestamp, Value};
 use target::{ServiceLocation, Target};
 
-/// How long a query is watched when the client leaves that to the server, in seconds: SqlDependency asks for
-/// as much itself (assumed).
+/// How long a query is watched if the client gives no timeout, in seconds. This is the value that `SqlDependency`
+/// itself requests (assumed).
 const DEFAULT_TIMEOUT: u32 = 432_000;
 
-/// Says whether a row counts for a query.
+/// Decides whether a row is relevant to a query.
 pub(crate) trait RowFilter: std::fmt::Debug + Send + Sync {
-    /// Whether a row of its table was, or is, among those that the query looks for.
+    /// Whether a row of the query's table matches, or used to match, the query.
     fn takes(&self, row: &[Value], tx: &mut Tx<'_>) -> bool;
 }
 
@@ -47,16 +47,16 @@ pub(crate) struct WatchedQuery {
     pub(crate) identity: String,
     /// The tables it reads.
     pub(crate) tables: Vec<TableKey>,
-    /// Which of their rows count; all without one.
+    /// Selects the relevant rows of those tables; `None` means all rows.
     pub(crate) filter: Option<Arc<dyn RowFilter>>,
 }
 
-/// Why a query is not watched: `info` of the notification that says so.
+/// Why a query cannot be watched. This becomes the `info` of the notification that reports it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NotWatched {
-    /// No statement, or no query, that can be (M151).
+    /// The statement or query is not eligible for notifications (M151).
     Invalid,
-    /// SET options are not as they must be.
+    /// The SET options do not have the required values.
     Options,
     /// READ UNCOMMITTED or SNAPSHOT.
     Isolation,
@@ -83,11 +83,11 @@ pub(crate) struct Subscription {
     pub(crate) id: i32,
     /// Where the query ran.
     pub(crate) database: DatabaseId,
-    /// Who asked for it.
+    /// The SID of the subscriber.
     pub(crate) sid: Arc<[u8]>,
-    /// When.
+    /// When it was created.
     pub(crate) created: Timestamp,
-    /// For how many seconds.
+    /// Its timeout in seconds.
     pub(crate) timeout: u32,
     text: Arc<str>,
     query: WatchedQuery,
@@ -115,15 +115,15 @@ impl Subscription {
 pub(crate) struct Subscriptions {
     active: BTreeMap<i32, Arc<Subscription>>,
     last: i32,
-    /// Those that a committing transaction has fired, until it has committed.
+    /// Subscriptions fired by a committing transaction, kept here until it has committed.
     fired: Vec<(Arc<Subscription>, Reason)>,
     /// Dialogs whose subscribers have ended them.
     ended: Vec<Uuid>,
 }
 
 impl Tx<'_> {
-    /// Answers a request for notification about a query that has just run in this operation: watches it, or
-    /// says at once why not.
+    /// Handles a notification request for a query that has just run in this operation. Either watches the query or
+    /// immediately reports why it cannot be watched.
     ///
     /// # Errors
     /// 9204, 9205, 9227 to 9236.
@@ -199,7 +199,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Notes that a subscriber has ended its side of a dialog, if it is one of these.
+    /// Records that a subscriber has ended its side of a dialog, if that is a query notification dialog.
     pub(super) fn note_subscriber_gone(&mut self, endpoint: &crate::engine::state::definitions::Endpoint) {
         if endpoint.is_initiator && *endpoint.service_name == *names::QUERY_NOTIFICATION_SERVICE {
             self.core.broker.subscriptions.ended.push(endpoint.handle);
@@ -208,10 +208,11 @@ impl Tx<'_> {
 }
 
 impl Core {
-    /// KILL QUERY NOTIFICATION SUBSCRIPTION: one, or all without a number. Nobody is told.
+    /// KILL QUERY NOTIFICATION SUBSCRIPTION: removes one subscription, or all if `id` is `None`. No notification is
+    /// sent.
     ///
     /// # Errors
-    /// 15247 for all but sysadmin; 9206 when there is no such subscription.
+    /// 15247 unless the caller is a sysadmin; 9206 when there is no such subscription.
     pub(crate) fn kill_subscriptions(&mut self, call: &Call, id: Option<i32>) -> Result<(), SqlError> {
         if !principals::is_sysadmin(&self.state, &self.principal(call.session)) {
             return Err(action_denied());
@@ -225,12 +226,12 @@ impl Core {
         Ok(())
     }
 
-    /// When the next subscription ends by itself.
+    /// When the next subscription expires.
     pub(super) fn subscription_deadline(&self) -> Option<Timestamp> {
         self.broker.subscriptions.active.values().map(|it| it.expires()).min()
     }
 
-    /// Notifies those whose time is over.
+    /// Sends notifications for the subscriptions that have expired.
     pub(super) fn expire_subscriptions(&mut self, now: Timestamp) {
         let active = &mut self.broker.subscriptions.active;
         let due: Vec<_> = active.values().filter(|it| it.expires() <= now).cloned().collect();
@@ -242,7 +243,7 @@ impl Core {
         }
     }
 
-    /// The same query with the same text goes on under the new time-out ("Getting Notifications").
+    /// Renews an existing subscription for the same query and text with the new timeout ("Getting Notifications").
     fn renew_subscription(&mut self, new: &Subscription) -> bool {
         let is_same = |it: &&mut Arc<Subscription>| {
             (it.database, &it.sid, &it.text, &it.query.identity)
@@ -254,7 +255,7 @@ impl Core {
         true
     }
 
-    /// Begins the dialog of a subscription and keeps it, or tells its refusal.
+    /// Begins the dialog of a subscription, then stores the subscription or reports that it was rejected.
     fn open_subscription(
         &mut self,
         mut new: Subscription,
@@ -281,7 +282,7 @@ impl Core {
         }
     }
 
-    /// Ends the own side of a dialog that nothing more will be said on.
+    /// Ends the broker's side of a dialog on which nothing more will be sent.
     fn close_dialog(&mut self, dialog: Uuid, now: Timestamp) {
         let Some(endpoint) = self.state.endpoints.get(dialog).cloned() else { return };
         self.in_background(endpoint.database, now, |tx| tx.end_quietly(&endpoint));

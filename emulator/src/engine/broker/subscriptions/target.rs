@@ -1,6 +1,6 @@
-//! Whom a query notification is for, as the client has written it: `service=..;local database=..`.
+//! Parses the target of a query notification as the client wrote it: `service=..;local database=..`.
 //!
-//! Pure.
+//! This module is pure.
 
 use super::errors;
 use crate::error::SqlError;
@@ -17,7 +17,7 @@ pub(super) struct Target {
 /// Where the service is.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum ServiceLocation {
-    /// Wherever a route leads.
+    /// The location is determined by routes.
     Routed,
     /// In a database of this instance.
     Database(String),
@@ -26,10 +26,10 @@ pub(super) enum ServiceLocation {
 }
 
 impl Target {
-    /// Reads the options. Names and values are parted by `=`, options by `;`; a value may be quoted.
+    /// Parses the options. `=` separates a name from its value, and `;` separates options. A value may be quoted.
     ///
     /// # Errors
-    /// 9227 to 9235 for what is wrong with the text.
+    /// 9227 to 9235 if the text is invalid.
     pub(super) fn read(text: &str) -> Result<Target, SqlError> {
         let (mut service, mut database, mut broker) = (None, None, None);
         let mut rest = text.trim();

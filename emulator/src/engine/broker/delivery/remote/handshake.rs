@@ -1,7 +1,7 @@
-//! Transport security: whether two servers accept a connection from each other. Reading only.
+//! Transport security: whether two servers accept a connection from each other. This module only reads state.
 //!
-//! The rules are those of Microsoft's page "Service Broker transport security". The status texts are the server's; which
-//! of them the connecting side shows, and their states, are assumed.
+//! The rules come from Microsoft's page "Service Broker transport security". The status texts are SQL Server's. Their
+//! states, and which text the connecting side shows, are assumptions.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -18,7 +18,7 @@ use crate::value::Timestamp;
 /// The ciphers of each `encryption_algorithm`, as bits: 1 is none, 2 is RC4 and 4 is AES.
 const CIPHERS: [u8; 9] = [1, 2, 4, 3, 5, 6, 6, 7, 7];
 
-/// What other servers see of a server.
+/// The information about a server that other servers can see.
 #[derive(Debug)]
 pub(crate) struct Presence {
     name: String,
@@ -45,13 +45,13 @@ pub(crate) enum ConnectionFault {
     Refused,
     /// The link is cut (9754).
     TimedOut,
-    /// The endpoints have nothing of this kind in common (28027).
+    /// The endpoints have no compatible setting of the named kind (28027).
     Incompatible(&'static str, u8),
     /// An endpoint cannot use its own certificate, for this reason (28036).
     OwnCertificate(&'static str),
-    /// A server does not have the certificate of the other one in master (28035).
+    /// A server does not have the other server's certificate in master (28035).
     UnknownCertificate,
-    /// A server has no login for the Windows account of the other one (9751).
+    /// A server has no login for the other server's Windows account (9751).
     UnknownAccount(String),
     /// This login may not connect to the endpoint (28034).
     NoPermission(String),
@@ -96,7 +96,7 @@ impl ConnectionFault {
 }
 
 impl Presence {
-    /// Connects to a port of `acceptor`, up to the point where each server checks who the other one is.
+    /// Connects to a port of `acceptor`, up to the point where each server checks the other's identity.
     pub(crate) fn negotiate(
         &self,
         acceptor: &Presence,
@@ -143,7 +143,7 @@ fn is_compatible(a: &str, b: &str) -> bool {
 }
 
 impl Core {
-    /// What other servers see of this one.
+    /// The information about this server that other servers can see.
     pub(crate) fn presence(&self) -> Presence {
         let master = self.state.database(MASTER);
         let endpoint = master.and_then(|it| it.tcp_endpoints.iter().find(|it| it.state == 0)).cloned();

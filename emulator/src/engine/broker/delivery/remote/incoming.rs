@@ -19,7 +19,7 @@ use crate::engine::state::definitions::{
 };
 use crate::engine::state::ids::{DatabaseId, QueueKey};
 
-/// What became of one message.
+/// The outcome of delivering one message.
 enum Outcome {
     /// It was delivered, now or earlier, or needs no delivery.
     Acknowledged,
@@ -96,7 +96,7 @@ impl Tx<'_> {
             && !self.core.transactions.values().any(|open| open.log.effects().contains(&settle))
     }
 
-    /// Fixes the peer's broker, and deletes the messages that the peer has from the transmission queue.
+    /// Records the peer's broker instance, and deletes the acknowledged messages from the transmission queue.
     fn take_acknowledgement(&mut self, receiver: &Endpoint, packet: &Packet) {
         let (handle, now) = (receiver.handle, self.now());
         let rows = self.state().transmission.of_handle(handle);
@@ -214,7 +214,7 @@ impl Tx<'_> {
         let Some(service) = service.filter(|_| send.sequence == 0 && self.now() < sender.expires) else {
             return Outcome::Dropped;
         };
-        // The sender is not told why it is not trusted: its message is sent again, with a blank status.
+        // The sender does not learn why it is not trusted. It sends the message again, with a blank status.
         let Ok(initiator) = self.identify_remote(messages.credentials.as_ref(), database, &service) else {
             return Outcome::Dropped;
         };

@@ -62,7 +62,7 @@ impl Tx<'_> {
         self.state().database(database).map(|database| database.def.broker_guid).unwrap_or_default()
     }
 
-    /// Sends what is due on these conversations, in the order of [`Tx::retry_transmission`].
+    /// Sends the messages that are due on these conversations, in the order of [`Tx::retry_transmission`].
     pub(super) fn transmit_all(&mut self, handles: BTreeSet<Uuid>) {
         let mut rows = Vec::new();
         for handle in handles {
@@ -145,7 +145,7 @@ impl Tx<'_> {
 }
 
 impl Packet {
-    /// What the routes of `home` are asked about this packet.
+    /// The destination of this packet, to look up in the routes of `home`.
     pub(super) fn destination(&self, home: DatabaseId) -> Destination<'_> {
         Destination {
             service: &self.to_service,

@@ -1,4 +1,4 @@
-//! What travels between two servers. Plain values.
+//! The data that travels between two servers, as plain values.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use crate::engine::broker::delivery::dialog_security::Credentials;
 use crate::engine::broker::delivery::failure_texts::DeliveryFailure;
 use crate::engine::state::definitions::{Endpoint, PendingSend, Reach};
 
-/// A packet and the servers to give it to.
+/// A packet and the servers to send it to.
 #[derive(Debug)]
 pub(crate) struct Outgoing {
     /// `TCP://host:port` of each matching route, or `LOCAL`.

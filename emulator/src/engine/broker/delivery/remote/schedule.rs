@@ -23,19 +23,19 @@ pub(super) struct Attempt {
 /// The conversations with messages for other servers, by handle.
 #[derive(Debug, Default)]
 pub(in crate::engine) struct Schedule {
-    /// Those that may have something to send now.
+    /// The conversations that may have something to send now.
     ready: BTreeSet<Uuid>,
     attempts: BTreeMap<Uuid, Attempt>,
     retries: BTreeSet<(Timestamp, Uuid)>,
 }
 
 impl Schedule {
-    /// Has the conversation checked for messages to send. This does not shorten its backoff.
+    /// Marks the conversation to be checked for messages to send. This does not shorten its backoff.
     pub(in crate::engine) fn mark_ready(&mut self, handle: Uuid) {
         self.ready.insert(handle);
     }
 
-    /// The same, if the conversation is waiting for an acknowledgement.
+    /// Like `mark_ready`, but only if the conversation is waiting for an acknowledgement.
     pub(in crate::engine) fn note_change(&mut self, handle: Uuid) {
         if self.attempts.contains_key(&handle) {
             self.ready.insert(handle);
@@ -89,7 +89,7 @@ impl Schedule {
         }
     }
 
-    /// The conversation has nothing that it can send.
+    /// Forgets a conversation that has nothing it can send.
     pub(in crate::engine) fn forget(&mut self, handle: Uuid) {
         if let Some(attempt) = self.attempts.remove(&handle) {
             self.retries.remove(&(attempt.retry_at, handle));
