@@ -1,5 +1,5 @@
-//! Errors that any statement may meet: one function per number, with our own wording. Those of Service
-//! Broker's statements are in `broker/error_numbers.rs`.
+//! Errors that any statement can raise: one function per number, with our own wording. The errors of Service Broker
+//! statements are in `broker/error_numbers.rs`.
 
 use crate::error::SqlError;
 
@@ -60,7 +60,7 @@ pub(crate) fn no_database_access(login: &str, database: &str) -> SqlError {
     SqlError::with_severity(916, 14, text)
 }
 
-/// 924: the database is in single-user mode and somebody is in it.
+/// 924: the database is in single-user mode and already in use.
 pub(crate) fn single_user(database: &str) -> SqlError {
     SqlError::with_severity(
         924,
@@ -69,7 +69,7 @@ pub(crate) fn single_user(database: &str) -> SqlError {
     )
 }
 
-/// 1088: an object that does not exist, or that the principal may not use; the two are not told apart.
+/// 1088: the object does not exist, or the principal may not use it. The error does not distinguish the two.
 pub(crate) fn not_found_or_not_allowed(name: &str) -> SqlError {
     SqlError::new(
         1088,
@@ -83,7 +83,7 @@ pub(crate) fn deadlock_victim(spid: i16) -> SqlError {
     SqlError::with_severity(1205, 13, text).state(51)
 }
 
-/// 1222: LOCK_TIMEOUT is over.
+/// 1222: LOCK_TIMEOUT has expired.
 pub(crate) fn lock_timeout() -> SqlError {
     SqlError::new(1222, "the lock request timed out after the session's LOCK_TIMEOUT").state(51)
 }
@@ -93,8 +93,7 @@ pub(crate) fn read_past_not_allowed() -> SqlError {
     SqlError::new(650, "READPAST is for the isolation levels READ COMMITTED and REPEATABLE READ only")
 }
 
-/// 40510: a session that holds an application lock in a weaker mode than it asks for, while others hold it,
-/// too.
+/// 40510: a session requests a stronger mode of an application lock that both it and others hold.
 pub(crate) fn session_lock_conversion(name: &str) -> SqlError {
     SqlError::unsupported(format_args!(
         "waiting for a stronger mode of the session's application lock '{name}'"
@@ -150,17 +149,17 @@ pub(crate) fn other_kind(name: &str) -> SqlError {
     SqlError::new(2010, format!("'{name}' cannot be altered, because it is an object of another kind"))
 }
 
-/// 2714: the name is taken. The state tells what was to be made (M010).
+/// 2714: the name is taken. The state identifies the kind of object being created (M010).
 pub(crate) fn name_taken(name: &str, state: u8) -> SqlError {
     SqlError::new(2714, format!("there is already an object named '{name}' in the database")).state(state)
 }
 
-/// 2760: no such schema, or no right to use it.
+/// 2760: no such schema, or no permission to use it.
 pub(crate) fn no_schema(name: &str) -> SqlError {
     SqlError::new(2760, format!("schema '{name}' does not exist, or permission to use it is missing"))
 }
 
-/// 3701: what is to be dropped does not exist, or the right to drop it is missing.
+/// 3701: the object to drop does not exist, or the permission to drop it is missing.
 pub(crate) fn cannot_drop(kind: &str, name: &str) -> SqlError {
     let text = format!("cannot drop {kind} '{name}': it does not exist, or permission is missing");
     SqlError::with_severity(3701, 11, text).state(5)
@@ -176,12 +175,12 @@ pub(crate) fn cannot_drop_system(kind: &str, name: &str) -> SqlError {
     SqlError::new(3708, format!("cannot drop {kind} '{name}', it is a system {kind}"))
 }
 
-/// 3716: others are bound to what is to be dropped.
+/// 3716: other objects are bound to the object to drop.
 pub(crate) fn bound_to_others(kind: &str, name: &str) -> SqlError {
     SqlError::new(3716, format!("cannot drop {kind} '{name}', it is bound to one or more other objects"))
 }
 
-/// 3729: others refer to the schema.
+/// 3729: other objects refer to the schema.
 pub(crate) fn schema_in_use(name: &str, object: &str) -> SqlError {
     SqlError::new(3729, format!("cannot drop schema '{name}', object '{object}' is in it"))
 }
@@ -191,7 +190,7 @@ pub(crate) fn no_procedure(name: &str) -> SqlError {
     SqlError::new(2812, format!("there is no stored procedure '{name}'"))
 }
 
-/// 3705: DROP of one kind was asked for an object of another.
+/// 3705: the DROP statement is for a different kind of object.
 pub(crate) fn cannot_drop_as(kind: &str, name: &str, real: &str) -> SqlError {
     SqlError::new(
         3705,
@@ -222,7 +221,7 @@ pub(crate) fn doomed_savepoint() -> SqlError {
     SqlError::new(3931, text)
 }
 
-/// 4701: there is no table to truncate, or the right to is missing.
+/// 4701: the table to truncate does not exist, or permission is missing.
 pub(crate) fn cannot_truncate_missing(name: &str) -> SqlError {
     SqlError::new(
         4701,
@@ -240,12 +239,12 @@ pub(crate) fn truncated_table_is_referenced(table: &str, constraint: &str) -> Sq
     SqlError::new(4712, format!("cannot truncate '{table}': the foreign key '{constraint}' refers to it"))
 }
 
-/// 4708: TRUNCATE of something that is no table.
+/// 4708: TRUNCATE of an object that is not a table.
 pub(crate) fn cannot_truncate(name: &str, real: &str) -> SqlError {
     SqlError::new(4708, format!("cannot truncate '{name}', because it is a {real} and no table"))
 }
 
-/// 4902: there is no table to alter, or the right to is missing.
+/// 4902: the table to alter does not exist, or permission is missing.
 pub(crate) fn cannot_alter_missing(name: &str) -> SqlError {
     SqlError::new(
         4902,
@@ -253,7 +252,7 @@ pub(crate) fn cannot_alter_missing(name: &str) -> SqlError {
     )
 }
 
-/// 4909: ALTER TABLE of something that is no table.
+/// 4909: ALTER TABLE of an object that is not a table.
 pub(crate) fn cannot_alter_as_table(name: &str, real: &str) -> SqlError {
     SqlError::new(4909, format!("cannot alter '{name}' as a table, because it is a {real}"))
 }
@@ -267,7 +266,7 @@ pub(crate) fn cannot_open_database(name: &str) -> SqlError {
     )
 }
 
-/// 5011: no such database, or no right to alter it.
+/// 5011: no such database, or no permission to alter it.
 pub(crate) fn cannot_alter_database(name: &str) -> SqlError {
     let text =
         format!("database '{name}' does not exist, its state forbids the change, or permission is missing");
@@ -304,7 +303,7 @@ pub(crate) fn new_name_missing() -> SqlError {
     SqlError::new(15004, "the new name must not be NULL or empty")
 }
 
-/// 15006: sp_rename to something that is no name.
+/// 15006: `sp_rename` to an invalid name.
 pub(crate) fn new_name_invalid(name: &str) -> SqlError {
     SqlError::new(15006, format!("'{name}' is not a valid name here"))
 }
@@ -361,7 +360,7 @@ pub(crate) fn endpoint_certificate_invalid(name: &str) -> SqlError {
     SqlError::new(28055, text)
 }
 
-/// 15151: not found, or no right to use it this way; the two are not told apart (spec 1.11).
+/// 15151: not found, or no permission to use it this way. The error does not distinguish the two (spec 1.11).
 pub(crate) fn not_found_or_denied(action: &str, kind: &str, name: &str) -> SqlError {
     let text =
         format!("cannot {action} the {kind} '{name}', because it does not exist or permission is missing");
@@ -383,7 +382,7 @@ pub(crate) fn login_owns_database(login: &str) -> SqlError {
     SqlError::new(15174, format!("login '{login}' owns one or more databases; change their owner first"))
 }
 
-/// 15199: REVERT in another database than the impersonation began in.
+/// 15199: REVERT in a different database from the one where the impersonation began.
 pub(crate) fn revert_elsewhere(database: &str) -> SqlError {
     SqlError::new(
         15199,
@@ -391,7 +390,7 @@ pub(crate) fn revert_elsewhere(database: &str) -> SqlError {
     )
 }
 
-/// 15225: sp_rename finds nothing of that name, or the right to rename it is missing.
+/// 15225: `sp_rename` finds nothing of that name, or the permission to rename it is missing.
 pub(crate) fn nothing_to_rename(name: &str, kind: Option<&str>) -> SqlError {
     let kind = kind.unwrap_or("(null)");
     let text =
@@ -399,7 +398,7 @@ pub(crate) fn nothing_to_rename(name: &str, kind: Option<&str>) -> SqlError {
     SqlError::with_severity(15225, 11, text)
 }
 
-/// 15247: the right to do this is missing.
+/// 15247: the permission for this action is missing.
 pub(crate) fn action_denied() -> SqlError {
     SqlError::new(15247, "the user has no permission to perform this action")
 }
@@ -411,12 +410,12 @@ pub(crate) fn wrong_kind_to_rename(kind: &str) -> SqlError {
     SqlError::with_severity(15248, 11, text)
 }
 
-/// 15249: sp_rename of a kind nobody knows.
+/// 15249: `sp_rename` with an unknown object type.
 pub(crate) fn unknown_kind_to_rename(kind: &str) -> SqlError {
     SqlError::with_severity(15249, 11, format!("the @objtype '{kind}' is not known"))
 }
 
-/// 15250: sp_rename in another database than the current one.
+/// 15250: `sp_rename` in a database other than the current one.
 pub(crate) fn renaming_elsewhere() -> SqlError {
     SqlError::new(15250, "the database in the name must be the current database")
 }
@@ -427,7 +426,7 @@ pub(crate) fn new_name_taken(name: &str, kind: &str) -> SqlError {
     SqlError::with_severity(15335, 11, text)
 }
 
-/// 15336: sp_rename of a column that a constraint speaks of.
+/// 15336: `sp_rename` of a column that a constraint depends on.
 pub(crate) fn renaming_breaks_constraint(column: &str) -> SqlError {
     SqlError::new(15336, format!("column '{column}' cannot be renamed, because a constraint depends on it"))
 }
@@ -462,17 +461,17 @@ pub(crate) fn no_windows_name(name: &str) -> SqlError {
     SqlError::new(15407, format!("'{name}' is not a valid Windows NT name: write <domain\\username>"))
 }
 
-/// 18456: the login failed; which part was wrong is not told.
+/// 18456: the login failed. The error does not say which part was wrong.
 pub(crate) fn login_failed(login: &str) -> SqlError {
     SqlError::with_severity(18456, 14, format!("login failed for user '{login}'"))
 }
 
-/// 8197: the target of a trigger is no table.
+/// 8197: the target of a trigger is not a table.
 pub(crate) fn no_trigger_target(name: &str) -> SqlError {
     SqlError::new(8197, format!("the object '{name}' does not exist or cannot have such a trigger")).state(4)
 }
 
-/// 2103: a trigger in another schema than its table.
+/// 2103: a trigger in a different schema from its table.
 pub(crate) fn trigger_in_other_schema(name: &str) -> SqlError {
     let text = format!("the trigger '{name}' cannot be made: its schema must be that of its table");
     SqlError::with_severity(2103, 15, text)
@@ -489,17 +488,17 @@ pub(crate) fn second_instead_of(name: &str, action: &str) -> SqlError {
     SqlError::new(2111, text)
 }
 
-/// 15125: an order for an action that does not fire the trigger.
+/// 15125: a trigger order was set for an action that does not fire the trigger.
 pub(crate) fn not_fired_by(name: &str, action: &str) -> SqlError {
     SqlError::new(15125, format!("the trigger '{name}' is not for {action}"))
 }
 
-/// 15130: a place that another trigger has.
+/// 15130: another trigger already has that position in the firing order.
 pub(crate) fn trigger_place_taken(action: &str) -> SqlError {
     SqlError::new(15130, format!("another trigger of the table has that position for {action} already"))
 }
 
-/// 15133: an order for an INSTEAD OF trigger.
+/// 15133: a trigger order was set for an INSTEAD OF trigger.
 pub(crate) fn instead_of_has_no_order(name: &str) -> SqlError {
     SqlError::new(15133, format!("the trigger '{name}' runs INSTEAD OF its action and has no order"))
 }
@@ -509,12 +508,12 @@ pub(crate) fn no_such_trigger(name: &str) -> SqlError {
     SqlError::new(15165, format!("there is no trigger '{name}', or you do not have permission"))
 }
 
-/// 5313: a synonym whose object is not there.
+/// 5313: a synonym whose object does not exist.
 pub(crate) fn synonym_of_nothing(name: &str) -> SqlError {
     SqlError::new(5313, format!("the synonym '{name}' is for an object that is not there"))
 }
 
-/// 11726: an object that is no sequence.
+/// 11726: the object is not a sequence.
 pub(crate) fn no_sequence(name: &str) -> SqlError {
     SqlError::new(11726, format!("'{name}' is no sequence object"))
 }

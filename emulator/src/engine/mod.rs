@@ -1,19 +1,19 @@
 //! The engine: one instance with its databases, queues, conversations, tables, transactions and locks.
 //!
-//! It holds no SQL text to interpret, no tokens, no sockets, no clock and no async; callers pass the time in.
-//! The way in is [`Core`]: sessions and transactions directly, everything else by [`Core::statement`], whose
-//! closure gets a [`Tx`] with one method per operation. What cannot go on answers [`Step::Blocked`] and is
-//! run again after a wake-up.
+//! The engine has no SQL text to interpret, no tokens, no sockets, no clock and no async; callers pass in the time. The
+//! entry point is [`Core`]. It manages sessions and transactions directly. Everything else goes through
+//! [`Core::statement`], whose closure gets a [`Tx`] with one method per operation. A statement that has to wait returns
+//! [`Step::Blocked`] and is run again after a wake-up.
 //!
-//! | module | holds |
+//! | module | contents |
 //! |---|---|
-//! | `instance` | sessions, transactions, locks, and the life of one statement among them |
-//! | `broker` | conversations, messages, delivery, and who reads them |
+//! | `instance` | sessions, transactions, locks, and the lifecycle of a statement |
+//! | `broker` | conversations, messages, delivery, and queue readers |
 //! | `ddl` | CREATE, ALTER and DROP, one file for each kind of object |
 //! | `security` | logins, users, roles, permissions, master keys |
 //! | `tables` | rows of tables, which triggers their changes fire, change tracking |
-//! | `state` | everything that is kept: definitions, queues, rows, and their identifiers |
-//! | `faults` | what a test may ask to go wrong |
+//! | `state` | all stored data: definitions, queues, rows, and their identifiers |
+//! | `faults` | faults that a test can inject |
 
 mod broker;
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! What the engine's tests share: an instance with predictable ids, sessions in it, short forms of calls.
+//! Shared helpers for the engine's tests: an instance with predictable ids, sessions, and shorthands for calls.
 
 use uuid::Uuid;
 
@@ -35,7 +35,7 @@ pub(super) fn core() -> Core {
     core
 }
 
-/// A call of that session at the start of time.
+/// A call by that session at `START`.
 pub(super) fn call(session: SessionId) -> Call {
     Call { session, now: START }
 }
@@ -56,7 +56,7 @@ pub(super) fn open(core: &mut Core, login: LoginId, database: &str) -> Result<Se
     core.open_session(&info, START)
 }
 
-/// Runs a statement that must run to its end.
+/// Runs a statement that must complete.
 pub(super) fn done<T>(core: &mut Core, session: SessionId, f: impl FnOnce(&mut Tx<'_>) -> Op<T>) -> T {
     match core.statement(&call(session), f) {
         Ok(Step::Done(value)) => value,
@@ -65,7 +65,7 @@ pub(super) fn done<T>(core: &mut Core, session: SessionId, f: impl FnOnce(&mut T
     }
 }
 
-/// Runs a statement that must fail; gives the number of its error.
+/// Runs a statement that must fail, and returns its error number.
 pub(super) fn fails<T>(core: &mut Core, session: SessionId, f: impl FnOnce(&mut Tx<'_>) -> Op<T>) -> i32 {
     match core.statement(&call(session), f) {
         Ok(Step::Done(_)) => panic!("the statement did not fail"),

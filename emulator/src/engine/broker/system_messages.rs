@@ -90,13 +90,13 @@ pub(crate) fn queue_event_body(event: &QueueEvent<'_>) -> Bytes {
 /// A query notification.
 #[derive(Debug)]
 pub(crate) struct QueryEvent<'a> {
-    /// The subscription; 0 for one that was refused.
+    /// The subscription's id; 0 if the subscription was rejected.
     pub(crate) id: i32,
     /// `change` or `subscribe`, then source and info.
     pub(crate) reason: [&'static str; 3],
     /// Database of the query.
     pub(crate) database: i32,
-    /// Who subscribed.
+    /// The SID of the subscriber.
     pub(crate) sid: &'a [u8],
     /// The subscriber's own text.
     pub(crate) text: &'a str,
@@ -116,7 +116,7 @@ pub(crate) fn query_event_body(event: &QueryEvent<'_>) -> Bytes {
     ))
 }
 
-/// What an element of an event holds.
+/// The content of an element of an event.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum EventValue {
     /// A text.
@@ -136,7 +136,7 @@ impl EventValue {
     }
 }
 
-/// An event of a definition statement.
+/// An event of a DDL statement.
 #[derive(Debug)]
 pub(crate) struct DdlInstance<'a> {
     /// `CREATE_TABLE` and so on.
@@ -147,7 +147,7 @@ pub(crate) struct DdlInstance<'a> {
     pub(crate) spid: i32,
     /// Name of the server.
     pub(crate) server: &'a str,
-    /// What the statement did, as elements from LoginName to before TSQLCommand.
+    /// What the statement did: the elements from LoginName up to, but not including, TSQLCommand.
     pub(crate) elements: &'a [(&'static str, EventValue)],
     /// Whether QUOTED_IDENTIFIER was on.
     pub(crate) quoted_identifier: bool,
@@ -155,7 +155,7 @@ pub(crate) struct DdlInstance<'a> {
     pub(crate) command: &'a str,
 }
 
-/// Body of an event notification about a definition statement: one line, as for queues (M120).
+/// Body of an event notification about a DDL statement: one line, as for queues (M120).
 pub(crate) fn ddl_event_body(event: &DdlInstance<'_>) -> Bytes {
     let mut text = format!(
         "<EVENT_INSTANCE><EventType>{}</EventType><PostTime>{}</PostTime>\
@@ -181,9 +181,9 @@ pub(crate) fn ddl_event_body(event: &DdlInstance<'_>) -> Bytes {
 /// How a body fails the validation of its type.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum BodyProblem {
-    /// A body where none may be.
+    /// The message has a body, but its type does not allow one.
     NotEmpty,
-    /// XML that is not well-formed or not valid, with the words of parser or validator.
+    /// XML that is not well-formed or not valid, with the message of the parser or validator.
     Xml(String),
 }
 

@@ -1,6 +1,6 @@
-//! What time does to conversations: timers, lifetimes, purge of closed endpoints (spec 2.7, 2.13, 3.6).
+//! Time-driven behaviour of conversations: timers, lifetimes and purging of closed endpoints (spec 2.7, 2.13, 3.6).
 //!
-//! Time is passed in; whoever owns the core calls [`Core::tick`] at [`Core::next_deadline`].
+//! The caller passes in the time. The owner of the core calls [`Core::tick`] at [`Core::next_deadline`].
 
 use uuid::Uuid;
 
@@ -29,7 +29,7 @@ impl Core {
         others.into_iter().chain([self.state.endpoints.next_deadline()]).flatten().min()
     }
 
-    /// When a certificate becomes valid that messages may be waiting for.
+    /// The next time a certificate becomes valid. Held messages may be waiting for it.
     fn certificate_deadline(&self) -> Option<Timestamp> {
         if self.state.transmission.is_empty() {
             return None;
@@ -60,7 +60,7 @@ impl Core {
         self.collect_wakes();
     }
 
-    /// Lets what waited for queues that are on now happen: errors, timers, lifetimes.
+    /// Processes the errors, timers and lifetimes that were waiting for queues that are now enabled.
     pub(super) fn revive_overdue(&mut self, now: Timestamp) {
         let overdue: Vec<Uuid> = self.broker.overdue.iter().copied().collect();
         for handle in overdue {
@@ -75,7 +75,7 @@ impl Core {
         }
     }
 
-    /// Engine work that cannot fail: it takes no locks and writes nothing that could be refused.
+    /// Runs background work that cannot fail: it takes no locks and writes nothing that could be rejected.
     pub(in crate::engine) fn in_background(
         &mut self,
         database: DatabaseId,
@@ -121,14 +121,13 @@ impl Tx<'_> {
         }
     }
 
-    /// Leaves what is due until the queue is on again, or until a transaction that drops the service has
-    /// ended.
+    /// Defers due work until the queue is enabled again, or until a transaction that drops the service has ended.
     fn postpone(&mut self, endpoint: &Endpoint) {
         self.core.broker.overdue.insert(endpoint.handle);
         self.change_inbound(endpoint, |inbound| Inbound { overdue: true, ..inbound });
     }
 
-    /// The endpoint's timer goes off: a DialogTimer on its own queue.
+    /// Fires the endpoint's timer by putting a DialogTimer message into its own queue.
     fn ring(&mut self, endpoint: &Endpoint, queue: QueueKey) {
         let arrival = Arrival {
             kind: MessageKind::Timer,
@@ -141,7 +140,7 @@ impl Tx<'_> {
         self.change_inbound(endpoint, |inbound| Inbound { timer: None, ..inbound });
     }
 
-    /// The lifetime is over: an open side gets an Error (U-23: also one whose peer has ended), a side that
+    /// Handles the expiry of the lifetime. An open side gets an Error (U-23: even if its peer has ended). A side that
     /// has ended stops waiting for its peer.
     fn expire(&mut self, handle: Uuid) {
         let Some(endpoint) = self.state().endpoints.get(handle).cloned() else { return };

@@ -1,7 +1,8 @@
-//! Which sessions that wait on a queue get their turn.
+//! Decides which of the sessions waiting on a queue are woken.
 //!
-//! As many are woken as there are groups they can have, in order of waiting: no herd for one message, and when one that
-//! was woken gives up, the next settling wakes another.
+//! Sessions are woken in the order they began waiting, and only as many as there are groups available to them. This
+//! avoids a thundering herd for a single message. If a woken session stops waiting, the next call to `settle` wakes
+//! another.
 
 use uuid::Uuid;
 
@@ -10,11 +11,11 @@ use crate::engine::instance::core::Core;
 use crate::engine::instance::locks::Resource;
 use crate::engine::state::ids::{QueueKey, SessionId, TxnId};
 
-/// Stands for "no transaction": none ever gets this number.
+/// Represents "no transaction". No real transaction gets this number.
 pub(super) const NOBODY: TxnId = TxnId(u64::MAX);
 
 impl Core {
-    /// Wakes the waiting sessions that can go on now.
+    /// Wakes the waiting sessions that can now continue.
     pub(super) fn serve_waiters(&mut self) {
         let queues: Vec<QueueKey> = self.broker.waiters.keys().copied().collect();
         for queue in queues {
@@ -32,7 +33,7 @@ impl Core {
         let Some(waiters) = self.broker.waiters.get(&queue) else { return Vec::new() };
         let asleep = waiters.iter().filter(|waiter| !waiter.woken);
         if !self.state.queue_def(queue).is_some_and(|def| def.receive_enabled) {
-            // The queue is off or gone: everybody learns it at once (spec 2.3.5).
+            // The queue is disabled or dropped, so wake every waiter immediately (spec 2.3.5).
             return asleep.map(|waiter| waiter.session).collect();
         }
         let mut chosen = self.takers_of_free_groups(queue);
@@ -49,8 +50,8 @@ impl Core {
         chosen
     }
 
-    /// Waiters without WHERE, one for each group with messages that is free or held by the waiter itself.
-    /// Those woken before come first: each of them is on its way to one of the groups.
+    /// Picks waiters without WHERE: one for each group that has messages and is either free or held by that waiter.
+    /// Waiters that were already woken are counted first, because each of them is about to take a group.
     fn takers_of_free_groups(&self, queue: QueueKey) -> Vec<SessionId> {
         let waiters = self.broker.waiters.get(&queue).into_iter().flatten();
         let (mut woken, mut asleep): (Vec<_>, Vec<_>) =
@@ -75,7 +76,7 @@ impl Core {
         let state = self.state.queues.get(&queue);
         let ready = state.is_some_and(|state| state.ready().of_conversation(handle).next().is_some());
         match self.state.endpoints.get(handle) {
-            // The conversation is gone: the session has to learn it.
+            // The conversation is gone, so wake the session to report that.
             None => true,
             Some(endpoint) => endpoint.own.ended || (ready && self.is_free_for(session, endpoint.group)),
         }

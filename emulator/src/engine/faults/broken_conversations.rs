@@ -1,6 +1,6 @@
-//! Faults that a test asks for, where no statement could cause them: a broker's error on a conversation.
+//! Injects a broker error into a conversation at a test's request. No statement could cause this fault.
 //!
-//! What happens then is what happens to any such error; nothing here knows why it is asked for.
+//! The error is then handled like any other broker error. This module is independent of why it was requested.
 
 use uuid::Uuid;
 
@@ -11,9 +11,9 @@ use crate::engine::state::ids::SessionId;
 use crate::value::Timestamp;
 
 impl Core {
-    /// Lets the conversation at this endpoint fail with a broker's error, as if the peer's broker had
-    /// answered it (spec 4.5). `number` is that of `sys.messages`; the Error message carries it negated.
-    /// Returns whether there is such an endpoint.
+    /// Fails the conversation at this endpoint with a broker error, as if the peer's broker had sent it (spec 4.5).
+    /// `number` is the number in `sys.messages`; the Error message carries it negated. Returns whether the endpoint
+    /// exists.
     pub fn fail_conversation(&mut self, handle: Uuid, number: u32, text: &str, now: Timestamp) -> bool {
         let Some(database) = self.state().endpoints.get(handle).map(|endpoint| endpoint.database) else {
             return false;

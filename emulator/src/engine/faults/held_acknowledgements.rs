@@ -1,4 +1,4 @@
-//! Acknowledgements that are held back on request: a message has arrived, and its sender cannot know.
+//! Holds back acknowledgements on request, so that a message arrives without its sender knowing.
 //!
 //! Inside one instance a message that arrives is acknowledged at once (spec 3.2); between two servers the
 //! acknowledgement may be late or lost, and the message stays in the sender's transmission queue with an empty status
@@ -11,7 +11,7 @@ use crate::engine::state::ids::DatabaseId;
 use crate::value::Timestamp;
 
 impl Core {
-    /// Holds acknowledgements of application messages back from now on, or lets all that were held back come.
+    /// Starts holding back acknowledgements of application messages, or releases all that were held back.
     pub(crate) fn withhold_acknowledgements(&mut self, withhold: bool, now: Timestamp) {
         let was_withholding = std::mem::replace(&mut self.broker.withholds_acknowledgements, withhold);
         if withhold {
@@ -29,7 +29,7 @@ impl Core {
 }
 
 impl Tx<'_> {
-    /// The sender learns that its message has arrived in a database, unless acknowledgements are held back.
+    /// Acknowledges to the sender that its message has arrived in a database, unless acknowledgements are held back.
     pub(in crate::engine) fn acknowledge_arrival(
         &mut self,
         sender: &Endpoint,

@@ -1,5 +1,5 @@
-//! Faults that the engine itself does on request: deadlock victims, sessions killed, brokers renewed, queues
-//! switched off. Events that are lost or late are in `broker/held_events.rs`.
+//! Faults that the engine injects on request: deadlock victims, killed sessions, new broker guids and disabled queues.
+//! Dropped and delayed events are in `broker/held_events.rs`.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::error::SqlError;
 use crate::value::Timestamp;
 
 impl Core {
-    /// Rolls the session's transaction back as that of a deadlock victim; the error it answers.
+    /// Rolls back the session's transaction as a deadlock victim, and returns the error to report.
     pub(crate) fn make_victim(&mut self, call: &Call) -> SqlError {
         let session = self.session_mut(call.session);
         session.lost_trancount = session.trancount;
@@ -26,7 +26,7 @@ impl Core {
         errors::deadlock_victim(spid)
     }
 
-    /// Ends all sessions: what they have open is rolled back.
+    /// Ends all sessions and rolls back their open transactions.
     pub(crate) fn kill_all(&mut self, now: Timestamp) {
         let sessions: Vec<SessionId> = self.sessions().map(|(id, _)| id).collect();
         sessions.into_iter().for_each(|session| self.kill_session(session, now));
@@ -52,7 +52,7 @@ impl Core {
         })
     }
 
-    /// Switches a queue on or off.
+    /// Enables or disables a queue.
     ///
     /// # Errors
     /// 911, 15151
@@ -120,7 +120,7 @@ impl Core {
 }
 
 impl Tx<'_> {
-    /// Switches a queue on or off without waiting for those who use it.
+    /// Enables or disables a queue without waiting for the sessions that use it.
     fn force_queue_status(&mut self, name: &ObjectName, on: bool) -> Op<()> {
         let (queue, _, old) = self.own_queue(name)?;
         let def = QueueDef { receive_enabled: on, enqueue_enabled: on, ..old };

@@ -1,5 +1,4 @@
-//! What the engine does when a test asks for a fault: conversations that break, sessions that die, events
-//! that are late.
+//! The engine's side of fault injection for tests: broken conversations, killed sessions and delayed events.
 //!
 //! `crate::faults` decides when a fault is injected.
 
