@@ -1,6 +1,6 @@
 //! What a session is doing at this moment, for `sys.dm_exec_requests`.
 //!
-//! The session notes it itself, without the instance's lock, since every statement does.
+//! The session records this itself, without taking the instance's lock, because every statement updates it.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -15,33 +15,33 @@ pub struct Activity(Mutex<Option<Request>>);
 pub struct Request {
     /// When it came in.
     pub started: Timestamp,
-    /// The statement that runs.
+    /// The running statement.
     pub command: &'static str,
-    /// Since when it waits.
+    /// When it started waiting.
     pub waiting_since: Option<Timestamp>,
 }
 
 impl Activity {
-    /// A request begins.
+    /// Records the start of a request.
     pub fn begin(&self, now: Timestamp) {
         *self.request() = Some(Request { started: now, command: "", waiting_since: None });
     }
 
-    /// Its next statement runs.
+    /// Records the statement that the request is now running.
     pub fn run(&self, command: &'static str) {
         if let Some(request) = self.request().as_mut() {
             request.command = command;
         }
     }
 
-    /// It begins to wait, or goes on.
+    /// Records that the request started waiting, or resumed if `since` is `None`.
     pub fn wait(&self, since: Option<Timestamp>) {
         if let Some(request) = self.request().as_mut() {
             request.waiting_since = since;
         }
     }
 
-    /// It has ended.
+    /// Records the end of the request.
     pub fn end(&self) {
         *self.request() = None;
     }

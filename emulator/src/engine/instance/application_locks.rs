@@ -1,7 +1,7 @@
 //! Application locks (`sp_getapplock`): named locks of a transaction or a session.
 //!
-//! A lock is asked for by the running transaction, so that waits and deadlocks are those of every other lock; one that
-//! the session is to own changes hands when it is granted. Each granted request is counted and needs its own release.
+//! The running transaction always requests the lock, so waits and deadlocks work as for any other lock. A session-owned
+//! lock is transferred to the session once it is granted. Each granted request is counted and needs its own release.
 
 use std::sync::Arc;
 
@@ -11,22 +11,22 @@ use super::tx::{Op, Tx};
 use crate::engine::errors;
 use crate::engine::state::ids::{SessionId, TxnId};
 
-/// Whose an application lock is.
+/// The owner of an application lock.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LockOwner {
-    /// The transaction's: it ends with it.
+    /// The transaction. The lock is released when the transaction ends.
     Transaction,
-    /// The session's: it ends when the session closes, is reset, or gives it up.
+    /// The session. The lock is held until the session closes, is reset or releases it.
     Session,
 }
 
 impl Tx<'_> {
-    /// Takes an application lock, or blocks until it can be had. A lock that is held already is counted once
-    /// more.
+    /// Acquires an application lock, or blocks until it is available. If the lock is already held, its count is
+    /// incremented.
     ///
     /// # Errors
-    /// 1205, 1222 as for any lock; 40510 for a session that asks for more than it holds while others hold the
-    /// lock, too.
+    /// 1205, 1222 as for any lock; 40510 if a session requests a stronger mode than it holds while others also hold the
+    /// lock.
     pub fn lock_application(&mut self, name: &str, mode: LockMode, owner: LockOwner) -> Op<()> {
         let resource = self.application(name);
         let transaction = self.transaction();
@@ -48,7 +48,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Gives up one request for an application lock; `false` when it is not held.
+    /// Releases one request for an application lock. Returns `false` if the lock is not held.
     pub fn unlock_application(&mut self, name: &str, owner: LockOwner) -> bool {
         let resource = self.application(name);
         let own = self.owner_of(owner);
@@ -62,14 +62,14 @@ impl Tx<'_> {
         self.core.locks.held(own, &resource)
     }
 
-    /// Whether an application lock could be had at once.
+    /// Whether an application lock could be granted immediately.
     pub fn can_lock_application(&mut self, name: &str, mode: LockMode, owner: LockOwner) -> bool {
         let resource = self.application(name);
         let own = self.owner_of(owner);
         self.core.locks.could_acquire(own, &resource, mode)
     }
 
-    /// Whether a transaction was begun, without which it can own no lock.
+    /// Whether an explicit transaction is open. Only an explicit transaction can own an application lock.
     pub fn is_in_transaction(&self) -> bool {
         self.transaction.explicit
     }
@@ -85,7 +85,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Under which number the session itself owns locks.
+    /// The owner id for the locks that the session itself holds.
     fn lock_owner(&mut self) -> TxnId {
         let session = self.call().session;
         if let Some(owner) = self.core.session_mut(session).lock_owner {
@@ -98,7 +98,7 @@ impl Tx<'_> {
 }
 
 impl Core {
-    /// Ends the locks that a session owns itself.
+    /// Releases the locks that a session itself owns.
     pub(super) fn release_session_locks(&mut self, session: SessionId) {
         if let Some(owner) = self.sessions.get_mut(&session).and_then(|it| it.lock_owner.take()) {
             self.locks.release_all(owner);

@@ -1,4 +1,4 @@
-//! The whole instance: what it consists of, and which sessions may go on.
+//! The whole instance: its components, and which blocked sessions can continue.
 //!
 //! Everything runs synchronously under the one lock that the caller holds around [`Core`].
 
@@ -53,13 +53,13 @@ impl Default for CoreOptions {
 /// A lock as `sys.dm_tran_locks` shows it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LockInfo {
-    /// Whose it is.
+    /// The session that holds or requests it.
     pub session: SessionId,
     /// What is locked.
     pub resource: Resource,
     /// Mode held or asked for.
     pub mode: LockMode,
-    /// Held, or waited for.
+    /// `true` if the lock is held, `false` if it is being waited for.
     pub granted: bool,
 }
 
@@ -68,7 +68,7 @@ pub struct Core {
     pub(in crate::engine) options: CoreOptions,
     pub(crate) size_limit: SizeLimit,
     pub(crate) conditions: Conditions,
-    /// Whether somebody carries its packets to other servers.
+    /// Whether the instance's packets are carried to other servers.
     pub(crate) has_network: bool,
     pub(in crate::engine) state: State,
     pub(in crate::engine) ids: Box<dyn IdSource + Send>,
@@ -81,10 +81,10 @@ pub struct Core {
     pub(in crate::engine) key_backups: KeyBackups,
     /// What BACKUP CERTIFICATE has written.
     pub(in crate::engine) certificate_files: CertificateFiles,
-    /// Sessions that are to run their operation again.
+    /// Sessions that must retry their operation.
     pub(super) wakes: BTreeSet<SessionId>,
     pub(super) wait_statistics: WaitStatistics,
-    /// What a reset goes back to.
+    /// The state that a reset restores.
     pub(super) saved: Box<SavedState>,
     last_session: u64,
     last_transaction: u64,
@@ -116,8 +116,8 @@ impl Core {
         core
     }
 
-    /// Sessions whose wait may be over. The caller notifies them after every call of any method of this type;
-    /// each then runs its operation again.
+    /// Returns the sessions whose wait may be over. The caller must notify them after calling any method of this type.
+    /// Each then retries its operation.
     pub fn take_wakes(&mut self) -> Vec<SessionId> {
         self.collect_wakes();
         if self.wakes.is_empty() {
@@ -126,7 +126,7 @@ impl Core {
         std::mem::take(&mut self.wakes).into_iter().collect()
     }
 
-    /// Everything the instance keeps, to read.
+    /// Read access to the instance's stored state.
     pub fn state(&self) -> &State {
         &self.state
     }
@@ -153,7 +153,7 @@ impl Core {
         unreadable.map_or(Ok(()), |database| Err(errors::unreadable_replica(&database.def.name)))
     }
 
-    /// Has a session run its operation again.
+    /// Marks a session to retry its operation.
     pub(in crate::engine) fn wake(&mut self, session: SessionId) {
         self.wakes.insert(session);
     }
@@ -165,8 +165,7 @@ impl Core {
         self.wakes.extend(waiting.map(|(id, _)| *id));
     }
 
-    /// Notes that the session's transaction lost a deadlock; the session rolls it back when it runs next,
-    /// which is now.
+    /// Marks a transaction as a deadlock victim and wakes its session, which rolls it back when it next runs.
     pub(super) fn condemn(&mut self, victim: TxnId) {
         self.locks.cancel_wait(victim);
         let Some(session) = self.transactions.get(&victim).map(|it| it.session) else { return };
@@ -176,12 +175,13 @@ impl Core {
         self.wakes.insert(session);
     }
 
-    /// Whether something was decided about the session while it did not run, which its next statement answers.
+    /// Whether the session was killed or chosen as a deadlock victim while it was not running. Its next statement
+    /// reports that.
     pub(crate) fn has_pending_abort(&self, session: SessionId) -> bool {
         self.sessions.get(&session).is_some_and(|session| session.pending_abort.is_some())
     }
 
-    /// Answers what was decided about the session while it did not run.
+    /// Returns the error for an abort that was decided while the session was not running.
     pub(super) fn raise_pending_abort(&mut self, call: &Call) -> Result<(), SqlError> {
         let Some(session) = self.sessions.get_mut(&call.session) else { return Ok(()) };
         let Some(pending_abort) = session.pending_abort else { return Ok(()) };
@@ -203,7 +203,7 @@ impl Core {
         Transaction::new(TxnId(self.last_transaction), call.session, explicit)
     }
 
-    /// A number under which a session owns locks itself.
+    /// Allocates an owner id for the locks that a session itself holds.
     pub(super) fn new_lock_owner(&mut self) -> TxnId {
         self.last_transaction += 1;
         TxnId(self.last_transaction)
@@ -214,7 +214,7 @@ impl Core {
         SessionId(self.last_session)
     }
 
-    /// Whose session owns locks under that number.
+    /// The session that a lock owner id belongs to.
     pub(super) fn session_of(&self, owner: TxnId) -> Option<SessionId> {
         let own = self.sessions.iter().find(|(_, session)| session.lock_owner == Some(owner));
         self.transactions.get(&owner).map(|it| it.session).or(own.map(|(id, _)| *id))

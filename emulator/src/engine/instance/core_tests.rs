@@ -1,4 +1,4 @@
-//! The life of statements: undoing, blocking, waking, deadlocks, kills.
+//! Tests of the statement lifecycle: undo, blocking, waking, deadlocks and kills.
 
 use uuid::Uuid;
 

@@ -1,4 +1,4 @@
-//! As whom a session acts: EXECUTE AS, REVERT, and the users that activated procedures run as.
+//! A session's security context: EXECUTE AS, REVERT, and the users that activated procedures run as.
 
 use std::sync::Arc;
 
@@ -67,8 +67,8 @@ impl Core {
         Ok(())
     }
 
-    /// Acts as a user without asking for IMPERSONATE: modules and activation with EXECUTE AS, whose right was
-    /// checked when they were made.
+    /// Impersonates a user without checking IMPERSONATE. This is for modules and activation with EXECUTE AS, where the
+    /// permission was checked at creation.
     pub fn push_context(&mut self, session: SessionId, principal: Principal) {
         self.session_mut(session).contexts.push(Principal { confined: true, ..principal });
     }

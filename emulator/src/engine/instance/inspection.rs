@@ -1,4 +1,4 @@
-//! What views show beyond the state itself: monitors, sessions, and who may look.
+//! Data for system views beyond the stored state: monitors, sessions, and who may see them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -21,13 +21,13 @@ use crate::value::Timestamp;
 /// A running request as views show it.
 #[derive(Debug, Clone)]
 pub struct RequestRow {
-    /// Whose it is.
+    /// The session that runs it.
     pub session: SessionId,
     /// That session.
     pub info: SessionInfo,
-    /// As whom it acts.
+    /// The user it runs as.
     pub user: PrincipalId,
-    /// What it does.
+    /// What it is doing.
     pub request: Request,
     /// `@@TRANCOUNT`
     pub trancount: i32,
@@ -35,7 +35,7 @@ pub struct RequestRow {
     pub transaction: i64,
     /// What it waits for.
     pub wait: Option<WaitRow>,
-    /// `@@SPID` of the session that holds what it waits for.
+    /// `@@SPID` of the blocking session.
     pub blocked_by: Option<i16>,
 }
 
@@ -44,7 +44,7 @@ pub struct RequestRow {
 pub struct WaitRow {
     /// The type of the wait, as `sys.dm_os_wait_stats` has it.
     pub kind: String,
-    /// What is waited for, if that has a name.
+    /// The name of the resource waited for, if it has one.
     pub resource: String,
 }
 
@@ -83,7 +83,7 @@ impl Tx<'_> {
         let locks = self.core.locks.list();
         let row = |session: &Session| {
             let id = session.transaction.filter(|_| session.trancount > 0)?;
-            // The transaction of the session that asks is not among the open ones while it runs.
+            // The calling session's transaction is not in the map of open transactions while it runs.
             let transaction = self.core.transactions.get(&id).unwrap_or(&self.transaction);
             let written = locks.iter().filter_map(|lock| match lock {
                 (owner, Resource::Object(object), LockMode::IX | LockMode::X, true) if *owner == id => {
@@ -111,12 +111,12 @@ impl Tx<'_> {
         self.core.monitors()
     }
 
-    /// The monitors of the queues with this id, in whatever database.
+    /// The monitors of the queues with this id, across all databases.
     pub(crate) fn monitors_of(&self, queue: ObjectId) -> Vec<MonitorRow> {
         self.core.monitors_of(queue)
     }
 
-    /// The activated procedures that run.
+    /// The activated procedures that are running.
     pub fn activated_tasks(&self) -> Vec<TaskRow> {
         self.core.activated_tasks()
     }
@@ -128,7 +128,7 @@ impl Tx<'_> {
 
     /// Every lock held or waited for.
     pub fn locks(&self) -> Vec<LockInfo> {
-        // The transaction that asks is not among the open ones while it runs.
+        // The calling transaction is not in the map of open transactions while it runs.
         let session_of = |owner| match owner == self.transaction() {
             true => Some(self.call().session),
             false => self.core.session_of(owner),
@@ -174,20 +174,20 @@ impl Tx<'_> {
         })
     }
 
-    /// `@@SPID` of a session that holds the lock another one waits for.
+    /// `@@SPID` of a session that holds the lock that `session` is waiting for.
     fn blocker_of(&self, session: &Session, locks: &[LockRow]) -> Option<i16> {
         let WaitOn::Lock(wanted) = &session.wait.as_ref()?.on else { return None };
         let holds = |(owner, resource, _, granted): &&LockRow| {
             *granted && resource == wanted && Some(*owner) != session.transaction
         };
         let (owner, ..) = locks.iter().find(holds)?;
-        // The transaction of the session that asks is not among the open ones while it runs.
+        // The calling session's transaction is not in the map of open transactions while it runs.
         let asking = (*owner == self.transaction()).then_some(self.call().session);
         let holder = asking.or_else(|| self.core.session_of(*owner))?;
         self.core.sessions.get(&holder).map(|holder| holder.info.spid)
     }
 
-    /// What sessions have waited for since the instance began.
+    /// Wait statistics since the instance started.
     pub fn wait_counts(&self) -> Vec<(String, WaitCount)> {
         self.core.wait_statistics.all().map(|(kind, count)| (kind.to_owned(), count)).collect()
     }
@@ -199,7 +199,7 @@ impl Tx<'_> {
 }
 
 impl Core {
-    /// Notes how long a session has waited for what it still waits for.
+    /// Adds `took` to the statistics for the session's current wait type.
     pub fn count_wait(&mut self, session: SessionId, took: Duration) {
         let Some(session) = self.sessions.get(&session) else { return };
         if let Some(wait) = &session.wait {
@@ -209,7 +209,7 @@ impl Core {
     }
 }
 
-/// A lock held or waited for: whose, on what, in which mode, and whether it is held.
+/// A lock held or waited for: its owner, resource and mode, and whether it is granted.
 type LockRow = (TxnId, Resource, LockMode, bool);
 
 fn wait_row(on: &WaitOn, session: &Session, locks: &[LockRow]) -> WaitRow {

@@ -1,8 +1,8 @@
-//! The instance: sessions, transactions, locks, and the life of one statement among them.
+//! The instance: sessions, transactions, locks, and the lifecycle of a statement.
 //!
-//! [`statement`] runs a statement and undoes it when it fails or has to wait; [`core`] wakes whom it waited for; what
-//! statements do are methods of [`tx::Tx`], which the other modules add. This module notifies the broker through
-//! `broker::hooks` when a statement or a transaction ends.
+//! [`statement`] runs a statement and undoes it if it fails or has to wait. [`core`] wakes the waiting sessions. The
+//! operations of statements are methods of [`tx::Tx`], which the other modules add. This module notifies the broker
+//! through `broker::hooks` when a statement or a transaction ends.
 
 pub(super) mod activity;
 pub(super) mod application_locks;

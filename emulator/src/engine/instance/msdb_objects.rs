@@ -1,6 +1,6 @@
-//! What msdb is shipped with beside the broker's own objects: those of Database Mail and of policies (M005).
+//! The objects that msdb ships with besides the broker's own: those for Database Mail and policies (M005).
 //!
-//! The procedures that read these queues are not there, so nothing is activated.
+//! The procedures that read these queues do not exist here, so nothing is activated.
 
 use std::sync::Arc;
 

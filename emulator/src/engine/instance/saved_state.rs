@@ -42,9 +42,9 @@ impl Core {
         };
     }
 
-    /// Goes back to the saved state. It ends the sessions whose work would refer to the old one: activated
-    /// procedures, and transactions other than the caller's that have changed, locked or waited for anything. It also
-    /// ends the sessions whose login, database or user is gone.
+    /// Restores the saved state. It ends the sessions whose work would refer to the old state: activated procedures,
+    /// and transactions other than the caller's that have changed, locked or waited for anything. It also ends the
+    /// sessions whose login, database or user is gone.
     pub(crate) fn reset(&mut self, caller: Option<SessionId>, now: Timestamp) {
         let activated: BTreeSet<i16> = self.activated_tasks().iter().map(|task| task.spid).collect();
         let lock_owners: BTreeSet<_> = self.locks.list().into_iter().map(|(owner, ..)| owner).collect();
@@ -83,7 +83,7 @@ impl Core {
     }
 }
 
-/// The names that the ids of a session's login, database and user stand for.
+/// The names of a session's login, database and user in `state`.
 fn identity(state: &State, session: &Session) -> [Option<Arc<str>>; 3] {
     let principal = session.principal();
     let database = state.database(principal.database);

@@ -1,4 +1,4 @@
-//! Sessions: who is connected, in which database, with which settings, and as whom it acts.
+//! Sessions: their login, current database, settings and security context.
 //!
 //! A session needs no socket: activated procedures have one too.
 
@@ -25,7 +25,7 @@ use crate::value::Timestamp;
 /// First `@@SPID` of user sessions; lower ones belong to the server.
 const FIRST_SPID: i16 = 51;
 
-/// What a new session says about itself.
+/// The login details of a new session.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct LoginInfo {
     /// The login, verified before.
@@ -77,12 +77,12 @@ impl Default for SessionSettings {
     }
 }
 
-/// What was decided about a session while it did not run.
+/// An abort that was decided while the session was not running.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::engine) enum PendingAbort {
     /// Its transaction lost a deadlock.
     DeadlockVictim,
-    /// It was killed; it answers nothing but 596 from now on.
+    /// It was killed. Every further call fails with 596.
     Killed,
 }
 
@@ -97,20 +97,20 @@ pub(in crate::engine) struct Session {
     pub(in crate::engine) transaction: Option<TxnId>,
     pub(in crate::engine) wait: Option<Wait>,
     pub(in crate::engine) pending_abort: Option<PendingAbort>,
-    /// Under which number it owns application locks itself.
+    /// The owner id for the application locks that the session itself holds.
     pub(super) lock_owner: Option<TxnId>,
     /// Master keys it has opened, by their guids.
     pub(in crate::engine) open_keys: BTreeSet<Uuid>,
-    /// As whom it acts; the last one counts, the first one is its own.
+    /// The stack of security contexts. The first is the session's own, and the last is in effect.
     pub(super) contexts: Vec<Principal>,
-    /// What it is doing, which it notes itself.
+    /// Its current activity, which the session records itself.
     pub(in crate::engine) activity: Arc<Activity>,
     /// Its SET options.
     pub(super) settings: SessionSettings,
 }
 
 impl Session {
-    /// As whom the session acts now.
+    /// The session's current security context.
     pub(in crate::engine) fn principal(&self) -> Principal {
         *self.contexts.last().expect("the first context is never popped")
     }
@@ -166,14 +166,14 @@ impl Core {
     /// Checks a login's password.
     ///
     /// # Errors
-    /// 18456, whatever was wrong.
+    /// 18456 for any failure.
     pub fn verify_login(&self, user: &str, password: &str) -> Result<LoginId, SqlError> {
         let login = self.state.logins.find(&crate::engine::state::ids::FoldedName::new(user));
         let login = login.filter(|login| login.password.matches(password) && !login.disabled);
         login.map(|login| login.id).ok_or_else(|| errors::login_failed(user))
     }
 
-    /// Ends a session. What it had open is rolled back, which counts for the poison rule (U-35).
+    /// Ends a session. Its open transaction is rolled back, which counts for poison message handling (U-35).
     pub fn close_session(&mut self, session: SessionId, now: Timestamp) {
         self.abandon_transaction(&Call { session, now });
         self.release_session_locks(session);
@@ -221,7 +221,7 @@ impl Core {
         &self.sessions.get(&id).expect("the owner of a session closes it last").info
     }
 
-    /// Where a session that is open notes what it does.
+    /// The record in which an open session tracks its activity.
     pub fn activity(&self, id: SessionId) -> Arc<Activity> {
         Arc::clone(&self.sessions.get(&id).expect("the owner of a session closes it last").activity)
     }
@@ -236,7 +236,7 @@ impl Core {
         self.sessions.get(&session).is_some_and(|session| session.pending_abort == Some(PendingAbort::Killed))
     }
 
-    /// As whom the session acts.
+    /// The session's current security context.
     pub fn principal(&self, session: SessionId) -> Principal {
         self.sessions.get(&session).expect("the owner of a session closes it last").principal()
     }
@@ -256,11 +256,11 @@ impl Core {
         self.session_mut(session).info.isolation = isolation;
     }
 
-    /// USE: enters another database; gives its exact name.
+    /// USE: switches to another database and returns its exact name.
     ///
     /// # Errors
-    /// 911 when it does not exist; 916 when the principal has no user there; 924 when it is taken by a single
-    /// user.
+    /// 911 when it does not exist; 916 when the principal has no user there; 924 when it is in single-user mode and in
+    /// use.
     pub fn use_database(&mut self, call: &Call, name: &str) -> Result<Arc<str>, SqlError> {
         self.raise_pending_abort(call)?;
         let found = self.state.database_by_name(name).ok_or_else(|| errors::no_database(name))?;
@@ -281,7 +281,7 @@ impl Core {
     /// Ends another session by its `@@SPID`.
     ///
     /// # Errors
-    /// 6104 for the caller's own; 6106 when there is none; 15247 for others than sysadmins.
+    /// 6104 for the caller's own session; 6106 when there is no such session; 15247 unless the caller is a sysadmin.
     pub fn kill(&mut self, call: &Call, spid: i16) -> Result<(), SqlError> {
         self.raise_pending_abort(call)?;
         if !principals::is_sysadmin(&self.state, &self.principal(call.session)) {
@@ -299,7 +299,7 @@ impl Core {
         }
     }
 
-    /// Rolls a session back and lets it answer 596 from now on. It no longer counts as being in its database.
+    /// Rolls a session back and makes its further calls fail with 596. It no longer counts as being in its database.
     pub(in crate::engine) fn kill_session(&mut self, session: SessionId, now: Timestamp) {
         self.abandon_transaction(&Call { session, now });
         self.release_session_locks(session);
@@ -311,7 +311,7 @@ impl Core {
         self.wake_waiting(&WaitOn::DatabaseInUse(database));
     }
 
-    /// Living sessions in a database, apart from `except`.
+    /// The sessions in a database that have not been killed, apart from `except`.
     pub(in crate::engine) fn others_in(&self, database: DatabaseId, except: SessionId) -> Vec<SessionId> {
         let here = self.sessions.iter().filter(|(id, session)| {
             session.info.database == database
@@ -325,7 +325,7 @@ impl Core {
         self.sessions.get_mut(&session).expect("the owner of a session closes it last")
     }
 
-    /// The principal a login is in a database, if it may enter.
+    /// The principal that a login maps to in a database, if the login has access.
     fn enter(
         &self,
         login: Option<LoginId>,

@@ -1,4 +1,4 @@
-//! Logging in, moving between databases, acting as somebody else.
+//! Tests of logging in, switching databases and impersonation.
 
 use crate::engine::ddl::databases::{DatabaseOption, Termination};
 use crate::engine::instance::core::Core;

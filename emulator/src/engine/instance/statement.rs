@@ -1,7 +1,7 @@
-//! The life of one statement: it runs to its end, fails and is undone, or has to wait and is run again.
+//! The lifecycle of a statement: it completes, fails and is undone, or has to wait and is run again.
 //!
-//! Nothing here waits: a statement that cannot go on is undone and answers [`Step::Blocked`], and its session waits
-//! outside.
+//! Nothing here waits. A statement that cannot continue is undone and returns [`Step::Blocked`], and its session waits
+//! outside the engine.
 
 use super::core::Core;
 use super::locks::Resource;
@@ -14,7 +14,7 @@ use crate::engine::state::undo::Mark;
 use crate::error::SqlError;
 use crate::value::Timestamp;
 
-/// Who calls, and when.
+/// The calling session and the time of the call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Call {
     /// The session; its security context is what permissions are checked for.
@@ -44,7 +44,7 @@ pub type Op<T> = Result<T, Interrupt>;
 /// Outcome of a statement that did not fail.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step<T> {
-    /// It ran to its end.
+    /// It completed.
     Done(T),
     /// It was undone and must be run again when the wait is over.
     Blocked(Wait),
@@ -53,7 +53,7 @@ pub enum Step<T> {
 /// What a session waits for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Wait {
-    /// The thing.
+    /// The resource or condition waited for.
     pub on: WaitOn,
     /// End of the wait by LOCK_TIMEOUT (1222); `None` waits without limit.
     pub deadline: Option<Timestamp>,
@@ -62,27 +62,26 @@ pub struct Wait {
 /// The things a session waits for.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum WaitOn {
-    /// A lock; the request stands in the queue of that resource.
+    /// A lock. The request is in the queue of that resource.
     Lock(Resource),
     /// A message in the queue.
     Queue(QueueKey),
-    /// That other sessions leave the database.
+    /// Other sessions leaving the database.
     DatabaseInUse(DatabaseId),
 }
 
 impl Core {
     /// Runs one leaf operation.
     ///
-    /// `f` runs inside the session's transaction, or in an autocommit transaction of its own. If it fails,
-    /// what it did is undone (an autocommit transaction ends by that). If it blocks, it is undone too, the
-    /// locks it took for the statement are released, and its pending lock request keeps its place; the
-    /// session runs it again when it has been woken, or gives up by [`Core::cancel_wait`]. If it finishes, an
-    /// autocommit transaction commits.
+    /// `f` runs inside the session's transaction, or in an autocommit transaction of its own. If it fails, its changes
+    /// are undone, which also ends an autocommit transaction. If it blocks, its changes are undone too, its statement
+    /// locks are released, and its pending lock request keeps its place. The session then runs it again after being
+    /// woken, or stops waiting with [`Core::cancel_wait`]. If it finishes, an autocommit transaction commits.
     ///
     /// # Errors
-    /// What `f` fails with; 3930 when it has written in a doomed transaction; 1205 when the transaction was
-    /// chosen as deadlock victim, here or since the last call; 596 when the session was killed. After 1205
-    /// and 596 the transaction is rolled back.
+    /// Any error from `f`; 3930 when it has written in a doomed transaction; 1205 when the transaction was chosen as
+    /// deadlock victim, here or since the last call; 596 when the session was killed. After 1205 and 596 the
+    /// transaction is rolled back.
     pub fn statement<T>(
         &mut self,
         call: &Call,
@@ -116,8 +115,8 @@ impl Core {
         outcome
     }
 
-    /// Reads the catalog as the session sees it. `f` must neither lock nor change anything: no transaction
-    /// stands behind it.
+    /// Reads the catalog as the session sees it. `f` must not lock or change anything, because it does not run in a
+    /// real transaction.
     pub fn look<T>(&mut self, call: &Call, f: impl FnOnce(&mut Tx<'_>) -> T) -> T {
         let nothing = Transaction::new(TxnId(0), call.session, false);
         f(&mut Tx::new(self, *call, nothing, None))
@@ -127,7 +126,7 @@ impl Core {
     /// lifetimes, delivery retries.
     ///
     /// # Errors
-    /// What `f` fails with; everything is undone then. Engine work takes no locks others can hold, so
+    /// Any error from `f`, in which case everything is undone. Engine work takes no locks that others can hold, so
     /// blocking is an error.
     pub(in crate::engine) fn background<T>(
         &mut self,
@@ -158,8 +157,8 @@ impl Core {
         done
     }
 
-    /// Gives up the session's wait: its deadline has come, or its request was cancelled. What had been
-    /// granted to it in the meantime goes to the next one.
+    /// Cancels the session's wait because its deadline has passed or its request was cancelled. Anything granted to it
+    /// in the meantime goes to the next waiter.
     pub fn cancel_wait(&mut self, session: SessionId) {
         let Some(entry) = self.sessions.get_mut(&session) else { return };
         entry.wait = None;
@@ -216,7 +215,7 @@ impl Core {
         }
     }
 
-    /// Undoes a statement that failed or blocked; gives the wait or the error.
+    /// Undoes a statement that failed or blocked, and returns the wait or the error.
     fn interrupt_statement(
         &mut self,
         call: &Call,

@@ -1,6 +1,5 @@
-//! What exists before anybody creates anything: the system databases, and in every database its built-in
-//! principals, schemas, message types, contracts, queues, services and the route `AutoCreatedLocal` (spec 1.2
-//! to 1.6).
+//! Built-in objects: the system databases, and in every database its built-in principals, schemas, message types,
+//! contracts, queues, services and the route `AutoCreatedLocal` (spec 1.2 to 1.6).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -22,7 +21,7 @@ use crate::value::{NamedCollation, Timestamp};
 
 const MASTER: DatabaseId = DatabaseId(1);
 const MSDB: DatabaseId = DatabaseId(4);
-/// The schema every object of the broker's own is in.
+/// The schema that contains all of the broker's own objects.
 const DBO_SCHEMA: SchemaId = SchemaId(1);
 
 /// System databases: id, name, whether the broker is enabled (as fresh servers show them).
@@ -100,14 +99,14 @@ const QUEUES: [(i32, i32, &str); 3] = [
     (1_067_150_847, 2_041_058_307, "ServiceBrokerQueue"),
 ];
 
-/// Id of a system queue, by its place in the list.
+/// Id of a system queue, by its index in `QUEUES`.
 fn queue_id(database: DatabaseId, place: usize) -> ObjectId {
     let (in_master, elsewhere, _) = QUEUES[place];
     ObjectId(if database == MASTER { in_master } else { elsewhere })
 }
 
-/// System services in the order of their ids, which start at 1 (spec 1.5): queue by its place above,
-/// contracts by id. The two for notifications offer none (M004).
+/// System services in the order of their ids, which start at 1 (spec 1.5). Each has its queue's index in `QUEUES` and
+/// the ids of its contracts. The two notification services offer no contracts (M004).
 const SERVICES: [(&str, &str, usize, &[i32]); 3] = [
     (NOTIFICATIONS, "QueryNotificationService", 0, &[]),
     (NOTIFICATIONS, "EventNotificationService", 1, &[]),
@@ -148,7 +147,7 @@ pub(super) fn create_instance(core: &mut Core, now: Timestamp) {
     assert!(created.is_ok(), "an empty instance refuses nothing");
 }
 
-/// Puts a new database and its system objects.
+/// Adds a new database and its system objects.
 pub(in crate::engine) fn create_database(tx: &mut Tx<'_>, database: Database) {
     let id = database.id;
     let created = database.created;

@@ -1,4 +1,4 @@
-//! Transactions: begin, commit, roll back, savepoints, and what ends with them.
+//! Transactions: begin, commit, rollback, savepoints, and the cleanup when they end.
 //!
 //! An explicit transaction belongs to its session until it ends; an autocommit one lives as long as its
 //! statement, which includes the waits of that statement. Only explicit ones count in `@@TRANCOUNT` and have
@@ -15,7 +15,7 @@ use crate::engine::state::undo::{Log, Mark, Undo};
 use crate::error::SqlError;
 use crate::value::Timestamp;
 
-/// Characters of a savepoint's name that count.
+/// The number of significant characters in a savepoint's name.
 const SAVEPOINT_NAME_LENGTH: usize = 32;
 
 #[derive(Debug)]
@@ -36,7 +36,7 @@ pub(in crate::engine) struct Transaction {
     pub(in crate::engine) doomed: bool,
     /// It has lost a deadlock and ends with the running statement.
     pub(in crate::engine) victim: bool,
-    /// For the engine's own work: the database it is about.
+    /// For the engine's background work: the database it runs in.
     pub(in crate::engine) background: Option<DatabaseId>,
     pub(in crate::engine) log: Log,
     /// When it first changed something.
@@ -61,11 +61,11 @@ impl Transaction {
 }
 
 impl Core {
-    /// BEGIN TRANSACTION: the descriptor of a transaction that began; `None` when one was open and only
-    /// counts up.
+    /// BEGIN TRANSACTION. Returns the descriptor of the new transaction, or `None` if one was already open and only the
+    /// count was incremented.
     ///
     /// # Errors
-    /// 1205 or 596 decided while the session did not run.
+    /// 1205 or 596 if the session was aborted while it was not running.
     pub fn begin(&mut self, call: &Call) -> Result<Option<u64>, SqlError> {
         self.raise_pending_abort(call)?;
         self.cancel_wait(call.session);
@@ -82,10 +82,11 @@ impl Core {
         Ok(descriptor)
     }
 
-    /// COMMIT: the descriptor of the transaction that ended; `None` when an outer one goes on.
+    /// COMMIT. Returns the descriptor of the transaction that ended, or `None` if an outer transaction is still open.
     ///
     /// # Errors
-    /// 3902 without a transaction; 3930 when it is doomed; 1205 or 596 decided while the session did not run.
+    /// 3902 without a transaction; 3930 when it is doomed; 1205 or 596 if the session was aborted while it was not
+    /// running.
     pub fn commit(&mut self, call: &Call) -> Result<Option<u64>, SqlError> {
         self.raise_pending_abort(call)?;
         self.cancel_wait(call.session);
@@ -105,11 +106,11 @@ impl Core {
         Ok(Some(id.0))
     }
 
-    /// ROLLBACK of everything, whatever the nesting: the descriptor of the transaction that ended.
+    /// ROLLBACK of the whole transaction, at any nesting level. Returns the descriptor of the transaction that ended.
     ///
     /// # Errors
-    /// 3903 without a transaction; 1205 or 596 decided while the session did not run, by which it has ended
-    /// already.
+    /// 3903 without a transaction; 1205 or 596 if the session was aborted while it was not running, which has already
+    /// ended the transaction.
     pub fn rollback(&mut self, call: &Call) -> Result<Option<u64>, SqlError> {
         self.raise_pending_abort(call)?;
         self.cancel_wait(call.session);
@@ -121,7 +122,7 @@ impl Core {
         Ok(Some(id.0))
     }
 
-    /// SAVE TRANSACTION. A name may be set again; a roll back then goes to the latest.
+    /// SAVE TRANSACTION. A name may be reused; a rollback then goes to the latest savepoint with that name.
     ///
     /// # Errors
     /// 628 without a transaction; 3930 when it is doomed.
@@ -136,8 +137,8 @@ impl Core {
         Ok(())
     }
 
-    /// ROLLBACK TRANSACTION to a savepoint: undoes what came after it, sends and receives included, keeps the
-    /// savepoint and all locks (spec 2.10). `@@TRANCOUNT` stays, and the poison rule does not see it
+    /// ROLLBACK TRANSACTION to a savepoint. Undoes everything after it, including sends and receives, and keeps the
+    /// savepoint and all locks (spec 2.10). `@@TRANCOUNT` is unchanged, and poison message handling does not count it
     /// (spec 6).
     ///
     /// # Errors
@@ -184,16 +185,16 @@ impl Core {
         self.explicit_transaction(session).map(|id| id.0)
     }
 
-    /// Dooms the session's transaction: it can be read in and rolled back, nothing else. Without one nothing
-    /// happens.
+    /// Dooms the session's transaction, so that it allows only reads and a rollback. Does nothing without a
+    /// transaction.
     pub fn doom(&mut self, session: SessionId) {
         if let Some(transaction) = self.open_transaction(session) {
             transaction.doomed = true;
         }
     }
 
-    /// Opens the doomed remains of a transaction that lost a deadlock inside a TRY block: nothing is left in
-    /// it, yet it stays open until ROLLBACK, so that CATCH sees `XACT_STATE()` -1 (coverage 6.5).
+    /// Reopens, as doomed, a transaction that lost a deadlock inside a TRY block. It is empty but stays open until
+    /// ROLLBACK, so that CATCH sees `XACT_STATE()` -1 (coverage 6.5).
     pub(crate) fn reopen_doomed(&mut self, call: &Call, descriptor: u64) {
         let mut transaction = Transaction::new(TxnId(descriptor), call.session, true);
         transaction.doomed = true;
@@ -203,8 +204,8 @@ impl Core {
         session.trancount = session.lost_trancount.max(1);
     }
 
-    /// Ends a transaction by commit: its effects take place, rows it deleted go, its locks are released,
-    /// those it woke run.
+    /// Commits a transaction: applies its effects, removes the rows it deleted, releases its locks and wakes waiting
+    /// sessions.
     pub(super) fn commit_transaction(&mut self, call: &Call, mut transaction: Transaction) {
         let effects = transaction.log.take_effects();
         if !effects.is_empty() {
@@ -219,8 +220,8 @@ impl Core {
         hooks::committed(self, call, &effects);
     }
 
-    /// Ends a transaction by roll back: everything is undone, its locks are released. What it had received
-    /// counts for the poison rule, whoever ended it (U-35).
+    /// Rolls back a transaction: undoes everything and releases its locks. Its receives count for poison message
+    /// handling, regardless of who ended it (U-35).
     pub(super) fn roll_back_transaction(&mut self, call: &Call, mut transaction: Transaction) {
         let effects: Vec<Effect> = transaction.log.take_effects();
         transaction.log.undo_to(Mark::default(), &mut self.state);

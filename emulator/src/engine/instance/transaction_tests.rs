@@ -120,7 +120,7 @@ fn dooming_without_a_transaction_does_nothing() {
     done(&mut core, one, |tx| put(tx, 1, Some(1)));
 }
 
-/// What a transaction should do, told with copies instead of undo records.
+/// A model of how a transaction should behave, using copies instead of undo records.
 #[derive(Default)]
 struct Model {
     content: BTreeMap<u8, i32>,

@@ -1,7 +1,7 @@
-//! One running operation: its transaction, its principal, its time, and every way to change the state.
+//! A running operation: its transaction, principal and time, and all the ways to change the state.
 //!
-//! All data operations are methods of [`Tx`], spread over the files of this folder by concept. Each change
-//! goes through a `put` function here, which records what to put back.
+//! All data operations are methods of [`Tx`], spread over the files of this folder by concept. Each change goes through
+//! a `put` function here, which writes its undo record.
 
 use std::cell::Cell;
 use std::sync::Arc;
@@ -32,7 +32,7 @@ use crate::engine::state::ids::{
 use crate::engine::state::undo::{Undo, put_in_map};
 use crate::engine::state::{DatabaseState, Row, State, TableData, UndoableEntity};
 
-/// As whom an operation acts, in one database.
+/// The security context of an operation in one database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Principal {
     /// The login; `None` for a user without login that is impersonated.
@@ -41,12 +41,12 @@ pub struct Principal {
     pub database: DatabaseId,
     /// The user.
     pub user: PrincipalId,
-    /// Impersonated by EXECUTE AS USER, a module or activation: without rights outside the database, unless
-    /// that is trustworthy.
+    /// Whether it is impersonated by EXECUTE AS USER, a module or activation. It then has no permissions outside the
+    /// database, unless the database is trustworthy.
     pub confined: bool,
 }
 
-/// The running operation. It ends with the function that got it.
+/// The running operation. It ends when the function that received it returns.
 pub struct Tx<'a> {
     pub(in crate::engine) core: &'a mut Core,
     pub(in crate::engine) transaction: Transaction,
@@ -92,13 +92,13 @@ impl<'a> Tx<'a> {
         }
     }
 
-    /// Says which module's own text the operation belongs to: what its owner owns it may use (ownership
-    /// chain).
+    /// Sets the module whose own text the operation belongs to. The operation may use the objects of that module's
+    /// owner (ownership chaining).
     pub fn run_in_module(&mut self, module: Option<ObjectKey>) {
         self.module = module;
     }
 
-    /// Says from which id on temporary tables belong to the running program; see [`Core::next_temporary_id`].
+    /// Sets the lowest id of the temporary tables that belong to the running program; see [`Core::next_temporary_id`].
     pub(crate) fn own_temporary_tables_from(&mut self, first: ObjectId) {
         self.first_own_temporary = first;
     }
@@ -108,7 +108,7 @@ impl<'a> Tx<'a> {
         self.no_wait.set(true);
     }
 
-    /// Looks names up in another database from now on, as after USE; returns whether that can be entered.
+    /// Resolves names in another database from now on, as after USE. Returns whether that database is accessible.
     pub(crate) fn look_in(&mut self, name: &str) -> bool {
         let database = self.state().database_by_name(name).map(|database| database.def.id);
         let login = self.principal.login.filter(|_| !self.principal.confined);
@@ -134,12 +134,12 @@ impl<'a> Tx<'a> {
         self.core.size_limit
     }
 
-    /// Who called, and when.
+    /// The calling session and the time of the call.
     pub fn call(&self) -> Call {
         self.call
     }
 
-    /// As whom the operation acts.
+    /// The security context of the operation.
     pub fn principal(&self) -> &Principal {
         &self.principal
     }
@@ -154,12 +154,12 @@ impl<'a> Tx<'a> {
         self.core.ids.uuid()
     }
 
-    /// Everything the instance keeps, to read.
+    /// Read access to the instance's stored state.
     pub fn state(&self) -> &State {
         &self.core.state
     }
 
-    /// The session, to read; the engine's own work has none.
+    /// Read access to the session; `None` for the engine's background work.
     pub(in crate::engine) fn session(&self) -> Option<&Session> {
         self.core.sessions.get(&self.call.session)
     }
@@ -174,7 +174,7 @@ impl<'a> Tx<'a> {
         self.state().database(database).expect("the current database of a session is not dropped")
     }
 
-    /// Takes a lock, or blocks until it can be had.
+    /// Acquires a lock, or blocks until it is available.
     ///
     /// # Errors
     /// 1205 when waiting would close a cycle and this transaction is the cheapest to roll back; 1222 when it
@@ -201,8 +201,8 @@ impl<'a> Tx<'a> {
         self.lock(Resource::Object(object), mode, duration)
     }
 
-    /// The interrupt that makes the session wait, with the deadline LOCK_TIMEOUT gives: a wait that goes on
-    /// keeps its deadline.
+    /// Builds the interrupt that makes the session wait, with a deadline from LOCK_TIMEOUT. A wait that continues keeps
+    /// its original deadline.
     ///
     /// # Errors
     /// 1222 when LOCK_TIMEOUT is 0.
@@ -219,8 +219,8 @@ impl<'a> Tx<'a> {
         Ok(Interrupt::Blocked(Wait { on, deadline }))
     }
 
-    /// Notes a RECEIVE or GET CONVERSATION GROUP of this statement; the queue's monitor sees it if the
-    /// statement ends well.
+    /// Records a RECEIVE or GET CONVERSATION GROUP of this statement. The queue's monitor sees it if the statement
+    /// succeeds.
     pub(in crate::engine) fn note_receive(&mut self, queue: QueueKey, receive: CompletedReceive) {
         self.receives.push((queue, receive));
     }
@@ -233,8 +233,8 @@ impl<'a> Tx<'a> {
         self.transaction
     }
 
-    /// Breaks every cycle this transaction's wait has closed: the victim has the lowest priority, and
-    /// then has done least.
+    /// Breaks every cycle that this transaction's wait has closed. The victim is the transaction with the lowest
+    /// priority or, on a tie, the least work done.
     fn resolve_deadlocks(&mut self) -> Op<()> {
         let own = self.transaction.id;
         loop {
@@ -321,14 +321,14 @@ impl Tx<'_> {
         self.transaction.log.push(Undo::Message(queue, order, before));
     }
 
-    /// Replaces messages that could be received by what they are once this transaction has taken them.
+    /// Replaces receivable messages with versions marked as taken by this transaction.
     pub(in crate::engine) fn put_taken_messages(&mut self, queue: QueueKey, taken: Vec<Arc<StoredMessage>>) {
         for before in self.core.state.put_taken_messages(queue, taken) {
             self.transaction.log.push(Undo::Message(queue, before.queuing_order, Some(before)));
         }
     }
 
-    /// An order for a new row of the transmission queue.
+    /// Allocates an order number for a new row of the transmission queue.
     pub(in crate::engine) fn allocate_transmission(&mut self) -> i64 {
         self.core.state.transmission.allocate_order()
     }
@@ -364,8 +364,8 @@ impl Tx<'_> {
         self.transaction.log.push_effect(effect);
     }
 
-    /// Refuses to write in a doomed transaction. Operations ask before their first change; one that does not
-    /// is undone by [`Core::statement`], which raises the same error.
+    /// Rejects writes in a doomed transaction. Operations call this before their first change. An operation that does
+    /// not is undone by [`Core::statement`], which raises the same error.
     ///
     /// # Errors
     /// 3930

@@ -1,6 +1,6 @@
 //! How often and how long sessions have waited, by wait type, since the instance began.
 //!
-//! A session that is woken in vain and waits on is counted again.
+//! A session that is woken but has to keep waiting is counted again.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -8,11 +8,11 @@ use std::time::Duration;
 /// The waits of one type.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct WaitCount {
-    /// How often somebody waited.
+    /// The number of waits.
     pub waits: i64,
-    /// How long, all together.
+    /// The total wait time.
     pub total: Duration,
-    /// The longest of them.
+    /// The longest wait.
     pub longest: Duration,
 }
 

@@ -4,10 +4,11 @@ use std::collections::HashSet;
 
 use crate::engine::state::ids::TxnId;
 
-/// A cycle through `start`, in order; empty if there is none. `blockers` gives whom an owner waits for.
+/// Returns a cycle through `start`, in order, or an empty list if there is none. `blockers` returns the owners that an
+/// owner is waiting for.
 pub(super) fn find(start: TxnId, blockers: impl Fn(TxnId) -> Vec<TxnId>) -> Vec<TxnId> {
     let mut visited = HashSet::from([start]);
-    // The path from `start`, each with those of its blockers not looked at yet.
+    // The path from `start`. Each entry lists its blockers that have not been visited yet.
     let mut path = vec![(start, blockers(start))];
     while let Some((_, open)) = path.last_mut() {
         match open.pop() {

@@ -1,9 +1,9 @@
-//! The lock manager: who holds what, who waits, and whether a wait closes a cycle.
+//! The lock manager: tracks lock holders and waiters, and detects whether a wait closes a cycle.
 //!
-//! Pure bookkeeping: it never waits. A request that cannot be granted keeps its place in the queue; when it is granted
-//! later, its owner is reported as woken. Owners are transactions; each waits for at most one lock. Requests are served
-//! in order of arrival, only conversions (an owner asking for more than it holds) go first, so nobody starves.
-//! Sessions, rows and conversations are only identifiers here.
+//! It only keeps records and never waits. A request that cannot be granted keeps its place in the queue. When it is
+//! granted later, its owner is reported as woken. Owners are transactions, and each waits for at most one lock.
+//! Requests are served in order of arrival, so none starves. Only conversions (an owner requesting a stronger mode than
+//! it holds) go first. Sessions, rows and conversations are only identifiers here.
 
 mod cycle;
 mod mode;
@@ -20,13 +20,13 @@ use crate::engine::state::ids::TxnId;
 /// How long a lock is held.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LockDuration {
-    /// To the end of the running statement, also when it blocks.
+    /// Until the running statement ends or blocks.
     Statement,
-    /// To the end of the transaction; a roll back to a savepoint keeps it.
+    /// Until the transaction ends. A rollback to a savepoint keeps the lock.
     Transaction,
 }
 
-/// Answer to a request.
+/// The result of a lock request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Acquired {
     /// The owner holds the lock.
@@ -64,12 +64,12 @@ struct Head {
 #[derive(Debug, Default)]
 struct Owner {
     held: Vec<Resource>,
-    /// Those of `held` with a part that ends with the statement.
+    /// The resources in `held` for which part of the lock is released when the statement ends.
     of_statement: Vec<Resource>,
     waiting: Option<Resource>,
-    /// How often each of `held` was asked for, where that is counted.
+    /// How often each resource in `held` was requested, for locks that are counted.
     counts: HashMap<Resource, usize>,
-    /// Granted while it waited; it has not asked for anything since and may have given up.
+    /// A lock granted while the owner was waiting. The owner has made no request since and may have stopped waiting.
     unseen: Option<Resource>,
 }
 
@@ -82,8 +82,8 @@ pub(in crate::engine) struct LockManager {
 }
 
 impl LockManager {
-    /// Asks for a lock. What cannot be granted waits; an earlier wait of the owner for something else is
-    /// given up.
+    /// Requests a lock. A request that cannot be granted is queued, and the owner's earlier wait for another lock is
+    /// cancelled.
     pub(super) fn acquire(
         &mut self,
         owner: TxnId,
@@ -134,7 +134,7 @@ impl LockManager {
         true
     }
 
-    /// Has an owner hold a resource of its own that somebody else is about to wait for.
+    /// Makes an owner hold a lock on its own resource, because another owner is about to wait for it.
     pub(in crate::engine) fn impose(&mut self, owner: TxnId, resource: &Resource) {
         let unseen = self.owners.get(&owner).and_then(|entry| entry.unseen.clone());
         self.try_acquire(owner, resource, LockMode::X, LockDuration::Transaction);
@@ -159,8 +159,8 @@ impl LockManager {
         self.owners.get(&owner)?.waiting.as_ref()
     }
 
-    /// Takes the owner's request out of the queue it stands in, or gives back what it was granted while it
-    /// waited and has not used.
+    /// Removes the owner's request from its queue, or releases a lock that was granted during the wait and has not been
+    /// used.
     pub(in crate::engine) fn cancel_wait(&mut self, owner: TxnId) {
         let Some(entry) = self.owners.get_mut(&owner) else { return };
         let unseen = entry.unseen.take();
@@ -176,7 +176,7 @@ impl LockManager {
         }
     }
 
-    /// Ends what the owner holds for the running statement only.
+    /// Releases the locks that the owner holds only for the running statement.
     pub(super) fn release_statement(&mut self, owner: TxnId) {
         let Some(entry) = self.owners.get_mut(&owner) else { return };
         for resource in std::mem::take(&mut entry.of_statement) {
@@ -189,7 +189,7 @@ impl LockManager {
         }
     }
 
-    /// Ends everything the owner holds or waits for.
+    /// Releases all of the owner's locks and cancels its wait.
     pub(super) fn release_all(&mut self, owner: TxnId) {
         self.cancel_wait(owner);
         let Some(entry) = self.owners.remove(&owner) else { return };
@@ -207,7 +207,7 @@ impl LockManager {
         *entry.counts.entry(resource.clone()).or_default() += 1;
     }
 
-    /// Takes back one counted request; the last one ends the lock. `false` if none was counted.
+    /// Releases one counted request. The last one releases the lock. Returns `false` if none was counted.
     pub(super) fn give_up(&mut self, owner: TxnId, resource: &Resource) -> bool {
         let Some(entry) = self.owners.get_mut(&owner) else { return false };
         let Some(count) = entry.counts.get_mut(resource) else { return false };
@@ -224,7 +224,7 @@ impl LockManager {
         true
     }
 
-    /// Lets another owner, which holds nothing here, have what the first one holds.
+    /// Transfers a lock to another owner, which must hold no lock on the resource.
     pub(super) fn hand_over(&mut self, from: TxnId, to: TxnId, resource: &Resource) {
         let grant = self.heads.get_mut(resource).into_iter().flat_map(|head| head.granted.iter_mut());
         grant.into_iter().filter(|grant| grant.owner == from).for_each(|grant| grant.owner = to);
@@ -234,7 +234,7 @@ impl LockManager {
         self.owners.entry(to).or_default().held.push(resource.clone());
     }
 
-    /// Whether a lock could be had now.
+    /// Whether a lock could be granted now.
     pub(super) fn could_acquire(&self, owner: TxnId, resource: &Resource, mode: LockMode) -> bool {
         self.heads
             .get(resource)
@@ -246,7 +246,7 @@ impl LockManager {
         std::mem::take(&mut self.woken)
     }
 
-    /// Owners that wait for each other, the given one among them; empty if its wait closes no cycle.
+    /// The cycle of waiting owners that includes `owner`; empty if its wait closes no cycle.
     pub(super) fn cycle_of(&self, owner: TxnId) -> Vec<TxnId> {
         cycle::find(owner, |waiting| self.blockers(waiting))
     }
@@ -263,7 +263,7 @@ impl LockManager {
         list
     }
 
-    /// Whom a waiting owner waits for: holders in its way, and everybody before it in the queue.
+    /// The owners that block a waiting owner: holders of incompatible modes, and all owners ahead of it in the queue.
     fn blockers(&self, owner: TxnId) -> Vec<TxnId> {
         let head = self.waits_for(owner).and_then(|resource| self.heads.get(resource));
         head.map_or_else(Vec::new, |head| head.blockers(owner))
@@ -280,7 +280,7 @@ impl LockManager {
         }
     }
 
-    /// Grants waiting requests from the front as far as possible; forgets a resource nobody cares for.
+    /// Grants as many waiting requests as possible, from the front. Removes a resource with no holders or waiters.
     fn serve(&mut self, resource: &Resource) {
         while let Some(request) = self.heads.get_mut(resource).and_then(Head::pop_grantable) {
             let new = self.heads.entry(resource.clone()).or_default().grant(&request);
@@ -296,7 +296,7 @@ impl LockManager {
     }
 }
 
-/// Takes a resource out of a list; what ends early was mostly added late.
+/// Removes a resource from a list. It searches from the end, because locks released early were usually added last.
 fn forget(list: &mut Vec<Resource>, resource: &Resource) {
     if let Some(place) = list.iter().rposition(|held| held == resource) {
         list.swap_remove(place);
@@ -356,7 +356,7 @@ impl Head {
         place.is_none()
     }
 
-    /// Conversions stand before all others, each kind in order of arrival.
+    /// Queues a request. Conversions go before all other requests, and each kind is in order of arrival.
     fn enqueue(&mut self, request: Request) {
         let conversions = self.waiting.iter().take_while(|other| other.conversion).count();
         let place = if request.conversion { conversions } else { self.waiting.len() };

@@ -1,4 +1,4 @@
-//! Lock modes: which go together, and what two of one owner add up to.
+//! Lock modes: their compatibility, and how two modes held by one owner combine.
 
 /// A lock mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -9,7 +9,7 @@ pub enum LockMode {
     IX,
     /// S: reads.
     S,
-    /// U: reads and means to change.
+    /// U: reads with the intent to update.
     U,
     /// SIX: reads the whole and changes parts; arises from S and IX of one owner.
     Six,

@@ -1,4 +1,4 @@
-//! What can be locked.
+//! The resources that can be locked.
 
 use std::sync::Arc;
 
@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use crate::engine::state::ids::{DatabaseId, ObjectKey, RowId, TableKey, TxnId};
 
-/// A lockable thing.
+/// A lockable resource.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub enum Resource {
     /// A database: X while it is created, altered or dropped.
@@ -17,8 +17,8 @@ pub enum Resource {
     Row(TableKey, RowId),
     /// A conversation group (spec 2.10); always X.
     Group(Uuid),
-    /// The changes of a transaction to queues and conversations; it holds them X as soon as a reader waits
-    /// for them.
+    /// A transaction's changes to queues and conversations. The transaction holds this in mode X as soon as a reader
+    /// waits for the changes.
     Changes(TxnId),
     /// An application lock (`sp_getapplock`), by its name in a database.
     Application(DatabaseId, Arc<str>),

@@ -1,4 +1,4 @@
-//! What owners get, in which order, and which waits close a cycle.
+//! Tests of which locks are granted, in which order, and which waits close a cycle.
 
 use uuid::Uuid;
 
