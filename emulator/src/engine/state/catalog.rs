@@ -7,17 +7,17 @@ use std::sync::Arc;
 
 use super::ids::NumericId;
 
-/// Something a [`Catalog`] keeps.
+/// An entry that a [`Catalog`] stores.
 pub trait Entity {
     /// Its identifier.
     type Id: NumericId;
-    /// Its name in the form names of this family compare by, with whatever the name is unique in.
+    /// Its name in the form used for comparison, together with the scope in which the name is unique.
     type Name: Ord + Clone + std::fmt::Debug;
     /// First id that user-made entries get.
     const FIRST_USER_ID: i32;
-    /// Last of them; higher ids belong to built-in entries.
+    /// Last id for user-made entries; higher ids belong to built-in entries.
     const LAST_USER_ID: i32 = i32::MAX;
-    /// Difference between two ids given one after the other.
+    /// The difference between two consecutively allocated ids.
     const ID_STEP: i32 = 1;
 
     /// The identifier.
@@ -92,14 +92,14 @@ impl<T: Entity> Catalog<T> {
         T::Id::from_number(self.next)
     }
 
-    /// An id for a new entry. It is not given again, even when the entry is rolled back.
+    /// Allocates an id for a new entry. The id is never reused, even if the entry is rolled back.
     pub(in crate::engine) fn allocate(&mut self) -> T::Id {
         let id = T::Id::from_number(self.next);
         self.next += T::ID_STEP;
         id
     }
 
-    /// Puts, replaces or removes the entry of `id`; gives the entry before.
+    /// Puts, replaces or removes the entry of `id`, and returns the previous entry.
     pub(in crate::engine) fn put(&mut self, id: T::Id, value: Option<Arc<T>>) -> Option<Arc<T>> {
         let before = match value {
             Some(value) => {
@@ -112,7 +112,7 @@ impl<T: Entity> Catalog<T> {
         before
     }
 
-    /// Sets whether the case of names counts; returns whether all entries still have different names.
+    /// Sets whether names are case-sensitive, and returns whether all entries still have different names.
     pub(in crate::engine) fn set_case_sensitive(&mut self, case_sensitive: bool) -> bool {
         if std::mem::replace(&mut self.case_sensitive, case_sensitive) != case_sensitive {
             self.names = self.entries.iter().map(|(id, entry)| (self.key_of(entry), *id)).collect();

@@ -1,7 +1,8 @@
-//! What change tracking remembers of one table: an entry for each key that has changed, in the order of the
-//! versions in which it changed last.
+//! The change tracking history of one table: an entry for each key that has changed, ordered by the version of its last
+//! change.
 //!
-//! An entry knows enough to tell the net change since any version. This file is pure: versions and times are handed in.
+//! An entry holds enough to compute the net change since any version. This file is pure: the caller passes in versions
+//! and times.
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
@@ -12,8 +13,8 @@ use super::definitions::RowAction;
 use super::table::RowKey;
 use crate::value::{Timestamp, Value};
 
-/// How many times a key may have come anew, and each time be told apart from the others. Beyond that, the
-/// oldest two count as one, and a reader of a version between them is told INSERT instead of UPDATE.
+/// How many separate insertions of one key are remembered. Beyond that, the oldest two are merged, and a reader of a
+/// version between them gets INSERT instead of UPDATE.
 const MOST_ARRIVALS: usize = 8;
 
 /// What a transaction has done to a tracked table.
@@ -21,7 +22,7 @@ const MOST_ARRIVALS: usize = 8;
 pub(in crate::engine) enum TrackedChange {
     /// A row changed.
     Row(RowChange),
-    /// The table was truncated, or is tracked from here on: what was before is not known any more.
+    /// The table was truncated, or tracking starts here. Earlier changes are no longer known.
     Restart,
 }
 
@@ -45,9 +46,9 @@ pub struct NetChange {
     pub key: Arc<[Value]>,
     /// The version in which it changed last.
     pub version: i64,
-    /// The version in which it was inserted, if that was since.
+    /// The version in which it was inserted, if that was after the requested version.
     pub creation_version: Option<i64>,
-    /// What it comes to.
+    /// The net action.
     pub action: RowAction,
     /// Ids of the columns that changed; `None`: all count as changed.
     pub columns: Option<Vec<u16>>,
@@ -69,7 +70,7 @@ pub(in crate::engine) struct ChangeHistory {
     cleaned_up: Option<i64>,
 }
 
-/// What is known of one key.
+/// The history of one key.
 #[derive(Debug, Clone)]
 struct Entry {
     key: Arc<[Value]>,
@@ -79,13 +80,13 @@ struct Entry {
     inserted: Option<i64>,
     /// The last version in which all columns counted as changed.
     whole: Option<i64>,
-    /// Columns that were changed by themselves, each with the last version.
+    /// Columns that were changed individually, each with the version of its last change.
     columns: Vec<(u16, i64)>,
     arrivals: Vec<Arrival>,
 }
 
-/// An INSERT of a key that no row had: to a reader of a version from `absent` on and before `version` the row
-/// is new.
+/// An INSERT of a key that no row had. The row is new to readers of versions from `absent` up to, but not including,
+/// `version`.
 #[derive(Debug, Clone, Copy)]
 struct Arrival {
     absent: i64,
@@ -93,7 +94,7 @@ struct Arrival {
 }
 
 impl ChangeHistory {
-    /// A table that is tracked from a version on.
+    /// Creates the history of a table that is tracked from version `begin`.
     pub(in crate::engine) fn new(tracks_columns: bool, begin: i64) -> ChangeHistory {
         ChangeHistory {
             tracks_columns,
@@ -110,7 +111,7 @@ impl ChangeHistory {
         self.tracks_columns
     }
 
-    /// The version from which on the table is tracked.
+    /// The version at which tracking of the table began.
     pub(in crate::engine) fn begin(&self) -> i64 {
         self.begin
     }
@@ -120,12 +121,12 @@ impl ChangeHistory {
         self.cleaned_up
     }
 
-    /// Forgets everything and begins anew.
+    /// Discards the history and restarts at version `begin`.
     pub(in crate::engine) fn restart(&mut self, begin: i64) {
         *self = ChangeHistory::new(self.tracks_columns, begin);
     }
 
-    /// Notes a change that was committed in a version, which is none before the last.
+    /// Records a change committed in `version`, which must not be earlier than the last recorded version.
     pub(in crate::engine) fn note(&mut self, change: &RowChange, version: i64, now: Timestamp) {
         let key = RowKey::of_values(change.key.iter());
         let before = self.places.get(&key).and_then(|place| Some((place.0, self.entries.remove(place)?)));
@@ -141,8 +142,7 @@ impl ChangeHistory {
         self.entries.insert(place, entry);
     }
 
-    /// Forgets the keys that changed last before a moment, and the oldest as long as there are more than
-    /// `most`.
+    /// Removes the keys whose last change was before `before`, and then the oldest keys until at most `most` remain.
     pub(in crate::engine) fn forget(&mut self, before: Timestamp, most: usize) {
         loop {
             let too_many = self.entries.len() > most;
@@ -184,7 +184,7 @@ impl Entry {
         }
     }
 
-    /// Adds a change to those known; `last` is the version of the one before.
+    /// Adds a change to the entry. `last` is the version of the previous change.
     fn take(&mut self, change: &RowChange, last: Option<i64>, version: i64) {
         match (change.action, &change.columns) {
             (RowAction::Update, Some(columns)) => {
@@ -195,7 +195,7 @@ impl Entry {
         }
         if change.action == RowAction::Insert {
             self.inserted = Some(version);
-            // What a transaction has deleted before it comes back as an update.
+            // A row that one transaction deletes and then inserts again counts as an update.
             if last != Some(version) {
                 self.arrive(Arrival { absent: last.unwrap_or(i64::MIN), version });
             }
@@ -246,7 +246,7 @@ mod tests {
         RowChange { key: [Value::Int(key)].into(), action, columns: columns.map(Arc::from), context: None }
     }
 
-    /// A history in which key 1 goes through these actions, each in the version it stands with.
+    /// A history in which key 1 goes through these actions, each in the version it is paired with.
     fn history(actions: &[(i64, RowAction)]) -> ChangeHistory {
         let mut history = ChangeHistory::new(false, 0);
         for (version, action) in actions {
@@ -255,7 +255,7 @@ mod tests {
         history
     }
 
-    /// The action and the version of creation that a reader of a version is told.
+    /// The action and creation version that a reader of a version gets.
     fn told(history: &ChangeHistory, version: Option<i64>) -> Vec<(RowAction, Option<i64>)> {
         history.since(version).map(|net| (net.action, net.creation_version)).collect()
     }

@@ -1,4 +1,4 @@
-//! Conversation endpoints with the indexes the broker asks by.
+//! Conversation endpoints, with the indexes that the broker uses to look them up.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
@@ -76,7 +76,7 @@ impl Endpoints {
         self.deadlines.first().map(|(at, _)| *at)
     }
 
-    /// Puts, replaces or removes the endpoint of `handle`; gives the endpoint before.
+    /// Puts, replaces or removes the endpoint of `handle`, and returns the previous endpoint.
     pub(in crate::engine) fn put(
         &mut self,
         handle: Uuid,

@@ -22,20 +22,21 @@ pub trait DatabaseEntity: Entity + Sized {
     fn catalog(database: &DatabaseState) -> &Catalog<Self>;
 }
 
-/// How such an entity is changed and put back.
+/// How such an entity is changed and how the change is undone.
 pub(in crate::engine) trait UndoableEntity: DatabaseEntity + 'static {
     /// Its catalog, to change.
     fn catalog_mut(database: &mut DatabaseState) -> &mut Catalog<Self>;
 
-    /// The record that puts `before` back.
+    /// The undo record that restores `before`.
     fn undo(database: DatabaseId, id: Self::Id, before: Option<Arc<Self>>) -> Undo;
 }
 
 /// Ids of user-made message types, contracts, services, routes, bindings and priorities (spec 1.1).
 const BROKER_IDS: RangeInclusive<i32> = 65536..=i32::MAX;
-/// Ids of user-made schema objects, and the distance between two; the server's look alike but follow no rule.
+/// Ids of user-made schema objects, and the step between them. SQL Server's ids look similar but follow no rule.
 const OBJECT_IDS: RangeInclusive<i32> = 245_575_913..=1_900_000_000;
-/// Ids of event notifications: apart from those of schema objects, with which they share the catalog views.
+/// Ids of event notifications. They are distinct from those of schema objects, because both appear in the same catalog
+/// views.
 const NOTIFICATION_IDS: RangeInclusive<i32> = 245_575_921..=1_900_000_000;
 /// Ids of user-made principals and schemas; the fixed roles and their schemas follow.
 const PRINCIPAL_IDS: RangeInclusive<i32> = 5..=16383;

@@ -13,7 +13,7 @@ pub trait IdSource {
     fn uuid(&mut self) -> Uuid;
 }
 
-/// A catalog identifier that counts in whole numbers.
+/// A catalog identifier that is an integer.
 pub trait NumericId: Copy + Ord + std::fmt::Debug {
     /// The identifier of that number.
     fn from_number(number: i32) -> Self;
@@ -92,7 +92,7 @@ pub struct TxnId(pub u64);
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct RowId(pub u64);
 
-/// An object with its database: what a queue or table is known by across the instance.
+/// An object id with its database, which identifies a queue or table across the instance.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct ObjectKey {
     /// Its database.

@@ -1,6 +1,6 @@
-//! Everything the instance keeps, as maps with their indexes.
+//! All of the instance's stored data, as maps with their indexes.
 //!
-//! Reading is free to all of the engine and to catalog views. Every change goes through `put` functions that only
+//! The whole engine and the catalog views may read it. Every change goes through `put` functions that only
 //! [`crate::engine::Tx`] and undo call, so that each change has its undo record. This module is independent of locks,
 //! sessions and permissions.
 
@@ -57,15 +57,15 @@ pub struct State {
     pub groups: BTreeMap<Uuid, Arc<Group>>,
     /// Messages of each queue; a queue without an entry is empty.
     pub queues: BTreeMap<QueueKey, QueueState>,
-    /// Messages on their way, of all databases.
+    /// Messages in transit, for all databases.
     pub transmission: Transmission,
     /// Rows of each table; every table has an entry.
     pub tables: BTreeMap<TableKey, TableData>,
     /// Committed changes of the tables that are tracked.
     pub(in crate::engine) changes: BTreeMap<TableKey, ChangeHistory>,
-    /// Queues that have got a message since their monitors were judged.
+    /// Queues that have received a message since their monitors were last evaluated.
     pub(in crate::engine) filled_queues: BTreeSet<QueueKey>,
-    /// Queues that may have come to need a monitor, or ceased to.
+    /// Queues that may now need a monitor, or no longer need one.
     pub(in crate::engine) redefined_queues: BTreeSet<QueueKey>,
     catalog_version: u64,
 }
@@ -109,14 +109,15 @@ pub struct DatabaseState {
     pub users: Catalog<User>,
     /// Extended properties by owner and name.
     pub(in crate::engine) properties: BTreeMap<(PropertyOwner, FoldedName), Property>,
-    /// The version of the last transaction that changed a tracked table; it counts on while tracking is off.
+    /// The version of the last transaction that changed a tracked table. The counter is not reset while tracking is
+    /// disabled.
     pub(in crate::engine) change_version: i64,
     /// The last value that a `rowversion` column was given.
     pub(in crate::engine) row_version: u64,
 }
 
 impl DatabaseState {
-    /// Lets names compare as the database's collation says; returns whether they all still differ.
+    /// Makes names compare according to the database's collation, and returns whether they are all still distinct.
     pub(in crate::engine) fn follow_collation(&mut self) -> bool {
         let exact = self.def.name_collation().is_case_sensitive();
         self.schemas.set_case_sensitive(exact)
@@ -203,7 +204,8 @@ impl State {
         copy
     }
 
-    /// Becomes another state. The catalog's version goes on counting, so that nothing stays bound to the old one.
+    /// Replaces this state with another. The catalog version keeps increasing, so that nothing stays bound to the old
+    /// state.
     pub(in crate::engine) fn replace(&mut self, other: State) {
         *self = State { catalog_version: self.catalog_version + 1, ..other };
     }
@@ -218,8 +220,8 @@ impl State {
         T::catalog(self.databases.get(&database)?).get(id)
     }
 
-    /// Puts, replaces or removes a database; a new one starts with empty catalogs, and only an emptied one
-    /// may go.
+    /// Puts, replaces or removes a database. A new database starts with empty catalogs, and a database must be emptied
+    /// before it is removed.
     pub(in crate::engine) fn put_database(
         &mut self,
         id: DatabaseId,
@@ -252,7 +254,7 @@ impl State {
         self.redefined_queues.extend(queues.map(|queue| QueueKey::new(database, queue)));
     }
 
-    /// Puts, replaces or removes a catalog entry of an existing database; gives the entry before.
+    /// Puts, replaces or removes a catalog entry of an existing database, and returns the previous entry.
     pub(in crate::engine) fn put_entry<T: UndoableEntity>(
         &mut self,
         database: DatabaseId,
@@ -266,7 +268,7 @@ impl State {
         before
     }
 
-    /// Puts, replaces or removes a message of a queue; gives the message before.
+    /// Puts, replaces or removes a message of a queue, and returns the previous message.
     pub(in crate::engine) fn put_message(
         &mut self,
         queue: QueueKey,
@@ -279,7 +281,7 @@ impl State {
         self.queues.entry(queue).or_default().put(order, value, group)
     }
 
-    /// Replaces messages of a queue that could be received and are taken now; gives the messages before.
+    /// Replaces receivable messages of a queue with their taken versions, and returns the previous messages.
     pub(in crate::engine) fn put_taken_messages(
         &mut self,
         queue: QueueKey,
@@ -288,15 +290,15 @@ impl State {
         self.queues.get_mut(&queue).map_or_else(Vec::new, |queue| queue.put_taken(taken))
     }
 
-    /// Removes a message that was never there for anybody else; the next one gets its order.
+    /// Removes a message that no other session has seen. The next message reuses its queuing order.
     pub(in crate::engine) fn take_back_message(&mut self, queue: QueueKey, order: i64) {
         if let Some(queue) = self.queues.get_mut(&queue) {
             queue.take_back(order);
         }
     }
 
-    /// Puts, replaces or removes an endpoint; gives the endpoint before. Its messages follow it into another
-    /// group.
+    /// Puts, replaces or removes an endpoint, and returns the previous endpoint. If its group changes, its messages
+    /// move too.
     pub(in crate::engine) fn put_endpoint(
         &mut self,
         handle: Uuid,
@@ -311,8 +313,8 @@ impl State {
         before
     }
 
-    /// Puts an endpoint back as it was, except for what arrived since: deliveries do not wait for the lock of
-    /// the conversation group (spec 2.10) and are not undone with a transaction of this side.
+    /// Restores an endpoint but keeps its current inbound state. Deliveries do not wait for the lock of the
+    /// conversation group (spec 2.10) and are not undone with a transaction of this side.
     pub(in crate::engine) fn revert_endpoint(&mut self, handle: Uuid, before: Option<Arc<Endpoint>>) {
         let merged = match (before, self.endpoints.get(handle)) {
             (Some(before), Some(current)) if before.inbound != current.inbound => {
@@ -331,7 +333,7 @@ impl State {
         }
     }
 
-    /// Puts, replaces or removes a row of an existing table; gives the row before.
+    /// Puts, replaces or removes a row of an existing table, and returns the previous row.
     pub(in crate::engine) fn put_row(
         &mut self,
         table: TableKey,
@@ -341,7 +343,7 @@ impl State {
         self.tables.get_mut(&table)?.put(id, value)
     }
 
-    /// Puts, replaces or removes a whole table's content; gives the content before.
+    /// Puts, replaces or removes a whole table's content, and returns the previous content.
     pub(in crate::engine) fn put_table(
         &mut self,
         table: TableKey,
@@ -350,7 +352,7 @@ impl State {
         put_in_map(&mut self.tables, table, value.map(|data| *data)).map(Box::new)
     }
 
-    /// Begins or ends the tracking of a table; gives the changes known before.
+    /// Begins or ends the tracking of a table, and returns the previous change history.
     pub(in crate::engine) fn put_changes(
         &mut self,
         table: TableKey,

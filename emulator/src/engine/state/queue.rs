@@ -21,7 +21,7 @@ pub struct QueueState {
     ready: ReadyIndex,
     /// How many rows there are of each status.
     of_status: BTreeMap<u8, usize>,
-    /// Counts from 0 and never back (M051).
+    /// Starts at 0 and never decreases (M051).
     next_order: i64,
 }
 
@@ -52,8 +52,8 @@ impl QueueState {
         before
     }
 
-    /// Replaces rows that could be received by ones that cannot; gives the rows before. Many at once cost less
-    /// than one by one, since the place of their conversation changes once.
+    /// Replaces receivable rows with rows that cannot be received, and returns the previous rows. A batch is cheaper
+    /// than single calls, because the conversation's position changes only once.
     pub(crate) fn put_taken(&mut self, taken: Vec<Arc<StoredMessage>>) -> Vec<Arc<StoredMessage>> {
         self.ready.remove_all(taken.iter().map(|it| (it.handle, rank(it.kind), it.queuing_order)));
         let replaced = taken.into_iter().filter_map(|message| {
@@ -74,7 +74,7 @@ impl QueueState {
         self.next_order = self.next_order.min(order);
     }
 
-    /// Follows a conversation into another group.
+    /// Records that a conversation has moved to another group.
     pub(crate) fn regroup(&mut self, conversation: Uuid, group: Uuid) {
         self.ready.regroup(conversation, group);
     }
@@ -89,8 +89,8 @@ impl QueueState {
         self.messages.values()
     }
 
-    /// The first rows by status, then by the place of their conversation, then by order; what is behind them
-    /// is not looked at. `place` is told the first row of a conversation.
+    /// The first `limit` rows, sorted by status, then by the position of their conversation, then by queuing order.
+    /// Later rows are not read. `place` computes a conversation's position from its first row.
     pub(crate) fn first<K: Ord>(
         &self,
         limit: usize,
@@ -121,7 +121,7 @@ impl QueueState {
         self.by_conversation.range(whole).map(|(_, order)| *order).collect()
     }
 
-    /// What can be received.
+    /// The index of receivable messages.
     pub(crate) fn ready(&self) -> &ReadyIndex {
         &self.ready
     }

@@ -10,8 +10,7 @@ use std::collections::BTreeSet;
 use foldhash::HashMap;
 use uuid::Uuid;
 
-/// Place of a message within its conversation: first timer messages, then errors, then the rest in order of
-/// sending.
+/// Position of a message within its conversation: first timer messages, then errors, then the rest in order of sending.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Rank {
     /// DialogTimer.
@@ -22,13 +21,13 @@ pub(crate) enum Rank {
     Sequenced,
 }
 
-/// Where a conversation stands among those of its group, and a group among all: priority first, then age of
-/// the oldest message. U-40: equal priorities are served oldest first.
+/// The sort key of a conversation within its group, and of a group within the queue: priority first, then age of the
+/// oldest message. U-40: equal priorities are served oldest first.
 type ReceiveRank = (Reverse<u8>, i64, Uuid);
 
-/// Before every place.
+/// Sorts before every other key.
 const FIRST: ReceiveRank = (Reverse(u8::MAX), i64::MIN, Uuid::nil());
-/// After every place.
+/// Sorts after every other key.
 const LAST: ReceiveRank = (Reverse(0), i64::MAX, Uuid::max());
 
 #[derive(Debug, Clone, Copy)]
@@ -47,9 +46,9 @@ pub(crate) struct ReadyIndex {
     conversations: HashMap<Uuid, Conversation>,
     /// Their messages, by conversation.
     messages: BTreeSet<(Uuid, Rank, i64)>,
-    /// Their places, by group.
+    /// Their sort keys, by group.
     members: BTreeSet<(Uuid, ReceiveRank)>,
-    /// The groups; the place of a group is that of its first member.
+    /// The groups. A group has the position of its first member.
     order: BTreeSet<ReceiveRank>,
 }
 
@@ -62,7 +61,7 @@ impl ReadyIndex {
     /// Makes a message receivable. `group` and `priority` are those of its conversation.
     pub(crate) fn insert(&mut self, conversation: Uuid, group: Uuid, priority: u8, rank: Rank, order: i64) {
         if self.conversations.get(&conversation).is_some_and(|known| known.oldest < order) {
-            // A later message changes no place.
+            // A later message does not change any position.
             self.messages.insert((conversation, rank, order));
             return;
         }
@@ -79,8 +78,8 @@ impl ReadyIndex {
         }
     }
 
-    /// Takes messages out as [`remove`](ReadyIndex::remove) does; those of a conversation that follow each other
-    /// cost one change of its place.
+    /// Removes messages as [`remove`](ReadyIndex::remove) does. Consecutive messages of one conversation cost only one
+    /// update of its position.
     pub(crate) fn remove_all(&mut self, messages: impl Iterator<Item = (Uuid, Rank, i64)>) {
         let mut detached: Option<(Uuid, Conversation)> = None;
         for message in messages {
@@ -93,7 +92,7 @@ impl ReadyIndex {
         detached.into_iter().for_each(|(conversation, entry)| self.attach(conversation, entry));
     }
 
-    /// Follows a conversation into another group.
+    /// Records that a conversation has moved to another group.
     pub(crate) fn regroup(&mut self, conversation: Uuid, group: Uuid) {
         if let Some(entry) = self.detach(conversation) {
             self.attach(conversation, Conversation { group, ..entry });
@@ -134,8 +133,8 @@ impl ReadyIndex {
         }
     }
 
-    /// The smallest queuing order among a conversation's ready messages; each rank is sorted by it, so three
-    /// look-ups do.
+    /// The smallest queuing order among a conversation's ready messages. Each rank is sorted by queuing order, so three
+    /// lookups are enough.
     fn oldest(&self, conversation: Uuid) -> Option<i64> {
         let first = |rank| {
             let of_rank = (conversation, rank, i64::MIN)..=(conversation, rank, i64::MAX);
@@ -144,7 +143,7 @@ impl ReadyIndex {
         [Rank::Timer, Rank::Error, Rank::Sequenced].into_iter().filter_map(first).min()
     }
 
-    /// Changes the members of a group and keeps the group's own place.
+    /// Changes the members of a group and updates the group's own position.
     fn change_group(&mut self, group: Uuid, change: impl FnOnce(&mut BTreeSet<(Uuid, ReceiveRank)>) -> bool) {
         let before = self.place_of_group(group);
         change(&mut self.members);

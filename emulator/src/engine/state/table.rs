@@ -15,22 +15,22 @@ pub struct Row {
     pub values: Arc<[Value]>,
     /// The open transaction that deleted it: until that commits, the row is a ghost that others wait for.
     pub deleted_by: Option<TxnId>,
-    /// What readers of versions see while the transaction that wrote this row is open; kept where
-    /// READ_COMMITTED_SNAPSHOT is on, and where the transaction has changed an indexed column.
+    /// The version that snapshot readers see while the transaction that wrote this row is open. It is kept if
+    /// READ_COMMITTED_SNAPSHOT is on, or if the transaction has changed an indexed column.
     pub superseded: Option<Superseded>,
 }
 
-/// A row as it was committed last.
+/// The last committed version of a row.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Superseded {
-    /// Who wrote over it.
+    /// The transaction that overwrote it.
     pub by: TxnId,
     /// Its values; `None`: there was no row.
     pub values: Option<Arc<[Value]>>,
 }
 
 impl Row {
-    /// A row that nobody has deleted, without a version before it.
+    /// A row that is not deleted and has no earlier version.
     pub fn new(values: Arc<[Value]>) -> Row {
         Row { values, deleted_by: None, superseded: None }
     }
@@ -83,7 +83,7 @@ pub struct TableData {
     writes: Writes,
 }
 
-/// How often a table's rows have been written, by which a cursor knows whether its rows are still right.
+/// Counts the writes to a table's rows, so that a cursor can detect whether its rows are still current.
 #[derive(Debug, Default, Clone, Copy)]
 pub(crate) struct Writes {
     /// All writes.
@@ -228,17 +228,17 @@ impl TableData {
         self.ordered.iter().any(|(key, _)| RowKey::of(key, before) != RowKey::of(key, after))
     }
 
-    /// The identity value given last; `None` before the first.
+    /// The last identity value generated; `None` before the first.
     pub fn last_identity(&self) -> Option<i64> {
         self.last_identity
     }
 
-    /// Notes an identity value as given; roll back does not take it back, as on the server.
+    /// Records the last identity value generated. As in SQL Server, a rollback does not undo this.
     pub(in crate::engine) fn set_last_identity(&mut self, value: Option<i64>) {
         self.last_identity = value;
     }
 
-    /// An id for a new row. It is not given again, even when the row is rolled back.
+    /// Allocates an id for a new row. The id is never reused, even if the row is rolled back.
     pub(in crate::engine) fn allocate_row(&mut self) -> RowId {
         let id = RowId(self.next_row);
         self.next_row += 1;
@@ -253,7 +253,7 @@ impl TableData {
         self.writes = writes;
     }
 
-    /// Puts, replaces or removes the row of `id`; gives the row before.
+    /// Puts, replaces or removes the row of `id`, and returns the previous row.
     pub(in crate::engine) fn put(&mut self, id: RowId, value: Option<Arc<Row>>) -> Option<Arc<Row>> {
         let before = match value.clone() {
             Some(row) => self.rows.insert(id, row),

@@ -28,7 +28,7 @@ impl Transmission {
         self.rows.values()
     }
 
-    /// Whether nothing waits.
+    /// Whether no message is waiting.
     pub fn is_empty(&self) -> bool {
         self.rows.is_empty()
     }
@@ -49,20 +49,20 @@ impl Transmission {
         range.filter_map(|(_, order)| self.rows.get(order))
     }
 
-    /// The rows that wait for a queue to be switched on, oldest first.
+    /// The rows that are waiting for a queue to be enabled, oldest first.
     pub fn waiting_for(&self, queue: QueueKey) -> impl Iterator<Item = &Arc<TransmissionRow>> {
         let range = self.by_queue.range((queue, i64::MIN)..=(queue, i64::MAX));
         range.filter_map(|(_, order)| self.rows.get(order))
     }
 
-    /// An order for a new row. It is not given again, even when the row is rolled back.
+    /// Allocates an order number for a new row. The number is never reused, even if the row is rolled back.
     pub(in crate::engine) fn allocate_order(&mut self) -> i64 {
         let order = self.next_order;
         self.next_order += 1;
         order
     }
 
-    /// Puts, replaces or removes the row of `order`; gives the row before.
+    /// Puts, replaces or removes the row of `order`, and returns the previous row.
     pub(in crate::engine) fn put(
         &mut self,
         order: i64,

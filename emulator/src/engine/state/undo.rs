@@ -1,7 +1,7 @@
 //! The undo log: what each change of a transaction replaced, and what its commit has to do.
 //!
-//! A record names a map entry and holds its value before, so undoing is putting back in reverse order, and the keys of
-//! a committed log tell a store what to write. There are no closures.
+//! A record names a map entry and holds its previous value. Undoing restores the values in reverse order, and the keys
+//! of a committed log show a store which entries to write. There are no closures.
 
 use std::sync::Arc;
 
@@ -22,7 +22,7 @@ use super::ids::{
 };
 use super::{Row, State, TableData};
 
-/// One record: the entry that was changed and its value before (`None`: there was no entry).
+/// An undo record: the entry that was changed and its previous value (`None` if there was no entry).
 #[derive(Debug)]
 pub(in crate::engine) enum Undo {
     /// A database's own row.
@@ -154,7 +154,7 @@ pub(in crate::engine) struct Mark {
     changes: usize,
 }
 
-/// What a transaction has done so far: its undo records, and what it does to others when it commits.
+/// A transaction's log: its undo records, and the effects to apply when it commits.
 #[derive(Debug, Default)]
 pub(in crate::engine) struct Log {
     undo: Vec<Undo>,
@@ -168,7 +168,7 @@ impl Log {
         Mark { undo: self.undo.len(), effects: self.effects.len(), changes: self.changes.len() }
     }
 
-    /// How much rolling back would undo, by which deadlock victims are chosen.
+    /// How much a rollback would undo. This is used to choose deadlock victims.
     pub(in crate::engine) fn cost(&self) -> usize {
         self.undo.len() + self.effects.len()
     }
@@ -183,12 +183,12 @@ impl Log {
         self.effects.push(effect);
     }
 
-    /// Adds what the commit makes known of a tracked table.
+    /// Adds a change to a tracked table, to be published at commit.
     pub(in crate::engine) fn push_change(&mut self, table: TableKey, change: TrackedChange) {
         self.changes.push((table, change));
     }
 
-    /// Takes what the commit makes known of tracked tables, oldest first.
+    /// Takes the changes to tracked tables that the commit publishes, oldest first.
     pub(in crate::engine) fn take_changes(&mut self) -> Vec<(TableKey, TrackedChange)> {
         std::mem::take(&mut self.changes)
     }
@@ -203,17 +203,17 @@ impl Log {
         &self.undo[mark.undo..]
     }
 
-    /// What is to be done at commit.
+    /// The effects to apply at commit.
     pub(in crate::engine) fn effects(&self) -> &[Effect] {
         &self.effects
     }
 
-    /// Takes what is to be done at commit.
+    /// Takes the effects to apply at commit.
     pub(in crate::engine) fn take_effects(&mut self) -> Vec<Effect> {
         std::mem::take(&mut self.effects)
     }
 
-    /// Puts everything back as it was at `mark`, to the last detail: nothing else has run since.
+    /// Restores the exact state at `mark`. Nothing else may have run since.
     pub(in crate::engine) fn put_back(&mut self, mark: Mark, state: &mut State) {
         for record in self.undo.drain(mark.undo..).rev() {
             match record {
@@ -226,7 +226,7 @@ impl Log {
         self.changes.truncate(mark.changes);
     }
 
-    /// Puts back everything changed since `mark`, latest first, and forgets the effects added since.
+    /// Undoes all changes since `mark`, latest first, and discards the effects added since.
     pub(in crate::engine) fn undo_to(&mut self, mark: Mark, state: &mut State) {
         for record in self.undo.drain(mark.undo..).rev() {
             record.revert(state);
@@ -236,7 +236,7 @@ impl Log {
     }
 }
 
-/// Puts or removes an entry of a plain map; gives the entry before.
+/// Puts or removes an entry of a plain map, and returns the previous entry.
 pub(in crate::engine) fn put_in_map<K: Ord, V>(
     map: &mut std::collections::BTreeMap<K, V>,
     key: K,

@@ -19,7 +19,7 @@ pub enum Validation {
     Empty,
     /// Must parse as XML.
     WellFormedXml,
-    /// Must be valid by one schema of the collection, which is given by its name as T-SQL writes it.
+    /// Must be valid against a schema of the collection, which is identified by its T-SQL name.
     ValidXml(Arc<str>),
 }
 
@@ -78,7 +78,7 @@ pub struct Contract {
     pub name: Arc<str>,
     /// Owner.
     pub owner: PrincipalId,
-    /// Which types which side may send.
+    /// The message types, and which side may send each.
     pub usages: Vec<ContractUsage>,
 }
 
@@ -118,7 +118,7 @@ pub struct Route {
     pub mirror_address: Option<Arc<str>>,
 }
 
-/// A remote service binding: by whose certificate a service elsewhere is known (spec 1.7).
+/// A remote service binding, which names the user whose certificate identifies a remote service (spec 1.7).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RemoteServiceBinding {
     /// `remote_service_binding_id`

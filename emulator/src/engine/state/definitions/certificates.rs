@@ -1,6 +1,6 @@
 //! Certificates.
 //!
-//! There is no cryptography behind them: it is asked who has the private key; nothing is signed or encrypted.
+//! There is no real cryptography: the engine only checks who has the private key. Nothing is signed or encrypted.
 
 use std::sync::Arc;
 
@@ -8,7 +8,7 @@ use super::Secret;
 use crate::engine::state::ids::{CertificateId, PrincipalId};
 use crate::value::Timestamp;
 
-/// What an X.509 certificate says, and its bytes.
+/// The fields of an X.509 certificate, and its encoded bytes.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct X509 {
     /// The whole certificate, DER.
@@ -19,7 +19,7 @@ pub struct X509 {
     pub issuer: Arc<str>,
     /// Serial number, highest byte first.
     pub serial: Arc<[u8]>,
-    /// SHA-1 of the whole.
+    /// SHA-1 of the whole certificate.
     pub thumbprint: Arc<[u8]>,
     /// `start_date`
     pub starts: Timestamp,
@@ -30,11 +30,11 @@ pub struct X509 {
 /// Whether the private key is here, and what protects it.
 #[derive(Debug, Clone)]
 pub enum PrivateKey {
-    /// It is somewhere else.
+    /// The private key is not stored here.
     Absent,
-    /// The database master key: the broker can use it.
+    /// Protected by the database master key, so the broker can use it.
     ByMasterKey,
-    /// A password: nobody gives it to the broker.
+    /// Protected by a password, which the broker does not have.
     ByPassword(Secret),
 }
 
@@ -45,9 +45,9 @@ pub struct Certificate {
     pub id: CertificateId,
     /// Name, compared by the default collation.
     pub name: Arc<str>,
-    /// Owner: whom it stands for.
+    /// The owner, which is the principal that the certificate represents.
     pub owner: PrincipalId,
-    /// What it says.
+    /// Its X.509 fields.
     pub x509: X509,
     /// Its private key.
     pub key: PrivateKey,

@@ -1,4 +1,4 @@
-//! How long a database keeps what change tracking has noted.
+//! How long a database retains change tracking data.
 
 use std::time::Duration;
 
@@ -14,14 +14,14 @@ pub struct ChangeRetention {
 }
 
 impl Default for ChangeRetention {
-    /// Two days, and what is older is forgotten.
+    /// Two days, with automatic cleanup of older changes.
     fn default() -> ChangeRetention {
         ChangeRetention { period: 2, unit: RetentionUnit::Days, auto_cleanup: true }
     }
 }
 
 impl ChangeRetention {
-    /// After which time a change may be forgotten; `None`: never.
+    /// The age at which a change may be cleaned up; `None` means never.
     pub fn age(&self) -> Option<Duration> {
         let minutes = match self.unit {
             RetentionUnit::Minutes => 1,
@@ -32,7 +32,7 @@ impl ChangeRetention {
     }
 }
 
-/// What a retention period is counted in.
+/// The unit of a retention period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RetentionUnit {
     /// `MINUTES`

@@ -1,4 +1,4 @@
-//! Conversations: endpoints, groups, messages in queues, messages on their way.
+//! Conversations: endpoints, groups, queued messages and messages in transit.
 
 use std::sync::Arc;
 
@@ -59,8 +59,8 @@ impl EndpointState {
     }
 }
 
-/// What the endpoint's own application did: changed by statements under the lock of the conversation group,
-/// undone with their transaction.
+/// The part of an endpoint that its own application changes. Statements change it under the conversation group's lock,
+/// and it is undone with their transaction.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct OwnSide {
     /// END CONVERSATION was executed here.
@@ -75,10 +75,10 @@ pub struct OwnSide {
     pub last_send: Option<TxnId>,
 }
 
-/// How the other side stands, as far as this side has heard.
+/// The state of the other side, as far as this side knows.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum PeerSide {
-    /// It converses, or has not been heard of.
+    /// It is conversing, or nothing has arrived from it yet.
     #[default]
     Open,
     /// Its EndDialog is in the queue here, or was.
@@ -99,10 +99,10 @@ pub(crate) enum Reach {
     Confirmed,
 }
 
-/// What one side of a secured dialog knows of the other. The keys are names only: nothing is encrypted.
+/// One side's security state in a secured dialog. The keys are only identifiers: nothing is encrypted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct DialogSecurity {
-    /// `far_principal_id`: whose certificate stands for the other side here.
+    /// `far_principal_id`: the local principal whose certificate represents the other side.
     pub far_principal: PrincipalId,
     /// `outbound_session_key_identifier`
     pub outbound_key: Uuid,
@@ -110,8 +110,8 @@ pub struct DialogSecurity {
     pub inbound_key: Uuid,
 }
 
-/// What arrives from outside: changed by deliveries, timers and lifetimes without the group's lock
-/// (spec 2.10), hence never undone with a transaction of the endpoint's own application.
+/// The part of an endpoint that changes from outside. Deliveries, timers and lifetimes change it without the group's
+/// lock (spec 2.10), so it is never undone with a transaction of the endpoint's own application.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct Inbound {
     /// The other side.
@@ -128,10 +128,10 @@ pub struct Inbound {
     pub timer: Option<Timestamp>,
     /// The lifetime has passed and the Error about it was put into the queue.
     pub expired: bool,
-    /// Timer, lifetime or error are due, but the queue is off: they wait until it is switched on (spec 2.7,
+    /// A timer, lifetime or error is due, but the queue is disabled. It waits until the queue is enabled (spec 2.7,
     /// 2.13).
     pub overdue: bool,
-    /// A broker-made Error that waits for the queue to be switched on: code and description.
+    /// The code and description of a broker-generated Error that is waiting for the queue to be enabled.
     pub held_error: Option<(i32, Arc<str>)>,
     /// `security_timestamp`: earliest purge of a closed target; `None` shows as 1900-01-01.
     pub purge_after: Option<Timestamp>,
@@ -206,7 +206,7 @@ impl Endpoint {
         self.inbound.purge_after.filter(|_| self.inbound.reach != Reach::Unconfirmed)
     }
 
-    /// When the clock has to look at this endpoint: its timer, its lifetime, or its purge.
+    /// The next time this endpoint needs attention: for its timer, its lifetime or its purge.
     pub fn deadline(&self) -> Option<Timestamp> {
         if self.inbound.overdue {
             return None;
@@ -253,8 +253,7 @@ impl MessageStatus {
     }
 }
 
-/// What a message is to the broker; also its rank in the order of RECEIVE within one conversation
-/// (spec 2.3.3).
+/// How the broker classifies a message. This is also its rank in RECEIVE order within one conversation (spec 2.3.3).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum MessageKind {
     /// DialogTimer, made locally.
@@ -267,8 +266,7 @@ pub enum MessageKind {
     EndDialog,
 }
 
-/// A message as a queue keeps it. What it shares with the rest of its conversation is looked up in the
-/// endpoint.
+/// A message as a queue stores it. Fields shared by the whole conversation are looked up in the endpoint.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StoredMessage {
     /// `status`
@@ -279,7 +277,7 @@ pub struct StoredMessage {
     pub handle: Uuid,
     /// `message_sequence_number`; -1 for errors, -2 for timers (M075, M076).
     pub sequence: i64,
-    /// What it is to the broker.
+    /// How the broker classifies it.
     pub kind: MessageKind,
     /// Its type when it arrived.
     pub message_type: Arc<MessageType>,
@@ -310,7 +308,7 @@ pub struct QueuedMessage {
     pub handle: Uuid,
     /// `message_sequence_number`; -1 for errors, -2 for timers (M075, M076).
     pub sequence: i64,
-    /// What it is to the broker.
+    /// How the broker classifies it.
     pub kind: MessageKind,
     /// `service_id` of the local service.
     pub service: ServiceId,
@@ -339,8 +337,8 @@ pub struct QueuedMessage {
 pub struct TransmissionRow {
     /// Order of arrival across the instance; the key of the row.
     pub order: i64,
-    /// Database whose transmission queue it is in: the sender's, or the target's while the target queue is
-    /// off (4.3).
+    /// The database whose transmission queue holds it: the sender's, or the target's while the target queue is disabled
+    /// (4.3).
     pub database: DatabaseId,
     /// `conversation_handle` of the sender.
     pub handle: Uuid,
@@ -372,9 +370,10 @@ pub struct TransmissionRow {
     pub priority: u8,
     /// `message_id`, kept over retries.
     pub message_id: Uuid,
-    /// The target queue it waits for, when the wait is for a queue that is off.
+    /// The disabled target queue that it is waiting for, if any.
     pub waits_for: Option<QueueKey>,
-    /// The target has it, and only the acknowledgement is missing: it is not sent again and holds nothing up.
+    /// The target has the message and only the acknowledgement is missing. It is not sent again and does not block
+    /// later messages.
     pub arrived: bool,
 }
 
@@ -396,7 +395,7 @@ pub(crate) struct PendingSend {
     pub handle: Uuid,
     /// Its number in the conversation's direction.
     pub sequence: i64,
-    /// What it is to the broker.
+    /// How the broker classifies it.
     pub kind: MessageKind,
     /// Name of its type.
     pub message_type: Arc<str>,
@@ -411,9 +410,8 @@ pub(crate) struct PendingSend {
     pub target: Option<(Uuid, Uuid)>,
 }
 
-/// What a running transaction does to others once it commits. Statements touch only what their locks cover;
-/// everything else waits in this list, in order, and is dropped with the part of the transaction that is
-/// rolled back.
+/// An action that a running transaction defers until it commits. Statements change only what their locks cover.
+/// Everything else is queued as an effect, in order, and is discarded if that part of the transaction is rolled back.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Effect {
     /// Delivers a message, an EndDialog or an Error.
@@ -424,22 +422,21 @@ pub(crate) enum Effect {
     Settle(Uuid),
     /// Sets the endpoint's timer.
     SetTimer(Uuid, Timestamp),
-    /// Messages were received: their rows go, or stay as retained ones.
+    /// Messages were received: their rows are removed, or kept if they are retained.
     Received(QueueKey, Vec<i64>),
     /// A broker-made Error for the application at this endpoint: code and description.
     Fail(Uuid, i32, Arc<str>),
     /// The same for the peer of this endpoint, which is on another server.
     FailRemotePeer(Uuid, i32, Arc<str>),
-    /// The endpoint goes without a word to its application, and its messages leave the queue (DROP SERVICE,
+    /// Removes the endpoint without notifying its application, and removes its messages from the queue (DROP SERVICE,
     /// NEW_BROKER).
     Remove(Uuid, QueueKey),
     /// The queue of a service changed: moves the service's messages from the first queue to the second.
     MoveMessages(ServiceId, QueueKey, QueueKey),
     /// Sessions that wait for a conversation or group of the service get this error (U-06).
     Interrupt(QueueKey, ServiceId, SqlError),
-    /// An event of a definition statement for an event notification: its database, its id and the body of the
-    /// message.
+    /// A DDL event for an event notification: the notification's database and id, and the body of the message.
     Tell(DatabaseId, ObjectId, Bytes),
-    /// A committed change of the catalogs: monitors are compared anew and waiting messages tried again.
+    /// The catalogs changed: monitors are updated and held messages are retried.
     CatalogChanged,
 }

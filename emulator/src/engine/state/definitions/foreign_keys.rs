@@ -1,4 +1,4 @@
-//! What a table keeps of its foreign keys.
+//! The foreign key definitions of a table.
 
 use std::sync::Arc;
 
@@ -9,13 +9,13 @@ use crate::engine::state::ids::ObjectId;
 pub struct ForeignKeyDef {
     /// Its name.
     pub name: Arc<str>,
-    /// Whether nobody has named it.
+    /// Whether the system generated its name.
     pub system_named: bool,
     /// Its columns.
     pub columns: Vec<u16>,
-    /// The table that has the keys; of the same database.
+    /// The referenced table, in the same database.
     pub table: ObjectId,
-    /// The columns of those keys, in the order of `columns`.
+    /// The referenced columns, in the order of `columns`.
     pub referenced: Vec<u16>,
     /// ON DELETE
     pub on_delete: ReferentialAction,
@@ -23,20 +23,20 @@ pub struct ForeignKeyDef {
     pub on_update: ReferentialAction,
     /// NOCHECK
     pub disabled: bool,
-    /// Whether rows may be there that were never checked.
+    /// Whether the table may contain rows that were never checked.
     pub not_trusted: bool,
 }
 
-/// What becomes of rows whose key goes.
+/// What happens to referencing rows when their key is deleted or updated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum ReferentialAction {
-    /// The key may not go.
+    /// The change is rejected.
     NoAction,
-    /// They follow.
+    /// The change cascades to the referencing rows.
     Cascade,
-    /// They get NULL.
+    /// The referencing columns are set to NULL.
     SetNull,
-    /// They get the default.
+    /// The referencing columns are set to their defaults.
     SetDefault,
 }
 

@@ -1,4 +1,4 @@
-//! What an index has besides its key columns.
+//! The properties of an index other than its key columns.
 
 use std::fmt;
 use std::sync::Arc;
@@ -53,7 +53,7 @@ impl KeyDef {
         self.options.filter.iter().flat_map(|it| &it.tests).all(|(column, test)| test(&row[*column]))
     }
 
-    /// Whether its columns tell all rows of the table apart.
+    /// Whether its columns uniquely identify every row of the table.
     pub(crate) fn identifies_rows(&self) -> bool {
         self.unique && self.options.filter.is_none()
     }

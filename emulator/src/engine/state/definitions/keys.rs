@@ -1,7 +1,7 @@
 //! Database master keys and symmetric keys.
 //!
-//! There is no cryptography behind master keys: a key is what protects it. Whoever may use it is asked, nothing is
-//! encrypted. Symmetric keys encrypt values.
+//! Master keys use no real cryptography: a master key is only a record of what protects it. The engine checks who may
+//! use it and encrypts nothing. Symmetric keys do encrypt values.
 
 use std::sync::Arc;
 
@@ -20,7 +20,8 @@ pub struct MasterKey {
     pub guid: Uuid,
     /// Passwords that open it; there is at least one.
     pub passwords: Arc<[Secret]>,
-    /// Whether the service master key protects it too, so that everybody and the broker can use it unopened.
+    /// Whether the service master key also protects it, so that any session and the broker can use it without opening
+    /// it.
     pub by_server: bool,
     /// `create_date`
     pub created: Timestamp,
@@ -53,7 +54,7 @@ pub struct SymmetricKey {
     pub owner: PrincipalId,
     /// The key itself: 16, 24 or 32 bytes.
     pub bytes: KeyBytes,
-    /// What opens it; there is at least one.
+    /// The ways to open it; there is at least one.
     pub protections: Arc<[KeyProtection]>,
     /// `create_date`
     pub created: Timestamp,
@@ -69,12 +70,12 @@ impl std::fmt::Debug for KeyBytes {
     }
 }
 
-/// What opens a symmetric key.
+/// A way to open a symmetric key.
 #[derive(Debug, Clone)]
 pub enum KeyProtection {
     /// A password.
     Password(Secret),
-    /// Whoever can use the private key of a certificate.
+    /// A certificate. Any principal that can use its private key can open the key.
     Certificate(CertificateId),
     /// Another symmetric key that is open.
     Key(KeyId),

@@ -1,4 +1,4 @@
-//! What the engine keeps: plain data, one struct per catalog row or stored thing.
+//! The data that the engine stores: plain structs, one for each catalog row or stored item.
 //!
 //! Definitions are immutable once put (they are shared by `Arc`, and an old one is the undo record), so a change is a
 //! new value. They are independent of storage, locks and undo.

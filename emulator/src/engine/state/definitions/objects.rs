@@ -9,7 +9,7 @@ use super::{ChangeRetention, TriggerDef, TypeReference};
 use crate::engine::state::ids::{DatabaseId, LoginId, ObjectId, PrincipalId, SchemaId};
 use crate::value::{Column, NamedCollation, SqlType, Timestamp};
 
-/// Who may enter a database (`user_access` of `sys.databases`).
+/// Who may access a database (`user_access` of `sys.databases`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum UserAccess {
     /// `MULTI_USER`
@@ -36,7 +36,7 @@ pub struct Database {
     pub honor_priority: bool,
     /// `is_trustworthy_on`
     pub trustworthy: bool,
-    /// Who may enter.
+    /// Who may access it.
     pub user_access: UserAccess,
     /// The login that is `dbo` here.
     pub owner: LoginId,
@@ -51,7 +51,7 @@ pub struct Database {
 }
 
 impl Database {
-    /// Whether it is one that every instance has.
+    /// Whether it is a system database.
     pub fn is_system(&self) -> bool {
         self.id.0 < FIRST_USER_DATABASE
     }
@@ -233,7 +233,7 @@ pub struct Activation {
     pub procedure: Arc<str>,
     /// `max_readers`, 0 to 32767.
     pub max_readers: u16,
-    /// As whom it runs.
+    /// The user that the procedure runs as.
     pub execute_as: ActivationUser,
 }
 
@@ -269,7 +269,7 @@ pub struct TableDef {
     pub foreign_keys: Vec<super::ForeignKeyDef>,
     /// Tables that have, or had, foreign keys to this one.
     pub referenced_by: Vec<ObjectId>,
-    /// Its triggers, in the order of their making.
+    /// Its triggers, in order of creation.
     pub triggers: Vec<ObjectId>,
     /// The highest id that a column has had.
     pub last_column: u16,
@@ -290,7 +290,7 @@ pub struct CheckDef {
     pub condition: Arc<str>,
     /// NOCHECK
     pub disabled: bool,
-    /// Whether rows may be there that were never checked.
+    /// Whether the table may contain rows that were never checked.
     pub not_trusted: bool,
 }
 
@@ -362,7 +362,7 @@ impl TableDef {
 /// A column of a table.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TableColumn {
-    /// `column_id`, from 1; 0 until the table takes it.
+    /// `column_id`, starting at 1; 0 until the column is added to a table.
     pub id: u16,
     /// Name, type, nullability, collation.
     pub column: Column,
@@ -376,7 +376,7 @@ pub struct TableColumn {
     pub computed: Option<Arc<str>>,
     /// The alias type or schema collection that it was declared with.
     pub reference: Option<TypeReference>,
-    /// The collation, of which `column` only knows whether case counts.
+    /// The full collation. `column` records only whether it is case-sensitive.
     pub(crate) collation: NamedCollation,
 }
 
@@ -474,14 +474,14 @@ impl ModuleKind {
     }
 }
 
-/// A parameter of a module, or what a scalar function returns, which has no name.
+/// A parameter of a module, or the unnamed return value of a scalar function.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ModuleParameter {
     /// Its name with the `@`.
     pub name: Arc<str>,
     /// Its type; `None` for a table.
     pub ty: Option<SqlType>,
-    /// The type of a user or the schema collection that it was declared with.
+    /// The user-defined type or schema collection that it was declared with.
     pub reference: Option<TypeReference>,
     /// OUTPUT
     pub output: bool,
@@ -496,7 +496,7 @@ pub struct ModuleDef {
     pub text: Arc<str>,
     /// How many parameters it has; an activation procedure must have none (9653).
     pub parameters: usize,
-    /// Its parameters, and what a scalar function returns.
+    /// Its parameters, and the return value of a scalar function.
     pub signature: Vec<ModuleParameter>,
     /// EXECUTE AS of the module: the user it runs as, `None` for the caller.
     pub execute_as: Option<PrincipalId>,

@@ -9,8 +9,8 @@ use crate::engine::state::ids::{
 };
 use crate::value::Timestamp;
 
-/// A password, or that there is none. It has no `Debug` output and compares in a time that depends on lengths
-/// only.
+/// A password, or a marker that there is none. `Debug` does not reveal it, and comparison time depends only on the
+/// lengths.
 #[derive(Clone)]
 pub struct Secret(Proof);
 
@@ -46,7 +46,7 @@ impl Secret {
         matches!(self.0, Proof::AccessToken)
     }
 
-    /// Whether `password` is the one kept; case counts.
+    /// Whether `password` matches the stored one. The comparison is case-sensitive.
     pub fn matches(&self, password: &str) -> bool {
         let (Proof::Password(kept), given) = (&self.0, password.as_bytes()) else { return false };
         let differing = kept.iter().zip(given).fold(0, |bits, (left, right)| bits | (left ^ right));
@@ -112,7 +112,7 @@ pub struct Login {
     pub sid: Arc<[u8]>,
     /// `default_database_name`
     pub default_database: Arc<str>,
-    /// DISABLE refuses the login.
+    /// DISABLE: the login is rejected.
     pub disabled: bool,
     /// Fixed server roles it is a member of.
     pub roles: BTreeSet<ServerRole>,
@@ -270,7 +270,7 @@ impl Permission {
     }
 }
 
-/// What a permission is about. All but the first ones live in one database.
+/// The target of a permission. All except the server, logins and endpoints belong to one database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Securable {
     /// The instance.
@@ -326,15 +326,14 @@ impl Securable {
     }
 }
 
-/// Which permission of whom on what: the key of a [`Grant`]. `grantee` is a login's number for server
-/// securables.
+/// The key of a [`Grant`]: securable, grantee and permission. `grantee` is a login's number for server securables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct PermissionKey {
-    /// On what.
+    /// The securable that the permission applies to.
     pub securable: Securable,
-    /// To whom.
+    /// The principal that it is granted or denied to.
     pub grantee: i32,
-    /// Which.
+    /// The permission.
     pub permission: Permission,
 }
 
@@ -354,6 +353,6 @@ pub enum GrantState {
 pub struct Grant {
     /// Granted or denied.
     pub state: GrantState,
-    /// Who did it.
+    /// The principal that granted or denied it.
     pub grantor: i32,
 }

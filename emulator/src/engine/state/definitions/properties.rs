@@ -5,7 +5,7 @@ use std::sync::Arc;
 use crate::engine::state::ids::{ObjectId, SchemaId};
 use crate::value::Value;
 
-/// What a property belongs to. Ids are never given twice, so the properties of a dropped object find no new owner.
+/// The owner of a property. Ids are never reused, so the properties of a dropped object cannot attach to a new one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum PropertyOwner {
     Database,

@@ -1,4 +1,4 @@
-//! What a security policy of row-level security consists of.
+//! The definition of a row-level security policy.
 
 use std::sync::Arc;
 

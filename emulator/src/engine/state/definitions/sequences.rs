@@ -1,4 +1,4 @@
-//! What is kept of a sequence, but for the value it has come to.
+//! The definition of a sequence, without its current value.
 
 use crate::value::SqlType;
 
@@ -15,9 +15,9 @@ pub struct SequenceDef {
     pub minimum: i64,
     /// The greatest value.
     pub maximum: i64,
-    /// Whether it begins again at its other end.
+    /// Whether it wraps around to its other end.
     pub cycles: bool,
-    /// CACHE; `None` for NO CACHE. Only shown.
+    /// CACHE; `None` for NO CACHE. It is only displayed and has no effect.
     pub cache: Option<i32>,
 }
 
@@ -26,7 +26,7 @@ pub struct SequenceDef {
 pub(crate) struct SequenceRange {
     pub(crate) first: i64,
     pub(crate) last: i64,
-    /// How often the sequence has begun again.
+    /// How many times the sequence has wrapped around.
     pub(crate) cycles: i64,
 }
 

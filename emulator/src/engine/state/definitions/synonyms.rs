@@ -1,4 +1,4 @@
-//! What a synonym is for.
+//! The definition of a synonym.
 
 /// The object that a synonym stands for, by its name.
 #[derive(Debug, Clone, PartialEq, Eq)]

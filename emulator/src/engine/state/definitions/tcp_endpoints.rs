@@ -21,7 +21,7 @@ pub struct TcpEndpoint {
     pub address: Option<Arc<str>>,
     /// `connection_auth`, 1 to 10.
     pub authentication: u8,
-    /// The certificate of master that it shows to others.
+    /// The certificate in master that it presents to other servers.
     pub certificate: Option<CertificateId>,
     /// `encryption_algorithm`, 0 to 8.
     pub encryption: u8,

@@ -3,7 +3,7 @@
 use super::ModuleDef;
 use crate::engine::state::ids::ObjectId;
 
-/// What is done to rows, and fires triggers.
+/// An action on rows that fires triggers.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum RowAction {
     /// `INSERT`
@@ -37,15 +37,15 @@ impl RowAction {
     }
 }
 
-/// Where a trigger stands among those that fire for the same action.
+/// A trigger's position among the triggers that fire for the same action.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub enum TriggerPlace {
     /// Before all others.
     First,
-    /// Between them, in the order of their making.
+    /// Between the first and the last, in order of creation.
     #[default]
     Between,
-    /// Behind all others.
+    /// After all others.
     Last,
 }
 
@@ -58,7 +58,7 @@ pub struct TriggerDef {
     pub table: ObjectId,
     /// INSTEAD OF the action rather than after it.
     pub instead_of: bool,
-    /// What fires it, and its place then.
+    /// The actions that fire it, each with its position in the firing order.
     pub events: Vec<(RowAction, TriggerPlace)>,
     /// NOT FOR REPLICATION.
     pub not_for_replication: bool,
@@ -67,7 +67,7 @@ pub struct TriggerDef {
 }
 
 impl TriggerDef {
-    /// Its place among the triggers of an action; `None` when that does not fire it.
+    /// Its position among the triggers of an action; `None` if the action does not fire it.
     pub fn place(&self, action: RowAction) -> Option<TriggerPlace> {
         self.events.iter().find(|(event, _)| *event == action).map(|(_, place)| *place)
     }

@@ -1,4 +1,4 @@
-//! Types that users define, and the XML schema collections that xml is typed by.
+//! User-defined types, and the XML schema collections used by typed `xml`.
 
 use std::sync::Arc;
 
@@ -16,20 +16,20 @@ pub struct UserType {
     pub schema: SchemaId,
     /// Name, unique among the types of its schema.
     pub name: Arc<str>,
-    /// `type_table_object_id`: what `sys.columns` lists the columns of a table type under.
+    /// `type_table_object_id`: the object id under which `sys.columns` lists the columns of a table type.
     pub object: ObjectId,
-    /// What it stands for.
+    /// Its definition.
     pub kind: UserTypeKind,
 }
 
-/// What a type of a user stands for.
+/// The definition of a user-defined type.
 #[derive(Debug, Clone, PartialEq)]
 pub enum UserTypeKind {
     /// `FROM base [NOT NULL]`
     Alias {
-        /// The type of the system.
+        /// The underlying system type.
         base: SqlType,
-        /// Whether a column may be NULL of which nothing is said.
+        /// Whether a column of this type is nullable if it specifies neither NULL nor NOT NULL.
         nullable: bool,
     },
     /// `AS TABLE (..)`
