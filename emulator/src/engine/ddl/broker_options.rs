@@ -20,7 +20,7 @@ pub enum BrokerOption {
     Enable,
     /// DISABLE_BROKER
     Disable,
-    /// NEW_BROKER: a new guid; all conversations go without a word (U-09).
+    /// NEW_BROKER: assigns a new guid and silently removes all conversations (U-09).
     New,
     /// ERROR_BROKER_CONVERSATIONS: enabled; every conversation ends with an Error.
     ErrorConversations,
@@ -29,9 +29,9 @@ pub enum BrokerOption {
 }
 
 impl Tx<'_> {
-    /// ALTER DATABASE ... SET of a broker option. All but HONOR_BROKER_PRIORITY need the database for
-    /// themselves, unless it is as asked already. Errors: 226 inside a transaction, 5011, 5070, 9772. Blocks
-    /// until other sessions have left the database, unless `termination` says otherwise.
+    /// ALTER DATABASE ... SET of a broker option. All options but HONOR_BROKER_PRIORITY need exclusive access to the
+    /// database, unless it already has the requested setting. Errors: 226 inside a transaction, 5011, 5070, 9772.
+    /// Blocks until other sessions have left the database, unless `termination` says otherwise.
     pub fn alter_database_broker(
         &mut self,
         name: &str,

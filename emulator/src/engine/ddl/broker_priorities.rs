@@ -22,7 +22,7 @@ pub enum Criterion {
     Named(String),
 }
 
-/// SET of CREATE and ALTER BROKER PRIORITY; `None` stays as it is, or takes the default.
+/// The SET clause of CREATE and ALTER BROKER PRIORITY. `None` keeps the current value or uses the default.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct PriorityOptions {
     /// CONTRACT_NAME
@@ -126,7 +126,7 @@ impl Tx<'_> {
     }
 }
 
-/// Whether another priority is for the same conversations.
+/// Whether another priority has the same criteria.
 fn same_rule(other: &BrokerPriority, priority: &BrokerPriority) -> bool {
     let criteria = |it: &BrokerPriority| (it.contract, it.local_service, it.remote_service.clone());
     other.id != priority.id && criteria(other) == criteria(priority)

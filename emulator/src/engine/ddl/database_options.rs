@@ -15,7 +15,7 @@ use crate::value::NamedCollation;
 pub(super) const MODEL: DatabaseId = DatabaseId(3);
 const MSDB: DatabaseId = DatabaseId(4);
 
-/// Options that would change results, with the values that change nothing.
+/// Options that would change results, each with the values that are accepted because they change nothing.
 const ONLY_WITH: [(&str, &[&str]); 13] = [
     ("COMPATIBILITY_LEVEL", &["100", "110", "120", "130", "140", "150", "160"]),
     ("DB_CHAINING", &["OFF"]),

@@ -1,4 +1,4 @@
-//! CREATE, ALTER and DROP DATABASE, apart from what is about the broker.
+//! CREATE, ALTER and DROP DATABASE, except for the broker options.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -21,7 +21,7 @@ use crate::engine::state::{Entity, UndoableEntity};
 use crate::engine::tables::change_tracking::ChangeTrackingOption;
 use crate::error::SqlError;
 
-/// What happens to other sessions in a database that a statement needs for itself.
+/// What happens to other sessions when a statement needs exclusive access to a database.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Termination {
     /// The statement waits until they have left.
@@ -50,7 +50,7 @@ impl Tx<'_> {
     /// CREATE DATABASE: with a new broker guid, the broker enabled (spec 1.10), owned by the acting login.
     ///
     /// # Errors
-    /// 226 inside a transaction; 1801 when the name is taken; 262 without the right to create databases.
+    /// 226 inside a transaction; 1801 when the name is taken; 262 without permission to create databases.
     pub fn create_database(&mut self, name: &str) -> Op<DatabaseId> {
         self.require_no_transaction("CREATE DATABASE")?;
         self.require_database_creation()?;
@@ -108,8 +108,8 @@ impl Tx<'_> {
     /// ALTER DATABASE ... MODIFY NAME.
     ///
     /// # Errors
-    /// 226 inside a transaction; 5011 when there is none or the right is missing; 1801 when the new name is
-    /// taken; 5058 for system databases.
+    /// 226 inside a transaction; 5011 when the database does not exist or permission is missing; 1801 when the new name
+    /// is taken; 5058 for system databases.
     pub fn rename_database(&mut self, name: &str, new_name: &str) -> Op<()> {
         self.require_no_transaction("ALTER DATABASE")?;
         let database = self.alterable_database(name)?;
@@ -129,9 +129,10 @@ impl Tx<'_> {
     /// ALTER DATABASE ... SET of one option that is not the broker's.
     ///
     /// # Errors
-    /// 226 inside a transaction; 5011 when there is none or the right is missing; 5058 for access options of
-    /// master and tempdb; 5070 with NO_WAIT while others are in it. SINGLE_USER, RESTRICTED_USER and
-    /// READ_COMMITTED_SNAPSHOT block until others have left. CHANGE_TRACKING has 5088, 5089, 5090 and 22115.
+    /// 226 inside a transaction; 5011 when the database does not exist or permission is missing; 5058 for access
+    /// options of master and tempdb; 5070 with NO_WAIT while other sessions are in it. SINGLE_USER, RESTRICTED_USER and
+    /// READ_COMMITTED_SNAPSHOT block until other sessions have left. CHANGE_TRACKING can raise 5088, 5089, 5090 and
+    /// 22115.
     pub fn alter_database(
         &mut self,
         name: &str,
@@ -161,8 +162,8 @@ impl Tx<'_> {
     /// ALTER AUTHORIZATION ON DATABASE.
     ///
     /// # Errors
-    /// 5011 when there is no such database or the right is missing; 15151 for an unknown login; 15110 when
-    /// the login has a user there.
+    /// 5011 when there is no such database or permission is missing; 15151 for an unknown login; 15110 when the login
+    /// has a user there.
     pub fn set_database_owner(&mut self, name: &str, login: &str) -> Op<()> {
         let database = self.alterable_database(name)?;
         let missing = || errors::not_found_or_denied("find", "principal", login);
@@ -264,8 +265,8 @@ impl Tx<'_> {
         self.remove_all::<User>(database);
     }
 
-    /// Removes messages, endpoints and groups of a database without a word to their peers; they learn of it
-    /// when they send (-8462).
+    /// Removes the messages, endpoints and groups of a database without notifying their peers. The peers find out when
+    /// they send (-8462).
     fn remove_conversations(&mut self, database: DatabaseId) {
         let queues = self.state().queues.iter().filter(|(queue, _)| queue.database == database);
         let messages: Vec<(QueueKey, i64)> = queues

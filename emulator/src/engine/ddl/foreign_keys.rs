@@ -1,6 +1,6 @@
-//! Foreign keys as parts of tables: who refers to whom.
+//! Foreign keys in table definitions: which tables refer to which.
 //!
-//! Whether rows satisfy them is the caller's to check: defaults are expressions, which the engine does not know.
+//! The caller checks whether rows satisfy them, because defaults are expressions, which the engine does not evaluate.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::engine::state::definitions::{ForeignKeyDef, Object, ObjectKind, Table
 use crate::engine::state::ids::{ObjectId, TableKey};
 
 impl Tx<'_> {
-    /// Adds a foreign key to a table, and a note of it to the table it refers to.
+    /// Adds a foreign key to a table, and records it in the referenced table.
     pub fn add_foreign_key(&mut self, table: TableKey, key: ForeignKeyDef) {
         let parent = TableKey::new(table.database, key.table);
         self.change_definition(table, |def| def.foreign_keys.push(key));
@@ -20,7 +20,7 @@ impl Tx<'_> {
         });
     }
 
-    /// Changes what a table keeps of its constraints; its rows stay as they are.
+    /// Changes the constraints in a table's definition, leaving its rows unchanged.
     pub fn change_definition(&mut self, table: TableKey, change: impl FnOnce(&mut TableDef)) {
         let Some(old) = self.state().object(table) else { return };
         let mut object = Object::clone(old);

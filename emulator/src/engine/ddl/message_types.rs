@@ -45,8 +45,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// ALTER MESSAGE TYPE: messages that are in a queue already keep what they arrived with. Errors: 9663,
-    /// 15151.
+    /// ALTER MESSAGE TYPE. Messages already in a queue keep the definition they arrived with. Errors: 9663, 15151.
     pub fn alter_message_type(&mut self, name: &str, validation: Validation) -> Op<()> {
         self.require_writable()?;
         let collection = self.collection_of(&validation)?;
@@ -127,7 +126,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Leaves an Error for the peer of an endpoint, unless the peer is in the database `except`.
+    /// Schedules an Error for the peer of an endpoint, unless the peer is in the database `except`.
     pub(super) fn push_peer_fault(
         &mut self,
         endpoint: &Endpoint,
@@ -147,26 +146,26 @@ impl Tx<'_> {
         }
     }
 
-    /// Leaves an Error for an endpoint that its application has not ended.
+    /// Schedules an Error for an endpoint, unless its application has ended it.
     pub(super) fn push_fault(&mut self, endpoint: &Endpoint, fault: &DeliveryFailure) {
         if !endpoint.own.ended {
             self.push_effect(Effect::Fail(endpoint.handle, fault.code, fault.text.as_str().into()));
         }
     }
 
-    /// Puts a catalog entry of the current database that routing, monitors or delivery look at.
+    /// Stores a catalog entry of the current database that affects routing, monitors or delivery.
     pub(in crate::engine) fn put_definition<T: UndoableEntity>(&mut self, id: T::Id, value: T) {
         self.put(self.database(), id, Some(Arc::new(value)));
         self.push_effect(Effect::CatalogChanged);
     }
 
-    /// Removes such an entry.
+    /// Removes a catalog entry that affects routing, monitors or delivery.
     pub(in crate::engine) fn drop_definition<T: UndoableEntity>(&mut self, id: T::Id) {
         self.put::<T>(self.database(), id, None);
         self.push_effect(Effect::CatalogChanged);
     }
 
-    /// The collection that a validation names; it takes REFERENCES on it (M011).
+    /// The collection that a validation names. Requires REFERENCES on it (M011).
     fn collection_of(&self, validation: &Validation) -> Result<Option<SchemaCollectionId>, SqlError> {
         let Validation::ValidXml(written) = validation else { return Ok(None) };
         let name = ObjectName::of_text(written).unwrap_or_default();
@@ -221,7 +220,7 @@ impl Tx<'_> {
     }
 }
 
-/// Refuses to change what the system made: 9663, whose state tells the statement (M006).
+/// Rejects a change to a system object with 9663, whose state identifies the statement (M006).
 pub(in crate::engine) fn refuse_system(id: i32, kind: &str, name: &str, state: u8) -> Result<(), SqlError> {
     if id < FIRST_USER_ID { Err(error_numbers::system_object(kind, name).state(state)) } else { Ok(()) }
 }

@@ -20,7 +20,7 @@ use crate::value::Timestamp;
 
 /// `tempdb`, where temporary objects live.
 pub(in crate::engine) const TEMPDB: DatabaseId = DatabaseId(2);
-/// Length to which names of temporary tables are filled before the part that makes them the session's own.
+/// The length to which the name of a temporary table is padded before its session suffix.
 const TEMPORARY_NAME_LENGTH: usize = 116;
 
 /// Name of a schema object as written.
@@ -30,7 +30,7 @@ pub struct ObjectName {
     pub database: Option<String>,
     /// Schema; `None` is the user's default schema, then `dbo`.
     pub schema: Option<String>,
-    /// Name. `#name` is temporary and belongs to the session, `##name` is temporary and everybody's.
+    /// Name. `#name` is temporary and belongs to the session; `##name` is temporary and shared by all sessions.
     pub name: String,
 }
 
@@ -40,7 +40,7 @@ impl ObjectName {
         ObjectName { name: name.to_string(), ..ObjectName::default() }
     }
 
-    /// The name that a text of up to three parts spells.
+    /// Parses a name of up to three parts.
     pub(crate) fn of_text(text: &str) -> Option<ObjectName> {
         let mut parts = split_name(text).filter(|parts| parts.len() <= 3)?;
         let mut next = || parts.pop().filter(|part| !part.is_empty());
@@ -71,10 +71,10 @@ impl std::fmt::Display for ObjectName {
 }
 
 impl Tx<'_> {
-    /// The object of that name, of whatever kind.
+    /// The object of that name, of any kind.
     ///
     /// # Errors
-    /// 911 for an unknown database; 916 for one the principal may not enter.
+    /// 911 for an unknown database; 916 for a database that the principal cannot access.
     pub fn find_object(&self, name: &ObjectName) -> Result<Option<(ObjectKey, Arc<Object>)>, SqlError> {
         let database = self.database_of(name)?;
         let catalogs = self.database_state(database);
@@ -87,15 +87,15 @@ impl Tx<'_> {
         Ok(found.map(|object| (ObjectKey::new(database, object.id), Arc::clone(object))))
     }
 
-    /// The object that a name stands for, of whatever kind.
+    /// The object that a name resolves to, of any kind.
     ///
     /// # Errors
-    /// 208 when there is none; 5313 for a synonym of nothing; 911, 916.
+    /// 208 when there is none; 5313 for a synonym whose object does not exist; 911, 916.
     pub fn resolve_object(&self, name: &ObjectName) -> Result<(ObjectKey, Arc<Object>), SqlError> {
         self.find_meant(name)?.ok_or_else(|| errors::invalid_object(&name.to_string()))
     }
 
-    /// Puts a new object after checking name and rights, and locks it for the rest of the transaction.
+    /// Adds a new object after checking its name and permissions, and locks it for the rest of the transaction.
     ///
     /// # Errors
     /// 2714 when the name is taken; 2760 for an unknown schema; 262 without `permission`; 911, 916, 3930.
@@ -125,7 +125,7 @@ impl Tx<'_> {
         self.add_object(database, schema, &stored, kind)
     }
 
-    /// Puts a new object whose name is known to be free, and locks it for the rest of the transaction.
+    /// Adds a new object whose name is known to be free, and locks it for the rest of the transaction.
     ///
     /// # Errors
     /// None of its own; blocks when others have the object locked.
@@ -147,7 +147,7 @@ impl Tx<'_> {
         Ok(key)
     }
 
-    /// Puts another definition of an object, with a new modify date.
+    /// Replaces the definition of an object and updates its modify date.
     pub(in crate::engine) fn change_object(&mut self, key: ObjectKey, kind: ObjectKind) {
         let Some(old) = self.state().object(key) else { return };
         let object = Object { kind, modified: self.next_modify_date(old), ..Object::clone(old) };
@@ -161,7 +161,7 @@ impl Tx<'_> {
         self.now().max(object.modified.plus(DATETIME_STEP))
     }
 
-    /// Removes an object and the permissions on it; its content is the caller's.
+    /// Removes an object and the permissions on it. The caller removes its content.
     pub(in crate::engine) fn remove_object(&mut self, key: ObjectKey) {
         self.drop_permissions_on(Securable::Object(key.database, key.object));
         self.put::<Object>(key.database, key.object, None);
@@ -205,16 +205,16 @@ impl Tx<'_> {
         Ok(key)
     }
 
-    /// Who owns an object.
+    /// The owner of an object.
     pub fn owner(&self, key: ObjectKey) -> Option<PrincipalId> {
         permission_rule::owner_of(self.state(), Securable::Object(key.database, key.object))
     }
 
-    /// DROP of a module; `kind` is the word for messages (`procedure`). `is_kind` tells whether an object is
-    /// one.
+    /// DROP of a module. `kind` is the word used in messages (`procedure`), and `is_kind` checks whether a module is of
+    /// that kind.
     ///
     /// # Errors
-    /// 3701 when there is none of that kind or the right is missing; 3930.
+    /// 3701 when there is no module of that kind or permission is missing; 3930.
     pub fn drop_module(
         &mut self,
         name: &ObjectName,
@@ -233,10 +233,11 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// An object that may be dropped: of the right kind, with CONTROL on it or ALTER on its schema.
+    /// Finds an object that may be dropped. It must be of the expected kind, and the principal needs CONTROL on it or
+    /// ALTER on its schema.
     ///
     /// # Errors
-    /// 3701 when there is none or the right is missing; 3705 for an object of another kind; 911, 916.
+    /// 3701 when the object does not exist or permission is missing; 3705 for an object of another kind; 911, 916.
     pub(super) fn droppable(
         &self,
         name: &ObjectName,
@@ -258,10 +259,10 @@ impl Tx<'_> {
         Err(refused())
     }
 
-    /// The database a name is about.
+    /// The database that a name refers to.
     ///
     /// # Errors
-    /// 911 for an unknown database; 916 for one the principal may not enter.
+    /// 911 for an unknown database; 916 for a database that the principal cannot access.
     pub(crate) fn database_of(&self, name: &ObjectName) -> Result<DatabaseId, SqlError> {
         if name.is_temporary() {
             return Ok(TEMPDB);
@@ -353,8 +354,8 @@ impl Tx<'_> {
         names.into_iter().filter_map(|name| Some(schemas.find(&FoldedName::new(name))?.id)).collect()
     }
 
-    /// The name under which an object is kept. That of a session's temporary object tells whose it is, and how
-    /// many others of its name it hides.
+    /// The name under which an object is stored. For a session's temporary object, it encodes the session and how many
+    /// objects of the same name it hides.
     fn stored_name(&self, name: &ObjectName, depth: usize) -> String {
         let session = self.call().session.0;
         match depth {
@@ -365,7 +366,7 @@ impl Tx<'_> {
     }
 }
 
-/// State of 2714 by what was to be made: queues as measured (M010), tables and triggers as captured.
+/// The state of 2714 for the kind of object being created: queues as measured (M010), tables and triggers as captured.
 fn taken_state(kind: &ObjectKind) -> u8 {
     match kind {
         ObjectKind::Queue(_) => 14,

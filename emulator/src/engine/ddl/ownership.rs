@@ -1,7 +1,7 @@
-//! ALTER AUTHORIZATION on what lives in a database: another owner. Databases and schemas have theirs changed
-//! in their own files.
+//! ALTER AUTHORIZATION: changes the owner of a securable in a database. Databases and schemas are handled in their own
+//! files.
 //!
-//! With a new owner all permissions on the thing go, as documented.
+//! As documented, changing the owner drops all permissions on the securable.
 
 use std::sync::Arc;
 
@@ -18,8 +18,8 @@ impl Tx<'_> {
     /// ALTER AUTHORIZATION of a schema object, a broker object or a role. `owner` of `None` is SCHEMA OWNER.
     ///
     /// # Errors
-    /// 15151 when the owner is unknown or one of the rights is missing; 9663 for the broker's own objects;
-    /// 40510 for other classes; 3930.
+    /// 15151 when the owner is unknown or a required permission is missing; 9663 for the broker's own objects; 40510
+    /// for other classes; 3930.
     pub fn set_owner(&mut self, securable: Securable, name: &str, owner: Option<&str>) -> Op<()> {
         self.require_writable()?;
         self.require_for_ddl(

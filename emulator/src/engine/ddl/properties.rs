@@ -12,7 +12,7 @@ use crate::engine::state::undo::{Undo, put_in_map};
 use crate::error::SqlError;
 use crate::value::Value;
 
-/// The type and the name of an owner and of what contains it, outermost first, as in `("SCHEMA", "dbo")`.
+/// The type and name of an owner and of each of its containers, outermost first, as in `("SCHEMA", "dbo")`.
 pub(crate) type PropertyPath = Vec<(&'static str, Arc<str>)>;
 
 /// What a procedure does to a property.

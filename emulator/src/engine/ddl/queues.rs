@@ -23,13 +23,13 @@ use crate::engine::tables::rows::ReadHint;
 use crate::error::SqlError;
 use crate::value::uuid_order;
 
-/// Most readers of a queue.
+/// The maximum number of readers of a queue.
 const MOST_READERS: u16 = 32_767;
 
 /// EXECUTE AS of an ACTIVATION clause.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ExecuteAs {
-    /// SELF: who runs the statement.
+    /// SELF: the user who runs the statement.
     Caller,
     /// A named user; IMPERSONATE on it is needed.
     User(String),
@@ -42,7 +42,7 @@ pub enum ExecuteAs {
 pub enum ActivationClause {
     /// ACTIVATION (DROP)
     Drop,
-    /// What is set; `None` stays as it is.
+    /// The options to set; `None` keeps the current value.
     Set {
         /// STATUS
         status: Option<bool>,
@@ -55,7 +55,7 @@ pub enum ActivationClause {
     },
 }
 
-/// Options of CREATE and ALTER QUEUE; `None` stays as it is, or takes the default.
+/// Options of CREATE and ALTER QUEUE. `None` keeps the current value or uses the default.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct QueueOptions {
     /// STATUS
@@ -94,8 +94,8 @@ impl Tx<'_> {
         Ok(notice)
     }
 
-    /// ALTER QUEUE. Returns the notice 9648. Errors: 9663, 9717, 15151, and those of activation as for
-    /// CREATE. Waits until nobody has an open transaction that received from the queue.
+    /// ALTER QUEUE. Returns the notice 9648. Errors: 9663, 9717, 15151, and the same activation errors as CREATE. Waits
+    /// until no open transaction has received from the queue.
     pub fn alter_queue(&mut self, name: &ObjectName, options: &QueueOptions) -> Op<Option<SqlError>> {
         self.require_writable()?;
         let (queue, object, old) = self.own_queue(name)?;
@@ -144,9 +144,9 @@ impl Tx<'_> {
         }
     }
 
-    /// The rows of a queue for SELECT, oldest first, whatever their status. Errors: 229 (U-11: SELECT, which
-    /// the manual's page on GRANT lists for queues, RECEIVE or CONTROL on the queue). Waits for transactions
-    /// that have sent to the queue or received from it, as the hint says.
+    /// The rows of a queue for SELECT, oldest first, in any status. Errors: 229 (U-11: it needs SELECT, RECEIVE or
+    /// CONTROL on the queue; the manual's page on GRANT lists SELECT for queues). Depending on the hint, waits for
+    /// transactions that have sent to the queue or received from it.
     pub fn queue_rows(&mut self, queue: QueueKey, hint: ReadHint) -> Op<Vec<QueuedMessage>> {
         self.read_queue(queue, hint, |tx| {
             let messages = tx.state().queues.get(&queue).into_iter().flat_map(QueueState::messages);
@@ -154,7 +154,7 @@ impl Tx<'_> {
         })
     }
 
-    /// The first rows as SELECT lists them (M060), without a look at the others. `order` says how SQL Server
+    /// The first rows in the order SELECT lists them (M060), without reading the others. `order` defines how SQL Server
     /// sorts identifiers.
     pub fn first_queue_rows(
         &mut self,
@@ -209,7 +209,7 @@ impl Tx<'_> {
         })
     }
 
-    /// What SELECT sorts the conversations of a queue by.
+    /// The key by which SELECT sorts the conversations of a queue.
     fn listed_place(&self, message: &StoredMessage, order: fn(&Uuid) -> [u8; 16]) -> impl Ord + use<> {
         let endpoint = self.state().endpoints.get(message.handle);
         (endpoint.map(|it| order(&it.group)), message.priority, order(&message.handle))

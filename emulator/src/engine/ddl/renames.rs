@@ -1,6 +1,6 @@
-//! ALTER SCHEMA ... TRANSFER and sp_rename of schema objects: another schema or name for what exists (M023).
+//! ALTER SCHEMA ... TRANSFER and `sp_rename`: move an existing schema object to another schema, or rename it (M023).
 //!
-//! Ids stay, and with them what refers to the object: a queue keeps its services, messages and notifications.
+//! Ids do not change, so references to the object stay valid: a queue keeps its services, messages and notifications.
 
 use std::sync::Arc;
 
@@ -14,7 +14,7 @@ use crate::engine::state::ids::{FoldedName, ObjectKey, SchemaId};
 use crate::error::SqlError;
 
 impl Tx<'_> {
-    /// ALTER SCHEMA ... TRANSFER. The permissions on the object go.
+    /// ALTER SCHEMA ... TRANSFER. The permissions on the object are dropped.
     ///
     /// # Errors
     /// 15151 when schema or object are missing or may not be changed; 15347 for a trigger, which follows its
@@ -78,7 +78,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Fails unless the principal may rename an object or what belongs to it.
+    /// Fails unless the principal may rename an object or its parts.
     ///
     /// # Errors
     /// 15225, as for an object that is missing.

@@ -14,7 +14,7 @@ use crate::value::Timestamp;
 /// Longest clause of a route, in characters.
 const LONGEST_CLAUSE: usize = 256;
 
-/// Clauses of CREATE and ALTER ROUTE; `None` is not given, and stays as it is in ALTER.
+/// Clauses of CREATE and ALTER ROUTE. `None` means that the clause was omitted, so ALTER keeps the current value.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct RouteOptions {
     /// SERVICE_NAME
@@ -103,7 +103,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// ALTER REMOTE SERVICE BINDING; `None` stays as it is. Errors: 15151, 28083.
+    /// ALTER REMOTE SERVICE BINDING; `None` keeps the current value. Errors: 15151, 28083.
     pub fn alter_remote_service_binding(
         &mut self,
         name: &str,
@@ -228,7 +228,7 @@ enum AddressKind {
     Network,
 }
 
-/// What an address is: `LOCAL`, `TRANSPORT` or `TCP://host:port`.
+/// Classifies an address as `LOCAL`, `TRANSPORT` or `TCP://host:port`.
 fn address_kind(address: &str) -> Option<AddressKind> {
     if address.eq_ignore_ascii_case("LOCAL") {
         return Some(AddressKind::Local);

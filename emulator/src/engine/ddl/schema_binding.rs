@@ -1,4 +1,5 @@
-//! WITH SCHEMABINDING: what a view, function or security policy refers to cannot be dropped, renamed or altered.
+//! WITH SCHEMABINDING: objects that a bound view, function or security policy refers to cannot be dropped, renamed or
+//! altered.
 //!
 //! Such a module has to name every object with its schema, so its text shows what it depends on.
 
@@ -13,7 +14,7 @@ use crate::engine::state::ids::ObjectKey;
 use crate::error::SqlError;
 use crate::name_text::{Piece, names_column, pieces, qualified_names};
 
-/// What is to be done to an object.
+/// The change requested for an object.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Change {
     DropOrAlter,

@@ -14,7 +14,7 @@ impl Tx<'_> {
     /// CREATE XML SCHEMA COLLECTION of the schemas in a text.
     ///
     /// # Errors
-    /// 6348 when the name is taken; what is wrong with the schemas; 262, 2760, 3930.
+    /// 6348 when the name is taken; any error in the schemas; 262, 2760, 3930.
     pub fn create_schema_collection(&mut self, name: &ObjectName, text: &str) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
@@ -34,7 +34,7 @@ impl Tx<'_> {
     /// ALTER XML SCHEMA COLLECTION .. ADD.
     ///
     /// # Errors
-    /// 6347 when there is none or the right is missing; what is wrong with the schemas; 3930.
+    /// 6347 when the collection does not exist or permission is missing; any error in the schemas; 3930.
     pub fn add_to_schema_collection(&mut self, name: &ObjectName, text: &str) -> Op<()> {
         self.require_writable()?;
         let missing =
@@ -49,7 +49,7 @@ impl Tx<'_> {
     /// DROP XML SCHEMA COLLECTION.
     ///
     /// # Errors
-    /// 15151 when there is none or the right is missing, 6328 while something is typed by it; 3930.
+    /// 15151 when the collection does not exist or permission is missing; 6328 while it is in use; 3930.
     pub fn drop_schema_collection(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let database = self.database();

@@ -8,7 +8,7 @@ use crate::engine::state::definitions::{Permission, Schema, Securable};
 use crate::engine::state::ids::FoldedName;
 
 impl Tx<'_> {
-    /// CREATE SCHEMA in the current database, owned by its creator unless `authorization` names somebody.
+    /// CREATE SCHEMA in the current database, owned by its creator unless `authorization` names an owner.
     ///
     /// # Errors
     /// 2714 when the name is taken; 15151 for an unknown owner; 262 without CREATE SCHEMA; 3930.
@@ -57,7 +57,7 @@ impl Tx<'_> {
     /// ALTER AUTHORIZATION ON SCHEMA.
     ///
     /// # Errors
-    /// 15151 when either is unknown or the right is missing; 3930.
+    /// 15151 when the schema or the owner is unknown, or permission is missing; 3930.
     pub fn set_schema_owner(&mut self, name: &str, owner: &str) -> Op<()> {
         self.require_writable()?;
         let database = self.database();

@@ -89,7 +89,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// The enabled predicate of a table that applies where one of this kind does.
+    /// The table's enabled predicate that covers this kind.
     pub(crate) fn enabled_predicate(
         &self,
         table: TableKey,

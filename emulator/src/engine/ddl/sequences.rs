@@ -1,7 +1,7 @@
 //! Sequences: CREATE, ALTER, DROP, and their values.
 //!
-//! The value that a sequence has come to is kept where tables keep that of their identity column: it moves on
-//! whatever becomes of the transaction.
+//! A sequence's current value is stored where tables store their last identity value, so it advances whether or not the
+//! transaction commits.
 
 use super::objects::ObjectName;
 use crate::engine::errors;
@@ -55,7 +55,7 @@ impl Tx<'_> {
     /// DROP SEQUENCE.
     ///
     /// # Errors
-    /// 3701 when there is none or the right is missing; 3930.
+    /// 3701 when the sequence does not exist or permission is missing; 3930.
     pub fn drop_sequence(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let key = self.droppable(name, "sequence object", |kind| matches!(kind, ObjectKind::Sequence(_)))?;
@@ -73,7 +73,7 @@ impl Tx<'_> {
     /// The next value.
     ///
     /// # Errors
-    /// 229 without UPDATE; 11728 at the end of one that does not cycle.
+    /// 229 without UPDATE; 11728 at the end of a sequence that does not cycle.
     pub fn next_of_sequence(&mut self, key: ObjectKey) -> Result<i64, SqlError> {
         match self.range_of_sequence(key, 1)? {
             Some(range) => Ok(range.first),

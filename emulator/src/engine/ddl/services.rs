@@ -1,6 +1,6 @@
 //! CREATE, ALTER and DROP SERVICE (spec 1.5).
 //!
-//! What it does to conversations and waiting sessions waits for the commit.
+//! The effects on conversations and waiting sessions are deferred to the commit.
 
 use std::sync::Arc;
 
@@ -56,9 +56,9 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// ALTER SERVICE: another queue, other contracts. The service's messages move along; peers of dialogs on
-    /// a dropped contract get -8469 (U-07, U-08). Errors: 8404, 8493, 9663, 15151, 911, 916. Waits until
-    /// nobody receives from the queues.
+    /// ALTER SERVICE: changes the queue or the contracts. The service's messages move to the new queue; peers of
+    /// dialogs on a dropped contract get -8469 (U-07, U-08). Errors: 8404, 8493, 9663, 15151, 911, 916. Waits until no
+    /// session is receiving from the queues.
     pub fn alter_service(
         &mut self,
         name: &str,
@@ -87,8 +87,8 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// DROP SERVICE: its messages and conversations go, their peers get -8470. Errors: 3716 while a broker
-    /// priority names it, 9663, 15151. Waits until nobody uses the queue or one of the conversations.
+    /// DROP SERVICE: removes its messages and conversations, and their peers get -8470. Errors: 3716 while a broker
+    /// priority names it, 9663, 15151. Waits until no session is using the queue or one of the conversations.
     pub fn drop_service(&mut self, name: &str) -> Op<()> {
         self.require_writable()?;
         let old = self.own_service(name, "drop")?;

@@ -23,7 +23,7 @@ impl Tx<'_> {
     /// DROP SYNONYM.
     ///
     /// # Errors
-    /// 3701 when there is none or the right is missing; 3930.
+    /// 3701 when the synonym does not exist or permission is missing; 3930.
     pub fn drop_synonym(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let key = self.droppable(name, "synonym", |kind| matches!(kind, ObjectKind::Synonym(_)))?;
@@ -31,10 +31,10 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// The object that a name stands for: that of a synonym is the one it was made for.
+    /// The object that a name refers to. A synonym resolves to its base object.
     ///
     /// # Errors
-    /// 5313 for a synonym of something that is not there; 911, 916.
+    /// 5313 for a synonym whose object does not exist; 911, 916.
     pub fn find_meant(&self, name: &ObjectName) -> Result<Option<(ObjectKey, Arc<Object>)>, SqlError> {
         let found = self.find_object(name)?;
         let Some(ObjectKind::Synonym(base)) = found.as_ref().map(|(_, object)| &object.kind) else {

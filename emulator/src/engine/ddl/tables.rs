@@ -29,7 +29,7 @@ impl Tx<'_> {
     /// The table of that name with its definition.
     ///
     /// # Errors
-    /// 208 when there is none or the object is no table; 911, 916.
+    /// 208 when the object does not exist or is not a table; 911, 916.
     pub fn resolve_table(&self, name: &ObjectName) -> Result<(TableKey, Arc<Object>), SqlError> {
         let (key, object) = self.resolve_object(name)?;
         match object.kind {
@@ -41,7 +41,7 @@ impl Tx<'_> {
     /// The table that TRUNCATE names.
     ///
     /// # Errors
-    /// 4701 when there is none; 4708 when the object is no table; 911, 916.
+    /// 4701 when the object does not exist; 4708 when it is not a table; 911, 916.
     pub fn table_to_truncate(&self, name: &ObjectName) -> Result<TableKey, SqlError> {
         let title = name.to_string();
         let (key, object) = self.find_object(name)?.ok_or_else(|| errors::cannot_truncate_missing(&title))?;
@@ -54,7 +54,7 @@ impl Tx<'_> {
     /// The table that ALTER TABLE names.
     ///
     /// # Errors
-    /// 4902 when there is none; 4909 when the object is no table; 911, 916.
+    /// 4902 when the object does not exist; 4909 when it is not a table; 911, 916.
     pub fn table_to_alter(&self, name: &ObjectName) -> Result<(TableKey, Arc<Object>), SqlError> {
         let title = name.to_string();
         let (key, object) = self.find_object(name)?.ok_or_else(|| errors::cannot_alter_missing(&title))?;
@@ -72,11 +72,11 @@ impl Tx<'_> {
         }
     }
 
-    /// ALTER TABLE: another definition, and for each row its values in the new shape.
+    /// ALTER TABLE: replaces the definition, and converts each row to the new shape with `convert`.
     ///
     /// # Errors
-    /// 229 without ALTER; 2627 or 2601 when rows have the same key by the new definition; what `convert`
-    /// fails with; 3930.
+    /// 229 without ALTER; 2627 or 2601 when rows have the same key under the new definition; any error from `convert`;
+    /// 3930.
     pub fn alter_table(
         &mut self,
         table: TableKey,
@@ -108,7 +108,7 @@ impl Tx<'_> {
     /// DROP TABLE.
     ///
     /// # Errors
-    /// 3701 when there is no such table or the right is missing; 3726 when others refer to it; 3930.
+    /// 3701 when there is no such table or permission is missing; 3726 when other tables refer to it; 3930.
     pub fn drop_table(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let key = self.droppable(name, "table", |kind| matches!(kind, ObjectKind::Table(_)))?;
@@ -123,7 +123,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Drops a temporary table, unless the name now means one that a caller of the running program has made.
+    /// Drops a temporary table, unless the name now refers to a table that a caller of the running program created.
     pub(crate) fn drop_own_temporary(&mut self, name: &ObjectName) -> Op<()> {
         match self.find_object(name)? {
             Some((key, _)) if key.object >= self.first_own_temporary => self.drop_table(name),
@@ -131,7 +131,7 @@ impl Tx<'_> {
         }
     }
 
-    /// TRUNCATE TABLE: removes all rows and starts identity values anew.
+    /// TRUNCATE TABLE: removes all rows and resets the identity counter.
     ///
     /// # Errors
     /// 229 without ALTER; 3930.
@@ -149,8 +149,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// The next value for `rowversion` columns of the table's database. It is used up whatever becomes of the
-    /// statement.
+    /// The next value for `rowversion` columns of the table's database. It is consumed even if the statement is undone.
     pub fn next_row_version(&mut self, database: DatabaseId) -> u64 {
         let Some(database) = self.core.state.databases.get_mut(&database) else { return 0 };
         database.row_version += 1;
@@ -162,8 +161,8 @@ impl Tx<'_> {
         self.database_state(self.database()).row_version
     }
 
-    /// DBCC CHECKIDENT .. RESEED. A table that never had a row starts with the new value, any other goes on after
-    /// it. Without a value the counter catches up with the rows.
+    /// DBCC CHECKIDENT .. RESEED. A table that never had a row starts with the new value; any other table continues
+    /// after it. Without a value, the counter catches up with the rows.
     ///
     /// # Errors
     /// 229 without ALTER.
@@ -197,8 +196,7 @@ impl Tx<'_> {
         Some(next)
     }
 
-    /// Notes a value written into the identity column under IDENTITY_INSERT: the next ones go on from the
-    /// greatest.
+    /// Records a value written into the identity column under IDENTITY_INSERT. Later values continue from the greatest.
     pub fn note_identity(&mut self, table: TableKey, value: i64) {
         let Some((_, (_, increment))) = self.table_def(table).and_then(TableDef::identity) else { return };
         let Some(data) = self.core.state.tables.get_mut(&table) else { return };
@@ -209,7 +207,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Fails unless the principal has a permission on a table; a temporary table is its session's to use.
+    /// Fails unless the principal has a permission on a table. A session may always use its own temporary tables.
     ///
     /// # Errors
     /// 229

@@ -13,7 +13,7 @@ use crate::error::SqlError;
 /// Where endpoints and their certificates are kept.
 const MASTER: DatabaseId = DatabaseId(1);
 
-/// What CREATE and ALTER ENDPOINT say; `None` is not given, and stays as it is in ALTER.
+/// Options of CREATE and ALTER ENDPOINT. `None` means that the option was omitted, so ALTER keeps the current value.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub struct TcpEndpointOptions {
     /// STATE
@@ -123,7 +123,7 @@ impl Tx<'_> {
         })
     }
 
-    /// A certificate of master that proves who this instance is.
+    /// A certificate in master that authenticates this instance.
     fn endpoint_certificate(&self, name: &str) -> Result<CertificateId, SqlError> {
         let found = self.database_state(MASTER).certificates.find(&FoldedName::new(name));
         let found = found.ok_or_else(|| errors::not_found_or_denied("find", "certificate", name))?;

@@ -1,4 +1,4 @@
-//! CREATE, ALTER and DROP TRIGGER, switching triggers on and off, and their order.
+//! CREATE, ALTER and DROP TRIGGER, enabling and disabling triggers, and their order.
 
 use std::sync::Arc;
 
@@ -25,12 +25,12 @@ pub enum Definition {
 }
 
 impl Tx<'_> {
-    /// CREATE, ALTER or CREATE OR ALTER TRIGGER. `def` says everything but the table, which is `table`.
+    /// CREATE, ALTER or CREATE OR ALTER TRIGGER. `def` specifies everything except the table, which is `table`.
     ///
     /// # Errors
-    /// 8197 for what is no table, 2103 for another schema than the table's, 2714 for a taken name, 208 for
-    /// ALTER of a trigger that does not exist, 2110 when it belongs to another table, 2111 for a second
-    /// INSTEAD OF trigger of one action; 229 without ALTER on the table, 3930.
+    /// 8197 if the target is not a table, 2103 for a schema other than the table's, 2714 for a taken name, 208 for
+    /// ALTER of a trigger that does not exist, 2110 when it belongs to another table, 2111 for a second INSTEAD OF
+    /// trigger of one action; 229 without ALTER on the table, 3930.
     pub fn define_trigger(
         &mut self,
         name: &ObjectName,
@@ -73,7 +73,7 @@ impl Tx<'_> {
     /// DROP TRIGGER.
     ///
     /// # Errors
-    /// 3701 when there is none or the right on its table is missing; 3930.
+    /// 3701 when the trigger does not exist or the permission on its table is missing; 3930.
     pub fn drop_trigger(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let refused = || errors::cannot_drop("trigger", &name.to_string());
@@ -88,11 +88,11 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// ENABLE or DISABLE TRIGGER: those named, or all of the table. `missing` makes the error for a name that
-    /// is none of the table's triggers; nothing is switched then.
+    /// ENABLE or DISABLE TRIGGER, for the named triggers or all triggers of the table. `missing` creates the error for
+    /// a name that is not a trigger of the table; in that case nothing is changed.
     ///
     /// # Errors
-    /// 229 without ALTER on the table, and that of `missing`; 3930.
+    /// 229 without ALTER on the table; the error from `missing`; 3930.
     pub fn switch_triggers(
         &mut self,
         table: TableKey,
@@ -125,8 +125,8 @@ impl Tx<'_> {
     /// `sp_settriggerorder` for one action.
     ///
     /// # Errors
-    /// 15165 for an unknown trigger, 15125 when the action does not fire it, 15133 for one that runs INSTEAD
-    /// OF it, 15130 when the place is taken; 229, 3930.
+    /// 15165 for an unknown trigger, 15125 when the action does not fire it, 15133 for an INSTEAD OF trigger, 15130
+    /// when the position is taken; 229, 3930.
     pub fn place_trigger(&mut self, name: &ObjectName, place: TriggerPlace, action: RowAction) -> Op<()> {
         self.require_writable()?;
         let title = name.to_string();

@@ -36,7 +36,7 @@ impl Tx<'_> {
     /// DROP TYPE.
     ///
     /// # Errors
-    /// 218 when there is none or the right is missing, 3732 while something is of it; 3930.
+    /// 218 when the type does not exist or permission is missing; 3732 while it is in use; 3930.
     pub fn drop_type(&mut self, name: &ObjectName) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
@@ -58,7 +58,7 @@ impl Tx<'_> {
         self.find_in_schema(database, name)
     }
 
-    /// A name without a schema is looked for in that of the running module, the default one, then `dbo`.
+    /// A name without a schema is looked up in the running module's schema, then the default schema, then `dbo`.
     pub(super) fn find_in_schema<T>(&self, database: DatabaseId, name: &ObjectName) -> Option<Arc<T>>
     where
         T: DatabaseEntity<Name = (SchemaId, FoldedName)>,
@@ -70,7 +70,7 @@ impl Tx<'_> {
         schemas.find_map(|schema| catalog.find(&(schema, FoldedName::new(&name.name)))).cloned()
     }
 
-    /// It takes CONTROL on the thing, or ALTER on its schema.
+    /// Dropping requires CONTROL on the securable or ALTER on its schema.
     pub(super) fn may_drop(&self, securable: Securable, schema: SchemaId) -> bool {
         self.has_permission(Permission::Control, securable)
             || self.has_permission(Permission::Alter, Securable::Schema(self.database(), schema))
