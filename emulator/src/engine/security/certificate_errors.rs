@@ -1,6 +1,6 @@
 //! The errors of statements about certificates: number and text. No text holds a password.
 //!
-//! The wording is ours; numbers are those of the server's list of errors, when they come is assumed.
+//! The wording is ours. The numbers come from SQL Server's list of errors; the conditions that raise them are assumed.
 
 use crate::error::SqlError;
 

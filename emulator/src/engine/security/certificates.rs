@@ -1,7 +1,7 @@
 //! CREATE, ALTER, DROP and BACKUP CERTIFICATE.
 //!
-//! What BACKUP writes stays in the memory of the instance under the file's name, as with master keys: nobody's file
-//! system is touched.
+//! As with master keys, the output of BACKUP stays in the instance's memory under the file's name. No file system is
+//! touched.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -20,8 +20,8 @@ use crate::error::SqlError;
 /// How many files with certificates and keys an instance keeps.
 const MOST_FILES: usize = 1000;
 
-/// Where the private key of a certificate comes from, and what is to protect it from then on; passwords are
-/// as typed and not printed.
+/// The source of a certificate's private key and its future protection. Passwords are in plain text and are not
+/// printed.
 #[derive(Clone, Copy)]
 pub enum KeySource<'a> {
     /// There is none.
@@ -38,7 +38,7 @@ pub struct NewCertificate<'a> {
     pub name: &'a str,
     /// AUTHORIZATION
     pub owner: Option<&'a str>,
-    /// What it says.
+    /// Its X.509 fields.
     pub x509: X509,
     /// Its private key.
     pub key: KeySource<'a>,
@@ -48,7 +48,7 @@ pub struct NewCertificate<'a> {
     pub active: bool,
 }
 
-/// ALTER CERTIFICATE, with passwords as typed; it is not printed.
+/// ALTER CERTIFICATE. It holds passwords in plain text, so it is not printed.
 #[derive(Clone, Copy)]
 pub enum CertificateChange<'a> {
     /// ACTIVE FOR BEGIN_DIALOG
@@ -62,7 +62,7 @@ pub enum CertificateChange<'a> {
         /// ENCRYPTION BY PASSWORD
         password: Option<&'a str>,
     },
-    /// WITH PRIVATE KEY without a file: another protection.
+    /// WITH PRIVATE KEY without a file: changes how the key is protected.
     ProtectKey {
         /// DECRYPTION BY PASSWORD
         old: Option<&'a str>,
@@ -145,9 +145,9 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// BACKUP CERTIFICATE TO FILE; `key` is the file of the private key, the password that is to encrypt it
-    /// and the one that protects the key now. Errors: 15151, 15240 for a name that is taken or one file too
-    /// many, 15246 without a private key, 15465, 15581, 33062, 33064.
+    /// BACKUP CERTIFICATE TO FILE. `key` holds the file for the private key, the password to encrypt it with, and the
+    /// password that currently protects the key. Errors: 15151, 15240 for a name that is taken or too many files, 15246
+    /// without a private key, 15465, 15581, 33062, 33064.
     pub fn back_up_certificate(
         &mut self,
         name: &str,
@@ -190,7 +190,7 @@ impl Tx<'_> {
         }
     }
 
-    /// The owner of a new certificate: a user, since nobody is known by that of a role.
+    /// The owner of a new certificate. It must be a user, because a role's certificate would not identify anyone.
     fn certificate_owner(&self, authorization: Option<&str>) -> Result<PrincipalId, SqlError> {
         let owner = self.new_owner(authorization)?;
         let user = self.state().entry::<User>(self.database(), owner);

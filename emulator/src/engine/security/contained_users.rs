@@ -1,7 +1,7 @@
 //! Users with a password in a contained database.
 //!
-//! Each has a login of its own that belongs to the database. No statement or view of the server finds that login,
-//! and it goes with the user.
+//! Each has its own login, which belongs to the database. That login is hidden from server-level statements and views,
+//! and is dropped with the user.
 
 use std::sync::Arc;
 
@@ -33,7 +33,7 @@ impl Core {
     /// Checks a password. A user of the database that the client asks for hides a login of the same name.
     ///
     /// # Errors
-    /// 18456, whatever was wrong.
+    /// 18456 for any failure.
     pub(crate) fn verify_login_to(
         &self,
         database: &str,

@@ -1,4 +1,4 @@
-//! GRANT, DENY and REVOKE, and what happens to permissions when their securable or grantee goes.
+//! GRANT, DENY and REVOKE, and the removal of permissions when their securable or grantee is dropped.
 
 use super::principals;
 use crate::engine::errors;
@@ -25,8 +25,8 @@ impl Tx<'_> {
     /// database, or logins for a securable of the server.
     ///
     /// # Errors
-    /// 15151 for an unknown grantee or when the acting principal may not give the permission away; 3930.
-    /// Whether a permission exists for a kind of securable is the caller's to check.
+    /// 15151 for an unknown grantee or when the acting principal may not grant the permission; 3930. The caller checks
+    /// whether the permission exists for that kind of securable.
     pub fn change_permissions(
         &mut self,
         action: GrantAction,
@@ -67,7 +67,7 @@ impl Tx<'_> {
         self.drop_permissions_where(|key| key.grantee == login && key.securable.database().is_none());
     }
 
-    /// Takes away the permissions whose key fits.
+    /// Removes the permissions whose key matches `fits`.
     pub(in crate::engine) fn drop_permissions_where(&mut self, fits: impl Fn(&PermissionKey) -> bool) {
         let keys: Vec<PermissionKey> =
             self.state().permissions.keys().filter(|key| fits(key)).copied().collect();
@@ -95,7 +95,8 @@ impl Tx<'_> {
         login.map(|login| login.id.0).ok_or_else(|| errors::not_found_or_denied("find", "login", name))
     }
 
-    /// Owners and holders of CONTROL may give anything away, others what they hold WITH GRANT OPTION.
+    /// Owners and holders of CONTROL may grant any permission. Others may grant only the permissions they hold WITH
+    /// GRANT OPTION.
     fn require_grantor(&self, permission: Permission, securable: Securable) -> Result<(), SqlError> {
         let control = match securable {
             Securable::Server | Securable::Login(_) | Securable::Endpoint(_) => {

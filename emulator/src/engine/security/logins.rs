@@ -11,7 +11,7 @@ use crate::engine::state::definitions::{Login, Permission, Secret, Securable, Se
 use crate::engine::state::ids::FoldedName;
 use crate::error::SqlError;
 
-/// What ALTER LOGIN changes; `None` leaves it.
+/// The changes of ALTER LOGIN; `None` keeps the current value.
 #[derive(Debug, Clone, Default)]
 pub struct LoginChange {
     /// PASSWORD
@@ -57,7 +57,7 @@ impl Tx<'_> {
     /// ALTER LOGIN. A login may change its own password.
     ///
     /// # Errors
-    /// 15151 when there is none or the right is missing; 15025 when the new name is taken; 3930.
+    /// 15151 when the login does not exist or permission is missing; 15025 when the new name is taken; 3930.
     pub fn alter_login(&mut self, name: &str, change: LoginChange) -> Op<()> {
         self.require_writable()?;
         let missing = || errors::not_found_or_denied("alter", "login", name);
@@ -89,7 +89,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// DROP LOGIN. Users of it stay behind without a login, as on the server.
+    /// DROP LOGIN. As in SQL Server, its users remain without a login.
     ///
     /// # Errors
     /// 15151; 15150 for sa; 15174 when it owns a database; 3930.
@@ -113,7 +113,7 @@ impl Tx<'_> {
     /// ALTER SERVER ROLE ... ADD MEMBER or DROP MEMBER.
     ///
     /// # Errors
-    /// 15151 when either is unknown; 15247 for others than sysadmins; 15150 for sa; 3930.
+    /// 15151 when the role or the member is unknown; 15247 unless the caller is a sysadmin; 15150 for sa; 3930.
     pub fn alter_server_role(&mut self, role: &str, member: &str, add: bool) -> Op<()> {
         self.require_writable()?;
         let known = ServerRole::by_name(role)

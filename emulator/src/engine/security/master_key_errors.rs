@@ -5,7 +5,7 @@
 use crate::engine::errors;
 use crate::error::SqlError;
 
-/// 15151: the database has no master key, or the right to it is missing.
+/// 15151: the database has no master key, or the permission to use it is missing.
 pub(crate) fn missing(action: &str) -> SqlError {
     errors::not_found_or_denied(action, "symmetric key", "master key")
 }

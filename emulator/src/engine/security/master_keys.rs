@@ -1,7 +1,7 @@
 //! CREATE, ALTER, DROP, OPEN, CLOSE, BACKUP and RESTORE MASTER KEY.
 //!
-//! Keys and their protection are undone with the transaction; what a session has open and what was backed up are not
-//! (measured). Backups stay in the memory of the instance under the file's name: nobody's file system is touched.
+//! Changes to keys and their protection are undone with the transaction; a session's open keys and the backups are not
+//! (measured). Backups stay in the instance's memory under the file's name. No file system is touched.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,7 +24,7 @@ const SHORTEST_PASSWORD: usize = 8;
 /// How many of upper case, lower case, digits and other characters a password needs.
 const PASSWORD_KINDS: usize = 3;
 
-/// ALTER MASTER KEY, with passwords as typed; it is not printed.
+/// ALTER MASTER KEY. It holds passwords in plain text, so it is not printed.
 #[derive(Clone, Copy)]
 pub enum MasterKeyChange<'a> {
     /// REGENERATE WITH ENCRYPTION BY PASSWORD; with FORCE also when the old key cannot be used.
@@ -55,7 +55,8 @@ impl State {
         self.database(database)?.master_keys.get(MasterKey::ID)
     }
 
-    /// Whether the broker can use the master key of a database: nobody opens it for the broker.
+    /// Whether the broker can use the master key of a database. That needs the service master key's protection, because
+    /// no session opens the key for the broker.
     pub(crate) fn has_server_key(&self, database: DatabaseId) -> bool {
         self.master_key(database).is_some_and(|key| key.by_server)
     }
@@ -105,7 +106,8 @@ impl Tx<'_> {
             }
             MasterKeyChange::AddPassword(password) => changed.passwords = with_password(&old, password)?,
             MasterKeyChange::DropPassword(password) => changed.passwords = without_password(&old, password)?,
-            // Assumed: adding what is there succeeds; scripts run it unasked after every restore.
+            // Assumed: adding this protection succeeds if it already exists. Scripts run it unconditionally after every
+            // restore.
             MasterKeyChange::AddServer => changed.by_server = true,
             MasterKeyChange::DropServer if !old.by_server => {
                 return Err(master_key_errors::encryption_not_dropped("the service master key").into());
@@ -182,7 +184,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Fails unless a master key is there and protects what is to be kept: 15581.
+    /// Fails with 15581 unless a master key exists and can be used to protect new data.
     pub(super) fn require_open_master_key(&self) -> Result<(), SqlError> {
         let key = self.state().master_key(self.database());
         key.map_or_else(|| Err(master_key_errors::closed()), |key| self.require_open(key))
@@ -205,7 +207,7 @@ impl Tx<'_> {
         self.has_permission(Permission::Control, Securable::Database(self.database()))
     }
 
-    /// The current database's key, for those who may use it.
+    /// The current database's master key, if the principal may use it.
     fn own_master_key(&self, action: &str) -> Result<Arc<MasterKey>, SqlError> {
         let key = self.state().master_key(self.database()).filter(|_| self.may_use_master_key());
         key.cloned().ok_or_else(|| master_key_errors::missing(action))

@@ -1,5 +1,5 @@
-//! Logins, users, roles, permissions, master keys and certificates: their statements, and the rule that says who may do
-//! what.
+//! Logins, users, roles, permissions, master keys and certificates: their statements, and how permissions are
+//! evaluated.
 //!
 //! Each operation checks its own permission before it acts.
 

@@ -1,6 +1,6 @@
-//! The rule that turns grants, denials, ownership and fixed roles into yes or no (spec 1.11).
+//! Decides whether a principal has a permission, based on grants, denials, ownership and fixed roles (spec 1.11).
 //!
-//! Pure reading of the state.
+//! This module only reads state.
 
 use std::collections::BTreeSet;
 
@@ -12,9 +12,9 @@ use crate::engine::state::definitions::{
 };
 use crate::engine::state::ids::{PrincipalId, SchemaId};
 
-/// Whether the principal has the permission on the securable, as the server decides it: sysadmin and `dbo`
-/// have all; owners control what they own; a denial to the principal or one of its roles beats every grant;
-/// permissions on a container and CONTROL imply those below.
+/// Whether the principal has the permission on the securable, by SQL Server's rules. sysadmin and `dbo` have all
+/// permissions. Owners control what they own. A denial to the principal or one of its roles overrides every grant.
+/// CONTROL and permissions on a container imply the permissions below them.
 pub(in crate::engine) fn has_permission(
     state: &State,
     principal: &Principal,
@@ -70,7 +70,7 @@ fn table_of_trigger(state: &State, securable: Securable) -> Option<Securable> {
     }
 }
 
-/// Who owns a thing in a database: its own owner, or that of its schema.
+/// The owner of a securable in a database: its explicit owner, or else the owner of its schema.
 pub(in crate::engine) fn owner_of(state: &State, securable: Securable) -> Option<PrincipalId> {
     let database = state.database(securable.database()?)?;
     match securable {
@@ -96,7 +96,7 @@ pub(in crate::engine) fn owner_of(state: &State, securable: Securable) -> Option
     }
 }
 
-/// The schema that a thing lives in, if it is of a kind that does.
+/// The schema that contains a securable, for the kinds that belong to a schema.
 fn schema_of(state: &State, securable: Securable) -> Option<SchemaId> {
     let database = state.database(securable.database()?)?;
     match securable {
@@ -109,8 +109,8 @@ fn schema_of(state: &State, securable: Securable) -> Option<SchemaId> {
 
 type Wanted = (Permission, Securable);
 
-/// The permissions each of which is enough: the permission itself and CONTROL, here and on all that contains
-/// it.
+/// The permissions of which any one is sufficient: the permission itself and CONTROL, on the securable and on all its
+/// containers.
 fn implied_by(state: &State, permission: Permission, securable: Securable) -> Vec<Wanted> {
     let mut wanted = vec![(permission, securable), (Permission::Control, securable)];
     let Some(database) = securable.database() else { return wanted };
@@ -131,14 +131,14 @@ fn implied_by(state: &State, permission: Permission, securable: Securable) -> Ve
     wanted
 }
 
-/// The permissions whose denial is enough: those asked for, but a denied ALTER leaves what it would have
-/// implied.
+/// The permissions whose denial denies the request: the requested permission and CONTROL. Denying ALTER does not deny
+/// the permissions that it would have implied.
 fn denied_by(permission: Permission, wanted: &[Wanted]) -> Vec<Wanted> {
     let counts = |denied: Permission| denied == permission || denied == Permission::Control;
     wanted.iter().copied().filter(|(denied, _)| counts(*denied)).collect()
 }
 
-/// The database permission that lets one alter every securable of the kind.
+/// The database permission that allows altering every securable of this kind.
 fn alter_any(securable: Securable) -> Option<Permission> {
     match securable {
         Securable::Schema(..) => Some(Permission::AlterAnySchema),

@@ -1,7 +1,7 @@
-//! Who somebody is: users of logins, membership in roles, impersonation; and the questions operations ask
-//! before they act.
+//! Identities: the users of logins, role membership and impersonation. Also the checks that operations make before they
+//! act.
 //!
-//! Pure reading of the state. `permission_rule` decides whether a principal has a permission on a securable.
+//! This module only reads state. `permission_rule` decides whether a principal has a permission on a securable.
 
 use std::collections::BTreeSet;
 
@@ -21,7 +21,7 @@ impl Login {
 }
 
 impl Tx<'_> {
-    /// A user of a database as whom a module with EXECUTE AS runs.
+    /// The principal for the database user that a module with EXECUTE AS runs as.
     pub fn impersonated(&self, database: DatabaseId, user: PrincipalId) -> Principal {
         impersonated(self.state(), database, user)
     }
@@ -29,8 +29,7 @@ impl Tx<'_> {
     /// Fails unless the acting principal has the permission.
     ///
     /// # Errors
-    /// 229 for what is done with objects and services, 262 for databases, 297 for the server, 15247
-    /// otherwise.
+    /// 229 for objects and services, 262 for databases, 297 for the server, 15247 otherwise.
     pub fn require(&self, permission: Permission, securable: Securable) -> Result<(), SqlError> {
         if self.has_permission(permission, securable) || self.is_chained(permission, securable) {
             return Ok(());
@@ -38,8 +37,8 @@ impl Tx<'_> {
         Err(denial(self.state(), permission, securable))
     }
 
-    /// Whether an ownership chain spares the check: a module may read, change and execute what belongs to its
-    /// own owner in its own database, whoever calls it.
+    /// Whether ownership chaining skips the check. Regardless of its caller, a module may read, change and execute the
+    /// objects of its own owner in its own database.
     fn is_chained(&self, permission: Permission, securable: Securable) -> bool {
         let chains = matches!(
             permission,
@@ -64,8 +63,8 @@ impl Tx<'_> {
         database == module.database && own.is_some() && own == owner(securable)
     }
 
-    /// Fails with 15151 unless the acting principal has one of these permissions on the securable: the answer
-    /// of DDL, which does not tell a missing right from a missing object (spec 1.11).
+    /// Fails with 15151 unless the acting principal has one of these permissions on the securable. DDL uses this error,
+    /// which does not distinguish a missing permission from a missing object (spec 1.11).
     ///
     /// # Errors
     /// 15151
@@ -104,8 +103,8 @@ impl Tx<'_> {
         found.map(|user| user.id).ok_or_else(|| errors::not_found_or_denied("find", "user", name))
     }
 
-    /// Owner of something new: the one AUTHORIZATION names, if the acting principal may give it away, or
-    /// itself.
+    /// The owner of a new securable: the principal that AUTHORIZATION names, if the acting principal may assign it as
+    /// owner. Without the clause, the acting principal owns it.
     ///
     /// # Errors
     /// 15151
@@ -118,8 +117,8 @@ impl Tx<'_> {
     }
 }
 
-/// The user a login is in a database: `dbo` for its owner and for sysadmins, its own user, or `guest` where
-/// that may connect.
+/// The user that a login maps to in a database: `dbo` for the database's owner and for sysadmins, otherwise its own
+/// user, or `guest` if `guest` may connect.
 pub(in crate::engine) fn user_of_login(
     state: &State,
     database: DatabaseId,
@@ -136,7 +135,7 @@ pub(in crate::engine) fn user_of_login(
         .then_some(user)
 }
 
-/// Whether the principal is a member of sysadmin. An impersonated user is none, whatever its login.
+/// Whether the principal is a member of sysadmin. An impersonated user is not, regardless of its login.
 pub(in crate::engine) fn is_sysadmin(state: &State, principal: &Principal) -> bool {
     login_at_server(state, principal).is_some_and(|login| is_sysadmin_login(state, login))
 }
@@ -173,12 +172,12 @@ pub(in crate::engine) fn user_to_impersonate(
     (user.kind != UserKind::Role).then(|| impersonated(state, own.database, user.id))
 }
 
-/// A user of a database as whom a module or an activated procedure runs.
+/// The principal for the database user that a module or an activated procedure runs as.
 pub(in crate::engine) fn impersonated(state: &State, database: DatabaseId, user: PrincipalId) -> Principal {
     Principal { login: login_of(state, database, user), database, user, confined: true }
 }
 
-/// The login a user of a database stands for: the database's owner for `dbo`.
+/// The login that a database user maps to. For `dbo`, that is the database's owner.
 pub(in crate::engine) fn login_of(state: &State, database: DatabaseId, user: PrincipalId) -> Option<LoginId> {
     match state.entry::<User>(database, user)?.kind {
         UserKind::Login(login) => Some(login),
@@ -201,7 +200,7 @@ pub(in crate::engine) fn is_member(
         || identities(state, database, user).contains(&user_or_role)
 }
 
-/// The error that tells of a missing permission.
+/// The error for a missing permission.
 pub(super) fn denial(state: &State, permission: Permission, securable: Securable) -> SqlError {
     let name = |database| state.database(database).map_or("", |it| &*it.def.name).to_string();
     match securable {
@@ -218,7 +217,7 @@ pub(super) fn denial(state: &State, permission: Permission, securable: Securable
     }
 }
 
-/// State of 262, which tells the broker's objects from others (M025).
+/// The state of 262, which distinguishes the broker's objects from others (M025).
 fn state_of(permission: Permission) -> u8 {
     match permission {
         Permission::CreateQueue => 18,
@@ -235,7 +234,7 @@ fn is_sysadmin_login(state: &State, login: LoginId) -> bool {
     state.logins.get(login).is_some_and(|login| login.roles.contains(&ServerRole::SysAdmin))
 }
 
-/// The user the principal is in a database: its own, or in another database the one its login has there.
+/// The principal's user in a database: its own user or, in another database, the user that its login has there.
 pub(in crate::engine) fn user_in(
     state: &State,
     principal: &Principal,
@@ -247,7 +246,7 @@ pub(in crate::engine) fn user_in(
     user_of_login(state, database, login_at_server(state, principal)?)
 }
 
-/// The login that counts outside the principal's database.
+/// The login that applies outside the principal's database.
 pub(super) fn login_at_server(state: &State, principal: &Principal) -> Option<LoginId> {
     let trusted = || state.database(principal.database).is_some_and(|database| database.def.trustworthy);
     principal.login.filter(|_| !principal.confined || trusted())

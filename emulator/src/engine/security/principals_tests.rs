@@ -1,4 +1,4 @@
-//! Who may do what.
+//! Tests of permission checks.
 
 use crate::engine::ddl::objects::ObjectName;
 use crate::engine::instance::core::Core;

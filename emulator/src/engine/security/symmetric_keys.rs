@@ -1,6 +1,6 @@
 //! CREATE, DROP, OPEN and CLOSE SYMMETRIC KEY.
 //!
-//! Keys are undone with the transaction; what a session has open is not.
+//! Changes to keys are undone with the transaction; a session's open keys are not.
 
 use std::sync::Arc;
 
@@ -26,15 +26,15 @@ pub struct NewSymmetricKey<'a> {
     pub owner: Option<&'a str>,
     /// Bits of ALGORITHM = AES_n.
     pub bits: usize,
-    /// KEY_SOURCE, of which the key is made; random without it.
+    /// KEY_SOURCE, from which the key is derived. Without it, the key is random.
     pub source: Option<&'a str>,
-    /// IDENTITY_VALUE, of which the guid is made; random without it.
+    /// IDENTITY_VALUE, from which the guid is derived. Without it, the guid is random.
     pub identity: Option<&'a str>,
     /// ENCRYPTION BY
     pub protectors: Vec<Protector<'a>>,
 }
 
-/// What encrypts or decrypts a symmetric key, with passwords as typed.
+/// A means of encrypting or decrypting a symmetric key. Passwords are in plain text.
 #[derive(Clone, Copy)]
 pub enum Protector<'a> {
     /// PASSWORD
@@ -46,8 +46,8 @@ pub enum Protector<'a> {
 }
 
 impl Tx<'_> {
-    /// Errors: 15151 for what encrypts it, 15247, 15282 for a name or guid that is taken, 15315 when the key that encrypts it is
-    /// not open, 33062, 33064.
+    /// CREATE SYMMETRIC KEY. Errors: 15151 for a missing protector, 15247, 15282 for a name or guid that is taken,
+    /// 15315 when the key that encrypts it is not open, 33062, 33064.
     pub fn create_symmetric_key(&mut self, new: &NewSymmetricKey<'_>) -> Op<()> {
         self.require_writable()?;
         let database = self.database();
@@ -80,7 +80,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// OPEN SYMMETRIC KEY, for this session. Errors: 15151, 15313 for what does not open it, 15315, 15581.
+    /// OPEN SYMMETRIC KEY, for this session. Errors: 15151, 15313 if `by` does not open the key, 15315, 15581.
     pub fn open_symmetric_key(&mut self, name: &str, by: Protector<'_>) -> Op<()> {
         let key = self.own_symmetric_key(name, "find")?;
         let opens = match (by, self.protection_known(by)?) {
@@ -139,7 +139,7 @@ impl Tx<'_> {
         known.ok_or_else(key_errors::wrong_decryptor)
     }
 
-    /// The certificate or open key that is named, for those who can use it.
+    /// The named certificate or open key, if the principal can use it.
     fn protection_known(&self, by: Protector<'_>) -> Result<Option<KeyProtection>, SqlError> {
         Ok(match by {
             Protector::Password(_) => None,

@@ -112,7 +112,7 @@ impl Tx<'_> {
         self.remove_principal(&user)
     }
 
-    /// CREATE ROLE, owned by its creator unless `authorization` names somebody.
+    /// CREATE ROLE, owned by its creator unless `authorization` names an owner.
     ///
     /// # Errors
     /// 15023 when the name is taken; 15151 for an unknown owner; 15247; 3930.
@@ -144,7 +144,7 @@ impl Tx<'_> {
     /// ALTER ROLE ... ADD MEMBER or DROP MEMBER.
     ///
     /// # Errors
-    /// 15151 when either is unknown or the right is missing; 15150 for dbo and public; 3930.
+    /// 15151 when the role or the member is unknown, or permission is missing; 15150 for dbo and public; 3930.
     pub fn alter_role(&mut self, role: &str, member: &str, add: bool) -> Op<()> {
         self.require_writable()?;
         let missing = || errors::not_found_or_denied("alter", "role", role);
@@ -152,7 +152,7 @@ impl Tx<'_> {
         let found = users.find(&FoldedName::new(role)).filter(|role| role.kind == UserKind::Role).cloned();
         let found = found.ok_or_else(missing)?;
         let member_id = self.resolve_principal(member)?;
-        // Members of fixed roles are db_owner's business alone.
+        // Only `db_owner` may change the members of a fixed role.
         let allowed = if found.is_fixed {
             self.is_member(User::DB_OWNER)
         } else {
@@ -265,7 +265,7 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// What kind of thing a principal owns, if any.
+    /// The kind of securable that a principal owns, if any.
     fn owned_thing(&self, owner: PrincipalId) -> Option<&'static str> {
         let database = self.database_state(self.database());
         let owns = [

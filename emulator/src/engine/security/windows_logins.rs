@@ -1,4 +1,5 @@
-//! Logins of Windows accounts: without a password, known by a name `DOMAIN\user` that a domain vouches for.
+//! Logins for Windows accounts. They have no password and are identified by a name `DOMAIN\user` that a domain
+//! authenticates.
 
 use crate::engine::errors;
 use crate::engine::instance::core::Core;
@@ -8,14 +9,14 @@ use crate::engine::state::ids::{FoldedName, LoginId};
 use crate::error::SqlError;
 
 impl Login {
-    /// Whether it is that of a Windows account.
+    /// Whether this is the login of a Windows account.
     pub fn is_windows(&self) -> bool {
         self.password.is_windows()
     }
 }
 
 impl Tx<'_> {
-    /// CREATE LOGIN ... FROM WINDOWS. Whether a domain knows the account shows when it logs in.
+    /// CREATE LOGIN ... FROM WINDOWS. Whether a domain knows the account is not checked until it logs in.
     ///
     /// # Errors
     /// 15407 when the name is not `DOMAIN\user`; otherwise as [`create_login`](Tx::create_login).
@@ -29,8 +30,8 @@ impl Tx<'_> {
 }
 
 impl Core {
-    /// The login of an account that has proved who it is: `user@CORP.EXAMPLE` is `CORP\user`, by the first
-    /// part of its realm, or else `CORP.EXAMPLE\user`.
+    /// The login of an authenticated account. `user@CORP.EXAMPLE` maps to `CORP\user`, using the first part of its
+    /// realm, or else to `CORP.EXAMPLE\user`.
     ///
     /// # Errors
     /// 18456 when there is no such login, or it is disabled.

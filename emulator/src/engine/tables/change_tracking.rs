@@ -1,8 +1,7 @@
-//! Change tracking: which tables are tracked, what transactions note of their rows, and what a commit makes
-//! of it.
+//! Change tracking: which tables are tracked, how transactions record row changes, and how a commit publishes them.
 //!
-//! A transaction keeps its notes in its log, so that they go with what is rolled back. The commit draws one version for
-//! each database they are about. A table that is not tracked costs a look into a map.
+//! A transaction records its changes in its log, so a rollback discards them. The commit allocates one version for each
+//! affected database. A table that is not tracked costs one map lookup.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +21,7 @@ use crate::engine::state::{State, same_row_key};
 use crate::error::SqlError;
 use crate::value::{Timestamp, Value};
 
-/// How many keys of a table are remembered; the oldest go first, as if their retention were over.
+/// How many keys of a table are remembered. The oldest are removed first, as if their retention period had expired.
 const MOST_KEYS: usize = 1_000_000;
 
 /// ALTER DATABASE .. SET CHANGE_TRACKING.
@@ -36,7 +35,7 @@ pub enum ChangeTrackingOption {
     Change(RetentionChange),
 }
 
-/// The options it names; the others stay.
+/// The retention options that a statement names. The others keep their values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct RetentionChange {
     /// CHANGE_RETENTION.
@@ -55,11 +54,11 @@ impl RetentionChange {
 /// A tracked table (`sys.change_tracking_tables`).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct TrackedTable {
-    /// Which.
+    /// The table.
     pub table: TableKey,
     /// TRACK_COLUMNS_UPDATED.
     pub columns: bool,
-    /// The version from which on it is tracked.
+    /// The version at which tracking began.
     pub begin_version: i64,
     /// The version up to which changes were forgotten.
     pub cleanup_version: Option<i64>,
@@ -97,7 +96,7 @@ impl State {
 }
 
 impl Tx<'_> {
-    /// What a database's change tracking becomes.
+    /// Computes a database's new change tracking setting.
     ///
     /// # Errors
     /// 5088 when it is on already; 5089 when it is off; 5090 for system databases; 22115 while tables are
@@ -144,7 +143,7 @@ impl Tx<'_> {
         }
         let history = ChangeHistory::new(columns, database.change_version);
         self.put_changes(table, Some(history));
-        // Others may commit before this transaction does, and what it did before is not tracked.
+        // Other transactions may commit before this one, and this one's earlier changes are not tracked.
         self.transaction.log.push_change(table, TrackedChange::Restart);
         Ok(())
     }
@@ -170,13 +169,13 @@ impl Tx<'_> {
         database.def.change_tracking.map(|_| database.change_version)
     }
 
-    /// What WITH CHANGE_TRACKING_CONTEXT of the running statement says.
+    /// Sets the WITH CHANGE_TRACKING_CONTEXT value of the running statement.
     pub fn set_change_context(&mut self, context: Option<Bytes>) {
         self.change_context = context;
     }
 
-    /// The net changes of a table since a version, or all that are known. They are those that were committed,
-    /// whatever the isolation level.
+    /// The net changes of a table since a version, or all that are known. Only committed changes are returned, at any
+    /// isolation level.
     pub fn tracked_changes(&self, table: TableKey, version: Option<i64>) -> Vec<NetChange> {
         let (Some(history), Some(def)) = (self.state().changes.get(&table), self.table_def(table)) else {
             return Vec::new();
@@ -205,8 +204,8 @@ impl Tx<'_> {
         self.push_row_change(table, key, action, None);
     }
 
-    /// Notes that rows were updated in the `named` columns: each before and after. A row with another key is
-    /// one deleted and one inserted; all that go, go before the first comes.
+    /// Records that rows were updated in the `named` columns, given each row's old and new values. A change of key
+    /// counts as a delete and an insert. All deletes are recorded before the first insert.
     pub(super) fn note_updates<'r>(
         &mut self,
         table: TableKey,
@@ -235,7 +234,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Notes that a table was emptied without a word about its rows.
+    /// Records that a table was truncated, without recording its individual rows.
     pub(in crate::engine) fn note_truncation(&mut self, table: TableKey) {
         if self.state().is_tracked(table) {
             self.transaction.log.push_change(table, TrackedChange::Restart);
@@ -255,7 +254,7 @@ impl Tx<'_> {
 }
 
 impl Core {
-    /// Makes the notes of a transaction that commits known, under one version for each database.
+    /// Publishes the changes of a committing transaction, under one version for each database.
     pub(in crate::engine) fn publish_changes(
         &mut self,
         changes: Vec<(TableKey, TrackedChange)>,

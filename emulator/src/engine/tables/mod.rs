@@ -1,4 +1,4 @@
-//! What statements do to rows of tables, which triggers that fires, and what change tracking notes of it.
+//! Changes to table rows, the triggers they fire, and how change tracking records them.
 //!
 //! It does not evaluate expressions or run triggers.
 

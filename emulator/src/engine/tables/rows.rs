@@ -1,8 +1,8 @@
 //! Rows of tables: reading under the isolation levels and hints, inserting, updating, deleting.
 //!
-//! Writers lock their rows X until the transaction ends; a deleted row stays as a ghost until then. Readers under READ
-//! COMMITTED need no lock on a row nobody else has locked, since nothing runs between looking and reading; where
-//! somebody has, they wait. The caller evaluates expressions.
+//! Writers hold X locks on their rows until the transaction ends, and a deleted row stays as a ghost until then. A READ
+//! COMMITTED reader needs no lock on a row that no other transaction has locked, because nothing runs between the check
+//! and the read. If the row is locked, the reader waits. The caller evaluates expressions.
 
 use std::sync::Arc;
 
@@ -26,7 +26,7 @@ pub enum ReadHint {
     NoLock,
     /// Skips them (READPAST).
     ReadPast,
-    /// Reads what was committed last (READ COMMITTED in a database with READ_COMMITTED_SNAPSHOT).
+    /// Reads the last committed version (READ COMMITTED in a database with READ_COMMITTED_SNAPSHOT).
     Version,
 }
 
@@ -35,24 +35,24 @@ pub enum ReadHint {
 pub struct ReadOptions {
     /// What to do about locked rows.
     pub hint: ReadHint,
-    /// Lock that rows taken keep until the transaction ends: S for REPEATABLE READ, U for UPDLOCK and rows
-    /// about to be changed, X for XLOCK.
+    /// The lock held on selected rows until the transaction ends: S for REPEATABLE READ, U for UPDLOCK and rows about
+    /// to be changed, X for XLOCK.
     pub lock: Option<LockMode>,
     /// Keeps others from adding rows until the transaction ends (SERIALIZABLE, HOLDLOCK): locks the table S.
     pub whole_table: bool,
-    /// Stops after so many rows taken.
+    /// Stops after this many rows have been selected.
     pub limit: Option<usize>,
 }
 
-/// Which rows are looked at.
+/// Which rows are examined.
 #[derive(Debug, Clone, Copy)]
 pub enum Access<'a> {
     /// All of them, in order of insertion.
     Scan,
-    /// Those with a key: the index's name, and the values of its first columns in the declared types. Unless
-    /// these are all columns of a unique key, rows that had the values before an uncommitted update are among them.
+    /// The rows with a given key: the index's name, and the values of its first columns in the declared types. Unless
+    /// these are all the columns of a unique key, this includes rows that had the values before an uncommitted update.
     Key(&'a str, &'a [Value]),
-    /// The same, without the rows whose next column is above this integer or `datetime2`.
+    /// Like `Key`, but without the rows whose next column is above this integer or `datetime2`.
     KeyUpTo(&'a str, &'a [Value], &'a Value),
 }
 
@@ -65,21 +65,21 @@ pub struct RowRead {
     pub values: Arc<[Value]>,
 }
 
-/// What became of an insert.
+/// The outcome of an insert.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Inserted {
-    /// The row is in.
+    /// The row was inserted.
     Row(RowId),
     /// A key with IGNORE_DUP_KEY has that value; nothing was inserted.
     Ignored,
 }
 
-/// The error that one of several rows met which were to change together.
+/// An error in one row of a multi-row change.
 #[derive(Debug)]
 pub(crate) struct RowFailure {
-    /// Which of them, counted from 0.
+    /// The index of the row, starting at 0.
     pub(crate) place: usize,
-    /// What is wrong with it.
+    /// The error.
     pub(crate) error: SqlError,
 }
 
@@ -95,7 +95,7 @@ impl Tx<'_> {
         self.read_options_in(self.database())
     }
 
-    /// The same for reading in another database.
+    /// Like `read_options`, for reading in another database.
     pub fn read_options_in(&self, database: DatabaseId) -> ReadOptions {
         let plain = ReadOptions::default();
         match self.isolation() {
@@ -109,7 +109,7 @@ impl Tx<'_> {
         }
     }
 
-    /// How READ COMMITTED reads in a database: waiting for others, or what was committed before.
+    /// How READ COMMITTED reads in a database: by waiting for other transactions, or from the last committed versions.
     pub fn read_committed(&self, database: DatabaseId) -> ReadOptions {
         let reads_versions = self.state().database(database).is_some_and(|it| it.def.reads_versions());
         let hint = if reads_versions { ReadHint::Version } else { ReadHint::Wait };
@@ -121,10 +121,10 @@ impl Tx<'_> {
         self.session().map(|session| session.info.isolation).unwrap_or_default()
     }
 
-    /// The rows for which `keep` answers `true`, in order of insertion.
+    /// The rows for which `keep` returns `true`, in order of insertion.
     ///
     /// # Errors
-    /// What `keep` fails with; blocks on rows and tables that others have locked, as the options say.
+    /// Any error from `keep`. Depending on the options, blocks on rows and tables that others have locked.
     pub fn rows(
         &mut self,
         table: TableKey,
@@ -151,7 +151,8 @@ impl Tx<'_> {
     /// None of its own; blocks on a table that others have locked.
     pub fn row_ids(&mut self, table: TableKey, access: Access<'_>, options: ReadOptions) -> Op<Vec<RowId>> {
         self.lock_for_reading(table, options)?;
-        // A key finds rows as they are; where somebody may be changing them, versions are looked for in all.
+        // An index finds rows by their current values. If another transaction may be changing them, scan all rows for
+        // versions.
         let is_changing = || self.core.locks.is_contended(self.transaction(), &Resource::Object(table));
         let access = if options.hint == ReadHint::Version && is_changing() { Access::Scan } else { access };
         Ok(self.candidates(table, access))
@@ -180,8 +181,8 @@ impl Tx<'_> {
         self.state().tables.get(&table)?.value_in_index(index, prefix, limit, position).cloned()
     }
 
-    /// One of these rows, unless it is gone or has to be skipped. No lock stays on it: the reader decides
-    /// whether it takes the row, and [`keep_locked`](Tx::keep_locked) locks those taken and no others.
+    /// Reads a row, unless it is gone or has to be skipped. No lock stays on it: the reader decides whether it selects
+    /// the row, and [`keep_locked`](Tx::keep_locked) locks only the selected rows.
     ///
     /// # Errors
     /// None of its own; blocks on a row that others have locked, as the options say.
@@ -190,8 +191,8 @@ impl Tx<'_> {
         Ok(row.map(|row| RowRead { id, values: Arc::clone(&row.values) }))
     }
 
-    /// Inserts a row; values are complete and of the columns' types. Waits for others that have inserted or
-    /// deleted a row of the same key and not ended yet.
+    /// Inserts a row. The values must be complete and of the columns' types. Waits for open transactions that have
+    /// inserted or deleted a row with the same key.
     ///
     /// # Errors
     /// 2627, 2601 for a duplicate key; 3930.
@@ -213,8 +214,8 @@ impl Tx<'_> {
         Ok(Inserted::Row(id))
     }
 
-    /// Gives rows new values, all at once: keys must be unique when all are changed. Rows that are gone are
-    /// passed over; the number of those changed is returned.
+    /// Updates rows all at once: keys must be unique after all changes are made. Rows that no longer exist are ignored.
+    /// Returns the number of rows changed.
     ///
     /// # Errors
     /// 2627, 2601 for a duplicate key; 3930.
@@ -223,8 +224,8 @@ impl Tx<'_> {
         Ok(self.try_update_rows(table, changes, &all)??)
     }
 
-    /// The same for an UPDATE that names these columns, by their places, and which of the changes met a
-    /// duplicate key: the first whose key an earlier one or an unchanged row has.
+    /// Like `update_rows`, for an UPDATE that names the columns at the positions in `named`. A failure identifies the
+    /// first change whose key duplicates that of an earlier change or an unchanged row.
     ///
     /// # Errors
     /// 3930; a failure is 2627 or 2601.
@@ -269,7 +270,7 @@ impl Tx<'_> {
         Ok(true)
     }
 
-    /// Puts a row, keeping what was committed before it where somebody may ask for that.
+    /// Writes a row, keeping its last committed version if a reader may need it.
     fn write_row(&mut self, table: TableKey, id: RowId, values: Arc<[Value]>, deleted_by: Option<TxnId>) {
         let by = self.transaction();
         let reads_versions = self.state().database(table.database).is_some_and(|it| it.def.reads_versions());
@@ -298,8 +299,7 @@ impl Tx<'_> {
 
     fn lock_for_reading(&mut self, table: TableKey, options: ReadOptions) -> Op<()> {
         if options.whole_table {
-            // Who means to change what nobody may add to must not wait for another who means the same: that
-            // would be a deadlock.
+            // A reader that intends to update takes U. With S, two such readers would wait for each other and deadlock.
             let mode = match options.lock {
                 Some(LockMode::U | LockMode::X) => LockMode::U,
                 _ => LockMode::S,
@@ -357,8 +357,7 @@ impl Tx<'_> {
         }
     }
 
-    /// Keeps a row that was taken locked, if the options ask for it; `false` if it has to be skipped after
-    /// all.
+    /// Keeps a selected row locked, if the options require it. Returns `false` if the row has to be skipped after all.
     ///
     /// # Errors
     /// 1205, 1222; blocks on a row that others have locked, unless READPAST skips it.
@@ -378,8 +377,8 @@ impl Tx<'_> {
         Ok(row.filter(|row| row.deleted_by.is_none()).cloned())
     }
 
-    /// The unique key that another row has already; those `except` names do not count. Waits for rows of the
-    /// key that others are changing: a ghost may come back, an insert may go.
+    /// The unique key that these values would violate, ignoring the rows that `except` matches. Waits for rows with the
+    /// same key that other transactions are changing, because their deletes and inserts may be rolled back.
     fn taken_key(
         &mut self,
         table: TableKey,

@@ -1,8 +1,8 @@
-//! The errors of switching change tracking on and off: one function per number, with our own wording.
+//! The errors of enabling and disabling change tracking: one function per number, with our own wording.
 
 use crate::error::SqlError;
 
-/// 1718: a table of a database that tracks nothing.
+/// 1718: change tracking is not enabled for the table's database.
 pub(super) fn database_not_tracked(database: &str, table: &str) -> SqlError {
     let text = format!(
         "change tracking cannot be enabled on table '{table}': enable it for database '{database}' first, \
@@ -32,7 +32,7 @@ pub(super) fn database_tracked_already(database: &str) -> SqlError {
     SqlError::new(5088, format!("change tracking is already enabled for database '{database}'"))
 }
 
-/// 5089: nothing to switch off or to change.
+/// 5089: change tracking is not enabled, so it cannot be disabled or changed.
 pub(super) fn database_tracks_nothing(database: &str, state: u8) -> SqlError {
     SqlError::new(5089, format!("change tracking is not enabled for database '{database}'")).state(state)
 }

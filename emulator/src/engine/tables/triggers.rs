@@ -14,9 +14,9 @@ impl Tx<'_> {
         self.enabled_for(table, action).next().is_some()
     }
 
-    /// The triggers that an action fires: the one INSTEAD OF it, else those after it in their order.
-    /// `running` is the innermost trigger that is running: it does not fire itself, unless it runs after its
-    /// action in a database that is set to RECURSIVE_TRIGGERS.
+    /// The triggers that an action fires: its INSTEAD OF trigger, or else its AFTER triggers in order. `running` is the
+    /// innermost running trigger. It does not fire itself, unless it is an AFTER trigger in a database that is set to
+    /// RECURSIVE_TRIGGERS.
     pub fn fired_triggers(
         &self,
         table: TableKey,
@@ -47,8 +47,8 @@ impl Tx<'_> {
         !running.iter().any(is_after) || self.allows_nested_triggers()
     }
 
-    /// Keeps the transaction of a statement open for the triggers it has fired: it counts as one begun.
-    /// Whether it was the statement's own.
+    /// Keeps a statement's transaction open for the triggers it has fired, by treating it as explicit. Returns whether
+    /// it was the statement's own autocommit transaction.
     pub fn keep_open(&mut self) -> bool {
         if self.transaction.explicit {
             return false;
@@ -71,14 +71,14 @@ impl Tx<'_> {
         }
     }
 
-    /// The triggers of a table, in the order of their making.
+    /// The triggers of a table, in order of creation.
     pub fn triggers_of(&self, table: TableKey) -> impl Iterator<Item = (ObjectKey, &TriggerDef)> {
         let keys =
             self.trigger_ids(table).into_iter().map(move |trigger| ObjectKey::new(table.database, trigger));
         keys.filter_map(|key| Some((key, self.trigger(key)?)))
     }
 
-    /// A table lists its triggers; those of a view are looked for.
+    /// A table lists its triggers. A view's triggers are found by searching the database's objects.
     pub(in crate::engine) fn trigger_ids(&self, target: ObjectKey) -> Vec<ObjectId> {
         if let Some(def) = self.table_def(target) {
             return def.triggers.clone();
