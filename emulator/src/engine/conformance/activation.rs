@@ -1,4 +1,4 @@
-//! Notifications, monitors, poison: V-21 to V-23, V-25 to V-31 and what goes with them.
+//! Notifications, monitors and poison messages: V-21 to V-23, V-25 to V-31 and related cases.
 
 use super::{Bench, MonitorState, NewNotification, NotifyOn, bodies, seconds, utf16};
 use crate::engine::ddl::objects::ObjectName;
@@ -19,7 +19,7 @@ fn is_on(bench: &Bench, queue: QueueKey) -> bool {
     bench.core.state().queue_def(queue).unwrap().receive_enabled
 }
 
-/// How many events lie in the notification queue.
+/// How many events are in the notification queue.
 fn events(bench: &mut Bench, queue: QueueKey) -> usize {
     bench.rows(queue).len()
 }
@@ -60,7 +60,7 @@ fn v23_empty_receives_do_not_count() {
     assert!(is_on(&bench, bench.qb));
 }
 
-/// assumed (U-34): a commit starts the count anew
+/// assumed (U-34): a commit resets the count
 #[test]
 fn a_commit_resets_the_count_of_roll_backs() {
     let mut bench = Bench::new();
@@ -180,7 +180,7 @@ fn v28_a_waiting_reader_takes_the_message_without_an_event() {
     assert_eq!(bench.monitor(), Some(MonitorState::Inactive));
 }
 
-/// documented: messages remain, but in a group that somebody has locked, so that further readers find nothing
+/// documented: messages remain, but in a locked group, so further readers find nothing
 #[test]
 fn v29_empty_receives_within_five_seconds_prevent_events() {
     let mut bench = Bench::new();
@@ -277,7 +277,7 @@ fn receive_top_zero_counts_for_the_monitor() {
     assert_eq!(bench.monitor(), Some(MonitorState::ReceivesOccurring));
 }
 
-/// documented: a RECEIVE that fails after all is not seen by the monitor
+/// documented: the monitor does not see a RECEIVE whose statement fails
 #[test]
 fn a_failed_receive_does_not_count() {
     let mut bench = Bench::new();
@@ -319,7 +319,7 @@ fn dropping_a_notification_ends_its_dialog() {
     assert!(bench.notifications().is_empty());
 }
 
-/// documented: a roll back brings the message back and the monitor judges again
+/// documented: a rollback returns the message to the queue and the monitor is evaluated again
 #[test]
 fn a_roll_back_is_judged() {
     let mut bench = Bench::new();
@@ -329,7 +329,7 @@ fn a_roll_back_is_judged() {
     assert_eq!(events(&mut bench, event_queue), 2);
 }
 
-/// measured (M129): the notification's endpoint fails, its messages are held, and no queue is told
+/// measured (M129): the notification's endpoint fails, its messages are held, and no queue gets a message
 #[test]
 fn a_notification_service_without_the_contract_gets_nothing() {
     let mut bench = Bench::new();

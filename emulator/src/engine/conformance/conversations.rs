@@ -1,4 +1,4 @@
-//! Endpoints and their states: V-01, V-02, V-09 to V-13, V-22a, V-35, V-37 and what goes with them.
+//! Endpoints and their states: V-01, V-02, V-09 to V-13, V-22a, V-35, V-37 and related cases.
 
 use super::{Bench, End, bodies, code, dialog, seconds, types, utf16};
 use crate::engine::broker::begin_dialog::{BeginDialog, Related};

@@ -1,4 +1,4 @@
-//! Delivery, errors, lifetimes and DDL: V-15 to V-19, V-33, V-34, V-36, V-38 to V-40 and what goes with them.
+//! Delivery, errors, lifetimes and DDL: V-15 to V-19, V-33, V-34, V-36, V-38 to V-40 and related cases.
 
 use super::{Bench, End, bodies, code, dialog, dialog_to, seconds, types};
 use crate::engine::broker::begin_dialog::BeginDialog;
@@ -19,7 +19,7 @@ fn set_broker(bench: &mut Bench, option: BrokerOption) {
     bench.b = bench.third_session();
 }
 
-/// documented; that it is no error is assumed (U-13)
+/// documented; that it is not an error is assumed (U-13)
 #[test]
 fn v15_a_missing_service_delays_the_message() {
     let mut bench = Bench::new();
@@ -75,8 +75,8 @@ fn send_typed(bench: &mut Bench, handle: uuid::Uuid, message_type: &str, body: &
     bench.run(bench.a, |tx| tx.send(&[handle], Some(message_type), &super::bytes(body)));
 }
 
-/// measured (M093): the sender of a refused first message gets the Error, and the message stays in its
-/// transmission queue
+/// measured (M093): the sender of a rejected first message gets the Error, and the message stays in its transmission
+/// queue
 #[test]
 fn v18_a_body_is_validated_at_the_target() {
     let mut bench = Bench::new();
@@ -91,7 +91,8 @@ fn v18_a_body_is_validated_at_the_target() {
     }
 }
 
-/// measured (M094): of a later message the target gets the true error, and the sender that there is no target
+/// measured (M094): for a later message, the target gets the real error and the sender gets an error that there is no
+/// target
 #[test]
 fn a_later_message_that_is_refused_breaks_both_sides() {
     for (message_type, body, expected) in [("xml", "<a>", -9615), ("empty", "x", -8499)] {
@@ -118,8 +119,8 @@ fn the_error_about_xml_names_the_message() {
     assert!(places.iter().all(Option::is_some) && places.is_sorted(), "{text}");
 }
 
-/// told of the server (M048): the Error is on its way while the request goes on, so the next SEND is
-/// accepted, and held
+/// reported for SQL Server (M048): the Error is still in transit while the request continues, so the next SEND is
+/// accepted and held
 #[test]
 fn a_message_right_behind_a_refused_one_is_held() {
     let mut bench = Bench::new();
@@ -231,7 +232,7 @@ fn dropping_a_service_and_rolling_back_changes_nothing() {
     assert_eq!(bodies(&bench.receive(bench.b, bench.qb)), ["m0"]);
 }
 
-/// documented; which peers hear of it is assumed (U-07, U-08)
+/// documented; which peers are notified is assumed (U-07, U-08)
 #[test]
 fn dropping_a_contract_from_a_service_fails_the_peers_on_it() {
     let mut bench = Bench::new();
@@ -275,7 +276,7 @@ fn dropping_a_contract_fails_its_conversations() {
     assert_eq!(bench.error(bench.a, |tx| tx.drop_contract("DEFAULT")), 9663);
 }
 
-/// measured (M140): it is silent
+/// measured (M140): the conversations are removed silently
 #[test]
 fn v39_new_broker_removes_every_conversation() {
     let mut bench = Bench::new();
@@ -336,7 +337,7 @@ fn the_owner_of_the_initiating_service_needs_send() {
     assert_eq!(bodies(&bench.receive(bench.b, bench.qb)), ["m1"]);
 }
 
-/// documented: an error for a queue that is off waits until it is on
+/// documented: an error for a disabled queue waits until the queue is enabled
 #[test]
 fn a_broker_error_waits_for_its_queue() {
     let mut bench = Bench::new();
@@ -373,7 +374,7 @@ fn a_dialog_reaches_another_database() {
     assert_eq!(bench.send_error(bench.a, rows[0].handle), 8426, "handles belong to a database");
 }
 
-/// assumed (U-19): the end is not announced while the own queue is off
+/// assumed (U-19): the end is not sent while the sender's own queue is disabled
 #[test]
 fn end_dialog_waits_for_the_own_queue() {
     let mut bench = Bench::new();
@@ -411,7 +412,7 @@ fn an_ended_side_goes_with_its_lifetime() {
     assert!(bench.endpoints().is_empty() && bench.transmission().is_empty());
 }
 
-/// documented: what was sent before the peer's end arrived is held until this side ends too
+/// documented: a message sent before the peer's end arrived is held until this side ends too
 #[test]
 fn a_message_that_crosses_the_peers_end_is_held() {
     let mut bench = Bench::new();
@@ -427,7 +428,7 @@ fn a_message_that_crosses_the_peers_end_is_held() {
     assert!(bench.transmission().is_empty());
 }
 
-/// documented (4.5): what a peer refuses stays with the rest until its sender ends the dialog
+/// documented (4.5): a message that the peer rejects is held with the others until its sender ends the dialog
 #[test]
 fn refused_messages_stay_in_the_transmission_queue_until_the_dialog_is_ended() {
     let mut bench = Bench::new();
@@ -444,7 +445,7 @@ fn refused_messages_stay_in_the_transmission_queue_until_the_dialog_is_ended() {
     assert!(bench.transmission().is_empty());
 }
 
-/// documented (4.5): also what waited for another reason before, in its order
+/// documented (4.5): messages that were already waiting for another reason are held too, in order
 #[test]
 fn messages_that_waited_are_held_once_the_dialog_has_failed() {
     let mut bench = Bench::new();

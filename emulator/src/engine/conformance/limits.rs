@@ -1,9 +1,9 @@
-//! Costs that must not grow with the backlog, and what a dialog weighs.
+//! Costs that must not grow with the backlog, and the memory size of a dialog.
 
 use super::{Bench, bodies};
 use crate::engine::state::definitions::{Endpoint, Group};
 
-/// One group of many messages, received in small portions: quadratic work would not end here.
+/// One group of many messages, received in small batches. With quadratic work, this test would not finish.
 #[test]
 fn a_long_conversation_is_received_in_order_and_without_rescanning() {
     let mut bench = Bench::new();
@@ -36,7 +36,7 @@ fn many_dialogs_are_served_oldest_first() {
     assert_eq!(bench.endpoints().len(), 10_000);
 }
 
-/// Two endpoints, two groups and their places in the indexes stay within 2 KB.
+/// Two endpoints, two groups and their index entries stay within 2 KB.
 #[test]
 fn a_dialog_is_small() {
     let places = 12 * 48;

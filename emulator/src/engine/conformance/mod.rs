@@ -34,7 +34,7 @@ use crate::engine::tables::rows::ReadHint;
 use crate::error::SqlError;
 use crate::value::Timestamp;
 
-/// Uuids in order, so that runs are alike.
+/// Sequential uuids, so that runs are reproducible.
 struct Counted(u128);
 
 impl IdSource for Counted {
@@ -123,7 +123,7 @@ impl Bench {
         self.core.rollback(&Call { session, now: self.now }).unwrap();
     }
 
-    /// Lets time pass and the engine do what falls due meanwhile.
+    /// Advances the clock and lets the engine process everything that becomes due.
     fn wait(&mut self, time: Duration) {
         let end = self.now.plus(time);
         while let Some(at) = self.core.next_deadline().filter(|at| *at <= end) {

@@ -1,4 +1,4 @@
-//! Permissions of spec 1.11: what a user without rights is refused, and what each grant opens.
+//! Permissions of spec 1.11: what a user without permissions is denied, and what each grant allows.
 
 use super::{Bench, End, all_from, bodies, dialog};
 use crate::engine::broker::receive::Waiting;

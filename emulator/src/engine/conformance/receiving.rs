@@ -1,4 +1,4 @@
-//! RECEIVE: V-03 to V-08, V-14, V-20, V-24, V-32, V-41 to V-43 and what goes with them.
+//! RECEIVE: V-03 to V-08, V-14, V-20, V-24, V-32, V-41 to V-43 and related cases.
 
 use super::{Bench, Filter, Receive, Waiting, all_from, bodies, bytes, seconds, statuses, types};
 use crate::engine::ddl::broker_priorities::{Criterion, PriorityOptions};
@@ -269,7 +269,7 @@ fn get_conversation_group_locks_without_taking() {
     assert_eq!(bench.waitfor(third, queue).unwrap().map(|rows| bodies(&rows)), Some(vec!["m0".to_string()]));
 }
 
-/// documented: one waiter per group, and the turn of one that gives up goes to the next
+/// documented: one waiter is woken per group, and if it stops waiting, the next waiter gets its turn
 #[test]
 fn as_many_waiters_are_woken_as_there_are_groups() {
     let mut bench = Bench::new();
