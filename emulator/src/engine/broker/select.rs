@@ -79,8 +79,8 @@ impl Tx<'_> {
         self.read_conversation(rows, None, hint, read)
     }
 
-    /// Like [`read_broker`](Self::read_broker). If `read` accesses only the endpoints of one conversation, this
-    /// transaction's sends on other conversations and its ends are not applied first.
+    /// Like [`read_broker`](Self::read_broker). If `read` accesses only the endpoints of one conversation, the effects
+    /// of this transaction's SEND and END CONVERSATION on other conversations are not applied first.
     pub(crate) fn read_conversation<T>(
         &mut self,
         rows: BrokerRows,

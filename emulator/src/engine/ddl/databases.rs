@@ -130,9 +130,9 @@ impl Tx<'_> {
     ///
     /// # Errors
     /// 226 inside a transaction; 5011 when the database does not exist or permission is missing; 5058 for access
-    /// options of master and tempdb; 5070 with NO_WAIT while other sessions are in it. SINGLE_USER, RESTRICTED_USER and
-    /// READ_COMMITTED_SNAPSHOT block until other sessions have left. CHANGE_TRACKING can raise 5088, 5089, 5090 and
-    /// 22115.
+    /// options of master and tempdb; 5070 with NO_WAIT while other sessions are in it. CHANGE_TRACKING can raise 5088,
+    /// 5089, 5090 and 22115. SINGLE_USER, RESTRICTED_USER and READ_COMMITTED_SNAPSHOT block until other sessions have
+    /// left.
     pub fn alter_database(
         &mut self,
         name: &str,

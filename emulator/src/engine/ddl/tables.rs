@@ -75,8 +75,7 @@ impl Tx<'_> {
     /// ALTER TABLE: replaces the definition, and converts each row to the new shape with `convert`.
     ///
     /// # Errors
-    /// 229 without ALTER; 2627 or 2601 when rows have the same key under the new definition; any error from `convert`;
-    /// 3930.
+    /// 229 without ALTER; 2627 or 2601 when the new definition causes duplicate keys; any error from `convert`; 3930.
     pub fn alter_table(
         &mut self,
         table: TableKey,

@@ -135,7 +135,8 @@ pub(in crate::engine) fn user_of_login(
         .then_some(user)
 }
 
-/// Whether the principal is a member of sysadmin. An impersonated user is not, regardless of its login.
+/// Whether the principal is a member of sysadmin. An impersonated user's login counts only if its database is
+/// trustworthy.
 pub(in crate::engine) fn is_sysadmin(state: &State, principal: &Principal) -> bool {
     login_at_server(state, principal).is_some_and(|login| is_sysadmin_login(state, login))
 }

@@ -1,6 +1,6 @@
 //! The definition of a synonym.
 
-/// The object that a synonym stands for, by its name.
+/// The name of the object that a synonym refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct SynonymDef {
     /// Its database; `None` is that of the synonym.
