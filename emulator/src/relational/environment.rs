@@ -1,6 +1,6 @@
-//! What a statement knows of its session: variables, `@@` functions, facts.
+//! The session state that a statement can access: variables, `@@` functions and session properties.
 //!
-//! The interpreter implements [`Environment`]; nothing behind it takes locks or waits.
+//! The interpreter implements [`Environment`]. Its methods never take locks or wait.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -18,27 +18,27 @@ use crate::tsql::ast::cursor::CursorName;
 use crate::tsql::ast::{Expr, Ident};
 use crate::value::{NamedCollation, SqlType, Timestamp, Value};
 
-/// Everything session-bound that expressions and statements read and write.
+/// All session state that expressions and statements read and write.
 pub(crate) trait Environment {
-    /// Type and value of the variable `@name` (given with its sign, compared without case); `None` raises
-    /// [`Environment::unknown_variable`].
+    /// Returns the type and value of the variable `@name`. The name includes the `@` and is case-insensitive. On
+    /// `None`, the caller raises [`Environment::unknown_variable`].
     fn variable(&self, name: &str) -> Option<(&SqlType, &Value)>;
 
-    /// What is wrong with a name that [`Environment::variable`] does not know.
+    /// Returns the error for a name that [`Environment::variable`] does not find.
     fn unknown_variable(&self, name: &str) -> SqlError {
         errors::undeclared_variable(name)
     }
 
-    /// What CURSOR_STATUS says of a cursor; `scope` is `local`, `global` or `variable`.
+    /// Returns the CURSOR_STATUS of a cursor. `scope` is `local`, `global` or `variable`.
     fn cursor_status(&self, scope: &str, name: &str) -> i16 {
         let _ = (scope, name);
         -3
     }
 
-    /// Stores a value that is already of the variable's type.
+    /// Stores a value that already has the variable's type.
     ///
     /// # Errors
-    /// Those of validation, for typed xml.
+    /// Validation errors, for typed xml.
     fn set_variable(&mut self, name: &str, value: Value) -> Result<(), SqlError>;
 
     /// The table variable `@name`; `None` raises 1087.
@@ -52,27 +52,28 @@ pub(crate) trait Environment {
         }
     }
 
-    /// The table variable `@name`, to change.
+    /// Returns a mutable reference to the table variable `@name`.
     fn table_variable_mut(&mut self, name: &str) -> Option<&mut TableVariable>;
 
-    /// Type and value of `@@name` (given with both signs); `None` for one that does not exist (137).
+    /// Returns the type and value of `@@name` (the name includes `@@`), or `None` if it does not exist (137).
     fn global(&self, name: &str) -> Option<(SqlType, Value)>;
 
     /// Facts about the session.
     fn session(&self) -> &SessionFacts;
 
-    /// Whether a table that is missing may come later, since the statement is only being compiled. The
-    /// environment notes that the statement is not known as a whole; it is bound again when it runs.
+    /// Whether a missing table may still be created, because the statement is only being compiled. The environment
+    /// records that the statement is not fully bound; it is bound again when it runs.
     fn may_come_later(&mut self) -> bool {
         false
     }
 
-    /// The columns that the change named which has fired the running trigger; `None` outside of triggers.
+    /// The columns named by the statement that fired the running trigger; `None` outside of triggers.
     fn changed_columns(&self) -> Option<&ChangedColumns> {
         None
     }
 
-    /// An INSERT has added rows to a table without an identity column: both of those functions become NULL.
+    /// Called when an INSERT adds rows to a table without an identity column. `SCOPE_IDENTITY()` and `@@IDENTITY`
+    /// become NULL.
     fn identity_cleared(&mut self) {}
 
     /// Whether an AFTER trigger is running or being compiled.
@@ -86,45 +87,45 @@ pub(crate) trait Environment {
     /// Notes that the statement reads a table, a queue or a view.
     fn note_table(&mut self) {}
 
-    /// The row that a cursor stands at, for `WHERE CURRENT OF`.
+    /// Returns the current row of a cursor, for `WHERE CURRENT OF`.
     ///
     /// # Errors
-    /// 16916 when there is no such cursor, 16917 when it is closed, 16929 when it is read only, 16931 when it
-    /// stands at no row.
+    /// 16916 if the cursor does not exist, 16917 if it is closed, 16929 if it is read-only, 16931 if it is not
+    /// positioned on a row.
     fn cursor_place(&self, cursor: &CursorName) -> Result<CursorPlace, SqlError> {
         let _ = cursor;
         Err(SqlError::unsupported("WHERE CURRENT OF here"))
     }
 
-    /// Counts a row or a statement of a function, so that a long statement can be cancelled.
+    /// Counts a row, or a statement in a function, so that a long-running statement can be cancelled.
     ///
     /// # Errors
-    /// 3617 when the client has cancelled the request or is gone.
+    /// 3617 if the client has cancelled the request or disconnected.
     fn note_work(&mut self) -> Result<(), SqlError> {
         Ok(())
     }
 
-    /// How many functions of users are running inside each other.
+    /// The current nesting depth of user-defined functions.
     fn function_depth(&self) -> usize {
         0
     }
 
-    /// An INSERT gave a row this identity value: `SCOPE_IDENTITY()` and `@@IDENTITY`.
+    /// Records the identity value that an INSERT gave a row, for `SCOPE_IDENTITY()` and `@@IDENTITY`.
     fn identity_inserted(&mut self, value: i64);
 }
 
-/// The row of a table that a cursor stands at.
+/// The table row on which a cursor is positioned.
 #[derive(Debug, Clone)]
 pub(crate) struct CursorPlace {
     /// The table.
     pub(crate) table: TableKey,
     /// The row.
     pub(crate) id: RowId,
-    /// The columns of FOR UPDATE OF; none means all.
+    /// The columns of FOR UPDATE OF; empty means all columns.
     pub(crate) columns: Vec<Ident>,
 }
 
-/// Facts about the session that built-in functions answer with.
+/// The session properties that built-in functions return.
 #[derive(Debug, Clone)]
 pub(crate) struct SessionFacts {
     /// Login the session acts as (`SUSER_SNAME()`).
@@ -174,7 +175,7 @@ impl SessionFacts {
     }
 }
 
-/// What `sp_set_session_context` keeps for a session, by names that are compared as written.
+/// The values that `sp_set_session_context` stores for a session. Keys are compared exactly as written.
 pub(crate) type SessionContext = HashMap<Arc<str>, ContextValue>;
 
 /// One value of the session context.
@@ -182,7 +183,7 @@ pub(crate) type SessionContext = HashMap<Arc<str>, ContextValue>;
 pub(crate) struct ContextValue {
     /// The value.
     pub(crate) value: Value,
-    /// Whether it stays as it is until the session is reset.
+    /// Whether the value is read-only until the session is reset.
     pub(crate) read_only: bool,
 }
 
@@ -199,15 +200,15 @@ pub(crate) struct Context<'c, 't> {
     pub(crate) env: &'c mut dyn Environment,
     /// The running operation.
     pub(crate) tx: &'c mut Tx<'t>,
-    /// The xml documents that the statement has in hand.
+    /// The xml documents that the statement is using.
     pub(crate) documents: Documents,
-    /// What sequences have given to the row in hand.
+    /// The sequence values generated for the current row.
     pub(crate) sequence_values: Vec<(ObjectKey, Value)>,
-    /// What they have given to each row of an INSERT, whose defaults get the same values.
+    /// The sequence values generated for each row of an INSERT. The row's defaults get the same values.
     pub(crate) drawn_by_row: VecDeque<Vec<(ObjectKey, Value)>>,
     /// How many NEXT VALUE FOR have been bound so far.
     pub(crate) sequences_bound: usize,
-    /// The tables that have been bound, if somebody has asked for them.
+    /// The tables that have been bound, if a caller asked to collect them.
     pub(crate) tables_bound: Option<Vec<TableKey>>,
     /// Whether the query of an EXISTS is being bound, whose select list is not read.
     pub(crate) in_exists: bool,
@@ -218,7 +219,7 @@ pub(crate) struct Context<'c, 't> {
 }
 
 impl<'c, 't> Context<'c, 't> {
-    /// For one statement.
+    /// Creates the context for one statement.
     pub(crate) fn new(env: &'c mut dyn Environment, tx: &'c mut Tx<'t>) -> Context<'c, 't> {
         let database = tx.state().database(tx.database()).map(|database| &*database.def);
         let collation = database.map(|database| database.collation).unwrap_or_default();
@@ -268,7 +269,7 @@ impl<'c, 't> Context<'c, 't> {
     /// Fails if NEXT VALUE FOR has been bound since `sequences_bound` was `before`.
     ///
     /// # Errors
-    /// What `error` makes.
+    /// The error that `error` returns.
     pub(crate) fn no_sequence_since(&self, before: usize, error: fn() -> SqlError) -> Result<(), SqlError> {
         if self.sequences_bound == before { Ok(()) } else { Err(error()) }
     }

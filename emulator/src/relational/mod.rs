@@ -1,24 +1,25 @@
 //! The relational half of the emulator: expressions, functions, conversions, queries and data changes.
 //!
-//! Everything here is synchronous and runs inside one engine operation. A statement arrives as syntax, is bound (names
-//! to columns and variables, operators to types), then evaluated over rows that the engine or the catalog gives. It is
-//! independent of batches, control flow, TDS and the clock. It reaches the session through [`Environment`].
+//! All code here is synchronous and runs inside one engine operation. A statement arrives as a syntax tree and is bound
+//! (names to columns and variables, operators to types). It is then evaluated over rows from the engine or the catalog.
+//! This module is independent of batches, control flow, TDS and the clock. It accesses the session through
+//! [`Environment`].
 //!
-//! | module | holds |
+//! | module | contents |
 //! |---|---|
-//! | `types` | what is known of types without values |
-//! | `convert` | conversions, by family of the target |
+//! | `types` | type information that does not depend on values |
+//! | `convert` | conversions, by family of the target type |
 //! | `operators` | arithmetic, comparison and LIKE on values |
 //! | `functions` | the built-in functions |
-//! | `user_functions` | those that users define |
+//! | `user_functions` | user-defined functions |
 //! | `expression` | binding and evaluation of expressions |
 //! | `query` | SELECT: sources, groups, aggregates, order, views, FOR XML and FOR JSON |
 //! | `dml` | INSERT, UPDATE, DELETE, MERGE and their OUTPUT |
-//! | `tables` | definitions of tables, made and changed |
+//! | `tables` | creating and altering table definitions |
 //! | `row_security` | security policies and their predicates |
-//! | `xml` | the methods of xml values, over `crate::xquery` |
-//! | `environment` | what a statement knows of its session |
-//! | `names`, `errors` | names of objects; the errors of all of these |
+//! | `xml` | the methods of xml values, built on `crate::xquery` |
+//! | `environment` | the session state that a statement can access |
+//! | `names`, `errors` | object names; the errors of all these modules |
 
 mod convert;
 mod dml;
@@ -75,11 +76,10 @@ pub(crate) use types::declared::{DatabaseTypes, Declared, TableType, TypedXml, T
 pub(crate) use types::type_name;
 pub(crate) use user_functions::check_function;
 
-/// Type and value of an expression outside of any row.
+/// Evaluates an expression without a current row, and returns its type and value.
 ///
 /// # Errors
-/// Whatever is wrong with its names and types, and what its evaluation meets; blocks when a subquery has to
-/// wait.
+/// Name, type and evaluation errors. Blocks when a subquery has to wait.
 pub(crate) fn evaluate(expr: &Expr, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<(SqlType, Value)> {
     if let Some(known) = plain_value(expr, &|name| env.variable(name)) {
         return Ok(known);
@@ -90,10 +90,10 @@ pub(crate) fn evaluate(expr: &Expr, env: &mut dyn Environment, tx: &mut Tx<'_>) 
     Ok((bound.ty, value))
 }
 
-/// The new value of an xml variable after `SET @variable.method(arguments)`.
+/// Returns the new value of an xml variable after `SET @variable.method(arguments)`.
 ///
 /// # Errors
-/// 8113 for a method that changes nothing, and those of the change.
+/// 8113 for a method that does not modify the value, and errors from the modification.
 pub(crate) fn changed_xml(
     variable: &VariableName,
     method: &str,
@@ -106,10 +106,10 @@ pub(crate) fn changed_xml(
     value(&bound, &Frame::EMPTY, &mut ctx)
 }
 
-/// Binds such a change and does not make it.
+/// Binds `SET @variable.method(arguments)` without running it.
 ///
 /// # Errors
-/// As [`changed_xml`], but for those that depend on the value.
+/// The same as [`changed_xml`], except for errors that depend on the value.
 pub(crate) fn check_changed_xml(
     variable: &VariableName,
     method: &str,
@@ -144,11 +144,11 @@ pub(crate) fn condition(condition: &Condition, env: &mut dyn Environment, tx: &m
     Ok(holds(&bound, &Frame::EMPTY, &mut ctx)? == Some(true))
 }
 
-/// Binds an expression outside of any row and does not evaluate it; it may have to go into a variable of type
-/// `into`.
+/// Binds an expression without a current row and does not evaluate it. If `into` is given, the result must be
+/// assignable to a variable of that type.
 ///
 /// # Errors
-/// Whatever is wrong with its names and types; 40510 for what is not built.
+/// Name and type errors; 40510 for unsupported features.
 pub(crate) fn check_expression(
     expr: &Expr,
     into: Option<SqlType>,

@@ -1,10 +1,10 @@
-//! Names of objects as the engine takes them.
+//! Converts object names to the engine's form.
 
 use crate::engine;
 use crate::error::SqlError;
 use crate::tsql::ast::ObjectName;
 
-/// A name as written, for the engine.
+/// Converts a parsed name to the engine's form.
 ///
 /// # Errors
 /// 40510 for names with a linked server.

@@ -28,7 +28,7 @@ const KEPT_RESULTS: usize = 32;
 /// Runs a CREATE SECURITY POLICY.
 ///
 /// # Errors
-/// Those of the policy's names, and of arguments that do not fit the table or the function.
+/// Errors for invalid names in the policy, and for arguments that do not match the table or the function.
 pub(crate) fn create_security_policy(
     statement: &CreateSecurityPolicy,
     env: &mut dyn Environment,

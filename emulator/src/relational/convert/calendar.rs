@@ -7,7 +7,7 @@ pub(crate) const LAST_DAY: i32 = 3_652_058;
 
 const JULIAN_DAY_OF_YEAR_1: i32 = 1_721_426;
 
-/// A day as people write it.
+/// A date as year, month and day.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Civil {
     /// 1 to 9999.
@@ -26,7 +26,7 @@ impl Civil {
         Civil { year, month: u8::from(month).into(), day: day.into() }
     }
 
-    /// The number of this day, if it exists and lies between the years 1 and 9999.
+    /// Returns the day number, if the date exists and is in the years 1 to 9999.
     pub(crate) fn days(self) -> Option<i32> {
         let exists = (1..=9999).contains(&self.year)
             && (1..=12).contains(&self.month)
@@ -83,7 +83,7 @@ fn is_leap(year: i32) -> bool {
     year % 4 == 0 && (year % 100 != 0 || year % 400 == 0)
 }
 
-/// A time of day as people write it.
+/// A time of day as hour, minute, second and fraction.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct Clock {
     /// 0 to 23.

@@ -34,12 +34,12 @@ pub(crate) fn weekday_name(days: i32) -> &'static str {
     WEEKDAYS[weekday(days).unsigned_abs() as usize]
 }
 
-/// Why a text is no date.
+/// The reason why a text is not a valid date.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BadDate {
-    /// It has none of the notations.
+    /// The text does not match any supported notation.
     Unreadable,
-    /// Its numbers are no day of the calendar.
+    /// The date does not exist in the calendar.
     NoSuchDay,
 }
 
@@ -69,7 +69,7 @@ struct Notation {
     leading_year_is_iso: bool,
 }
 
-/// What a style shows of a moment.
+/// The parts of a date and time value that a style prints.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Shown {
     /// The value has a date.
@@ -102,7 +102,8 @@ pub(crate) fn format(moment: &Moment, style: i32, shown: Shown) -> Option<String
     Some(if shown.date { out } else { out.trim_start().to_owned() })
 }
 
-/// Cuts a text before its time: the digits before the first colon, or before a trailing AM or PM.
+/// Splits a text into date and time. The time starts at the digits before the first colon, or before a trailing AM or
+/// PM.
 fn split(text: &str) -> (&str, &str) {
     let upper_end = text.get(text.len().saturating_sub(2)..).unwrap_or("");
     let half_day = upper_end.eq_ignore_ascii_case("am") || upper_end.eq_ignore_ascii_case("pm");
@@ -137,7 +138,7 @@ fn three_parts(first: &str, second: &str, third: &str, notation: Notation) -> Op
         let year_first = first.len() == 4;
         return if year_first { civil(first, &month, third) } else { civil(third, &month, first) };
     }
-    // A year of four digits may stand anywhere. The format then only orders the day and the month.
+    // A four-digit year may appear in any position. The format then only orders the day and the month.
     let mut parts = vec![first, second, third];
     let long_year = parts.iter().position(|part| part.len() == 4);
     let format = if long_year == Some(0) && notation.leading_year_is_iso { "ymd" } else { notation.format };

@@ -17,7 +17,7 @@ pub(super) fn to_integer(value: &Value, to: SqlType) -> Result<Value, SqlError> 
     }
     let number = whole(value, to)?;
     match value {
-        // Only small whole numbers are named in the error.
+        // The error includes the value only for the smaller integer types.
         Value::BigInt(_) | Value::Decimal(_) => fit(number, to).map_err(|_| errors::overflow(type_name(to))),
         _ => fit(number, to),
     }
@@ -98,7 +98,7 @@ fn too_large(text: &Text, written: &str, to: SqlType) -> SqlError {
     }
 }
 
-/// The rightmost bytes, big-endian; narrower ones are not sign-extended.
+/// Reads the rightmost bytes as a big-endian integer. Shorter input is not sign-extended.
 fn from_bytes(bytes: &[u8], to: SqlType) -> i64 {
     let width = match to {
         SqlType::TinyInt => 1,

@@ -1,4 +1,4 @@
-//! SQL values as JSON and XML write them.
+//! Formats SQL values for JSON and XML output.
 
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;

@@ -1,7 +1,7 @@
-//! Conversions between types: one file per family of target types.
+//! Conversions between types, with one file per family of target types.
 //!
-//! [`convert`] is the only way in. Whether a pair of types may be converted at all is asked of [`allowed`] when an
-//! expression is bound, with declared types; here a value meets a target. This module is independent of expressions,
+//! [`convert`] is the only entry point. When an expression is bound, [`allowed`] uses the declared types to check
+//! whether the conversion is allowed at all. This module converts actual values. It is independent of expressions,
 //! columns and sessions.
 
 mod allowed;
@@ -32,12 +32,12 @@ pub(crate) use moment::{Moment, moment_of};
 pub(crate) use numeric::rescale;
 pub(crate) use text::{display, printed};
 
-/// Converts a value to a type as CAST, CONVERT and assignment to a variable do: text and bytes that are too
-/// long are cut without a word.
+/// Converts a value to a type as CAST, CONVERT and assignment to a variable do: text and binary values that are too
+/// long are silently truncated.
 ///
-/// `style` is CONVERT's third argument. `explicit` tells CAST and CONVERT from conversions nobody wrote: some
-/// pairs (numbers to `varchar` of a short length, text to bytes) exist only when written. Errors: 206, 220,
-/// 241, 242, 245, 248, 257, 281, 529, 6335, 6354, 8114, 8115, 8169, 9400 to 9465.
+/// `style` is CONVERT's third argument. `explicit` is true for CAST and CONVERT, and false for implicit conversions.
+/// Some conversions (numbers to a short `varchar`, text to binary) must be explicit. Errors: 206, 220, 241, 242, 245,
+/// 248, 257, 281, 529, 6335, 6354, 8114, 8115, 8169, 9400 to 9465.
 pub(crate) fn convert(
     value: Value,
     to: SqlType,
@@ -81,8 +81,8 @@ pub(crate) fn convert_from(
     }
 }
 
-/// Converts a value for a column of a table: like [`convert`], but what would be cut off is error 2628,
-/// unless only blanks (of text) or zero bytes (of binary data) were lost.
+/// Converts a value for a table column. Like [`convert`], but truncation raises error 2628 unless it removes only
+/// spaces (from text) or zero bytes (from binary data).
 pub(crate) fn assign(value: Value, to: SqlType, table: &str, column: &str) -> Result<Value, SqlError> {
     if let Some(Length::Limited(limit)) = declared_length(to) {
         let unlimited = match type_of(&value) {
@@ -99,7 +99,7 @@ pub(crate) fn assign(value: Value, to: SqlType, table: &str, column: &str) -> Re
     convert(value, to, None, false)
 }
 
-/// What a conversion aims at.
+/// The target type and style of a conversion.
 struct Target {
     ty: SqlType,
     style: i32,
@@ -116,7 +116,7 @@ impl Target {
     }
 }
 
-/// The value as it would be stored, when something other than padding would be lost.
+/// Returns the truncated value if truncation would remove anything other than padding.
 fn lost_part(value: &Value, to: SqlType, limit: usize) -> Option<String> {
     match value {
         Value::Text(text) => {

@@ -18,7 +18,7 @@ const FIRST_DATETIME_DAY: i32 = 639_905;
 const LAST_SMALL_DAY: i32 = 759_130;
 const THIRDS_PER_DAY: u64 = 86_400 * 300;
 
-/// A day, a time of day and, for `datetimeoffset`, the distance of both from UTC.
+/// A date, a time of day and, for `datetimeoffset`, the UTC offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Moment {
     /// Days since 0001-01-01.
@@ -32,10 +32,10 @@ pub(crate) struct Moment {
 impl Moment {
     /// 100 ns units in a day.
     pub(crate) const TICKS_PER_DAY: u64 = 864_000_000_000;
-    /// Midnight of 1900-01-01, which stands in where a value has no date.
+    /// Midnight of 1900-01-01, the default for a value that has no date.
     pub(crate) const BASE: Moment = Moment { days: BASE_DAY, ticks: 0, offset: None };
 
-    /// The moment that many 100 ns units after this one, if it lies in the calendar.
+    /// Adds `ticks` units of 100 ns. Returns `None` if the result is outside the calendar's range.
     pub(crate) fn plus_ticks(self, ticks: i128) -> Option<Moment> {
         let total =
             i128::from(self.days) * i128::from(Moment::TICKS_PER_DAY) + i128::from(self.ticks) + ticks;
@@ -85,7 +85,7 @@ impl Moment {
     fn to_datetime2(self, scale: u8) -> Option<DateTime2> {
         let mut ticks = round(self.ticks, scale);
         if self.days == LAST_DAY && ticks >= Moment::TICKS_PER_DAY {
-            // The calendar ends here: the last moment it has.
+            // Clamp to the last moment of the calendar.
             ticks = Moment::TICKS_PER_DAY - 10_u64.pow(7 - u32::from(scale.min(7)));
         }
         let days = self.days + i32::from(ticks >= Moment::TICKS_PER_DAY);
@@ -100,7 +100,7 @@ impl Moment {
     }
 }
 
-/// The moment behind a date or time value; `None` for values of other types.
+/// Converts a date or time value to a `Moment`. Returns `None` for values of other types.
 pub(crate) fn moment_of(value: &Value) -> Option<Moment> {
     let moment = |days, ticks| Moment { days, ticks, offset: None };
     Some(match value {

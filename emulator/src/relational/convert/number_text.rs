@@ -1,4 +1,4 @@
-//! Numbers as text: what the conversions of numbers share when they read or write them.
+//! Helpers that the numeric conversions share for parsing and formatting numbers.
 
 use crate::value::{Decimal, Text};
 
@@ -7,7 +7,7 @@ pub(super) fn text_type(text: &Text) -> &'static str {
     if text.is_unicode() { "nvarchar" } else { "varchar" }
 }
 
-/// Without the blanks around it.
+/// Removes leading and trailing whitespace.
 pub(super) fn trimmed(text: &str) -> &str {
     text.trim_matches([' ', '\t', '\r', '\n'])
 }

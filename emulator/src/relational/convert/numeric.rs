@@ -9,7 +9,8 @@ use crate::relational::errors;
 use crate::relational::types::{type_name, type_of};
 use crate::value::{Decimal, SqlType, Text, Value};
 
-/// The value as `decimal(precision, scale)`; 8114 for bad text, 8115 when the digits do not suffice.
+/// Converts the value to `decimal(precision, scale)`. Errors: 8114 for invalid text, 8115 if the precision is too
+/// small.
 pub(super) fn to_decimal(value: &Value, precision: u8, scale: u8) -> Result<Value, SqlError> {
     let exact = exact(value, scale, "numeric")?;
     let unscaled =
@@ -19,7 +20,7 @@ pub(super) fn to_decimal(value: &Value, precision: u8, scale: u8) -> Result<Valu
         .ok_or_else(|| errors::overflow("numeric"))
 }
 
-/// The value as money; 235-like texts are 8114 here, 8115 when out of range.
+/// Converts the value to money. Errors: 8114 for invalid text (used here in place of 235), 8115 when out of range.
 pub(super) fn to_money(value: &Value, to: SqlType) -> Result<Value, SqlError> {
     let name = type_name(to);
     let exact = match value {

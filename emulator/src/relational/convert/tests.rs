@@ -1,4 +1,4 @@
-//! Tables of conversions: what goes in, what comes out, as SQL Server answers.
+//! Table-driven conversion tests: inputs and the results that SQL Server returns.
 
 use super::{assign, convert, display};
 use crate::error::SqlError;

@@ -1,7 +1,7 @@
-//! Conversions to the character types, and the text of any value.
+//! Conversions to the character types, and the text form of any value.
 //!
-//! Bytes become text unread: two to a character of Unicode types, one otherwise. `date_text` and `number_text` format
-//! dates and floats.
+//! Bytes are reinterpreted as text: two bytes per character for Unicode types, otherwise one. `date_text` and
+//! `number_text` format dates and floats.
 
 use super::date_text::{self, Shown};
 use super::number_text::{float_scientific, float_text, money_text};
@@ -142,7 +142,7 @@ fn sized(text: Text, value: &Value, ty: SqlType) -> Result<Text, SqlError> {
     Ok(Text::from_units(padded, text.is_unicode()).with_collation(collation))
 }
 
-/// What stands in for a value that must not be cut: `*` for whole numbers in code-page text, else an error.
+/// Handles a value that is too long and must not be truncated: `*` for integers in code-page text, otherwise an error.
 fn too_short(value: &Value, ty: SqlType) -> Result<Option<Text>, SqlError> {
     let Some(from) = type_of(value) else { return Ok(None) };
     let whole = matches!(value, Value::TinyInt(_) | Value::SmallInt(_) | Value::Int(_));

@@ -7,8 +7,8 @@ use crate::relational::errors;
 use crate::relational::types::{type_name, type_of};
 use crate::value::Value;
 
-/// The value as `uniqueidentifier`: from text with or without braces (what follows is ignored), from bytes in
-/// SQL Server's order (the first three fields little-endian). Error 8169 for text that is none.
+/// Converts the value to `uniqueidentifier`. Text may have braces, and trailing characters are ignored. Bytes are in
+/// SQL Server's order (the first three fields little-endian). Raises error 8169 for text that is not a GUID.
 pub(super) fn to_uuid(value: &Value) -> Result<Value, SqlError> {
     match value {
         Value::Uuid(_) => Ok(value.clone()),

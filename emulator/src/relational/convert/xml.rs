@@ -1,7 +1,7 @@
-//! Conversions to `xml`: which characters the value has, and the form in which they are stored.
+//! Conversions to `xml`: decodes the value's characters and converts them to the stored form.
 //!
-//! A value may be a fragment (several roots, bare text, nothing). The declaration is checked and dropped, white space
-//! between elements too, unless CONVERT asks for it (style 1).
+//! A value may be a fragment (several roots, bare text or empty). The XML declaration is checked and dropped.
+//! Whitespace between elements is dropped too, unless CONVERT uses style 1.
 
 use super::Target;
 use crate::error::SqlError;

@@ -62,15 +62,15 @@ pub(crate) fn delete(statement: &Delete, env: &mut dyn Environment, tx: &mut Tx<
     Ok(outcome)
 }
 
-/// The table and what is done to it, for OUTPUT.
+/// The target table and the action on it, for OUTPUT.
 fn target(found: &Found) -> (&Shape, &[RowAction]) {
     (&found.shape, &[RowAction::Delete])
 }
 
-/// Binds a DELETE and does not run it.
+/// Binds a DELETE without running it.
 ///
 /// # Errors
-/// What [`delete`] finds wrong with names and types.
+/// The name and type errors of [`delete`].
 pub(crate) fn check_delete(statement: &Delete, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<()> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let matching = matching_of(statement);
@@ -95,7 +95,7 @@ fn matching_of(statement: &Delete) -> Matching<'_> {
     }
 }
 
-/// What OUTPUT sees: the old row and the sources.
+/// The columns visible to OUTPUT: the old row and the sources.
 fn shown_columns(found: &Found) -> Vec<ScopeColumn> {
     let mut columns = found.shape.pseudo_columns("deleted");
     columns.extend(found.columns.iter().cloned());

@@ -1,4 +1,4 @@
-//! Rows that come into a table variable without an INSERT: from a client as a parameter, or from RECEIVE.
+//! Fills a table variable without an INSERT: from a client's table-valued parameter, or from RECEIVE.
 
 use std::sync::Arc;
 
@@ -13,10 +13,10 @@ use crate::relational::tables::variable::TableVariable;
 use crate::relational::types::declared::TableType;
 use crate::value::Value;
 
-/// The table that a client's rows make. A column without a value gets its default or identity.
+/// Builds a table variable from a client's rows. A column without a value gets its default or identity value.
 ///
 /// # Errors
-/// 500 for another number of columns than the type's, and those of an INSERT.
+/// 500 if the number of columns differs from the type's, and the errors of an INSERT.
 pub(crate) fn sent_table(
     ty: &Arc<TableType>,
     sent: &[Vec<Option<Value>>],

@@ -48,7 +48,7 @@ pub(crate) fn insert(statement: &Insert, env: &mut dyn Environment, tx: &mut Tx<
     complete(statement, &shape, given, &mut ctx)
 }
 
-/// Follows the hints on the target. The other hints about locks ask for no more than an INSERT takes anyway.
+/// Applies the target's table hints. The remaining lock hints request no more than an INSERT locks anyway.
 fn follow_hints(target: &DmlTarget, shape: &Shape, ctx: &mut Context<'_, '_>) -> Op<()> {
     let (DmlTarget::Table { hints, .. }, RowStore::Table(key)) = (target, &shape.place) else {
         return Ok(());
@@ -63,10 +63,10 @@ fn follow_hints(target: &DmlTarget, shape: &Shape, ctx: &mut Context<'_, '_>) ->
     lock.map_or(Ok(()), |(mode, duration)| ctx.tx.lock_object(*key, mode, duration))
 }
 
-/// Binds an INSERT and does not run it.
+/// Binds an INSERT without running it.
 ///
 /// # Errors
-/// What [`insert`] finds wrong with names, types and numbers of values.
+/// The errors of [`insert`] for names, types and the number of values.
 pub(crate) fn check_insert(statement: &Insert, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<()> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let ctes = CommonTables::of(&statement.with).limited_by(&statement.options);
@@ -84,8 +84,8 @@ pub(crate) fn check_insert(statement: &Insert, env: &mut dyn Environment, tx: &m
     Outputs::bind(&statement.output, target(&shape), &shape.pseudo_columns("inserted"), &mut ctx)?.check(&ctx)
 }
 
-/// The values of an INSERT whose table is not there yet: VALUES has no columns in sight whatever the table
-/// will be.
+/// Checks an INSERT whose table does not exist yet. VALUES cannot refer to columns, so it can be bound without the
+/// table.
 fn check_without_target(
     statement: &Insert,
     ctes: CommonTables<'_>,
@@ -122,10 +122,10 @@ fn bind_given(
     Ok(plan)
 }
 
-/// Runs an INSERT of rows that a procedure or text has returned.
+/// Inserts the rows that a procedure or dynamic SQL returned.
 ///
 /// # Errors
-/// 213 when they have another number of values, and those of INSERT.
+/// 213 if a row has the wrong number of values, and the errors of INSERT.
 pub(crate) fn insert_returned(
     statement: &Insert,
     rows: &[Vec<Value>],
@@ -143,10 +143,10 @@ pub(crate) fn insert_returned(
     complete(statement, &shape, given, &mut ctx)
 }
 
-/// Rows that were stored, one after the other.
+/// The rows that were stored, in order.
 pub(super) struct Stored {
     rows: Vec<Arc<[Value]>>,
-    /// What is wrong with the row after them: 2627, 2601 or 515.
+    /// The error for the first row that was not stored: 2627, 2601 or 515.
     failure: Option<SqlError>,
 }
 
@@ -157,7 +157,7 @@ impl Stored {
     }
 }
 
-/// Puts complete rows where they belong, up to the first that fails.
+/// Stores complete rows in the target, and stops at the first row that fails.
 pub(super) fn store(shape: &Shape, rows: Vec<Vec<Value>>, ctx: &mut Context<'_, '_>) -> Op<Stored> {
     match &shape.place {
         RowStore::Variable(name) => {
@@ -188,7 +188,7 @@ pub(super) fn store(shape: &Shape, rows: Vec<Vec<Value>>, ctx: &mut Context<'_, 
     }
 }
 
-/// Binds VALUES; DEFAULT stays open.
+/// Binds VALUES. DEFAULT becomes `None`.
 fn bind_values(
     rows: &[Vec<ValueOrDefault>],
     shape: &Shape,
@@ -246,7 +246,7 @@ pub(super) fn check_assignable(bound: &Bound, to: SqlType) -> Result<(), SqlErro
     if bound.is_null_constant() || bound.ty == to { Ok(()) } else { check_allowed(bound.ty, to, false) }
 }
 
-/// Completes the given rows, stores them and answers OUTPUT.
+/// Completes the given rows, stores them and produces the OUTPUT rows.
 fn complete(
     statement: &Insert,
     shape: &Shape,
@@ -264,7 +264,7 @@ fn complete(
         let offered = given.into_iter().map(|row| Ok(maker.offered(shape, row, ctx)?.into()));
         Stored { rows: offered.collect::<Op<Vec<Arc<[Value]>>>>()?, failure: None }
     } else {
-        // An INSERT inside a trigger leaves the value of the statement that fired it.
+        // An INSERT inside a trigger keeps the identity value of the statement that fired the trigger.
         if !given.is_empty()
             && ctx.env.session().running_trigger().is_none()
             && shape.columns.iter().all(|it| it.identity.is_none())
@@ -298,12 +298,12 @@ fn complete(
     Ok(outcome)
 }
 
-/// The table and what is done to it, for OUTPUT.
+/// The target table and the action on it, for OUTPUT.
 fn target(shape: &Shape) -> (&Shape, &[RowAction]) {
     (shape, &[RowAction::Insert])
 }
 
-/// How many rows TOP of a data change lets through.
+/// Returns the row limit set by the TOP clause of a data change.
 ///
 /// # Errors
 /// 1060; 40510 for PERCENT.

@@ -1,4 +1,4 @@
-//! The columns an INSERT gives values for, and whether as many values come as are wanted.
+//! Resolves the columns of an INSERT and checks that the number of values matches.
 
 use super::matching::Matching;
 use super::shape::{RowStore, Shape, is_view};
@@ -14,8 +14,8 @@ use crate::tsql::ast::name::Ident;
 use crate::tsql::ast::query::{Query, QueryBody, SelectItem};
 use crate::value::{Column, SqlType, Value};
 
-/// Where the rows of an INSERT go, and the columns that it gives values for. Through a view they go to its
-/// table, unless a trigger takes them.
+/// Resolves the target of an INSERT and the columns that get values. Rows inserted into a view go to its base table,
+/// unless a trigger handles them.
 ///
 /// # Errors
 /// As [`Shape::of`] and [`Columns::of`]; 4406 for a column that a view computes.
@@ -37,7 +37,7 @@ pub(super) fn target_of(statement: &Insert, ctx: &mut Context<'_, '_>) -> Op<(Sh
     Ok((shape, columns))
 }
 
-/// What the table calls the columns of a view: those written, or all that take values.
+/// Maps view columns to their names in the base table: the listed columns, or by default all that accept values.
 fn names_in_table(
     written: &[Ident],
     view: &[(String, Option<usize>)],
@@ -64,12 +64,13 @@ fn names_in_table(
 pub(super) struct Columns {
     places: Vec<usize>,
     listed: bool,
-    /// The table, when no columns are named and it has an identity column, which values never count for.
+    /// The table's name, if there is no column list and the table has an identity column, which never takes one of the
+    /// values.
     beside_identity: Option<String>,
 }
 
 impl Columns {
-    /// The columns named, or all that do not get their values from the engine.
+    /// Resolves the listed columns or, without a list, all columns that the engine does not generate.
     ///
     /// # Errors
     /// 207, 264, 271, 273, 544.
@@ -110,7 +111,7 @@ impl Columns {
         &self.places
     }
 
-    /// Values in the order of the columns, put at their places in a row.
+    /// Builds a row by putting each value at the position of its column.
     pub(super) fn spread(
         &self,
         shape: &Shape,
@@ -131,7 +132,7 @@ impl Columns {
         if width == self.places.len() { Ok(()) } else { Err(self.unfit(width)) }
     }
 
-    /// 8101 for a value too many where the identity column is, else 213.
+    /// Returns 8101 if there is one value too many and the table has an identity column, otherwise 213.
     fn unfit(&self, width: usize) -> SqlError {
         match &self.beside_identity {
             Some(table) if width == self.places.len() + 1 => errors::identity_value_unlisted(table),
@@ -171,8 +172,8 @@ impl Columns {
     }
 }
 
-/// The places of a select list where NULL is written: like the constant in VALUES it takes any column's type.
-/// A list with a star, and the columns of a set operation, have their types by themselves.
+/// Returns the positions of literal NULLs in a select list. As in VALUES, such a NULL takes the type of any column.
+/// This does not apply to a list with `*` or to a set operation, whose columns have their own types.
 fn written_nulls(query: &Query) -> Vec<usize> {
     let QueryBody::Select(select) = &query.body else { return Vec::new() };
     if select.items.iter().any(|item| matches!(item, SelectItem::Wildcard { .. })) {

@@ -1,4 +1,4 @@
-//! The rows an UPDATE or DELETE is about: its sources with the target among them, filtered and counted.
+//! Finds the rows that an UPDATE or DELETE affects: reads its sources, including the target, and applies WHERE and TOP.
 
 use std::collections::HashSet;
 
@@ -17,7 +17,7 @@ use crate::tsql::ast::dml::{DmlFilter, DmlTarget};
 use crate::tsql::ast::query::{TableSource, Top};
 use crate::value::Value;
 
-/// What both statements say about their rows.
+/// The clauses of an UPDATE or DELETE that select its rows.
 pub(super) struct Matching<'s> {
     /// The target as written.
     pub(super) target: &'s DmlTarget,
@@ -27,9 +27,9 @@ pub(super) struct Matching<'s> {
     pub(super) filter: Option<&'s DmlFilter>,
     /// TOP.
     pub(super) top: Option<&'s Top>,
-    /// The common table expressions in sight.
+    /// The common table expressions in scope.
     pub(super) ctes: CommonTables<'s>,
-    /// The right the statement needs on its target.
+    /// The permission that the statement needs on its target.
     pub(super) permission: Permission,
 }
 
@@ -37,7 +37,7 @@ pub(super) struct Matching<'s> {
 pub(super) struct Found {
     /// The target.
     pub(super) shape: Shape,
-    /// Where it stands in the rows.
+    /// The position of the target's columns in the rows.
     pub(super) rows: TargetRows,
     /// The columns of the rows.
     pub(super) columns: Vec<ScopeColumn>,
@@ -51,10 +51,10 @@ impl Found {
         Found { shape: self.shape.clone(), rows: self.rows.clone(), columns: self.columns.clone(), source }
     }
 
-    /// The sources of a statement that has exactly two, the target first.
+    /// Splits the sources of a statement that has exactly two, with the target first.
     ///
     /// # Errors
-    /// 4406 when the target is a common table expression or stands elsewhere.
+    /// 4406 if the target is a common table expression or is not the first source.
     pub(super) fn into_sides(self) -> Result<(Found, Source, Source), SqlError> {
         let Source::Join(join) = self.source.source else {
             return Err(errors::not_updatable("target of MERGE"));
@@ -68,7 +68,8 @@ impl Found {
 }
 
 impl Matching<'_> {
-    /// Binds the sources and finds the target among them, or before them when they do not name it.
+    /// Binds the sources and finds the target among them. If FROM does not name the target, it becomes the first
+    /// source.
     ///
     /// # Errors
     /// 208, 1087, 229, 4406 and those of the sources.
@@ -122,7 +123,7 @@ impl Matching<'_> {
             .into_iter()
             .filter(|row| current.is_none_or(|current| target.id(row) == Some(current.0)));
         let mut seen = HashSet::new();
-        // The target side of an outer join may be missing, and it may meet several rows of the other.
+        // In an outer join, the target row may be missing, or may match several rows of the other side.
         let mut kept: Vec<Vec<Value>> =
             matching.filter(|row| target.id(row).is_some_and(|id| seen.insert(id))).collect();
         if let Some(limit) = limit(self.top, kept.len(), ctx)? {
@@ -131,7 +132,7 @@ impl Matching<'_> {
         Ok((Found { shape, rows: target, columns, source }, kept))
     }
 
-    /// The row that the cursor of WHERE CURRENT OF stands at.
+    /// Returns the current row of the cursor in WHERE CURRENT OF.
     fn current(&self, shape: &Shape, ctx: &Context<'_, '_>) -> Result<Option<RowId>, SqlError> {
         let Some(DmlFilter::CurrentOf(cursor)) = self.filter else { return Ok(None) };
         let place = ctx.env.cursor_place(cursor)?;
@@ -181,10 +182,10 @@ impl Matching<'_> {
         }
     }
 
-    /// Binds WHERE while the target is not there yet, so that any column may be its own.
+    /// Binds WHERE when the target does not exist yet. Any column name is assumed to belong to the target.
     ///
     /// # Errors
-    /// `missing` when nothing may come later, and those of conditions.
+    /// `missing` if name resolution cannot be deferred, and errors from the condition.
     pub(super) fn check_without_target(&self, missing: Interrupt, ctx: &mut Context<'_, '_>) -> Op<()> {
         if !ctx.env.may_come_later() {
             return Err(missing);
@@ -244,8 +245,7 @@ fn joined(source: &Source, filter: Option<&Predicate>, ctx: &mut Context<'_, '_>
     Ok(kept)
 }
 
-/// Rows of the target are read as such that will be changed: READPAST skips those that somebody means to
-/// change, too.
+/// Reads the target's rows with update locks, so that READPAST also skips rows that another session intends to change.
 pub(super) fn lock_for_change(source: &mut Source) {
     match source {
         Source::Table { options, with_ids: true, .. } => {

@@ -1,7 +1,7 @@
-//! MERGE: rows of a source matched with rows of the target, and what the first clause that fits does to each.
+//! MERGE: matches source rows with target rows, and applies the first matching clause to each.
 //!
-//! Every row and value is found before anything changes. Deletions come first, then updates, then insertions,
-//! so that a key freed by one is free for another.
+//! All rows and values are computed before anything changes. Deletes run first, then updates, then inserts, so that a
+//! key freed by one action is available to the next.
 
 use super::blocks::Blocks;
 use super::insert::{limit, store as insert_rows};
@@ -29,7 +29,7 @@ use crate::value::{Column, SqlType, Value};
 /// Runs a MERGE.
 ///
 /// # Errors
-/// 8672 when two rows of the source match one that is changed; those of INSERT, UPDATE and DELETE.
+/// 8672 if two source rows match the same changed target row, and the errors of INSERT, UPDATE and DELETE.
 pub(crate) fn merge(statement: &Merge, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<DmlOutcome> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let (found, bound, mut outputs) = bind(statement, &mut ctx)?;
@@ -66,7 +66,7 @@ pub(crate) fn merge(statement: &Merge, env: &mut dyn Environment, tx: &mut Tx<'_
     Ok(outcome)
 }
 
-/// What the triggers for each of its actions see, also of one that has met no row.
+/// Builds the trigger input for each action of the MERGE, including actions that affected no rows.
 fn triggered(
     statement: &Merge,
     pairs: &[Pair],
@@ -90,7 +90,7 @@ fn triggered(
     Ok(triggered)
 }
 
-/// What the clauses do, each action once, in the order in which triggers run.
+/// Returns the distinct actions of the clauses, in the order in which triggers run.
 fn actions_of(statement: &Merge) -> impl Iterator<Item = RowAction> {
     let has =
         |action: &RowAction| statement.clauses.iter().any(|clause| row_action(&clause.action) == *action);
@@ -105,10 +105,10 @@ fn row_action(action: &MergeAction) -> RowAction {
     }
 }
 
-/// Binds a MERGE and does not run it.
+/// Binds a MERGE without running it.
 ///
 /// # Errors
-/// What [`merge`] finds wrong with names, types and numbers of values.
+/// The errors of [`merge`] for names, types and the number of values.
 pub(crate) fn check_merge(statement: &Merge, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<()> {
     let mut ctx = changing(&statement.with, env, tx)?;
     match bind(statement, &mut ctx) {
@@ -137,7 +137,7 @@ fn bind<'s>(statement: &'s Merge, ctx: &mut Context<'_, '_>) -> Op<(Found, Bound
     let mut columns = found.shape.pseudo_columns("inserted");
     columns.extend(found.shape.pseudo_columns("deleted"));
     columns.extend(found.columns[found.rows.width + 1..].iter().cloned());
-    // Each of them is missing for some action.
+    // Each of these columns is NULL for some action.
     columns.iter_mut().for_each(|column| column.column.nullable = true);
     columns.push(action_column());
     let actions: Vec<RowAction> = actions_of(statement).collect();
@@ -155,7 +155,7 @@ fn target_source(statement: &Merge) -> TableSource {
     }
 }
 
-/// The right that is asked for first; the others are asked for where they are needed.
+/// The permission that is checked first. The others are checked where they are needed.
 fn permission_of(statement: &Merge) -> Permission {
     statement.clauses.first().map_or(Permission::Update, |clause| right_for(&clause.action))
 }
@@ -281,7 +281,7 @@ impl Changes {
         Ok(changes)
     }
 
-    /// `named` are the columns that any of the clauses sets.
+    /// Applies the changes. `named` lists the columns that any of the clauses sets.
     fn apply(self, found: &Found, named: &[usize], ctx: &mut Context<'_, '_>) -> Op<()> {
         match &found.shape.place {
             RowStore::Table(key) => {
@@ -289,7 +289,7 @@ impl Changes {
                     ctx.tx.delete_row(*key, RowId(*id))?;
                 }
             }
-            // Positions of a table variable's rows move when rows before them go: those go last.
+            // Deleting from a table variable shifts the positions of later rows, so its deletes run last.
             RowStore::Variable(_) => {}
         }
         update_rows(found, self.updated, named, ctx)??;

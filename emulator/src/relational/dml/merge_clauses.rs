@@ -1,4 +1,4 @@
-//! The clauses of a MERGE, bound: which of them deals with a row, and what it does.
+//! The bound clauses of a MERGE: selects the clause that applies to a row, and its action.
 
 use super::insert::check_assignable;
 use super::insert_columns::Columns;

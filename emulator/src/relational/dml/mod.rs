@@ -1,7 +1,7 @@
 //! INSERT, UPDATE, DELETE and MERGE, on tables and table variables.
 //!
-//! Every statement finds all its rows and values first and changes afterwards, so that it sees nothing of its
-//! own doing and, where it has to wait, has done nothing yet that would not be undone.
+//! Every statement computes all its rows and values before it changes anything. It therefore never sees its own
+//! changes, and if it has to wait, everything it has done so far can be undone.
 
 mod blocks;
 mod delete;
@@ -44,21 +44,21 @@ const LONGEST_CONTEXT: u16 = 128;
 /// Columns and rows of a result.
 pub(crate) type ResultSet = (Arc<[Column]>, Vec<Vec<Value>>);
 
-/// What a data change did, or how far it came.
+/// The result of a data change, which may have failed partway.
 #[derive(Debug, Default)]
 pub(crate) struct DmlOutcome {
     /// Rows inserted, updated or deleted.
     pub(crate) count: usize,
-    /// What OUTPUT without INTO returned.
+    /// The rows that OUTPUT without INTO returned.
     pub(crate) output: Option<ResultSet>,
-    /// What triggers have to run for.
+    /// The changes for which triggers must run.
     pub(crate) triggered: Vec<TriggeredChange>,
-    /// The error it met after OUTPUT had returned rows. They go to the client all the same (documented; M for
-    /// UPDATE), and nothing else of the change may stay.
+    /// An error that occurred after OUTPUT had returned rows. The client still gets those rows (documented; M for
+    /// UPDATE), but the rest of the change must be rolled back.
     pub(crate) failure: Option<SqlError>,
 }
 
-/// A context for a change, whose WITH may say what change tracking notes beside it.
+/// Creates the context for a data change. Its WITH clause may set a CHANGE_TRACKING_CONTEXT.
 ///
 /// # Errors
 /// 137; 22109 for anything but binary values of at most 128 bytes.
@@ -91,27 +91,27 @@ fn changing<'c, 't>(
     Ok(Context::new(env, tx))
 }
 
-/// The rows of a table as its constraints want them.
+/// Checks the rows of a table against its constraints.
 pub(crate) struct TableRows {
     shape: Shape,
     maker: RowMaker,
 }
 
 impl TableRows {
-    /// Those of that table.
+    /// Binds the constraints of `table`.
     ///
     /// # Errors
-    /// 229, and what is wrong with the constraints.
+    /// 229, and errors from binding the constraints.
     pub(crate) fn of(table: TableKey, ctx: &mut Context<'_, '_>) -> Op<TableRows> {
         let shape = Shape::of_table(table, Permission::Alter, ctx)?;
         let maker = RowMaker::new(&shape, ctx)?;
         Ok(TableRows { shape, maker })
     }
 
-    /// Checks a row that exists.
+    /// Checks an existing row.
     ///
     /// # Errors
-    /// 515, 547; `statement` is named in them.
+    /// 515, 547. The messages include `statement`.
     pub(crate) fn check(&self, row: Vec<Value>, statement: &str, ctx: &mut Context<'_, '_>) -> Op<()> {
         self.maker.finished(&self.shape, row, statement, ctx).map(drop)
     }

@@ -1,5 +1,5 @@
-//! Complete rows from given values: conversion to column types, defaults, identity, computed columns, NOT
-//! NULL, CHECK.
+//! Builds complete rows from the given values: conversion to column types, defaults, identity, computed columns, NOT
+//! NULL and CHECK.
 
 use super::blocks::Blocks;
 use super::references::conflict_place;
@@ -26,7 +26,7 @@ pub(super) struct RowMaker {
     computed: Vec<Option<Bound>>,
     checks: Vec<Predicate>,
     insert_blocks: Blocks,
-    /// The block predicates of UPDATE, which its statement applies: a cascading foreign key is not blocked.
+    /// The block predicates for UPDATE. The statement applies them itself, so a cascading foreign key is not blocked.
     pub(super) update_blocks: Blocks,
 }
 
@@ -110,7 +110,8 @@ impl RowMaker {
         self.computed(shape, row, ctx)
     }
 
-    /// A row after its new values have been set: computed columns follow. An INSTEAD OF trigger gets it unchecked.
+    /// Recomputes the computed columns of an updated row and checks the row. For an INSTEAD OF trigger, the row is not
+    /// checked.
     ///
     /// # Errors
     /// 515 and those of computed columns.
@@ -157,7 +158,7 @@ impl RowMaker {
             return Err(errors::null_not_allowed(&column.column.name, &shape.name, statement).into());
         }
         for (check, predicate) in shape.checks.iter().zip(&self.checks) {
-            // A condition that is unknown is satisfied.
+            // A CHECK condition that evaluates to unknown passes.
             if holds(predicate, &Frame::new(&row, None), ctx)? == Some(false) {
                 let named = shape.columns.iter().filter(|it| names_column(&check.condition, &it.column.name));
                 let place = match &shape.place {
@@ -246,7 +247,8 @@ fn next_identity(shape: &Shape, ctx: &mut Context<'_, '_>) -> Op<Value> {
     Ok(Value::BigInt(next))
 }
 
-/// A value written under IDENTITY_INSERT moves the counter and is the last identity value of the session.
+/// Records a value inserted under IDENTITY_INSERT. It advances the counter and becomes the session's last identity
+/// value.
 fn note_identity(shape: &Shape, written: Value, ctx: &mut Context<'_, '_>) -> Value {
     if let (RowStore::Table(key), Some(number)) = (&shape.place, written.whole_number()) {
         ctx.tx.note_identity(*key, number);

@@ -19,11 +19,11 @@ pub(super) struct Outputs<'s> {
 }
 
 impl<'s> Outputs<'s> {
-    /// Binds the clauses over the columns of `inserted`, `deleted` and the statement's sources, as far as it
-    /// has them. `target` is the statement's table with what is done to it.
+    /// Binds the clauses over the columns of `inserted`, `deleted` and the statement's sources, where the statement has
+    /// them. `target` is the target table and the actions on it.
     ///
     /// # Errors
-    /// Those of the lists; 331 and 334 for tables with triggers.
+    /// Errors from the OUTPUT lists; 331 and 334 for tables with triggers.
     pub(super) fn bind(
         clauses: &'s [OutputClause],
         (target, actions): (&Shape, &[RowAction]),
@@ -40,7 +40,7 @@ impl<'s> Outputs<'s> {
         Ok(Outputs { clauses: bound })
     }
 
-    /// Whether what has an INTO fits there.
+    /// Checks that each OUTPUT INTO clause matches its target table.
     ///
     /// # Errors
     /// 207, 208, 213 and others of the target.
@@ -61,10 +61,10 @@ impl<'s> Outputs<'s> {
         self.clauses.is_empty()
     }
 
-    /// Takes the row of one changed row.
+    /// Adds the OUTPUT rows for one changed row.
     ///
     /// # Errors
-    /// Those of the lists.
+    /// Errors from the OUTPUT lists.
     pub(super) fn add(&mut self, row: &[Value], ctx: &mut Context<'_, '_>) -> Op<()> {
         for (_, projection, rows) in &mut self.clauses {
             rows.push(projection.row_in(&Frame::new(row, None), ctx)?);
@@ -72,10 +72,10 @@ impl<'s> Outputs<'s> {
         Ok(())
     }
 
-    /// Ends a change at the row that failed: what OUTPUT without INTO returned of the rows before it.
+    /// Ends a change at the row that failed. Returns the rows that OUTPUT without INTO produced before that row.
     ///
     /// # Errors
-    /// The failure itself when there is no such OUTPUT.
+    /// The failure itself, if there is no OUTPUT without INTO.
     pub(super) fn until(self, failure: RowFailure) -> Op<DmlOutcome> {
         let returned = self.clauses.into_iter().find(|(clause, ..)| clause.into.is_none());
         let Some((_, projection, mut rows)) = returned else { return Err(failure.into()) };
@@ -84,10 +84,10 @@ impl<'s> Outputs<'s> {
         Ok(DmlOutcome { output, failure: Some(failure.error), ..DmlOutcome::default() })
     }
 
-    /// Stores what has an INTO and returns the rest.
+    /// Stores the rows of OUTPUT INTO and returns the other OUTPUT rows.
     ///
     /// # Errors
-    /// Those of inserting.
+    /// Errors from inserting the rows.
     pub(super) fn finish(self, count: usize, ctx: &mut Context<'_, '_>) -> Op<DmlOutcome> {
         let mut outcome = DmlOutcome { count, ..DmlOutcome::default() };
         for (clause, projection, rows) in self.clauses {

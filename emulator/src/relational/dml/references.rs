@@ -1,7 +1,7 @@
-//! Foreign keys while rows change: new values must refer to a row, and rows that refer to a key which goes
-//! follow it.
+//! Enforces foreign keys when rows change. New values must refer to an existing row, and referential actions apply to
+//! rows that refer to a deleted or changed key.
 //!
-//! Everything is checked when the statement has made all its changes.
+//! All checks run after the statement has made all its changes.
 
 use super::new_row::{RowMaker, stored};
 use super::shape::Shape;
@@ -23,11 +23,11 @@ pub(super) fn concern(table: TableKey, ctx: &Context<'_, '_>) -> bool {
     ctx.tx.table_def(table).is_some_and(|def| !def.foreign_keys.is_empty() || !def.referenced_by.is_empty())
 }
 
-/// Checks the changes of a table against all foreign keys, and lets other tables follow. What triggers of
-/// those see is returned.
+/// Checks the changes to a table against all foreign keys, and cascades them to other tables. Returns the input for the
+/// triggers of those tables.
 ///
 /// # Errors
-/// 547, and those of defaults; blocks where others have locked what has to be looked at.
+/// 547, and errors from defaults. Blocks if another session has locked a row that must be read.
 pub(super) fn follow(
     table: TableKey,
     changes: &[Change],
@@ -129,7 +129,7 @@ fn is_there(table: TableKey, key: &ForeignKeyDef, wanted: &[Value], ctx: &mut Co
     Ok(!rows.is_empty())
 }
 
-/// A key that no row has any more, and what its row has instead.
+/// A key that no longer exists, and the new key of its row, if any.
 type Gone = (Vec<Value>, Option<Vec<Value>>);
 
 fn gone_keys(
@@ -151,7 +151,7 @@ fn gone_keys(
     Ok(gone)
 }
 
-/// What becomes of the rows that refer to keys which are gone.
+/// Applies the referential action to the rows that refer to removed keys.
 fn followed(
     child: TableKey,
     key: &ForeignKeyDef,

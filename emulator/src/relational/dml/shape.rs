@@ -1,4 +1,4 @@
-//! The table or table variable a statement writes to: its name and columns, whichever of the two it is.
+//! The name and columns of a statement's target, which is a table or a table variable.
 
 use crate::engine::{CheckDef, Interrupt, ModuleKind, ObjectKind, Op, Permission, TableColumn, TableKey};
 use crate::error::SqlError;
@@ -22,13 +22,13 @@ pub(super) fn is_view(target: &DmlTarget, ctx: &Context<'_, '_>) -> bool {
     found.is_ok_and(|(_, it)| matches!(&it.kind, ObjectKind::Procedure(def) if def.kind == ModuleKind::View))
 }
 
-/// `inserted` and `deleted` of a trigger are only read.
+/// Rejects changes to a trigger's `inserted` and `deleted` tables, which are read-only.
 fn refuse_trigger_table(name: &ObjectName, ctx: &Context<'_, '_>) -> Result<(), SqlError> {
     let known = name.parts.len() == 1 && ctx.env.table_variable(name.name().as_str()).is_some();
     if known { Err(errors::trigger_table_changed()) } else { Ok(()) }
 }
 
-/// Where rows are written.
+/// The target that rows are written to.
 #[derive(Debug, Clone)]
 pub(super) struct Shape {
     /// The table or variable.
@@ -51,11 +51,11 @@ pub(super) enum RowStore {
 }
 
 impl Shape {
-    /// The target of a statement that names it directly.
+    /// Resolves a target that the statement names directly.
     ///
     /// # Errors
-    /// 208 and 1087 for unknown targets, 229 without the permission, 416 for a queue, 4406 for what else is
-    /// no table.
+    /// 208 and 1087 for unknown targets, 229 without the permission, 416 for a queue, 4406 for any other object that is
+    /// not a table.
     pub(super) fn of(target: &DmlTarget, permission: Permission, ctx: &Context<'_, '_>) -> Op<Shape> {
         match target {
             DmlTarget::Variable(name) => Ok(Shape::of_variable(name.as_str(), ctx)?),
@@ -131,7 +131,7 @@ impl Shape {
         column.identity.is_some() || column.computed.is_some() || column.column.ty == SqlType::RowVersion
     }
 
-    /// The columns as names see them after `inserted.` or `deleted.`.
+    /// Returns the columns qualified with `inserted.` or `deleted.`, for name resolution.
     pub(super) fn pseudo_columns(&self, table: &str) -> Vec<ScopeColumn> {
         let scoped = |column: &TableColumn| ScopeColumn::of_table(Qualifier::alias(table), column);
         self.columns.iter().map(scoped).collect()

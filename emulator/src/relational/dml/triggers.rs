@@ -1,6 +1,6 @@
-//! What triggers see of a change: the rows before and after it, and the columns it names.
+//! The data that triggers get about a change: the rows before and after it, and the columns it names.
 //!
-//! A statement asks once for the triggers of its target; without any it keeps nothing.
+//! A statement looks up its target's triggers once. If there are none, it keeps no rows for them.
 
 use super::shape::{RowStore, Shape};
 use crate::engine::{FiredTriggers, ObjectKey, RowAction, TableColumn, TableKey};
@@ -31,7 +31,7 @@ pub(crate) struct TriggeredChange {
 pub(crate) struct ChangedColumns(Vec<u8>);
 
 impl ChangedColumns {
-    /// The columns of a table for which `named` holds, by their places.
+    /// Marks the columns for which `named` returns true. `named` takes a column's position.
     fn of(columns: &[TableColumn], named: impl Fn(usize) -> bool) -> ChangedColumns {
         let last = columns.iter().map(|column| column.id).max().unwrap_or(0);
         let mut bits = vec![0; usize::from(last).div_ceil(8)];
@@ -63,7 +63,7 @@ pub(super) struct Triggers {
 }
 
 impl Triggers {
-    /// Those of the statement's target.
+    /// Looks up the triggers of the statement's target.
     pub(super) fn of(shape: &Shape, action: RowAction, ctx: &Context<'_, '_>) -> Triggers {
         let fired = match &shape.place {
             RowStore::Table(key) => ctx.tx.fired_triggers(*key, action, ctx.env.session().running_trigger()),
@@ -80,8 +80,8 @@ impl Triggers {
         self.fired.instead_of
     }
 
-    /// What they see: the rows after and before, and for an UPDATE the columns it sets, by their places.
-    /// Without triggers no row is looked at.
+    /// Builds the input for the triggers: the new and old rows and, for an UPDATE, the columns it sets (by position).
+    /// Reads no rows if there are no triggers.
     pub(super) fn see(
         self,
         shape: &Shape,
@@ -110,7 +110,8 @@ impl Triggers {
     }
 }
 
-/// Refuses OUTPUT that a client would get beside the results of triggers.
+/// Rejects OUTPUT without INTO on a table with triggers, because the client would get it alongside the triggers'
+/// results.
 ///
 /// # Errors
 /// 334
@@ -128,7 +129,7 @@ pub(super) fn check_output(
     Ok(())
 }
 
-/// Refuses OUTPUT INTO a table that has triggers of any kind.
+/// Rejects OUTPUT INTO a table that has triggers of any kind.
 ///
 /// # Errors
 /// 331

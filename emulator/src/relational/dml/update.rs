@@ -73,15 +73,15 @@ pub(crate) fn update(statement: &Update, env: &mut dyn Environment, tx: &mut Tx<
     Ok(outcome)
 }
 
-/// The table and what is done to it, for OUTPUT.
+/// The target table and the action on it, for OUTPUT.
 fn target(found: &Found) -> (&Shape, &[RowAction]) {
     (&found.shape, &[RowAction::Update])
 }
 
-/// Binds an UPDATE and does not run it.
+/// Binds an UPDATE without running it.
 ///
 /// # Errors
-/// What [`update`] finds wrong with names and types.
+/// The name and type errors of [`update`].
 pub(crate) fn check_update(statement: &Update, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<()> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let matching = matching_of(statement);
@@ -107,7 +107,7 @@ fn matching_of(statement: &Update) -> Matching<'_> {
     }
 }
 
-/// What OUTPUT sees: the new row, the old one, and the sources.
+/// The columns visible to OUTPUT: the new row, the old row and the sources.
 fn shown_columns(found: &Found) -> Vec<ScopeColumn> {
     let mut columns = found.shape.pseudo_columns("inserted");
     columns.extend(found.shape.pseudo_columns("deleted"));
@@ -117,7 +117,7 @@ fn shown_columns(found: &Found) -> Vec<ScopeColumn> {
 
 /// One entry of SET, bound.
 pub(super) struct Set {
-    /// Place of the column, if it sets one.
+    /// The position of the column, if the entry sets a column.
     pub(super) column: Option<usize>,
     variable: Option<(String, SqlType)>,
     /// `None` is DEFAULT.
@@ -192,7 +192,7 @@ fn settable(name: &ObjectName, found: &Found, case: NameCase) -> Result<usize, S
     }
 }
 
-/// The value, with what a compound assignment combines it with.
+/// Binds the assigned value. For a compound assignment, combines it with the current value.
 fn bind_value(
     assignment: &UpdateAssignment,
     op: AssignOp,
@@ -216,7 +216,7 @@ fn declared(name: &VariableName, ctx: &Context<'_, '_>) -> Result<(String, SqlTy
     Ok((name.as_str().to_owned(), *ty))
 }
 
-/// A row's new values; variables are assigned on the way.
+/// Computes a row's new values, and assigns the variables in SET.
 ///
 /// # Errors
 /// 515, 547, 2628, 33504, and those of expressions.

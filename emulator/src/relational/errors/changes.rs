@@ -122,7 +122,7 @@ pub(crate) fn queue_is_not_written(name: &str) -> SqlError {
     SqlError::new(416, format!("The service queue \"{name}\" cannot be directly updated."))
 }
 
-/// The error for what cannot be the target of a change.
+/// The error number for an object that cannot be the target of a data change.
 pub(crate) const NOT_UPDATABLE: i32 = 4406;
 
 /// 8106, 4405 and the like: something that cannot be the target of a data change.

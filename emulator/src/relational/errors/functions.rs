@@ -19,7 +19,7 @@ pub(crate) fn argument_range(function: &str, least: usize, most: usize) -> SqlEr
     SqlError::with_severity(189, 15, format!("The {function} function requires {least} to {most} arguments."))
 }
 
-/// 1224, 1225, 1226: what an application lock is asked with.
+/// 1224, 1225, 1226: an invalid argument for an application lock.
 pub(crate) fn invalid_application_lock(number: i32, what: &str, function: &str) -> SqlError {
     SqlError::new(number, format!("{function} got an application lock {what} that is not valid"))
 }
@@ -51,7 +51,7 @@ pub(crate) fn datediff_overflow() -> SqlError {
     )
 }
 
-/// 3918: what only makes sense inside a transaction.
+/// 3918: the function must be called inside a transaction.
 pub(crate) fn needs_transaction() -> SqlError {
     SqlError::new(3918, "the function must be called inside a transaction").state(2)
 }
@@ -71,7 +71,7 @@ pub(crate) fn series_types() -> SqlError {
     SqlError::new(5373, "the arguments of GENERATE_SERIES must all have the same type")
 }
 
-/// 8748: the third argument of STRING_SPLIT is no constant.
+/// 8748: the third argument of STRING_SPLIT is not a constant.
 pub(crate) fn ordinal_not_constant() -> SqlError {
     SqlError::new(8748, "the third argument of STRING_SPLIT must be a constant")
 }
@@ -89,7 +89,7 @@ pub(crate) fn bad_escape(escape: &str) -> SqlError {
     )
 }
 
-/// 289: date parts that make no date.
+/// 289: date parts that do not form a valid date.
 pub(crate) fn bad_date_parts() -> SqlError {
     SqlError::new(
         289,
@@ -97,7 +97,7 @@ pub(crate) fn bad_date_parts() -> SqlError {
     )
 }
 
-/// 9812: an offset from UTC that is none.
+/// 9812: an invalid UTC offset.
 pub(crate) fn bad_time_zone_offset() -> SqlError {
     SqlError::new(9812, "the offset must lie between -14:00 and +14:00")
 }

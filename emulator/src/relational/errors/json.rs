@@ -1,4 +1,4 @@
-//! The functions of JSON texts, and FOR JSON.
+//! Errors of the JSON functions and FOR JSON.
 
 use crate::error::SqlError;
 
@@ -7,7 +7,7 @@ pub(crate) fn no_json_scalar() -> SqlError {
     SqlError::new(13623, "Scalar value cannot be found in the specified JSON path.").state(2)
 }
 
-/// 13624: an array or object is wanted, or must not be there, in strict mode.
+/// 13624: in strict mode, an array or object is missing where required, or present where not allowed.
 pub(crate) fn no_json_container() -> SqlError {
     SqlError::new(13624, "Object or array cannot be found in the specified JSON path.")
 }
@@ -37,7 +37,7 @@ pub(crate) fn json_auto_without_table() -> SqlError {
     SqlError::new(13600, "FOR JSON AUTO needs at least one table in FROM")
 }
 
-/// 13601: a property that is there already.
+/// 13601: a duplicate property.
 pub(crate) fn json_name_taken(name: &str) -> SqlError {
     SqlError::new(
         13601,

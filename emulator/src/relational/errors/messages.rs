@@ -1,4 +1,4 @@
-//! Messages with places for arguments.
+//! Errors in formatting messages with placeholders.
 
 use crate::error::SqlError;
 
@@ -13,13 +13,13 @@ pub(crate) fn substitution_type(position: usize) -> SqlError {
     SqlError::new(2748, text)
 }
 
-/// 2786: an argument does not fit its place in the message.
+/// 2786: an argument does not match the type of its placeholder.
 pub(crate) fn substitution_mismatch(position: usize) -> SqlError {
     let text = format!("RAISERROR argument {position} does not match the type of its placeholder");
     SqlError::new(2786, text)
 }
 
-/// 2787: a place in a message that is not understood.
+/// 2787: an invalid format specification.
 pub(crate) fn format_specification(specification: &str) -> SqlError {
     SqlError::new(2787, format!("the format specification '{specification}' is invalid"))
 }

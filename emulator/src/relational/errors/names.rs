@@ -1,11 +1,11 @@
-//! Names that mean nothing, or too much: variables, columns, tables, functions.
+//! Errors for unknown or ambiguous names of variables, columns, tables and functions.
 
 use crate::error::SqlError;
 
 /// The engine's error for a table, queue or view that does not exist.
 pub(crate) const NO_OBJECT: i32 = 208;
 
-/// 102: the parser let something through that makes no sense here.
+/// 102: syntax that the parser accepted but that is not valid here.
 pub(crate) fn incorrect_syntax(near: &str) -> SqlError {
     SqlError::with_severity(102, 15, format!("Incorrect syntax near '{near}'."))
 }
@@ -65,7 +65,7 @@ pub(crate) fn duplicate_alias(alias: &str) -> SqlError {
     )
 }
 
-/// 208: an object that has no rows.
+/// 208: an object that cannot be used as a row source.
 pub(crate) fn not_a_row_source(name: &str) -> SqlError {
     SqlError::new(NO_OBJECT, format!("Invalid object name '{name}'."))
 }

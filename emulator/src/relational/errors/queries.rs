@@ -2,7 +2,7 @@
 
 use crate::error::SqlError;
 
-/// 116: a subquery in a place for one value has several columns.
+/// 116: a scalar subquery has several columns.
 pub(crate) fn subquery_columns() -> SqlError {
     SqlError::new(
         116,
@@ -15,7 +15,7 @@ pub(crate) fn mixed_assignment() -> SqlError {
     SqlError::with_severity(141, 15, "A SELECT that assigns to variables must not return columns as well.")
 }
 
-/// 144 and 147: an aggregate where none may stand.
+/// 144 and 147: an aggregate in a place where it is not allowed.
 pub(crate) fn misplaced_aggregate(place: &str) -> SqlError {
     SqlError::with_severity(147, 15, format!("An aggregate may not appear in {place}."))
 }
@@ -126,7 +126,7 @@ pub(crate) fn negative_row_count() -> SqlError {
     SqlError::with_severity(127, 15, "A TOP or FETCH clause cannot ask for a negative number of rows.")
 }
 
-/// 1060: a row count of TOP, OFFSET or FETCH that is no number.
+/// 1060: a row count of TOP, OFFSET or FETCH that is not a valid number.
 pub(crate) fn bad_row_count() -> SqlError {
     SqlError::with_severity(
         1060,
@@ -135,7 +135,7 @@ pub(crate) fn bad_row_count() -> SqlError {
     )
 }
 
-/// 217: views that stand in each other too deeply, or in themselves.
+/// 217: views that are nested too deeply or refer to themselves.
 pub(crate) fn views_nested_too_deeply() -> SqlError {
     SqlError::new(217, "views nest at most 32 levels deep")
 }
