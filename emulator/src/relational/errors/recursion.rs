@@ -2,7 +2,7 @@
 
 use crate::error::SqlError;
 
-/// 240: a column has another type in the recursive part.
+/// 240: a column has a different type in the recursive part.
 pub(crate) fn recursive_type(column: &str, table: &str) -> SqlError {
     let text = format!(
         "the column '{column}' of the recursive query '{table}' has another type in its recursive part; CAST both to one"
@@ -10,7 +10,7 @@ pub(crate) fn recursive_type(column: &str, table: &str) -> SqlError {
     SqlError::new(240, text)
 }
 
-/// 246: no part that does not read the expression itself.
+/// 246: a recursive query without an anchor member.
 pub(crate) fn recursive_without_start(table: &str) -> SqlError {
     SqlError::new(246, format!("the recursive query '{table}' has no part to begin with"))
 }

@@ -2,7 +2,7 @@
 
 use crate::error::SqlError;
 
-/// 1505: rows with the same key under a unique index about to be made.
+/// 1505: existing rows have duplicate keys for a new unique index.
 pub(crate) fn index_has_duplicates(index: &str, table: &str) -> SqlError {
     let text =
         format!("the unique index '{index}' cannot be made: table '{table}' has rows with the same key");
@@ -33,7 +33,7 @@ pub(crate) fn no_constraint(constraint: &str) -> SqlError {
     SqlError::new(3728, format!("'{constraint}' is not a constraint"))
 }
 
-/// 4901: a new column that rows which exist could have no value for.
+/// 4901: a new column for which existing rows would have no value.
 pub(crate) fn new_column_needs_value(column: &str, table: &str) -> SqlError {
     let text = format!(
         "column '{column}' cannot be added to table '{table}', which has rows: it must allow NULL or have a \
@@ -96,7 +96,7 @@ pub(crate) fn empty_column_name(table: &str, position: usize) -> SqlError {
     SqlError::with_severity(1038, 15, format!("column {position} of the new table '{table}' has no name"))
 }
 
-/// 1914: CREATE INDEX on something that is no table.
+/// 1914: CREATE INDEX on an object that is not a table.
 pub(crate) fn not_indexable(name: &str, real: &str) -> SqlError {
     SqlError::new(1914, format!("an index cannot be created on '{name}', because it is a {real}"))
 }
@@ -136,7 +136,7 @@ pub(crate) fn second_identity(table: &str) -> SqlError {
     )
 }
 
-/// 2749: an identity column of another type than whole numbers, or without a step.
+/// 2749: an identity column that is not of an integer type, or has no increment.
 pub(crate) fn invalid_identity(column: &str) -> SqlError {
     SqlError::new(
         2749,
@@ -177,7 +177,7 @@ pub(crate) fn invalid_index_filter(index: &str, table: &str) -> SqlError {
     )
 }
 
-/// 1761: SET NULL for a column that takes no NULL.
+/// 1761: SET NULL for a column that does not allow NULL.
 pub(crate) fn reference_not_nullable(constraint: &str) -> SqlError {
     SqlError::new(1761, format!("SET NULL of the foreign key '{constraint}' needs columns that may be NULL"))
 }
@@ -187,7 +187,7 @@ pub(crate) fn reference_to_database(table: &str) -> SqlError {
     SqlError::new(1763, format!("a foreign key may not refer to '{table}' in another database"))
 }
 
-/// 1767: a foreign key to something that is no table.
+/// 1767: a foreign key that refers to an object that is not a table.
 pub(crate) fn no_referenced_table(table: &str) -> SqlError {
     SqlError::new(1767, format!("the foreign key refers to '{table}', which is no table"))
 }
@@ -209,7 +209,7 @@ pub(crate) fn no_primary_key_to_reference(constraint: &str) -> SqlError {
     SqlError::new(1773, text)
 }
 
-/// 1776: columns that are no key.
+/// 1776: the referenced columns are not a key.
 pub(crate) fn no_referenced_key(constraint: &str) -> SqlError {
     SqlError::new(1776, format!("the foreign key '{constraint}' refers to columns that are no key"))
 }
@@ -220,7 +220,7 @@ pub(crate) fn reference_type(column: &str, constraint: &str) -> SqlError {
     SqlError::new(1778, text)
 }
 
-/// 1785: changes that would reach a table by several ways.
+/// 1785: multiple cascade paths to a table.
 pub(crate) fn several_cascade_paths(constraint: &str) -> SqlError {
     let text = format!(
         "the foreign key '{constraint}' may cause cycles or several ways of cascading; use ON DELETE and ON UPDATE NO ACTION"
@@ -233,7 +233,7 @@ pub(crate) fn key_is_referenced(key: &str, constraint: &str) -> SqlError {
     SqlError::new(3725, format!("the key '{key}' is needed by the foreign key '{constraint}'"))
 }
 
-/// 4936: a persisted column that is not the same each time.
+/// 4936: a persisted computed column that is not deterministic.
 pub(crate) fn not_deterministic(column: &str, table: &str) -> SqlError {
     let text = format!(
         "the column '{column}' of '{table}' cannot be PERSISTED: its expression is not deterministic"
@@ -249,7 +249,7 @@ pub(crate) fn reference_width(constraint: &str) -> SqlError {
     )
 }
 
-/// 4917: no constraint of that name to switch.
+/// 4917: the constraint to enable or disable does not exist.
 pub(crate) fn no_constraint_to_switch(constraint: &str, table: &str) -> SqlError {
     SqlError::new(4917, format!("the table '{table}' has no constraint '{constraint}'"))
 }

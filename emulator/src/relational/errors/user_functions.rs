@@ -1,8 +1,8 @@
-//! Functions that users define.
+//! Errors of user-defined functions.
 
 use crate::error::SqlError;
 
-/// 178: RETURN with a value where rows are returned.
+/// 178: RETURN with a value in a table-valued function.
 pub(crate) fn return_with_value() -> SqlError {
     SqlError::with_severity(178, 15, "RETURN of a function with rows takes no value")
 }
@@ -12,12 +12,12 @@ pub(crate) fn too_few_arguments(function: &str) -> SqlError {
     SqlError::new(313, format!("the function {function} has more parameters than the call has arguments"))
 }
 
-/// 443: an effect outside of the function.
+/// 443: a side effect in a function.
 pub(crate) fn side_effect_in_function(what: &str) -> SqlError {
     SqlError::new(443, format!("a function may not have effects outside of it, as {what} has"))
 }
 
-/// 444: rows for the client.
+/// 444: a SELECT in a function returns rows to the client.
 pub(crate) fn select_in_function() -> SqlError {
     SqlError::new(444, "SELECT in a function must assign to variables; it may not return rows to the client")
 }

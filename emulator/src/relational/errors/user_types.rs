@@ -1,28 +1,28 @@
-//! Types that users define, table-valued parameters, typed xml.
+//! Errors of user-defined types, table-valued parameters and typed xml.
 
 use crate::error::SqlError;
 
-/// 206: a table where a value is wanted, or the other way round, or a table of another type.
+/// 206: a table where a scalar is expected, a scalar where a table is expected, or a table of the wrong type.
 pub(crate) fn table_type_clash(given: &str, wanted: &str) -> SqlError {
     SqlError::new(206, format!("Operand type clash: {given} is incompatible with {wanted}")).state(2)
 }
 
-/// 219: the name of a type of the system.
+/// 219: the name belongs to a system type.
 pub(crate) fn name_of_system_type(name: &str) -> SqlError {
     SqlError::new(219, format!("'{name}' is a type of the system; choose another name"))
 }
 
-/// 222: an alias of what can have none.
+/// 222: an invalid base type for an alias type.
 pub(crate) fn invalid_base_type(name: &str) -> SqlError {
     SqlError::new(222, format!("'{name}' cannot be the base of an alias type"))
 }
 
-/// 243: CAST to a type of a user.
+/// 243: CAST to a user-defined type.
 pub(crate) fn no_system_type(name: &str) -> SqlError {
     SqlError::new(243, format!("{name} is no type of the system; CAST and CONVERT take only those"))
 }
 
-/// 346: READONLY on a value.
+/// 346: READONLY on a scalar parameter.
 pub(crate) fn read_only_value(parameter: &str) -> SqlError {
     SqlError::with_severity(346, 15, format!("{parameter} is no table, so it cannot be READONLY"))
 }
@@ -32,7 +32,7 @@ pub(crate) fn table_type_as_value(name: &str) -> SqlError {
     SqlError::new(350, format!("{name} is a table type, which only variables and parameters may have"))
 }
 
-/// 352: a table-valued parameter that could be written.
+/// 352: a table-valued parameter that is not READONLY.
 pub(crate) fn table_parameter_not_read_only(parameter: &str) -> SqlError {
     let text = format!("the table-valued parameter {parameter} must be READONLY, and not OUTPUT");
     SqlError::with_severity(352, 15, text)

@@ -2,7 +2,7 @@
 
 use crate::error::SqlError;
 
-/// 206: two types that do not go together.
+/// 206: two incompatible types.
 pub(crate) fn type_clash(left: &str, right: &str) -> SqlError {
     SqlError::new(206, format!("Operand type clash: {left} is incompatible with {right}"))
 }
@@ -12,7 +12,7 @@ pub(crate) fn integer_overflow(ty: &str, value: i64) -> SqlError {
     SqlError::new(220, format!("Arithmetic overflow error for data type {ty}, value = {value}.")).state(2)
 }
 
-/// 241: text that is no date.
+/// 241: text that is not a valid date.
 pub(crate) fn bad_date_text() -> SqlError {
     SqlError::new(241, "Conversion failed when converting date and/or time from character string.")
 }
@@ -42,7 +42,7 @@ pub(crate) fn conversion_failed(from: &str, text: &str, to: &str) -> SqlError {
     )
 }
 
-/// 257: a conversion that must be written out.
+/// 257: a conversion that must be explicit.
 pub(crate) fn implicit_not_allowed(from: &str, to: &str) -> SqlError {
     SqlError::new(
         257,
@@ -59,7 +59,7 @@ pub(crate) fn bad_style(style: i32, from: &str, to: &str) -> SqlError {
     SqlError::new(281, format!("{style} is not a valid style number when converting from {from} to {to}."))
 }
 
-/// 402: two types no operator combines.
+/// 402: two types that are incompatible in an operator.
 pub(crate) fn incompatible_operands(left: &str, right: &str, operator: &str) -> SqlError {
     SqlError::new(
         402,
@@ -88,7 +88,7 @@ pub(crate) fn explicit_not_allowed(from: &str, to: &str) -> SqlError {
     SqlError::new(529, format!("Explicit conversion from data type {from} to {to} is not allowed.")).state(2)
 }
 
-/// 4151: NULLIF of the word NULL.
+/// 4151: NULLIF with the NULL constant as its first argument.
 pub(crate) fn untyped_null_if() -> SqlError {
     SqlError::new(
         4151,
@@ -96,7 +96,7 @@ pub(crate) fn untyped_null_if() -> SqlError {
     )
 }
 
-/// 4127: COALESCE of nothing but the word NULL.
+/// 4127: COALESCE whose arguments are all the NULL constant.
 pub(crate) fn untyped_coalesce() -> SqlError {
     SqlError::new(4127, "at least one argument of COALESCE must be something else than the NULL constant")
 }
@@ -149,7 +149,7 @@ pub(crate) fn division_by_zero() -> SqlError {
     SqlError::new(8134, "Divide by zero error encountered.")
 }
 
-/// 8169: text that is no `uniqueidentifier`.
+/// 8169: text that is not a valid `uniqueidentifier`.
 pub(crate) fn bad_uuid_text() -> SqlError {
     SqlError::new(8169, "Conversion failed when converting from a character string to uniqueidentifier.")
         .state(2)

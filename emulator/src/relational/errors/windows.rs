@@ -24,7 +24,7 @@ pub(crate) fn not_a_window_function(function: &str) -> SqlError {
     SqlError::with_severity(4113, 15, format!("the function {function} does not take an OVER clause"))
 }
 
-/// 4116: a number of tiles that is no positive integer.
+/// 4116: a number of tiles that is not a positive integer.
 pub(crate) fn tile_count() -> SqlError {
     SqlError::with_severity(4116, 15, "the number of tiles of NTILE must be a positive int or bigint")
 }
@@ -74,12 +74,12 @@ pub(crate) fn frame_without_order() -> SqlError {
     SqlError::with_severity(10756, 15, "ROWS and RANGE in an OVER clause need ORDER BY")
 }
 
-/// 10757: WITHIN GROUP behind a function that takes none.
+/// 10757: WITHIN GROUP after a function that does not accept it.
 pub(crate) fn no_within_group(function: &str) -> SqlError {
     SqlError::with_severity(10757, 15, format!("the function {function} takes no WITHIN GROUP"))
 }
 
-/// 10758: ORDER BY in the OVER clause of a function whose order stands in WITHIN GROUP.
+/// 10758: ORDER BY in the OVER clause of a function that takes its order from WITHIN GROUP.
 pub(crate) fn order_in_window(function: &str) -> SqlError {
     let text = format!("the OVER clause of {function} takes no ORDER BY; its order belongs in WITHIN GROUP");
     SqlError::with_severity(10758, 15, text)

@@ -12,7 +12,7 @@ pub(crate) fn nodes_column(name: &str) -> SqlError {
     SqlError::new(493, text)
 }
 
-/// 8172: an argument of an xml method that is no string constant.
+/// 8172: an argument of an xml method that is not a string literal.
 pub(crate) fn xml_argument(method: &str, place: usize) -> SqlError {
     let text =
         format!("The argument {place} of the XML data type method \"{method}\" must be a string literal.");
@@ -40,7 +40,7 @@ pub(crate) fn no_value_type(name: &str) -> SqlError {
     SqlError::new(9500, format!("The data type '{name}' used in the VALUE method is invalid."))
 }
 
-/// 9501: `sql:variable` of a variable that nobody declared.
+/// 9501: `sql:variable` with an undeclared variable.
 pub(crate) fn unknown_sql_variable(name: &str) -> SqlError {
     SqlError::new(9501, format!("XQuery: sql:variable('{name}') names no variable that is declared."))
 }
@@ -52,17 +52,17 @@ pub(crate) fn misplaced_modify() -> SqlError {
     SqlError::new(8137, text)
 }
 
-/// 8113: another method where a value is changed.
+/// 8113: a method other than `modify()` in a statement that modifies a value.
 pub(crate) fn modify_expected(method: &str) -> SqlError {
     SqlError::new(8113, format!("{method}() changes nothing: only modify() can stand here"))
 }
 
-/// 5302: a change of NULL.
+/// 5302: `modify()` called on NULL.
 pub(crate) fn modify_null(name: &str) -> SqlError {
     SqlError::new(5302, format!("Mutator 'modify()' on '{name}' cannot be called on a null value."))
 }
 
-/// 258: a method on what is no xml.
+/// 258: a method called on a value that is not xml.
 pub(crate) fn no_methods_on(ty: &str) -> SqlError {
     SqlError::with_severity(258, 15, format!("Cannot call methods on {ty}."))
 }
@@ -105,7 +105,7 @@ pub(crate) fn empty_xml_step(name: &str) -> SqlError {
     SqlError::new(6849, format!("FOR XML PATH: '{name}' has an empty step: no '//', no '/' at either end"))
 }
 
-/// 6850: a name that XML cannot have.
+/// 6850: an invalid XML name.
 pub(crate) fn bad_xml_name(what: &str, name: &str, c: char) -> SqlError {
     SqlError::new(
         6850,

@@ -31,15 +31,15 @@ use crate::value::{Length, NamedCollation, SqlType, Value};
 
 /// Binds expressions at one place of a statement.
 pub(crate) struct Binder<'b, 'c, 't> {
-    /// The columns in sight.
+    /// The columns in scope.
     pub(crate) scope: &'b Scope<'b>,
     /// Session and operation.
     pub(crate) ctx: &'b mut Context<'c, 't>,
-    /// The common table expressions in sight.
+    /// The common table expressions in scope.
     pub(crate) ctes: CommonTables<'b>,
-    /// What is known of the grouping when this place comes after it.
+    /// The query's grouping, if the expressions are evaluated after grouping.
     pub(crate) grouping: Option<Grouping<'b>>,
-    /// What becomes of window functions at this place.
+    /// How window functions are handled in this part of the statement.
     pub(crate) windows: Windows,
 }
 
@@ -68,7 +68,7 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
     /// Binds a scalar expression.
     ///
     /// # Errors
-    /// Everything that is wrong with names and types; 40510 for what is not built.
+    /// Name and type errors; 40510 for unsupported features.
     pub(crate) fn expression(&mut self, expr: &Expr) -> Op<Bound> {
         let bound = with_room(|| self.bind_level(expr))?;
         if matches!(bound.ty, SqlType::Decimal { .. }) && self.ctx.has_option(NUMERIC_ROUNDABORT) {
@@ -142,7 +142,7 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
         list.into_iter().map(|expr| self.expression(expr)).collect()
     }
 
-    /// Inside a grouped query, an expression that is one of the grouping keys stands for the key's value.
+    /// In a grouped query, binds an expression that equals a grouping key to that key's value.
     fn grouping_key(&mut self, expr: &Expr) -> Option<Bound> {
         let grouping = self.grouping.as_ref()?;
         let computed = !matches!(expr, Expr::Literal(_) | Expr::Variable(_) | Expr::SystemVariable(_));
@@ -190,7 +190,7 @@ impl<'b, 'c, 't> Binder<'b, 'c, 't> {
         Ok(Bound { node: Node::Column { level: found.level, index: found.index }, ..bound })
     }
 
-    /// The column at a place of the row in hand.
+    /// Binds the column at a position in the current row.
     ///
     /// # Errors
     /// 493 for a row of `.nodes()`, 311 for a large object in a trigger's table.
@@ -332,10 +332,10 @@ pub(super) fn binary(op: BinaryOp, left: Bound, right: Bound) -> Result<Bound, S
     Ok(Bound { node: Node::Binary { op, left, right }, ty: types.result, collating, nullable })
 }
 
-/// CASE with the type all results share.
+/// Builds a CASE with the common type of all its results.
 ///
 /// # Errors
-/// 8133 when all results are the constant NULL, 206 when they do not go together.
+/// 8133 if all results are the NULL constant, 206 if their types are incompatible.
 pub(super) fn case(
     branches: Vec<(super::Predicate, Bound)>,
     otherwise: Option<Bound>,
@@ -348,8 +348,7 @@ pub(super) fn case(
     Ok(Bound { node: Node::Case { branches, otherwise }, ty, collating, nullable: true })
 }
 
-/// The type and collation of several expressions that end in one place; `None` when all are the constant
-/// NULL.
+/// Returns the common type and collation of several expressions, or `None` if all are the NULL constant.
 pub(super) fn shared_type<'e>(
     expressions: impl IntoIterator<Item = &'e Bound>,
 ) -> Result<Option<(SqlType, Collating)>, SqlError> {
@@ -371,8 +370,8 @@ pub(super) fn shared_type<'e>(
     Ok(shared)
 }
 
-/// The operand types an operator sees: a whole-number constant beside a decimal counts its own digits, the
-/// constant NULL takes the other side's type.
+/// Returns the effective operand types. An integer constant combined with a decimal gets the precision of its own
+/// digits. The NULL constant takes the type of the other operand.
 fn operand_types(left: &Bound, right: &Bound) -> (SqlType, SqlType) {
     let seen = |bound: &Bound, other: &Bound| match (&bound.node, other.ty) {
         (Node::Constant(Value::Int(value)), SqlType::Decimal { .. }) => {

@@ -18,16 +18,16 @@ use crate::tsql::ast::{Condition, Expr, SelectItem};
 use crate::unbuilt::{self, BuiltIn};
 use crate::value::{Length, SqlType, Value};
 
-/// Functions whose effects reach beyond a call, which functions of users may not have.
+/// Functions with side effects, which user-defined functions may not call.
 const SIDE_EFFECTS: [&str; 3] = ["NEWID", "NEWSEQUENTIALID", "RAND"];
 
 impl Binder<'_, '_, '_> {
-    /// Binds a call.
+    /// Binds a function call.
     ///
     /// # Errors
-    /// 195 for unknown functions, 174 and 189 for their number of arguments, 147 for misplaced aggregates,
-    /// 4121 for functions with a schema, 10753 for a missing OVER clause, and those of window functions;
-    /// 40510 for functions that are not built.
+    /// 195 for unknown functions, 174 and 189 for a wrong number of arguments, 147 for misplaced aggregates, 4121 for
+    /// unknown schema-qualified functions, 10753 for a missing OVER clause, and the errors of window functions; 40510
+    /// for unsupported functions.
     pub(super) fn call(&mut self, call: &FunctionCall) -> Op<Bound> {
         let name = call.name.name().as_str();
         if call.name.schema().is_some_and(|schema| !schema.is("sys")) {
@@ -65,7 +65,7 @@ impl Binder<'_, '_, '_> {
         }
     }
 
-    /// A call of a function with a schema before its name.
+    /// Binds a call to a schema-qualified function.
     fn user_function(&mut self, call: &FunctionCall) -> Op<Bound> {
         let of_master = call
             .name
@@ -119,7 +119,7 @@ impl Binder<'_, '_, '_> {
                 _ => fit(self.expression(argument)?, parameter, index, function.name)?,
             });
         }
-        // These two types are kept in the form of their larger relatives.
+        // Values of these two types are held in the representation of `money` and `datetime`.
         if function.name == "DATALENGTH"
             && matches!(bound[0].ty, SqlType::SmallMoney | SqlType::SmallDateTime)
         {
@@ -214,7 +214,7 @@ fn check_count(function: &Function, given: usize) -> Result<(), SqlError> {
     }
 }
 
-/// The bare word that DATEADD and its relatives take first, as a constant number.
+/// Binds the date part keyword, the first argument of DATEADD and similar functions, as a numeric constant.
 fn date_part(argument: &Expr, function: &str) -> Result<Bound, SqlError> {
     let word = match argument {
         Expr::Column(name) if name.parts.len() == 1 => name.name().as_str(),
@@ -225,7 +225,7 @@ fn date_part(argument: &Expr, function: &str) -> Result<Bound, SqlError> {
     Ok(Bound::constant(Value::TinyInt(part as u8), SqlType::TinyInt))
 }
 
-/// An argument as the parameter wants it.
+/// Converts an argument to the type that its parameter requires.
 fn fit(bound: Bound, parameter: Parameter, index: usize, function: &str) -> Result<Bound, SqlError> {
     let ty = bound.ty;
     let wanted = match parameter {

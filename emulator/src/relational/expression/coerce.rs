@@ -1,4 +1,4 @@
-//! Conversions nobody wrote: making a bound expression have the type its place wants.
+//! Implicit conversions: converts a bound expression to the type that its context requires.
 
 use super::{Bound, Conversion, Node};
 use crate::error::SqlError;
@@ -6,12 +6,12 @@ use crate::relational::convert::check_allowed;
 use crate::relational::types::{declared_length, is_unicode};
 use crate::value::{Length, SqlType};
 
-/// The expression as a value of type `to`.
+/// Converts the expression to type `to`.
 ///
 /// # Errors
-/// 206 and 257 for types that do not convert by themselves.
+/// 206 and 257 for types that have no implicit conversion.
 pub(crate) fn coerce(bound: Bound, to: SqlType) -> Result<Bound, SqlError> {
-    // A conversion, an operator or a function cuts and pads by its own type, so it has to keep that type.
+    // A conversion, operator or function truncates and pads according to its own type, so it must keep that type.
     let only_passes_on = matches!(
         bound.node,
         Node::Constant(_)

@@ -1,9 +1,9 @@
-//! Which columns of the row in hand an expression looks at.
+//! Determines which columns of the current row an expression reads.
 
 use super::{Bound, Node, Predicate};
 
-/// Whether the expression looks only at columns of the row in hand for which `allowed` holds. An expression
-/// with a subquery, which may look anywhere, does not.
+/// Whether `allowed` is true for every column of the current row that the expression reads. Returns false for an
+/// expression with a subquery, which may read any column.
 pub(crate) fn looks_only_at(bound: &Bound, allowed: &dyn Fn(usize) -> bool) -> bool {
     let within = |bound: &Bound| looks_only_at(bound, allowed);
     match &bound.node {

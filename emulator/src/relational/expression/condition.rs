@@ -139,7 +139,7 @@ fn comparable(op: CompareOp, left: SqlType, right: SqlType) -> Result<SqlType, S
         return Err(errors::incompatible_operands(type_name(left), type_name(right), operator(op)));
     }
     let common = common_type(left, right);
-    // Lengths do not matter to a comparison, and a conversion that widens only would cost time.
+    // Lengths do not affect a comparison, and a conversion that only widens would waste time.
     Ok(match common {
         SqlType::Char(_) | SqlType::VarChar(_) => SqlType::VarChar(Length::Max),
         SqlType::NChar(_) | SqlType::NVarChar(_) => SqlType::NVarChar(Length::Max),

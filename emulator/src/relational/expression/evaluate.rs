@@ -1,6 +1,6 @@
-//! Evaluation of bound expressions and conditions over a row.
+//! Evaluates bound expressions and conditions over a row.
 //!
-//! Conditions have three values: `None` is unknown. Must not bind or know syntax.
+//! Conditions use three-valued logic, where `None` is unknown. This module must not bind or depend on syntax.
 
 use std::cmp::Ordering;
 
@@ -21,10 +21,10 @@ use crate::stack::with_room;
 use crate::tsql::ast::expr::CompareOp;
 use crate::value::{NamedCollation, SqlType, Value};
 
-/// The value of an expression over a row.
+/// Evaluates an expression over a row.
 ///
 /// # Errors
-/// Those of conversions, arithmetic and functions, and whatever subqueries meet.
+/// Errors from conversions, arithmetic, functions and subqueries.
 pub(crate) fn value(bound: &Bound, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     with_room(|| node_value(bound, frame, ctx))
 }
@@ -131,7 +131,7 @@ pub(crate) fn holds(predicate: &Predicate, frame: &Frame<'_>, ctx: &mut Context<
     }
 }
 
-/// The whole number a row-count expression (TOP, OFFSET, FETCH) comes to.
+/// Evaluates a row-count expression (TOP, OFFSET, FETCH) to an integer.
 ///
 /// # Errors
 /// 1060 for NULL, 127 for negative numbers.
@@ -221,7 +221,8 @@ fn called(bound: &Bound, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<Val
     Ok(size_limit.checked(result)?)
 }
 
-/// AND when `decisive` is false, OR when it is true: the first decisive member decides, else any unknown one.
+/// Evaluates AND if `decisive` is false, or OR if it is true. The first member equal to `decisive` determines the
+/// result. Failing that, any unknown member makes the result unknown.
 fn all(list: &[Predicate], decisive: bool, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<Option<bool>> {
     let mut result = Some(!decisive);
     for member in list {

@@ -1,7 +1,7 @@
-//! Bound expressions: every name resolved, every operator with its types, ready to be evaluated over rows.
+//! Bound expressions: all names are resolved and all operators are typed, so they can be evaluated over rows.
 //!
-//! `bind*` turn syntax into [`Bound`] and [`Predicate`]; `evaluate` runs them. A bound expression lives for
-//! one execution of a statement. The `query` module finds the rows.
+//! The `bind*` functions turn syntax into [`Bound`] and [`Predicate`], and `evaluate` runs them. A bound expression
+//! lives for one execution of a statement. The `query` module supplies the rows.
 
 mod bind;
 mod call;
@@ -47,7 +47,7 @@ pub(crate) struct Bound {
     pub(crate) node: Node,
     /// Its type, known without any row.
     pub(crate) ty: SqlType,
-    /// Its collation and how strongly it insists on it.
+    /// Its collation and collation precedence.
     pub(crate) collating: Collating,
     /// Whether it may be NULL.
     pub(crate) nullable: bool,
@@ -56,7 +56,7 @@ pub(crate) struct Bound {
 /// How a bound expression gets its value.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Node {
-    /// A value known beforehand. NULL here is the constant that takes any type.
+    /// A constant. NULL here is the untyped NULL constant, which takes any type.
     Constant(Value),
     /// A column of the row `level` frames up.
     Column {
@@ -65,15 +65,15 @@ pub(crate) enum Node {
         /// Place in the row.
         index: usize,
     },
-    /// The value of a window function, by its place among those of the query.
+    /// The value of a window function, by its index among the query's window functions.
     Window(usize),
     /// `@name`
     Variable(Arc<str>),
     /// `@@name`
     Global(Arc<str>),
-    /// A conversion, written or implied.
+    /// An explicit or implicit conversion.
     Convert(Box<Conversion>),
-    /// An operator whose operands have its operand types.
+    /// A binary operator. Its operands are already converted to the types it needs.
     Binary {
         /// The operator.
         op: BinaryOp,
@@ -93,20 +93,20 @@ pub(crate) enum Node {
         /// The ELSE.
         otherwise: Option<Box<Bound>>,
     },
-    /// The first that is not NULL.
+    /// The first expression that is not NULL.
     Coalesce(Vec<Bound>),
     /// A built-in function.
     Call {
-        /// Which.
+        /// The function.
         function: &'static Function,
         /// Arguments, converted to its parameters.
         arguments: Vec<Bound>,
     },
-    /// The next value of a sequence, the same wherever a row asks for it.
+    /// The next value of a sequence. All references within one row get the same value.
     NextOfSequence(ObjectKey),
-    /// A function that a user has defined.
+    /// A call to a user-defined function.
     UserCall {
-        /// Which.
+        /// The function.
         function: Rc<UserFunction>,
         /// Arguments, converted to its parameters.
         arguments: Vec<Bound>,
@@ -124,9 +124,9 @@ pub(crate) struct Conversion {
     pub(crate) operand: Bound,
     /// The style.
     pub(crate) style: Option<Bound>,
-    /// CAST or CONVERT, as against a conversion nobody wrote.
+    /// True for CAST or CONVERT, false for an implicit conversion.
     pub(crate) explicit: bool,
-    /// NULL instead of an error.
+    /// Whether a failed conversion returns NULL instead of an error.
     pub(crate) is_try: bool,
     /// The schemas of `xml(collection)`.
     pub(crate) valid_by: Option<TypedXml>,
@@ -135,13 +135,13 @@ pub(crate) struct Conversion {
 /// Something that is true, false or unknown.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Predicate {
-    /// All of them.
+    /// True if all predicates are true.
     And(Vec<Predicate>),
-    /// Any of them.
+    /// True if any predicate is true.
     Or(Vec<Predicate>),
     /// The opposite; unknown stays unknown.
     Not(Box<Predicate>),
-    /// Two values of one type.
+    /// A comparison of two values of the same type.
     Compare {
         /// The operator.
         op: CompareOp,
@@ -154,7 +154,7 @@ pub(crate) enum Predicate {
     },
     /// IS NULL.
     IsNull(Bound),
-    /// LIKE; the pattern is read beforehand when it is a constant.
+    /// LIKE. A constant pattern is parsed in advance.
     Like {
         /// The text.
         operand: Bound,
@@ -162,7 +162,7 @@ pub(crate) enum Predicate {
         pattern: Bound,
         /// The escape character.
         escape: Option<Bound>,
-        /// A constant pattern, ready; `None` inside when it can match nothing.
+        /// The parsed pattern, if it is a constant. `Some(None)` means that it can match nothing.
         ready: Option<Option<Pattern>>,
         /// Collation of the comparison.
         collation: NamedCollation,
@@ -195,8 +195,7 @@ pub(crate) enum Predicate {
     Exists(Box<Subquery>),
 }
 
-/// A collation and how strongly an expression insists on it ("collation precedence" in the language
-/// reference).
+/// A collation and its precedence ("collation precedence" in the language reference).
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Collating {
     /// The collation.
@@ -217,7 +216,7 @@ pub(crate) enum CollationSource {
 }
 
 impl Collating {
-    /// That of a column.
+    /// The implicit collation of a column.
     pub(crate) fn implicit(collation: NamedCollation) -> Collating {
         Collating { collation, source: CollationSource::Implicit }
     }
@@ -253,13 +252,13 @@ impl Bound {
         Bound { nullable, ..Bound::new(Node::Constant(value), ty) }
     }
 
-    /// A column of the row in hand.
+    /// A column of the current row.
     pub(crate) fn column(index: usize, scoped: &scope::ScopeColumn) -> Bound {
         let (node, column) = (Node::Column { level: 0, index }, &scoped.column);
         Bound { node, ty: column.ty, collating: scoped.collating, nullable: column.nullable }
     }
 
-    /// Whether this is the constant NULL, which takes the type of whatever it meets.
+    /// Whether this is the NULL constant, which takes its type from the context.
     pub(crate) fn is_null_constant(&self) -> bool {
         matches!(self.node, Node::Constant(Value::Null))
     }

@@ -1,6 +1,6 @@
-//! What is known without binding: whole numbers, variables, their sums, and conditions made of them.
+//! Evaluates simple expressions without binding: integers, variables, their sums, and conditions made of them.
 //!
-//! Most steps of a program are no more than that. Anything else is left to the binder, errors included.
+//! Most statements in a program need no more than this. The binder handles everything else, including errors.
 
 use super::evaluate::compared;
 use crate::tsql::ast::expr::{BinaryOp, CompareOp};

@@ -1,7 +1,7 @@
-//! The columns a name may mean while expressions are bound, and the rows they mean while expressions are
-//! evaluated.
+//! Scopes hold the columns that a name can refer to during binding. Frames hold the corresponding rows during
+//! evaluation.
 //!
-//! Scopes and frames nest alike: a subquery sees its own columns first, then those of the query around it.
+//! Scopes and frames nest in the same way: a subquery sees its own columns first, then those of the enclosing query.
 
 use std::cell::Cell;
 
@@ -12,20 +12,20 @@ use crate::relational::errors;
 use crate::tsql::ast::name::{ObjectName, eq_ignore_case};
 use crate::value::{Collation, Column, SqlType, Value};
 
-/// One column in sight.
+/// A column in scope.
 #[derive(Debug, Clone)]
 pub(crate) struct ScopeColumn {
-    /// What stands before the column's name: an alias, or the table's name as written.
+    /// The column's qualifier: an alias, or the table's name as written.
     pub(crate) qualifier: Qualifier,
     /// Name and type.
     pub(crate) column: Column,
-    /// Not to be found by name: a row's key for UPDATE and DELETE.
+    /// Whether name lookup skips the column, as for the row key that UPDATE and DELETE use.
     pub(crate) hidden: bool,
-    /// Its collation, and how strongly it insists on it.
+    /// Its collation and collation precedence.
     pub(crate) collating: Collating,
 }
 
-/// The name of the column that stands for all columns of a table that is not there yet.
+/// The name of the placeholder for all columns of a table that does not exist yet.
 const ANY: &str = "\0";
 
 impl ScopeColumn {
@@ -45,7 +45,7 @@ impl ScopeColumn {
         ScopeColumn { qualifier, column: column.column.clone(), hidden: false, collating }
     }
 
-    /// Whatever columns a table will have that is not there yet.
+    /// A placeholder for all columns of a table that does not exist yet.
     pub(crate) fn any(qualifier: Qualifier) -> ScopeColumn {
         ScopeColumn { hidden: true, ..ScopeColumn::new(qualifier, Column::new(ANY, SqlType::Int)) }
     }
@@ -81,12 +81,12 @@ impl Qualifier {
     }
 }
 
-/// Whether the case of column names and aliases counts.
+/// Whether column names and aliases are case-sensitive.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum NameCase {
-    /// It does not.
+    /// Case-insensitive.
     Ignored,
-    /// It does, as in a database with a case-sensitive collation.
+    /// Case-sensitive, as in a database with a case-sensitive collation.
     Exact,
 }
 
@@ -108,11 +108,11 @@ impl NameCase {
     }
 }
 
-/// The columns in sight at one level.
+/// The columns in scope at one nesting level.
 pub(crate) struct Scope<'p> {
     columns: &'p [ScopeColumn],
     parent: Option<&'p Scope<'p>>,
-    /// In a grouped query: for each source column the place of its grouping key, if it is one.
+    /// In a grouped query: for each source column, the index of its grouping key, if it is a key.
     keys: Option<Vec<Option<usize>>>,
     /// How many levels up the names bound so far have reached.
     reach: Cell<usize>,
@@ -160,12 +160,12 @@ impl<'p> Scope<'p> {
         std::iter::successors(Some(self), |scope| scope.parent)
     }
 
-    /// How many levels up names have reached; 0 means that nothing above was used.
+    /// How many levels up the bound names refer; 0 means that no outer scope was used.
     pub(crate) fn reach(&self) -> usize {
         self.reach.get()
     }
 
-    /// Notes that something below this level reached that many levels above it.
+    /// Records that a nested expression refers to a scope `levels` above this one.
     pub(crate) fn note_reach(&self, levels: usize) {
         self.reach.set(self.reach.get().max(levels));
     }
@@ -173,7 +173,7 @@ impl<'p> Scope<'p> {
     /// Finds a column by its name with up to three qualifiers.
     ///
     /// # Errors
-    /// 207 and 4104 for unknown names, 209 for ambiguous ones, 8120 for columns that grouping has taken away.
+    /// 207 and 4104 for unknown names, 209 for ambiguous names, 8120 for columns that are not available after grouping.
     pub(crate) fn find(&self, name: &ObjectName, case: NameCase) -> Result<Found, SqlError> {
         let mut level = 0;
         let mut scope = Some(self);
@@ -200,7 +200,7 @@ impl<'p> Scope<'p> {
         self.columns.iter().any(ScopeColumn::is_any)
     }
 
-    /// What a name may mean that no known column has.
+    /// Resolves an unknown name to the placeholder column of a missing table, if one is in scope.
     fn of_missing_table(&self) -> Option<Found> {
         let found = |(level, scope): (usize, &Scope<'_>)| {
             let index = scope.columns.iter().position(ScopeColumn::is_any)?;
@@ -255,16 +255,16 @@ impl Found {
     }
 }
 
-/// The row in hand, and those of the queries around.
+/// The current row, and the current rows of the enclosing queries.
 #[derive(Clone, Copy)]
 pub(crate) struct Frame<'r> {
     row: &'r [Value],
-    /// What the window functions of the query have for the row.
+    /// The values of the query's window functions for this row.
     windows: &'r [Value],
     outer: Option<&'r Frame<'r>>,
 }
 
-/// What stands for a value that no row has.
+/// The value returned for a position that does not exist.
 const MISSING: &Value = &Value::Null;
 
 impl<'r> Frame<'r> {

@@ -1,5 +1,5 @@
-//! Functions that do not evaluate all their arguments or take their type from some of them: ISNULL, COALESCE,
-//! NULLIF, CHOOSE; and JSON functions, which tell JSON text from other text by where it comes from.
+//! Functions that do not evaluate all their arguments, or take their type from some of them: ISNULL, COALESCE, NULLIF
+//! and CHOOSE. Also the JSON functions, which distinguish JSON text from other text by the expression that produced it.
 
 use super::bind::{Binder, case, shared_type};
 use super::coerce::coerce;
@@ -100,7 +100,7 @@ fn extreme(binder: &mut Binder<'_, '_, '_>, arguments: &[Expr], function: &'stat
     Ok(Bound { node: Node::Call { function, arguments }, ty, collating, nullable: true })
 }
 
-/// The properties of the declared type go along, since a value alone does not tell them.
+/// Passes the properties of the declared type as extra arguments, because the value alone does not carry them.
 fn variant_property(binder: &mut Binder<'_, '_, '_>, arguments: &[Expr]) -> Op<Bound> {
     let [value, property] = arguments else {
         return Err(errors::argument_count("SQL_VARIANT_PROPERTY", 2).into());
@@ -180,8 +180,8 @@ fn json_array(binder: &mut Binder<'_, '_, '_>, arguments: &[Expr]) -> Op<Bound> 
     Ok(Bound::new(Node::Call { function: &JSON_ARRAY, arguments }, LONG_TEXT))
 }
 
-/// A value as JSON text. What JSON functions and FOR JSON answer is JSON already; any other text becomes a
-/// string.
+/// Converts a value to JSON text. The results of JSON functions and FOR JSON are already JSON; any other text becomes a
+/// JSON string.
 fn as_json(value: Bound, writer: &'static Function) -> Bound {
     if is_json_text(&value) {
         return value;
@@ -189,7 +189,7 @@ fn as_json(value: Bound, writer: &'static Function) -> Bound {
     Bound::new(Node::Call { function: writer, arguments: vec![value] }, LONG_TEXT)
 }
 
-/// Whether an expression answers with JSON text.
+/// Whether an expression returns JSON text.
 pub(crate) fn is_json_text(value: &Bound) -> bool {
     match &value.node {
         Node::Call { function, .. } => yields_json(function),

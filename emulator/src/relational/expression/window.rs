@@ -34,7 +34,7 @@ const ORDERED: [&str; 10] = [
     "ROW_NUMBER",
 ];
 
-/// Functions that need an OVER clause without an order, which stands in WITHIN GROUP.
+/// Functions that need an OVER clause without ORDER BY. They take their order from WITHIN GROUP.
 const PERCENTILES: [&str; 2] = ["PERCENTILE_CONT", "PERCENTILE_DISC"];
 
 /// Whether a function exists with an OVER clause only.
@@ -43,12 +43,12 @@ pub(super) fn needs_window(name: &str) -> bool {
 }
 
 impl Binder<'_, '_, '_> {
-    /// Binds a call with an OVER clause; its value is found beside the row in hand.
+    /// Binds a call with an OVER clause. Its value is stored alongside the current row.
     ///
     /// # Errors
-    /// 4108 and 4109 where it may not stand, 4113 for functions that take no OVER clause, 195 for unknown
-    /// ones, 4112, 5308, 5309, 10752 and 10755 to 10759 for clauses that do not fit; 40510 for what is not
-    /// built.
+    /// 4108 and 4109 where a window function is not allowed, 4113 for functions that take no OVER clause, 195 for
+    /// unknown functions, 4112, 5308, 5309, 10752 and 10755 to 10759 for invalid clauses; 40510 for unsupported
+    /// features.
     pub(super) fn window_function(&mut self, call: &FunctionCall, window: &Window) -> Op<Bound> {
         let mut functions = match std::mem::replace(&mut self.windows, Windows::Nested) {
             Windows::Listed(functions) => functions,
@@ -182,7 +182,7 @@ impl Binder<'_, '_, '_> {
         Ok((value, Which::Away { distance, otherwise, ahead: name == "LEAD" }))
     }
 
-    /// The number of tiles does not see the columns, like the number of TOP.
+    /// Binds NTILE. Like the count of TOP, the number of tiles cannot refer to columns.
     fn tile(&mut self, count: &Expr) -> Op<Calculation> {
         let count = Binder::new(&Scope::empty(), self.ctes, self.ctx).expression(count)?;
         if !is_integer(count.ty) || count.is_null_constant() {
@@ -202,7 +202,7 @@ fn plain_arguments(call: &FunctionCall) -> Result<&[Expr], SqlError> {
     }
 }
 
-/// What is wrong with a function before OVER that is neither an aggregate nor one of [`ORDERED`].
+/// Returns the error for a function with OVER that is neither an aggregate nor one of [`ORDERED`].
 fn not_ordered(name: &str) -> SqlError {
     match find(name) {
         Some(_) => errors::not_a_window_function(name),
@@ -210,7 +210,7 @@ fn not_ordered(name: &str) -> SqlError {
     }
 }
 
-/// ORDER BY in a window takes no positions, and constants sort nothing.
+/// Rejects positions and constants in the ORDER BY of a window.
 fn check_order(order_by: &[OrderItem]) -> Result<(), SqlError> {
     for item in order_by {
         match &item.value {
@@ -222,7 +222,8 @@ fn check_order(order_by: &[OrderItem]) -> Result<(), SqlError> {
     Ok(())
 }
 
-/// The rows a function sees: by default those up to the row's peers, or all where there is no order.
+/// Returns the window frame. By default it extends to the row's peers, or covers the whole partition if there is no
+/// ORDER BY.
 fn extent(window: &Window) -> Result<Extent, SqlError> {
     let ordered = !window.order_by.is_empty();
     let Some(frame) = &window.frame else {
@@ -241,7 +242,7 @@ fn extent(window: &Window) -> Result<Extent, SqlError> {
     }
 }
 
-/// Whether a bound lies before the row, at it, or behind it.
+/// Returns -1, 0 or 1 for a bound before, at or after the current row.
 fn side(bound: &FrameBound) -> i8 {
     match bound {
         FrameBound::UnboundedPreceding | FrameBound::Preceding(_) => -1,

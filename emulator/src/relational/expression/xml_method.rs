@@ -1,7 +1,7 @@
-//! Methods of xml values in expressions: value, query, exist; and modify where a value is changed.
+//! Binds the xml methods `value`, `query` and `exist` in expressions, and `modify` in updates.
 //!
-//! The column of a row of `.nodes()` is told from an xml column by its collation, which xml otherwise has
-//! none of; only the methods may use it.
+//! A `.nodes()` column is distinguished from an xml column by its collation, which xml does not otherwise have. Only
+//! the xml methods may use such a column.
 
 use super::bind::Binder;
 use super::{Bound, Node, coerce};
@@ -150,7 +150,7 @@ impl Binder<'_, '_, '_> {
                 External::Variable(name) => self.variable(name)?,
                 External::Column(name) => self.column(&column_name(name)?)?,
             };
-            // The type of a column is not known before its table is there.
+            // A column's type is unknown while its table does not exist.
             let known = !value.is_null_constant();
             shapes.push(if known { shape_of(value.ty)? } else { Shape::one(ItemType::Untyped) });
             bound.push(value);
@@ -158,7 +158,7 @@ impl Binder<'_, '_, '_> {
         Ok((bound, shapes))
     }
 
-    /// What IS NULL looks at, which may be a row of `.nodes()` too.
+    /// Binds the operand of IS NULL, which may also be a `.nodes()` column.
     pub(super) fn tested_for_null(&mut self, operand: &Expr) -> Op<Bound> {
         match operand {
             Expr::Column(name)

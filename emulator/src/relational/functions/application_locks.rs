@@ -1,4 +1,4 @@
-//! APPLOCK_MODE and APPLOCK_TEST, and how application locks are written: modes, owners, names.
+//! APPLOCK_MODE and APPLOCK_TEST, and parsing of the modes, owners and names of application locks.
 
 use super::{Call, Function, Parameter, of_session};
 use crate::engine::{LockMode, LockOwner, Op};
@@ -25,22 +25,22 @@ pub(super) const FUNCTIONS: &[Function] = &[
     .requiring(4),
 ];
 
-/// Characters of a resource's name that count.
+/// The number of significant characters in a resource name.
 const NAME_LENGTH: usize = 255;
 
-/// An application lock as it is asked for.
+/// A request for an application lock.
 #[derive(Debug, Clone)]
 pub(crate) struct ApplicationLock {
     /// The principal and the resource's name, compared byte by byte.
     pub(crate) name: String,
     /// The mode.
     pub(crate) mode: LockMode,
-    /// Whose it is.
+    /// The lock's owner.
     pub(crate) owner: LockOwner,
 }
 
 impl ApplicationLock {
-    /// The lock that these words mean; `function` is named in errors.
+    /// Parses a lock request. Error messages include `function`.
     ///
     /// # Errors
     /// 1224 for an empty resource, 1225 for the mode, 1226 for the owner.
@@ -64,7 +64,7 @@ impl ApplicationLock {
         Ok(ApplicationLock { name: format!("{}:{resource}", principal.to_lowercase()), mode, owner })
     }
 
-    /// Whether it can only be had inside a transaction.
+    /// Whether the lock can only be acquired inside a transaction.
     pub(crate) fn needs_transaction(&self) -> bool {
         self.owner == LockOwner::Transaction
     }

@@ -17,7 +17,7 @@ fn certificate_id(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     Ok(found.map_or(Value::Null, |found| found.id.0.into()))
 }
 
-/// The public part in DER encoding, for those who may see the certificate.
+/// Returns the public part in DER encoding, if the caller has permission to see the certificate.
 fn encoded(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let (database, id) = (ctx.tx.database(), CertificateId(call.int(0)));
     let found = ctx.tx.state().database(database).and_then(|it| it.certificates.get(id));

@@ -26,7 +26,7 @@ fn current_version(_: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     Ok(ctx.tx.change_version().map_or(Value::Null, Value::BigInt))
 }
 
-/// NULL as well for those who may not see the table's changes.
+/// Also returns NULL if the caller lacks permission to view the table's changes.
 fn min_valid_version(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let table = ObjectKey::new(ctx.tx.database(), ObjectId(call.int(0)));
     let tracked = ctx.tx.state().tracked_table(table);

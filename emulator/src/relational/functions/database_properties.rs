@@ -81,7 +81,7 @@ fn user_access(database: &Database) -> &'static str {
     }
 }
 
-/// The predecessor of DATABASEPROPERTYEX, which answers whole numbers only.
+/// The predecessor of DATABASEPROPERTYEX. It returns only integers.
 fn old_database_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let Some(database) = ctx.tx.state().database_by_name(&call.string(0)) else { return Ok(Value::Null) };
     Ok(match call.string(1).to_lowercase().as_str() {

@@ -1,4 +1,4 @@
-//! The parts of a date that DATEADD, DATEDIFF, DATEPART and DATENAME speak of.
+//! The date parts that DATEADD, DATEDIFF, DATEPART and DATENAME accept.
 
 /// A part of a date or time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -38,7 +38,8 @@ pub(super) const FUNCTIONS: &[Function] = &[
     pure("ISDATE", &[Parameter::Any], int, is_date).seeing_nulls(),
 ];
 
-/// A function of its arguments and the session's settings that answers NULL to NULL.
+/// Defines a function that depends on its arguments and the session's settings, and returns NULL if any argument is
+/// NULL.
 const fn pure_session(
     name: &'static str,
     parameters: &'static [Parameter],
@@ -53,7 +54,7 @@ fn second(types: &[SqlType]) -> SqlType {
     types.get(1).copied().unwrap_or(SqlType::DateTime2(7))
 }
 
-/// The first moment of the part that a moment lies in.
+/// DATETRUNC: truncates a value to the start of the given date part.
 fn truncated(call: &Call<'_>) -> Result<Value, SqlError> {
     let (part, moment) = (part(call), moment(call, 1));
     let civil = Civil::from_days(moment.days);
@@ -115,7 +116,7 @@ fn civil(call: &Call<'_>, index: usize) -> Civil {
     Civil::from_days(moment(call, index).days)
 }
 
-/// Numbers are cut to `int` on the server; here a number beyond it overflows the date.
+/// SQL Server truncates the number to `int`. Here a larger number overflows the date.
 fn date_add(call: &Call<'_>) -> Result<Value, SqlError> {
     let Value::BigInt(number) = call.arguments[1] else { return Ok(Value::Null) };
     let (part, start) = (part(call), moment(call, 2));
@@ -132,7 +133,7 @@ fn date_add(call: &Call<'_>) -> Result<Value, SqlError> {
     let ty = type_of(&call.arguments[2]).unwrap_or(call.ty);
     let ty = if call.ty == SqlType::SmallDateTime { call.ty } else { ty };
     let moved = match (ty, moved) {
-        // A time of day goes round the clock.
+        // A time of day wraps around at midnight.
         (SqlType::Time(_), None) => Some(Moment::BASE),
         (_, moved) => moved,
     };

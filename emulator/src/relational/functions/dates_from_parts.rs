@@ -60,7 +60,7 @@ fn scaled(call: &Call<'_>, index: usize) -> u32 {
     10_u32.pow(7 - call.int(index).clamp(0, 7) as u32)
 }
 
-/// Minutes east of UTC; hours and minutes have one sign.
+/// Minutes east of UTC. The hours and minutes must have the same sign.
 fn offset(call: &Call<'_>) -> Option<i16> {
     let (hours, minutes) = (call.int(7), call.int(8));
     let fits = (-14..=14).contains(&hours) && (-59..=59).contains(&minutes) && hours * minutes >= 0;

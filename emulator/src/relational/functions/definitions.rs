@@ -1,4 +1,4 @@
-//! Functions that tell how something was defined: texts of modules and constraints, collations, scales.
+//! Functions that return definitions: the text of modules and constraints, collation properties and scales.
 
 use super::{Call, Function, Nulls, Parameter, int, of_session, pure, variant};
 use crate::catalog::constraint_id;
@@ -23,7 +23,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     pure("ODBCSCALE", &[Parameter::Int, Parameter::Int], int, odbc_scale),
 ];
 
-/// The text of a module, of a CHECK constraint or of a default, for those who may see definitions.
+/// Returns the text of a module, CHECK constraint or default, if the caller has VIEW DEFINITION permission.
 fn object_definition(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let (id, database) = (call.int(0), ctx.tx.database());
     let Some(state) = ctx.tx.state().database(database) else { return Ok(Value::Null) };
@@ -71,7 +71,7 @@ fn collation_property(call: &Call<'_>) -> Result<Value, SqlError> {
     })
 }
 
-/// Digits behind the point or the second, as ODBC counts them; NULL for types without any.
+/// The digits after the decimal point, or of fractional seconds, as ODBC counts them. NULL for types without a scale.
 fn odbc_scale(call: &Call<'_>) -> Result<Value, SqlError> {
     let scale = call.int(1);
     Ok(match call.int(0) {

@@ -43,7 +43,7 @@ fn hash_bytes(call: &Call<'_>) -> Result<Value, SqlError> {
     Ok(Value::Binary(digest.as_ref().to_vec().into()))
 }
 
-/// `json` is the one form there is.
+/// `json` is the only escape type.
 fn string_escape(call: &Call<'_>) -> Result<Value, SqlError> {
     if !call.string(1).eq_ignore_ascii_case("json") {
         return Err(errors::invalid_argument(2, "string_escape"));
@@ -85,7 +85,7 @@ fn sound(call: &Call<'_>, index: usize) -> String {
         if let Some(next) = next.filter(|next| last != Some(*next)) {
             code.push(next);
         }
-        // H and W do not part two letters of one sound.
+        // H and W do not separate two letters with the same code.
         if !matches!(letter, 'H' | 'W') {
             last = next;
         }

@@ -1,4 +1,4 @@
-//! INDEXPROPERTY: what an index of a table is like.
+//! INDEXPROPERTY: the properties of a table's index.
 //!
 //! NULL for unknown tables, indexes and properties, as documented.
 

@@ -26,11 +26,11 @@ pub(crate) static JSON_ARRAY: Function =
     pure("JSON_ARRAY", &[Parameter::Int, UNICODE], long, json_array).variadic(1);
 /// Any value as JSON text.
 pub(crate) static TO_JSON: Function = pure("JSON text of", &[Parameter::Any], long, to_json);
-/// Any value as JSON text in which slashes stand as they are.
+/// Converts any value to JSON text without escaping slashes.
 pub(crate) static TO_PLAIN_JSON: Function =
     pure("plain JSON text of", &[Parameter::Any], long, to_plain_json);
 
-/// Whether a function answers with JSON text.
+/// Whether a function returns JSON text.
 pub(crate) fn yields_json(function: &Function) -> bool {
     ["JSON_QUERY", "JSON_MODIFY", "JSON_OBJECT", "JSON_ARRAY"].contains(&function.name)
 }
@@ -53,7 +53,7 @@ fn unicode(units: Vec<u16>) -> Value {
 /// The text and the path of a call; `None` when the text is NULL.
 ///
 /// # Errors
-/// 8116 for a path that is NULL, 13607 for one that is none.
+/// 8116 for a NULL path, 13607 for an invalid path.
 fn operands(call: &Call<'_>, name: &str) -> Result<Option<(Text, JsonPath)>, SqlError> {
     let path = match call.arguments.get(1) {
         None => Text::unicode("$"),
@@ -105,7 +105,7 @@ fn json_path_exists(call: &Call<'_>) -> Result<Value, SqlError> {
 fn is_json(call: &Call<'_>) -> Result<Value, SqlError> {
     let text = call.text(0);
     let units = text.units();
-    // Any value is good JSON inside an array.
+    // Any JSON value is valid inside an array.
     let wrapped: Vec<u16> = [&[u16::from(b'[')], units, &[u16::from(b']')]].concat();
     let inside = || {
         let entries = document(&wrapped).and_then(|array| crate::json::entries(&wrapped, array)).ok()?;
@@ -155,7 +155,7 @@ fn json_array(call: &Call<'_>) -> Result<Value, SqlError> {
     Ok(Value::nvarchar(&format!("[{}]", values.join(","))))
 }
 
-/// A value as it stands in an object or array; NULL is left out unless the rule is NULL ON NULL.
+/// Formats a value for an object or array. NULL is omitted unless the rule is NULL ON NULL.
 fn entry(value: &Value, null_on_null: i32) -> Option<String> {
     match value {
         Value::Text(text) => Some(text.to_string()),

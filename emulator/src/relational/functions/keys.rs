@@ -1,4 +1,4 @@
-//! Functions about symmetric keys: which there are, and what they encrypt.
+//! Functions for symmetric keys: key lookup, encryption and decryption.
 
 use std::sync::Arc;
 
@@ -71,7 +71,7 @@ fn encrypt(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     Ok(value(encrypted))
 }
 
-/// NULL when the key is not open or the value is none of its.
+/// Returns NULL if the key is not open or the value was not encrypted with it.
 fn decrypt(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let Some(encrypted) = bytes_of(call.arguments.first()) else { return Ok(Value::Null) };
     let key = cipher::key_of(&encrypted).and_then(|guid| open_key(guid, ctx));

@@ -115,7 +115,7 @@ fn stepped(call: &Call<'_>, float: fn(f64) -> f64, exact: fn(i128, i128) -> i128
     })
 }
 
-/// A third argument other than 0 cuts instead of rounding. The result keeps the argument's scale.
+/// A third argument other than 0 truncates instead of rounding. The result keeps the argument's scale.
 fn round(call: &Call<'_>) -> Result<Value, SqlError> {
     let (places, cut) = (call.int(1), call.int(2) != 0);
     match typed(call)? {
@@ -190,7 +190,7 @@ fn is_numeric(call: &Call<'_>) -> Result<Value, SqlError> {
             let written = call.string(0);
             match written.trim() {
                 "" => false,
-                // Signs, currency and points count although no number is there.
+                // A lone sign, currency symbol or separator counts as numeric, even without digits.
                 "+" | "-" | "$" | "." | "," => true,
                 _ => becomes(SqlType::Float) || becomes(SqlType::Money),
             }
@@ -200,7 +200,7 @@ fn is_numeric(call: &Call<'_>) -> Result<Value, SqlError> {
     Ok(Value::Int(i32::from(numeric)))
 }
 
-/// With a seed the number depends on it alone; the sequence is the emulator's own.
+/// With a seed, the result depends only on the seed. The sequence is specific to the emulator.
 fn rand(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let bits = match call.arguments.first() {
         Some(Value::Int(seed)) => mixed(i64::from(*seed) as u64),

@@ -1,5 +1,4 @@
-//! Messages with places for arguments, as RAISERROR writes them: `%s %d %i %u %x %X %o %%`, flags, width,
-//! precision.
+//! Formats messages with placeholders as RAISERROR does: `%s %d %i %u %x %X %o %%`, flags, width and precision.
 //!
 //! Pure. Source: the RAISERROR page of the T-SQL reference.
 
@@ -13,11 +12,10 @@ const LONGEST: usize = 2047;
 /// Most arguments RAISERROR takes.
 const MOST_ARGUMENTS: usize = 20;
 
-/// The text with its places filled by `arguments`. Arguments that are NULL or missing print as `(null)`.
+/// Fills the placeholders in `text` with `arguments`. Arguments that are NULL or missing print as `(null)`.
 ///
 /// # Errors
-/// 2747 for more than 20 arguments, 2748 and 2786 for arguments that do not fit, 2787 for places not
-/// understood.
+/// 2747 for more than 20 arguments, 2748 and 2786 for arguments of the wrong type, 2787 for invalid placeholders.
 pub(crate) fn format_message(text: &str, arguments: &[Value]) -> Result<String, SqlError> {
     if arguments.len() > MOST_ARGUMENTS {
         return Err(errors::too_many_substitutions());
@@ -61,7 +59,7 @@ impl<'a> Arguments<'a> {
     }
 }
 
-/// One place of a message.
+/// A placeholder in a message.
 #[derive(Debug, Default)]
 struct Placeholder {
     left: bool,
@@ -74,7 +72,7 @@ struct Placeholder {
 }
 
 impl Placeholder {
-    /// Reads a place that stands at the beginning of `text`, behind its `%`; also its length in bytes.
+    /// Parses the placeholder at the start of `text`, which begins after the `%`. Also returns its length in bytes.
     fn parse(text: &str, arguments: &mut Arguments<'_>) -> Result<(Placeholder, usize), SqlError> {
         let mut place = Placeholder::default();
         let mut scanner = Scanner { text, at: 0 };
@@ -96,7 +94,7 @@ impl Placeholder {
         }
         let _ = scanner.eat("I64") || scanner.eat("l") || scanner.eat("h");
         match scanner.peek() {
-            // A sign needs a number.
+            // A sign flag is only valid for numbers.
             Some('s') if place.sign.is_some() => {
                 return Err(errors::format_specification(&format!("%{}", &text[..=scanner.at])));
             }
@@ -177,7 +175,7 @@ impl Placeholder {
     }
 }
 
-/// A cursor over the text of a place.
+/// A cursor over the text of a placeholder.
 struct Scanner<'a> {
     text: &'a str,
     at: usize,
@@ -196,7 +194,7 @@ impl Scanner<'_> {
         found
     }
 
-    /// A number, or `*` for one taken from the arguments; `None` when neither stands here.
+    /// Reads a number, or `*` to take it from the arguments. Returns `None` if neither comes next.
     fn size(&mut self, arguments: &mut Arguments<'_>) -> Result<Option<i64>, SqlError> {
         if self.eat("*") {
             return arguments.take_size().map(Some);
@@ -230,7 +228,7 @@ fn text(value: &Value, position: usize) -> Result<String, SqlError> {
     }
 }
 
-/// A message as THROW cuts it.
+/// Truncates a message as THROW does.
 pub(crate) fn cut(text: &str) -> String {
     text.chars().take(LONGEST).collect()
 }

@@ -178,7 +178,7 @@ fn schema_text(ctx: &Context<'_, '_>, database: DatabaseId, schema: SchemaId) ->
     text_or_null(schema.map(|schema| &*schema.name))
 }
 
-/// The user's default schema, which functions without argument speak of.
+/// The user's default schema, which the functions use when called without an argument.
 fn default_schema(ctx: &Context<'_, '_>) -> String {
     let principal = ctx.tx.principal();
     let database = ctx.tx.state().database(principal.database);
@@ -297,7 +297,7 @@ fn column_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
         | "generatedalwaystype"
         | "statisticalsemantics"
         | "ismasked" => Value::Int(0),
-        // Only computed columns have the others.
+        // The remaining properties apply only to computed columns.
         _ if column.computed.is_none() => Value::Null,
         _ => unbuilt::property(&call.string(2))?,
     })

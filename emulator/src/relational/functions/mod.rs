@@ -54,11 +54,11 @@ pub(crate) struct Function {
     pub(crate) required: usize,
     /// Whether any number of arguments may follow.
     pub(crate) variadic: bool,
-    /// What NULL among the arguments does.
+    /// How NULL arguments are handled.
     pub(crate) nulls: Nulls,
-    /// Its type, from those of its arguments.
+    /// Computes the result type from the argument types.
     pub(crate) result: fn(&[SqlType]) -> SqlType,
-    /// What it does.
+    /// The implementation.
     pub(crate) body: Body,
 }
 
@@ -93,21 +93,21 @@ pub(crate) enum Parameter {
     DatePart,
 }
 
-/// What NULL among the arguments does.
+/// How NULL arguments are handled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Nulls {
     /// The result is NULL and the body is not called.
     AnyIsNull,
-    /// The body sees it.
+    /// The body receives the NULL.
     Seen,
 }
 
-/// What a function does.
+/// The implementation of a function.
 #[derive(Clone, Copy)]
 pub(crate) enum Body {
     /// A function of its arguments alone.
     Pure(fn(&Call<'_>) -> Result<Value, SqlError>),
-    /// A function of session or engine as well.
+    /// A function that also uses the session or the engine.
     Session(fn(&Call<'_>, &mut Context<'_, '_>) -> Op<Value>),
 }
 
@@ -173,7 +173,7 @@ impl std::fmt::Debug for Function {
 }
 
 impl Call<'_> {
-    /// The text at a position; empty when the argument is absent or no text.
+    /// The text at a position; empty if the argument is absent or is not text.
     fn text(&self, index: usize) -> Text {
         match self.arguments.get(index) {
             Some(Value::Text(text)) => text.clone(),
@@ -208,7 +208,7 @@ impl Call<'_> {
     }
 }
 
-/// A pure function that answers NULL to NULL and takes exactly its parameters.
+/// Defines a pure function that requires all its parameters and returns NULL if any argument is NULL.
 const fn pure(
     name: &'static str,
     parameters: &'static [Parameter],
@@ -227,7 +227,7 @@ const fn pure(
     }
 }
 
-/// A function of the session; all parameters may be left out, NULL is the body's business.
+/// Defines a session function. All parameters are optional, and the body handles NULL.
 const fn of_session(
     name: &'static str,
     parameters: &'static [Parameter],
@@ -251,12 +251,12 @@ impl Function {
         Function { required, ..self }
     }
 
-    /// The same function with any number of further arguments, seeing NULL.
+    /// Makes the function accept any number of further arguments, and passes NULL arguments to its body.
     const fn variadic(self, required: usize) -> Function {
         Function { required, variadic: true, nulls: Nulls::Seen, ..self }
     }
 
-    /// The same function, seeing NULL.
+    /// Passes NULL arguments to the function's body.
     const fn seeing_nulls(self) -> Function {
         Function { nulls: Nulls::Seen, ..self }
     }

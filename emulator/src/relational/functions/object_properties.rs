@@ -1,6 +1,7 @@
-//! OBJECTPROPERTY and OBJECTPROPERTYEX: what kind of object an id is, and what it has.
+//! OBJECTPROPERTY and OBJECTPROPERTYEX: the kind and properties of an object.
 //!
-//! NULL for unknown ids, names and for properties that objects of the kind do not have, as documented.
+//! As documented, they return NULL for unknown ids and property names, and for properties that do not apply to the kind
+//! of object.
 
 use super::{Call, Function, Parameter, int, of_session, variant};
 use crate::catalog;
@@ -36,7 +37,7 @@ fn object_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     Ok(answer.map_or_else(|| unbuilt::property(&call.string(1)), |it| Ok(it.into()))?)
 }
 
-/// The same, and a few whose values are no whole numbers.
+/// OBJECTPROPERTYEX: the properties of OBJECTPROPERTY, plus a few that are not `int` values.
 fn extended_property(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let key = ObjectKey::new(ctx.tx.database(), ObjectId(call.int(0)));
     let object = ctx.tx.state().object(key);
@@ -102,7 +103,7 @@ fn of_constraint(name: &str, table: &Object, constraint: &str) -> Option<bool> {
     })
 }
 
-/// Properties that every schema object has: what it is, and what it is not.
+/// Properties that apply to every schema object, such as the tests for its kind.
 fn of_any(name: &str, object: &Object) -> Option<bool> {
     let module = |kinds: &[ModuleKind]| match &object.kind {
         ObjectKind::Procedure(module) => kinds.contains(&module.kind),

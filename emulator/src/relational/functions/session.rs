@@ -141,7 +141,7 @@ fn login_named(call: &Call<'_>, ctx: &Context<'_, '_>) -> Option<std::sync::Arc<
 
 fn login_of_name(name: &str, ctx: &Context<'_, '_>) -> Option<std::sync::Arc<crate::engine::Login>> {
     let state = ctx.tx.state();
-    // A contained user finds its own login, and nobody else does.
+    // A contained user's login is visible only to that user.
     let own = ctx.tx.principal().login.and_then(|login| state.logins.get(login));
     own.into_iter()
         .chain(state.server_logins())
@@ -242,7 +242,7 @@ fn transmission_status(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> 
     }
 }
 
-/// Full-text search is not installed; scripts ask before they switch it on.
+/// Reports that full-text search is not installed. Scripts check this before they enable it.
 fn full_text_property(call: &Call<'_>, _: &mut Context<'_, '_>) -> Op<Value> {
     let known = call.string(0).eq_ignore_ascii_case("IsFullTextInstalled");
     Ok(if known { Value::Int(0) } else { Value::Null })

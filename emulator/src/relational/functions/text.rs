@@ -1,4 +1,4 @@
-//! Text functions that look: lengths, positions, codes, parts.
+//! Functions that inspect text: lengths, positions, character codes and substrings.
 //!
 //! Positions and lengths count UTF-16 code units, as SQL Server does.
 
@@ -35,7 +35,7 @@ pub(super) fn first(types: &[SqlType]) -> SqlType {
     }
 }
 
-/// Text like `model` in kind and collation.
+/// Builds text with the same kind (Unicode or not) and collation as `model`.
 pub(super) fn like(model: &Text, units: Vec<u16>) -> Value {
     Value::Text(Text::from_units(units, model.is_unicode()).with_collation(model.collation()))
 }
@@ -134,7 +134,7 @@ pub(super) fn folded(text: &Text, collation: NamedCollation) -> Vec<u16> {
     text.units().iter().map(|unit| collation.fold(*unit)).collect()
 }
 
-/// Where `wanted` first stands at or after `start`; an empty text is never found.
+/// Finds the first occurrence of `wanted` at or after `start`. An empty text is never found.
 pub(super) fn find(text: &[u16], wanted: &[u16], start: usize) -> Option<usize> {
     if wanted.is_empty() || start >= text.len() {
         return None;

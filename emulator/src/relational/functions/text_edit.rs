@@ -7,7 +7,7 @@ use crate::relational::convert::printed;
 use crate::relational::types::{common_type, declared_length, text_length, varying_text};
 use crate::value::{Length, SqlType, Text, Value};
 
-/// Blanks, as trimming means them.
+/// The character that trimming removes by default.
 const BLANK: u16 = b' ' as u16;
 
 /// The functions of this file.
@@ -16,7 +16,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     pure("LOWER", &[Parameter::Text], first, lower),
     pure("LTRIM", &[Parameter::Text; 2], first, |call| Ok(trimmed(call, (0, 1), (true, false)))).requiring(1),
     pure("RTRIM", &[Parameter::Text; 2], first, |call| Ok(trimmed(call, (0, 1), (false, true)))).requiring(1),
-    // The characters stand before the text: `TRIM('x' FROM text)`.
+    // The characters come before the text: `TRIM('x' FROM text)`.
     pure("TRIM", &[Parameter::Text; 2], last, |call| {
         let text = call.arguments.len() - 1;
         Ok(trimmed(call, (text, 1 - text), (true, true)))
@@ -82,7 +82,7 @@ fn lower(call: &Call<'_>) -> Result<Value, SqlError> {
     Ok(cased(&call.text(0), |c| c.to_lowercase().collect()))
 }
 
-/// Changes case letter by letter; a letter whose other form is longer stays, as on the server.
+/// Changes case letter by letter. As in SQL Server, a letter stays unchanged if its other case is longer.
 fn cased(text: &Text, change: fn(char) -> String) -> Value {
     let changed = |unit: u16| {
         let letter = char::from_u32(u32::from(unit)).map(change);
@@ -182,7 +182,7 @@ fn stuff(call: &Call<'_>) -> Result<Value, SqlError> {
     Ok(typed(call, units))
 }
 
-/// Right-aligned in ten places without decimals, unless told otherwise; stars when it does not fit.
+/// STR: right-aligns the number, by default in ten characters without decimals. Returns asterisks if it does not fit.
 fn str(call: &Call<'_>) -> Result<Value, SqlError> {
     let width = if call.arguments.len() > 1 { call.int(1) } else { 10 };
     let decimals = call.int(2).clamp(0, 16) as usize;
@@ -274,7 +274,7 @@ fn write(call: &Call<'_>) -> Result<Value, SqlError> {
     })
 }
 
-/// No offset appends. No length replaces everything from the offset on, and no new value removes it.
+/// A NULL offset appends. A NULL length replaces everything from the offset on, and a NULL new value removes it.
 fn overwritten<T: Clone>(old: &[T], new: Option<&[T]>, call: &Call<'_>) -> Result<Vec<T>, SqlError> {
     let number = |index| call.has(index).then(|| usize::try_from(call.int(index))).transpose();
     let (Ok(offset), Ok(length)) = (number(2), number(3)) else {

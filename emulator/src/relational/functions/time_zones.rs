@@ -1,7 +1,7 @@
-//! Offsets from UTC: SWITCHOFFSET, TODATETIMEOFFSET, AT TIME ZONE.
+//! UTC offsets: SWITCHOFFSET, TODATETIMEOFFSET and AT TIME ZONE.
 //!
-//! Zones are those of the table below, under the names that Windows gives them, with the rules for summer time
-//! that hold now; for years before those rules a conversion is refused.
+//! The table below lists the supported zones under their Windows names, with the current daylight saving rules. A
+//! conversion for a year before those rules is rejected.
 
 use super::{Call, Function, Parameter, pure};
 use crate::error::SqlError;
@@ -16,11 +16,11 @@ pub(super) const FUNCTIONS: &[Function] = &[
     pure("TODATETIMEOFFSET", &[Parameter::Moment, Parameter::Any], with_offset, to_offset),
 ];
 
-/// `value AT TIME ZONE zone`, which has no name to call it by.
+/// `value AT TIME ZONE zone`, which cannot be called by name.
 pub(crate) const AT_TIME_ZONE: Function =
     pure("AT TIME ZONE", &[Parameter::Moment, Parameter::Unicode], with_offset, at_time_zone);
 
-/// When summer time is kept.
+/// When daylight saving time applies.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Summer {
     /// Never.
@@ -76,7 +76,7 @@ fn moment(call: &Call<'_>) -> Moment {
     moment_of(&call.arguments[0]).unwrap_or(Moment::BASE)
 }
 
-/// The same moment as seen from another offset.
+/// Converts a value to another offset, keeping the same instant.
 fn seen_from(moment: Moment, offset: i16, ty: SqlType) -> Result<Value, SqlError> {
     let shift = i128::from(offset) - i128::from(moment.offset.unwrap_or(0));
     let moved = moment.plus_ticks(shift * MINUTE).map(|moved| Moment { offset: Some(offset), ..moved });
@@ -113,7 +113,7 @@ fn to_offset(call: &Call<'_>) -> Result<Value, SqlError> {
     attached(Moment { offset: None, ..moment(call) }, offset(&call.arguments[1])?, call.ty)
 }
 
-/// The same day and time with an offset behind them.
+/// Attaches an offset without changing the local date and time.
 fn attached(local: Moment, offset: i16, ty: SqlType) -> Result<Value, SqlError> {
     let moment = Moment { offset: Some(offset), ..local };
     moment.to_value(ty).ok_or_else(|| errors::date_overflow("datetimeoffset"))
@@ -129,7 +129,7 @@ fn at_time_zone(call: &Call<'_>) -> Result<Value, SqlError> {
         });
     };
     let moment = moment(call);
-    // Moments are compared by the clock that shows winter time.
+    // The comparison uses the zone's standard (winter) time.
     let shift = match moment.offset {
         Some(offset) => i128::from(*winter) - i128::from(offset),
         None => 0,
@@ -143,15 +143,15 @@ fn at_time_zone(call: &Call<'_>) -> Result<Value, SqlError> {
     }
 }
 
-/// Whether summer time is kept when the clock of winter time shows this. For a clock on the wall that means: the
-/// hour that comes twice is the later one.
+/// Whether daylight saving time applies at `clock`, given in standard time. For a wall-clock time, an hour that occurs
+/// twice resolves to the later occurrence.
 fn in_summer(clock: Moment, winter: i16, summer: Summer) -> Result<bool, SqlError> {
     let year = Civil::from_days(clock.days).year;
     let sunday = |month: i32, which: i32| -> i128 {
         let first = Civil { year, month, day: 1 }.days().unwrap_or(0);
         let first_sunday = first + (7 - weekday(first)) % 7;
         let day = match which {
-            // The last one lies in the last seven days.
+            // The last Sunday is in the last seven days of the month.
             0 => {
                 let last = Civil { year, month, day: 31 }.days().unwrap_or(first);
                 last - weekday(last)

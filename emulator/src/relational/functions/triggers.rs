@@ -16,7 +16,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
             Ok(changed.map_or(Value::Null, |changed| Value::Binary(changed.bytes().to_vec().into())))
         },
     ),
-    // Only DDL triggers have it, and they are not built.
+    // Only DDL triggers have event data, and they are not supported.
     of_session("EVENTDATA", &[], |_| SqlType::Xml, |_, _| Ok(Value::Null)),
     of_session(
         "TRIGGER_NESTLEVEL",
@@ -26,7 +26,7 @@ pub(super) const FUNCTIONS: &[Function] = &[
     ),
 ];
 
-/// How many triggers are running inside each other: all of them, those of one id, or those of a kind.
+/// The trigger nesting level: counts all running triggers, or only those with a given id or kind.
 fn nest_level(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     let (id, kind, category) = (call.int(0), call.string(1), call.string(2));
     let counts = |key: &&crate::engine::ObjectKey| {

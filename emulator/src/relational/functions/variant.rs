@@ -1,7 +1,7 @@
-//! SQL_VARIANT_PROPERTY: what type a value has.
+//! SQL_VARIANT_PROPERTY: the type properties of a value.
 //!
-//! The binder puts the properties of the expression's declared type behind the two arguments. A `sql_variant` keeps
-//! only its value here, so a precision or length that the value does not show is rejected.
+//! The binder appends the properties of the expression's declared type to the two arguments. In the emulator a
+//! `sql_variant` keeps only its value, so a request for a precision or length that the value does not show is rejected.
 
 use super::{Call, Function, Parameter, pure, variant};
 use crate::catalog::Facets;

@@ -186,7 +186,7 @@ fn product(left: Decimal, right: Decimal, scale: u8) -> Option<i128> {
     signed(magnitude, (left.unscaled < 0) != (right.unscaled < 0))
 }
 
-/// Quotients are cut, not rounded, as the server's are.
+/// Divides two decimals. As in SQL Server, the quotient is truncated, not rounded.
 fn quotient(left: Decimal, right: Decimal, scale: u8) -> Option<i128> {
     let shift = i32::from(scale) + i32::from(right.scale) - i32::from(left.scale);
     let factor = 10_u128.checked_pow(u32::try_from(shift).ok()?)?;

@@ -1,4 +1,4 @@
-//! The types of `+ - * / % & | ^`: what operands are converted to, and what comes out.
+//! The operand and result types of `+ - * / % & | ^`.
 
 use crate::error::SqlError;
 use crate::relational::errors;
@@ -16,7 +16,7 @@ pub(crate) struct Operation {
     pub(crate) left: SqlType,
     /// What the right operand is converted to first.
     pub(crate) right: SqlType,
-    /// What comes out.
+    /// The result type.
     pub(crate) result: SqlType,
 }
 
@@ -142,8 +142,8 @@ fn decimal_operation(
     Ok(Operation { left: decimal((p1, s1)), right: decimal((p2, s2)), result })
 }
 
-/// Holds a decimal result within 38 digits: the fraction gives way, of products and quotients down to six
-/// digits.
+/// Limits a decimal result to 38 digits by reducing the scale. For products and quotients, the scale is not reduced
+/// below six.
 fn capped(precision: u8, scale: u8, product: bool) -> SqlType {
     if precision <= 38 {
         return SqlType::Decimal { precision: precision.max(1), scale };

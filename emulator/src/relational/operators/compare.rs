@@ -1,7 +1,7 @@
-//! Order and equality of values, and the bytes that stand for a value when rows are grouped.
+//! Ordering and equality of values, and the key bytes that represent a value when rows are grouped.
 //!
-//! Both sides have been converted to one type before, except inside `sql_variant`. NULL is the caller's
-//! business in conditions; in sorting and grouping it comes first and equals itself.
+//! Both sides are already converted to one type, except inside `sql_variant`. In conditions, the caller handles NULL.
+//! In sorting and grouping, NULL comes first and equals itself.
 
 use std::cmp::Ordering;
 
@@ -27,7 +27,7 @@ pub(crate) fn compare(left: &Value, right: &Value, collation: impl Into<NamedCol
     }
 }
 
-/// The value with its text, if it is text, in a collation: what a column stores compares as the column does.
+/// Applies a collation to a text value, so that a stored value compares by its column's collation.
 pub(crate) fn in_collation(value: Value, collation: Collation) -> Value {
     match value {
         Value::Text(text) if text.collation() != collation => Value::Text(text.with_collation(collation)),
@@ -105,7 +105,7 @@ fn utc_ticks(value: &Value) -> Option<i128> {
     Some(moment.total_ticks() - i128::from(moment.offset.unwrap_or(0)) * 600_000_000)
 }
 
-/// Writes the canonical bytes and answers the kind they belong to.
+/// Writes the canonical bytes and returns a tag for the kind of value.
 fn write_content(value: &Value, collation: NamedCollation, key: &mut Vec<u8>) -> u8 {
     match value {
         Value::Null => 0,

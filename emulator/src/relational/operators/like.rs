@@ -1,12 +1,12 @@
 //! LIKE and PATINDEX: patterns with `%`, `_`, `[set]` and `[^set]`.
 //!
-//! Letters compare as the collation says; a range holds what sorts between its ends.
+//! Characters compare by the collation. A range contains the characters that sort between its ends.
 
 use std::cmp::Ordering;
 
 use crate::value::NamedCollation;
 
-/// A pattern ready to be matched often.
+/// A parsed pattern that can be matched repeatedly.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Pattern {
     parts: Vec<Part>,
@@ -73,7 +73,7 @@ impl Pattern {
         (0..=letters.len()).find(|start| rest.matches_at(&letters[*start..], true))
     }
 
-    /// Matching with one place to come back to: the last `%`.
+    /// Matches with a single backtracking point: the last `%`.
     fn matches_at(&self, letters: &[char], ignores_blanks: bool) -> bool {
         let (mut part, mut place) = (0, 0);
         let mut retry: Option<(usize, usize)> = None;
@@ -125,7 +125,7 @@ impl Pattern {
     }
 }
 
-/// Reads `a-z]` or `^..]`; answers the set and the place after it.
+/// Parses `a-z]` or `^..]`. Returns the set and the position after it.
 fn parse_set(letters: &[char], start: usize, escape: Option<char>) -> Option<(Part, usize)> {
     let negated = letters.get(start) == Some(&'^');
     let (mut place, mut ranges) = (start + usize::from(negated), Vec::new());

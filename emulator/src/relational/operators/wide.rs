@@ -5,7 +5,7 @@
 pub(crate) enum Rounding {
     /// Dropped.
     Truncate,
-    /// A half or more counts up.
+    /// Rounds up if the remainder is a half or more.
     HalfUp,
 }
 

@@ -1,13 +1,13 @@
-//! Queries: binding of SELECT into plans, and plans run over rows.
+//! Queries: binds SELECT into plans, and runs the plans over rows.
 //!
-//! | module | holds |
+//! | module | contents |
 //! |---|---|
-//! | `common_tables` | the common table expressions in sight |
+//! | `common_tables` | the common table expressions in scope |
 //! | `from`, `hints`, `named_queries`, `target` | binding of FROM |
 //! | `cursor` | rows through which a cursor changes a table |
 //! | `select` | binding of one SELECT |
 //! | `order` | binding of ORDER BY |
-//! | `plan` | binding of query expressions, and the shape of plans |
+//! | `plan` | binding of query expressions, and the structure of plans |
 //! | `access` | which index a condition can use |
 //! | `source`, `rows`, `broker_rows`, `join`, `hashed` | the rows of FROM |
 //! | `group` | grouping |
@@ -17,7 +17,7 @@
 //! | `statement` | SELECT as a statement |
 //! | `projection` | a select list over rows found elsewhere: RECEIVE, OUTPUT |
 //! | `queue` | queues as tables |
-//! | `recursion` | common table expressions that read themselves |
+//! | `recursion` | recursive common table expressions |
 //! | `pivot` | PIVOT and UNPIVOT |
 //! | `open_json`, `change_table`, `table_call` | OPENJSON, CHANGETABLE, STRING_SPLIT and the like |
 //! | `watched` | queries that are watched for changes |

@@ -1,6 +1,6 @@
-//! FORMAT: numbers and moments as the patterns of .NET write them, in US English.
+//! FORMAT: formats numbers, dates and times with .NET patterns, in US English.
 //!
-//! A pattern that .NET refuses gives NULL, as on the server.
+//! As in SQL Server, a pattern that .NET rejects returns NULL.
 
 mod moment;
 mod number;
@@ -42,7 +42,7 @@ fn format(call: &Call<'_>) -> Result<Value, SqlError> {
     Ok(text.map_or(Value::Null, |text| Value::nvarchar(&text)))
 }
 
-/// Takes the text of a pattern up to the quote that it begins with, and the quote.
+/// Consumes a quoted literal up to and including the closing `quote`, and returns its text.
 fn quoted(rest: &mut std::iter::Peekable<std::str::Chars<'_>>, quote: char) -> Option<String> {
     let mut text = String::new();
     loop {
@@ -54,7 +54,7 @@ fn quoted(rest: &mut std::iter::Peekable<std::str::Chars<'_>>, quote: char) -> O
     }
 }
 
-/// Takes the letters that are the same as the one before, and counts them with it.
+/// Consumes repetitions of `letter` and returns the length of the run, including the letter already read.
 fn run_of(rest: &mut std::iter::Peekable<std::str::Chars<'_>>, letter: char) -> usize {
     let mut count = 1;
     while rest.next_if_eq(&letter).is_some() {
@@ -63,7 +63,7 @@ fn run_of(rest: &mut std::iter::Peekable<std::str::Chars<'_>>, letter: char) -> 
     count
 }
 
-/// The fraction of a second that `f` or `F` writes, so many digits long; `F` leaves out zeros at the end.
+/// Formats the fraction of a second for `f` or `F` with `digits` digits. `F` omits trailing zeros.
 fn fraction(ticks: u64, letter: char, digits: usize) -> Option<String> {
     let all = format!("{:07}", ticks % 10_000_000);
     let text = all.get(..digits)?;

@@ -4,7 +4,7 @@ use super::{fraction, quoted, run_of};
 use crate::relational::convert::calendar::Civil;
 use crate::relational::convert::{Moment, month_name, weekday_name};
 
-/// The text, if .NET takes the pattern.
+/// Formats the value. Returns `None` if .NET rejects the pattern.
 pub(super) fn format(moment: Moment, pattern: &str) -> Option<String> {
     let pattern = match pattern.chars().count() {
         0 => "M/d/yyyy h:mm:ss tt",
@@ -14,7 +14,7 @@ pub(super) fn format(moment: Moment, pattern: &str) -> Option<String> {
     custom(moment, pattern)
 }
 
-/// What a letter alone stands for.
+/// Expands a single-letter standard pattern.
 fn standard(letter: &str, has_offset: bool) -> Option<&'static str> {
     Some(match letter {
         "d" => "M/d/yyyy",

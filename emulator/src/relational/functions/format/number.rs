@@ -19,10 +19,10 @@ pub(super) struct Number {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Kind {
-    /// A whole number of so many bits, with its value.
+    /// An integer: its width in bits and its value.
     Whole(u32, i64),
     Exact,
-    /// A float with so many digits that count.
+    /// A float with this many significant digits.
     Float(usize),
 }
 
@@ -82,12 +82,12 @@ impl Number {
         self.digits.is_empty()
     }
 
-    /// Rounded to so many digits after the point, halves away from zero.
+    /// Rounds to `places` decimal places, half away from zero.
     fn rounded(&self, places: usize) -> Number {
         self.cut(self.point + places as i32)
     }
 
-    /// Rounded to its first digits.
+    /// Rounds to `kept` significant digits.
     fn cut(&self, kept: i32) -> Number {
         let Ok(kept) = usize::try_from(kept) else {
             return Number { digits: Vec::new(), point: 0, ..self.clone() };
@@ -125,7 +125,7 @@ impl Number {
     }
 }
 
-/// The text, if .NET takes the pattern.
+/// Formats the number. Returns `None` if .NET rejects the pattern.
 ///
 /// # Errors
 /// 40510 for patterns with an exponent.
@@ -174,7 +174,7 @@ fn standard(number: &Number, letter: char, digits: Option<usize>) -> Option<Stri
     })
 }
 
-/// With so many digits after the point; no sign.
+/// Formats the number with `places` decimal places and no sign.
 fn fixed(number: &Number, places: usize, grouped: bool) -> String {
     let number = number.rounded(places);
     let whole = Some(number.whole()).filter(|whole| !whole.is_empty()).unwrap_or_else(|| "0".to_owned());
@@ -227,7 +227,7 @@ fn general(number: &Number, digits: Option<usize>, letter: char) -> String {
     format!("{sign}{}", fixed(&number, places, false))
 }
 
-/// A part of a pattern of one's own.
+/// A part of a custom pattern.
 #[derive(Debug, PartialEq, Eq)]
 enum Piece {
     /// `0`, which is always written, or `#`.
@@ -238,7 +238,7 @@ enum Piece {
     Text(String),
 }
 
-/// What a pattern says for one sign.
+/// The section of a pattern for positive, negative or zero values.
 #[derive(Debug, Default)]
 struct Section {
     pieces: Vec<Piece>,
@@ -259,11 +259,11 @@ fn custom(number: &Number, pattern: &str) -> Result<Option<String>, SqlError> {
     if !written.is_zero() {
         return Ok(Some(format!("{sign}{}", section.write(&written))));
     }
-    // What is zero once it is rounded has a section of its own, and no sign.
+    // A number that rounds to zero has its own section and no sign.
     Ok(Some(has(2).unwrap_or(&sections[0]).write(&written)))
 }
 
-/// The sections of a pattern, between semicolons; `None` if .NET does not take it.
+/// Splits a pattern into sections at semicolons. Returns `None` if .NET rejects the pattern.
 fn sections(pattern: &str) -> Result<Option<Vec<Section>>, SqlError> {
     let mut sections = vec![Section::default()];
     let mut rest = pattern.chars().peekable();
@@ -366,7 +366,7 @@ impl Section {
         text
     }
 
-    /// The digits before the point in their places; the first place takes those that are too many.
+    /// Writes the digits before the point into their placeholders. The first placeholder takes any extra digits.
     fn write_whole(&self, pieces: &[Piece], places: usize, whole: &str) -> String {
         let mut text = String::new();
         let (mut left, mut written) = (places, 0);

@@ -1,8 +1,8 @@
-//! A time of day, which .NET takes for a span of time: everything but its letters has to be quoted.
+//! Formats a time of day, which .NET treats as a time span: all characters except pattern letters must be quoted.
 
 use super::{fraction, quoted, run_of};
 
-/// The text, if .NET takes the pattern.
+/// Formats the value. Returns `None` if .NET rejects the pattern.
 pub(super) fn format(ticks: u64, pattern: &str) -> Option<String> {
     let pattern = match pattern {
         "" | "c" | "t" | "T" if ticks.is_multiple_of(10_000_000) => r"hh\:mm\:ss",
