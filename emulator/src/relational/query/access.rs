@@ -1,6 +1,6 @@
-//! What a condition says about single columns: values to seek by, and pairs of columns to join by.
+//! Extracts per-column facts from a condition: values for index seeks, and pairs of columns for joins.
 //!
-//! Both only narrow down which rows are read; the whole condition is still checked for each of them.
+//! Both only narrow down which rows are read. The whole condition is still checked for each row.
 
 use std::cmp::Reverse;
 
@@ -41,7 +41,7 @@ pub(crate) struct EqualColumns {
 }
 
 impl EqualColumns {
-    /// What a row of the left side requires of the right side.
+    /// Returns the restriction that a left row places on the right side.
     pub(super) fn restriction<'r>(&self, left: &'r [Value]) -> Restriction<'r> {
         let (operand, op) = (Operand::Value(&left[self.left]), CompareOp::Equal);
         Restriction { column: self.right, op, collation: self.collation, ty: self.ty, operand }
@@ -51,8 +51,8 @@ impl EqualColumns {
 impl Restriction<'_> {
     /// The value that the column is compared with.
     ///
-    /// `None` if a correlated expression fails. Another part of the condition may exclude the rows for which it
-    /// does, so that error is left to the condition.
+    /// Returns `None` if a correlated expression fails. Another part of the condition may exclude the rows for which it
+    /// fails, so the error is left for the full condition to raise.
     pub(super) fn value(&self, outer: Option<&Frame<'_>>, ctx: &mut Context<'_, '_>) -> Op<Option<Value>> {
         match self.operand {
             Operand::Value(known) => Ok(Some(known.clone())),
@@ -77,7 +77,7 @@ impl Restriction<'_> {
                         && is_unicode(ty) == is_unicode(self.ty)
                         && self.collation == column.collation
                 }
-                // Bytes are equal in spite of trailing zeros, keys are not.
+                // Binary values compare equal regardless of trailing zeros, but index keys do not.
                 ty if ty.is_binary() => false,
                 ty => ty == self.ty,
             }
@@ -96,7 +96,7 @@ pub(super) fn is_ordered_in_index(ty: SqlType) -> bool {
     matches!(ty, SqlType::Int | SqlType::BigInt | SqlType::DateTime2(_))
 }
 
-/// The restrictions that all rows satisfy for which `filter` holds.
+/// Returns the restrictions that every row matching `filter` satisfies.
 pub(super) fn restrictions(filter: Option<&Predicate>) -> Vec<Restriction<'_>> {
     let comparisons = filter.map(comparisons).unwrap_or_default().into_iter();
     let restrictions = comparisons.filter_map(|(op, left, right, collation)| {
@@ -133,7 +133,7 @@ pub(super) fn equal_columns(on: &Predicate, left_width: usize) -> Vec<EqualColum
 pub(super) struct Seek<'t, 'r> {
     pub(super) key: &'t KeyDef,
     pub(super) prefix: Vec<Restriction<'r>>,
-    /// An upper limit of the column after those.
+    /// An upper limit on the column that follows the prefix.
     pub(super) limit: Option<Restriction<'r>>,
 }
 

@@ -131,7 +131,7 @@ pub(crate) fn bind_aggregate(
     Ok(Aggregate { kind, argument, separator, order, distinct: call.distinct, ty, collating })
 }
 
-/// The argument as it is computed with, and the type of the result.
+/// Returns the argument converted to the type used for the computation, and the result type.
 fn typed(
     kind: AggregateKind,
     argument: Option<Bound>,

@@ -1,8 +1,8 @@
 //! The rows of queues and system views.
 //!
-//! Messages and conversations can be millions, so their rows are made one at a time and only as long as the query
-//! wants more. A transaction that has sent or ended something reads in one piece, because the engine applies
-//! its effects again for each read, with new identifiers.
+//! There can be millions of messages and conversations, so their rows are built one at a time and only while the query
+//! needs more. A transaction that has sent a message or ended a conversation reads all rows at once, because the engine
+//! reapplies its effects for each read, with new identifiers.
 
 use uuid::Uuid;
 
@@ -59,8 +59,8 @@ pub(super) fn queue_rows(
     Ok(true)
 }
 
-/// See [`each_row`](super::rows::each_row). Views about conversations wait for the transactions that change
-/// them, which are fewer when the condition fixes a handle.
+/// See [`each_row`](super::rows::each_row). Conversation views wait for the transactions that are changing their rows.
+/// There are fewer of those when the condition specifies a handle.
 pub(super) fn view_rows(
     (view, database, hint): (&View, DatabaseId, ReadHint),
     reading: &Reading<'_>,

@@ -18,7 +18,7 @@ use crate::tsql::ast::query::{ChangeTable, ChangedRows};
 use crate::tsql::ast::{Expr, ObjectName};
 use crate::value::{Column, Length, SqlType, Value};
 
-/// The table whose changes are asked for.
+/// The table whose changes are queried.
 pub(super) struct TrackedTable {
     key: TableKey,
     name: String,
@@ -79,10 +79,10 @@ fn key_columns(def: &TableDef, key: &KeyDef) -> Vec<Column> {
 }
 
 impl Changes {
-    /// Binds what is asked of the table, and tells the columns of the rows.
+    /// Binds the CHANGETABLE arguments, and returns the result columns as well.
     ///
     /// # Errors
-    /// 22103, 22110, 22111, and those of expressions.
+    /// 22103, 22110, 22111, and errors from expressions.
     pub(super) fn bind(
         written: &ChangeTable,
         table: TrackedTable,
@@ -112,10 +112,10 @@ impl Changes {
         Ok((Changes { table: key, columns, places: primary.columns, wanted }, shown))
     }
 
-    /// The rows: changes in the order of the primary key, or the one row if it is there.
+    /// Returns the changes in primary key order, or the single requested row if it exists.
     ///
     /// # Errors
-    /// Those of expressions; blocks on a row that others have locked.
+    /// Errors from expressions. Blocks on a row that another session has locked.
     pub(super) fn rows(&self, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<Vec<Vec<Value>>> {
         match &self.wanted {
             Wanted::Since(version) => {
@@ -187,7 +187,7 @@ fn key_values(
         let given = places.iter().position(|place| *place == wanted);
         let given = given.ok_or_else(|| errors::incomplete_key(&table.name))?;
         let given = binder.expression(&values[given])?;
-        // Text is compared as it is: cut to the column's length it might be another key.
+        // Text is compared unconverted, because truncating it to the column's length could match a different key.
         let is_text = given.ty.is_text() && column.ty.is_text();
         bound.push(if is_text { given } else { coerce(given, column.ty)? });
     }

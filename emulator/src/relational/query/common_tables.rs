@@ -1,4 +1,4 @@
-//! What WITH before a statement declares: the common table expressions a name in FROM may mean, and xml
+//! The declarations of a statement's WITH clause: common table expressions (CTEs) that FROM can refer to, and xml
 //! namespaces.
 
 use super::recursion::Recursion;
@@ -9,15 +9,15 @@ use crate::tsql::ast::name::{Ident, ObjectName};
 use crate::tsql::ast::query::{CommonTable, QueryOption, With, XmlNamespace};
 use crate::xquery::Namespaces;
 
-/// The common table expressions of a statement, as far as they are in sight.
+/// The common table expressions of a statement that are in scope.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct CommonTables<'q> {
     tables: &'q [CommonTable],
     namespaces: &'q [XmlNamespace],
     visible: usize,
-    /// The one being bound, which its recursive part alone may name.
+    /// The CTE being bound. Only its recursive part may refer to it.
     current: Option<usize>,
-    /// The one whose recursive part is being bound.
+    /// The CTE whose recursive part is being bound.
     recursion: Option<&'q Recursion>,
     /// How many steps a recursion may take; 0 for any number.
     max_recursion: u32,
@@ -25,19 +25,19 @@ pub(crate) struct CommonTables<'q> {
     view: Option<InView>,
 }
 
-/// A view around a query.
+/// The view that encloses a query.
 #[derive(Debug, Clone, Copy)]
 struct InView {
-    /// Who owns it: what belongs to the same is read through it without a right of one's own.
+    /// The view's owner. Objects with the same owner are read without a permission check (ownership chaining).
     owner: Option<PrincipalId>,
-    /// In how many views it stands, itself included.
+    /// The view nesting depth, including this view.
     depth: u8,
 }
 
-/// How many steps a recursion may take that no MAXRECURSION limits.
+/// The maximum number of recursion steps when MAXRECURSION is not given.
 const MAX_RECURSION: u32 = 100;
 
-/// How many views may stand in each other.
+/// The maximum nesting depth of views.
 const DEEPEST: u8 = 32;
 
 impl<'q> CommonTables<'q> {
@@ -52,7 +52,7 @@ impl<'q> CommonTables<'q> {
         view: None,
     };
 
-    /// All those of a WITH clause.
+    /// All CTEs of a WITH clause.
     pub(crate) fn of(with: &'q With) -> CommonTables<'q> {
         CommonTables {
             tables: &with.tables,
@@ -62,7 +62,7 @@ impl<'q> CommonTables<'q> {
         }
     }
 
-    /// The same under the options of the statement.
+    /// Applies the statement's MAXRECURSION option.
     pub(crate) fn limited_by(self, options: &[QueryOption]) -> CommonTables<'q> {
         let limit = options.iter().find_map(|option| match option {
             QueryOption::MaxRecursion(limit) => Some(*limit),
@@ -76,7 +76,7 @@ impl<'q> CommonTables<'q> {
         self.max_recursion
     }
 
-    /// What the recursive part of an expression sees.
+    /// Returns the scope for the recursive part of a CTE.
     pub(super) fn repeating<'r>(self, recursion: &'r Recursion) -> CommonTables<'r>
     where
         'q: 'r,
@@ -84,12 +84,12 @@ impl<'q> CommonTables<'q> {
         CommonTables { recursion: Some(recursion), ..self }
     }
 
-    /// What a subquery sees, in which nothing may be recursive.
+    /// Returns the scope for a subquery, where recursive references are not allowed.
     pub(super) fn in_subquery(self) -> CommonTables<'q> {
         CommonTables { recursion: None, ..self }
     }
 
-    /// The expression whose recursive part is being bound, if the name means it.
+    /// Returns the CTE whose recursive part is being bound, if `name` refers to it.
     pub(super) fn repeated(&self, name: &ObjectName) -> Option<&'q Recursion> {
         self.recursion.filter(|it| name.parts.len() == 1 && it.is(name.name().as_str()))
     }
@@ -99,10 +99,10 @@ impl<'q> CommonTables<'q> {
         self.current.is_some_and(|current| self.tables[current].name.is(name.as_str()))
     }
 
-    /// What a view's own query sees. `around` is what the query sees that names the view.
+    /// Returns the scope for a view's own query. `around` is the scope of the query that refers to the view.
     ///
     /// # Errors
-    /// 217 for a view that stands in itself, or in too many others.
+    /// 217 for a view that refers to itself or is nested too deeply.
     pub(crate) fn of_view(
         with: &'q With,
         owner: Option<PrincipalId>,
@@ -115,7 +115,8 @@ impl<'q> CommonTables<'q> {
         Ok(CommonTables { view: Some(InView { owner, depth }), ..CommonTables::of(with) })
     }
 
-    /// Whether an object is read through a view of its own owner, who has answered for the right to do so.
+    /// Whether an object is read through a view with the same owner, so that ownership chaining skips the permission
+    /// check.
     pub(crate) fn is_owned_alike(&self, object: ObjectKey, tx: &Tx<'_>) -> bool {
         self.view.is_some_and(|view| view.owner.is_some() && view.owner == tx.owner(object))
     }
@@ -127,10 +128,10 @@ impl<'q> CommonTables<'q> {
         Namespaces(self.namespaces.iter().map(|it| (prefix(it), it.uri.clone())).collect())
     }
 
-    /// The one of that name, and what its own query sees.
+    /// Finds the CTE with this name, and returns it with the scope for its query.
     ///
     /// # Errors
-    /// 465 for one that names itself elsewhere than in its recursive part.
+    /// 465 for a CTE that refers to itself outside its recursive part.
     pub(crate) fn find(
         &self,
         name: &ObjectName,

@@ -1,5 +1,5 @@
-//! Rows of a cursor over one table, each with the id of its row in the table and its place in the order, and the
-//! tables of a cursor over a join.
+//! Cursor support. For a cursor over one table, keeps each row with its id and its position in the order. For a cursor
+//! over a join, tracks the joined tables.
 
 use std::cmp::Ordering;
 use std::sync::Arc;
@@ -15,20 +15,20 @@ use crate::relational::expression::Node;
 use crate::tsql::ast::query::SelectStatement;
 use crate::value::{Column, Value};
 
-/// Rows that stand for rows of one table.
+/// Result rows that each correspond to a row of one table.
 #[derive(Debug)]
 pub(crate) struct TableRowsShown {
     /// The table.
     pub(crate) table: TableKey,
     /// The columns.
     pub(crate) columns: Arc<[Column]>,
-    /// The rows: their columns first, then what they are found and sorted by.
+    /// The rows: the result columns first, then the row id and sort keys.
     pub(crate) rows: Vec<Vec<Value>>,
     /// Whether an index gives their order, so that SQL Server can walk through them as they change.
     pub(crate) follow_an_index: bool,
     order: Vec<SortColumn>,
     id_place: usize,
-    /// How often the table had been written when they were read.
+    /// The table's write count when the rows were read.
     writes: u64,
 }
 
@@ -38,7 +38,7 @@ impl TableRowsShown {
         RowId(row[self.id_place].whole_number().unwrap_or(0) as u64)
     }
 
-    /// The order of two rows; those that ORDER BY does not tell apart keep the order of the table.
+    /// Compares two rows. Rows that tie under ORDER BY keep the order of the table.
     pub(crate) fn order(&self, left: &[Value], right: &[Value]) -> Ordering {
         row_order(&self.order, left, right).then(self.id(left).cmp(&self.id(right)))
     }
@@ -55,15 +55,15 @@ impl TableRowsShown {
     }
 }
 
-/// The tables of a join, each with the number of its writes when it was last looked at.
+/// The tables of a join, each with its write count at the last check.
 #[derive(Debug, Default)]
 pub(crate) struct JoinedTables(Vec<(TableKey, u64)>);
 
 impl JoinedTables {
-    /// Those of a query; none unless it has several.
+    /// Collects the tables of a query. The result is empty unless the query has several.
     ///
     /// # Errors
-    /// Those of binding the query.
+    /// Errors from binding the query.
     pub(crate) fn of(
         statement: &SelectStatement,
         env: &mut dyn Environment,
@@ -76,13 +76,13 @@ impl JoinedTables {
         Ok(JoinedTables(tables.into_iter().map(|table| (table, writes(table, tx))).collect()))
     }
 
-    /// Whether one of them has been written since the last look.
+    /// Whether any of the tables has been written since the last check.
     pub(crate) fn have_changed(&mut self, tx: &Tx<'_>) -> bool {
         let now: Vec<_> = self.0.iter().map(|(table, _)| (*table, writes(*table, tx))).collect();
         std::mem::replace(&mut self.0, now) != self.0
     }
 
-    /// Whether the query was no join.
+    /// Whether the query is not a join.
     pub(crate) fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
@@ -92,11 +92,11 @@ fn writes(table: TableKey, tx: &Tx<'_>) -> u64 {
     tx.state().tables.get(&table).map_or(0, |data| data.writes().total)
 }
 
-/// Runs a query whose rows are rows of one table; `None` for any other, and for a sorted one over a table without
-/// a unique key, by which a server finds the rows again.
+/// Runs a query whose rows map to rows of one table. Returns `None` for any other query, and for a sorted query over a
+/// table without a unique key, which SQL Server needs to find the rows again.
 ///
 /// # Errors
-/// Those of the query.
+/// Errors from the query.
 pub(crate) fn changeable_rows(
     statement: &SelectStatement,
     env: &mut dyn Environment,

@@ -1,6 +1,7 @@
-//! Binding of FROM: every source with its columns, joins with their conditions.
+//! Binds FROM: each source with its columns, and joins with their conditions.
 //!
-//! A data change marks its target here, so that the rows carry what they are changed by. Must not read rows.
+//! A data change marks its target here, so that the rows carry the ids needed to change them. This module must not read
+//! rows.
 
 use super::access::equal_columns;
 use super::change_table::{Changes, TrackedTable};
@@ -38,17 +39,17 @@ use crate::xquery::Method;
 
 /// Binds sources at one place of a statement.
 pub(crate) struct FromBinder<'b, 'c, 't> {
-    /// The query around, whose columns derived tables do not see but subqueries in ON do.
+    /// The enclosing query. Derived tables do not see its columns, but subqueries in ON do.
     pub(crate) parent: Option<&'b Scope<'b>>,
-    /// The common table expressions in sight.
+    /// The common table expressions in scope.
     pub(crate) ctes: CommonTables<'b>,
     /// Session and operation.
     pub(crate) ctx: &'b mut Context<'c, 't>,
     /// The target of a data change.
     pub(crate) target: Option<Target<'b>>,
-    /// How many levels up anything in FROM has reached.
+    /// How many levels up anything in FROM refers to an enclosing query.
     pub(crate) reach: usize,
-    /// What the sources so far are called.
+    /// The exposed names of the sources bound so far.
     names: Vec<Qualifier>,
 }
 
@@ -63,11 +64,11 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         FromBinder { parent, ctes, ctx, target, reach: 0, names: Vec::new() }
     }
 
-    /// Binds the sources of FROM, joined by commas.
+    /// Binds the comma-separated sources of FROM.
     ///
     /// # Errors
-    /// 208 and 1087 for unknown sources, 1013 for names used twice, those of conditions; 40510 for what is
-    /// not built.
+    /// 208 and 1087 for unknown sources, 1013 for duplicate names, and errors from conditions; 40510 for unsupported
+    /// features.
     pub(crate) fn from(&mut self, sources: &[TableSource]) -> Op<BoundSource> {
         let mut whole: Option<BoundSource> = None;
         for source in sources {
@@ -81,7 +82,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         Ok(whole.unwrap_or(BoundSource { source: Source::Nothing, columns: Vec::new() }))
     }
 
-    /// No two sources may be called the same.
+    /// Registers a source's exposed name, which must be unique.
     fn expose(&mut self, qualifier: &Qualifier) -> Result<(), SqlError> {
         if !qualifier.name.is_empty() && self.names.contains(qualifier) {
             return Err(errors::duplicate_alias(&qualifier.name));
@@ -244,7 +245,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         self.ctx.tx.require_readable(database).map(|()| database)
     }
 
-    /// Whether this source is what the data change is about.
+    /// Whether this source is the target of the data change.
     fn is_target(&self, name: &ObjectName, qualifier: &Qualifier) -> bool {
         let Some(Target { name: DmlTarget::Table { name: wanted, .. }, by, found: None, .. }) = &self.target
         else {
@@ -311,7 +312,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         renamed(BoundSource { source: Source::Json(Box::new(source)), columns }, &function.alias)
     }
 
-    /// Any other function with rows.
+    /// Binds any other table-valued function.
     fn table_call(&mut self, function: &TableFunction) -> Op<BoundSource> {
         let scope = Scope::new(&[], self.parent);
         let found = UserFunction::find(&function.name, true, self.ctes, self.ctx)?;
@@ -344,7 +345,7 @@ impl<'b, 'c, 't> FromBinder<'b, 'c, 't> {
         renamed(BoundSource { source, columns }, &alias)
     }
 
-    /// PIVOT and UNPIVOT: `query` says the same as a query over the columns of the source.
+    /// Binds PIVOT or UNPIVOT. `query` builds the equivalent query over the columns of the source.
     fn turned(
         &mut self,
         source: &TableSource,

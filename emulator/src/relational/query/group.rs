@@ -13,9 +13,9 @@ use crate::relational::expression::value;
 use crate::relational::operators::compare::{compare, write_key};
 use crate::value::Value;
 
-/// One row per group, in the order in which the groups first occur: the keys, then the aggregates. Without
-/// keys all rows are one group, even when there are none. With grouping sets the rows stand in the order of
-/// their keys, a total behind what it sums up. `read` passes the rows to its sink.
+/// Returns one row per group, in order of first occurrence: the keys, then the aggregates. Without keys, all rows form
+/// one group, even if there are no rows. With grouping sets, the rows are sorted by their keys, and each total follows
+/// the rows it sums up. `read` passes the input rows to its sink.
 pub(super) fn grouped(
     plan: &GroupPlan,
     outer: Option<&Frame<'_>>,
@@ -91,7 +91,7 @@ impl<'p> Group<'p> {
         Ok(row)
     }
 
-    /// By the keys, one that the set leaves out behind all values.
+    /// Compares groups by their keys. A key that the grouping set omits sorts after all values.
     fn order(&self, other: &Group<'_>, plan: &GroupPlan) -> Ordering {
         let by_key = |place: usize| {
             let left_out = |group: &Group<'_>| !group.set.contains(&place);

@@ -5,7 +5,10 @@ use crate::error::SqlError;
 use crate::request::IsolationLevel;
 use crate::tsql::ast::query::TableHint;
 
-/// The session's way of reading in a database, changed by the hints of one table.
+/// Returns the session's read options for a database, adjusted by the hints of one table.
+///
+/// Row versions are read where nothing requests a lock. READPAST requests no lock and has nothing to skip there, so a
+/// row that another session is deleting is still read (as reported by users of table-based queues).
 ///
 /// Versions of rows are read where nothing asks for a lock. READPAST does not: it has nothing to skip there,
 /// so a row that somebody is deleting is read (as users of queues in tables report it).

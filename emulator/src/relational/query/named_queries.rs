@@ -16,7 +16,7 @@ use crate::tsql::ast::name::{Ident, eq_ignore_case};
 use crate::tsql::ast::query::{CommonTable, TableAlias};
 
 impl FromBinder<'_, '_, '_> {
-    /// A view; `target` is where it stands in a row, if a change is about it.
+    /// Binds a view. If the view is the target of a data change, `target` is its offset in the row.
     pub(super) fn view(
         &mut self,
         key: TableKey,
@@ -48,8 +48,8 @@ impl FromBinder<'_, '_, '_> {
         Ok(bound)
     }
 
-    /// A view is read like a common table expression. Columns that its query has come to have since are not
-    /// seen.
+    /// Binds a view like a common table expression. Columns that its query gained after the view was created are
+    /// hidden.
     fn view_query(
         &mut self,
         key: TableKey,
@@ -69,7 +69,7 @@ impl FromBinder<'_, '_, '_> {
                 Interrupt::Error(error) if target.is_some() && error.number == errors::NOT_UPDATABLE => {
                     SqlError::unsupported("changes of rows through this view").into()
                 }
-                // A name that the view's query has come to lack.
+                // The view's query refers to a column or object that no longer exists.
                 Interrupt::Error(error) if matches!(error.number, 207 | errors::NO_OBJECT) => {
                     error.at_beginning_of(&qualifier.name).into()
                 }
@@ -82,8 +82,8 @@ impl FromBinder<'_, '_, '_> {
         Ok(bound)
     }
 
-    /// A common table expression; as the target of a change, its one table's columns and id follow its own
-    /// columns.
+    /// Binds a common table expression. If it is the target of a change, the columns and row id of its base table
+    /// follow its own columns.
     pub(super) fn common_table(
         &mut self,
         table: &CommonTable,

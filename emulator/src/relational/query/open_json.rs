@@ -19,7 +19,7 @@ const LONG_TEXT: SqlType = SqlType::NVarChar(Length::Max);
 pub(crate) struct OpenJson {
     text: Bound,
     path: Option<Bound>,
-    /// None means key, value and type.
+    /// `None` means the default columns `key`, `value` and `type`.
     columns: Option<Vec<JsonColumn>>,
 }
 
@@ -32,10 +32,10 @@ struct JsonColumn {
 }
 
 impl OpenJson {
-    /// Binds a call, and tells the columns of its rows.
+    /// Binds a call, and returns the result columns as well.
     ///
     /// # Errors
-    /// 174 for the number of arguments, 13607, 13618, and those of expressions.
+    /// 174 for a wrong number of arguments, 13607, 13618, and errors from expressions.
     pub(super) fn bind(
         function: &TableFunction,
         binder: &mut Binder<'_, '_, '_>,
@@ -66,7 +66,7 @@ impl OpenJson {
         Ok((OpenJson { text, path, columns: Some(wanted) }, columns))
     }
 
-    /// The rows. NULL has none.
+    /// Returns the rows. A NULL text produces no rows.
     ///
     /// # Errors
     /// 8116 for a path that is NULL; 13608, 13609, 13611, 13624.
@@ -103,7 +103,7 @@ impl OpenJson {
             };
             return Ok(entries.into_iter().enumerate().map(row).collect());
         };
-        // An array has a row for each of its values, an object is one, unless there is nothing in it.
+        // An array produces one row per value. An object produces one row, unless it is empty.
         let sources: Vec<Span> = match container.kind {
             JsonKind::Array => entries.into_iter().map(|(_, value)| value).collect(),
             _ if entries.is_empty() => Vec::new(),
@@ -142,7 +142,7 @@ impl JsonColumn {
     }
 }
 
-/// What a string says, and the text of anything else; `null` is NULL.
+/// Returns the unescaped content of a string, NULL for `null`, and the JSON text of any other value.
 fn plain(units: &[u16], span: Span) -> Value {
     match span.kind {
         JsonKind::Null => Value::Null,

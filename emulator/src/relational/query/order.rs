@@ -106,7 +106,7 @@ pub(super) fn bind_output_order(
     Ok(order)
 }
 
-/// The place of an expression in the list of the first SELECT, as far as that is known before `*`.
+/// The position of an expression in the first SELECT's list. Only items before a `*` are searched.
 fn listed(expr: &Expr, body: &QueryBody) -> Option<usize> {
     let items = match body {
         QueryBody::Select(select) => &select.items,
@@ -120,7 +120,7 @@ fn listed(expr: &Expr, body: &QueryBody) -> Option<usize> {
     known.position(|item| matches!(item, SelectItem::Value { value, .. } if same(value)))
 }
 
-/// A constant or a variable sorts nothing.
+/// Rejects sorting by a constant or a variable.
 fn check_sortable(expr: &Expr, place: usize) -> Result<(), SqlError> {
     match expr {
         Expr::Literal(Literal::Int(_)) => Ok(()),

@@ -19,18 +19,18 @@ pub(crate) struct OtherRow {
     pub(crate) ignores_nulls: bool,
 }
 
-/// A row of the partition, as seen from another one.
+/// Selects a row of the partition relative to the current row.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Which {
-    /// The first that the function sees.
+    /// The first row of the window frame.
     First(Extent),
-    /// The last that the function sees.
+    /// The last row of the window frame.
     Last(Extent),
     /// `LAG` and `LEAD`
     Away {
         /// How many rows away it is; 1 when left out.
         distance: Option<Bound>,
-        /// What stands for the value where there is no such row, in the value's type.
+        /// The default if there is no such row, converted to the value's type.
         otherwise: Option<Bound>,
         /// `LEAD`
         ahead: bool,

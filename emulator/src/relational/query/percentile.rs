@@ -1,4 +1,4 @@
-//! PERCENTILE_CONT and PERCENTILE_DISC over one partition, whose rows stand in the order of the value.
+//! PERCENTILE_CONT and PERCENTILE_DISC over one partition, whose rows are sorted by the value.
 
 use super::order::SortKey;
 use super::window::Partition;
@@ -9,12 +9,12 @@ use crate::relational::expression::scope::Frame;
 use crate::relational::expression::{Bound, value};
 use crate::value::{SqlType, Value};
 
-/// Where in the order of values one is wanted.
+/// The percentile to compute.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Percentile {
     /// From 0 to 1.
     pub(crate) fraction: Bound,
-    /// Whether it may lie between two values.
+    /// Whether the result may be interpolated between two values.
     pub(crate) continuous: bool,
     /// Type of the result.
     pub(crate) ty: SqlType,
@@ -56,7 +56,7 @@ impl Percentile {
     }
 }
 
-/// The value at a position that may lie between two.
+/// Interpolates the value at a fractional position.
 fn between(ordered: &[Value], position: f64) -> Value {
     let at = |place: f64| match ordered.get(place as usize) {
         Some(Value::Float(number)) => *number,

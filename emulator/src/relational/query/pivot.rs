@@ -1,7 +1,7 @@
-//! PIVOT and UNPIVOT as ordinary queries over the columns of their source.
+//! Rewrites PIVOT and UNPIVOT as ordinary queries over the columns of their source.
 //!
-//! PIVOT groups by every column it does not name and has an aggregate over CASE for each of its names; UNPIVOT
-//! applies a list of values to each row. Must not bind anything.
+//! PIVOT groups by every column it does not name, and has one aggregate over a CASE for each output column. UNPIVOT
+//! applies a list of values to each row. This module must not bind anything.
 
 use super::select::reference;
 use crate::error::SqlError;
@@ -15,7 +15,7 @@ use crate::tsql::ast::{Expr, Query, SelectItem};
 /// The name of the applied list of values, which no script can write.
 const VALUES: &str = "\u{1}";
 
-/// What PIVOT says.
+/// Builds the query that is equivalent to a PIVOT.
 ///
 /// # Errors
 /// 207 for a column that the source lacks.
@@ -43,7 +43,7 @@ pub(super) fn pivoted(pivot: &Pivot, columns: &[ScopeColumn]) -> Result<Query, S
     Ok(query(Select { group_by, ..select(items, pivot.source.clone()) }))
 }
 
-/// What UNPIVOT says.
+/// Builds the query that is equivalent to an UNPIVOT.
 ///
 /// # Errors
 /// 207 for a column that the source lacks, 8167 for columns of different types.

@@ -40,8 +40,7 @@ pub(crate) struct Plan {
     pub(crate) skip: Option<Bound>,
     /// FETCH.
     pub(crate) fetch: Option<Bound>,
-    /// How many levels of queries around it are looked at; 0 means that its rows are the same wherever it
-    /// stands.
+    /// How many levels of enclosing queries it refers to. 0 means that it is not correlated.
     pub(crate) reach: usize,
 }
 
@@ -54,7 +53,7 @@ pub(crate) enum Body {
     Set(Box<SetPlan>),
     /// FOR XML or FOR JSON.
     Written(Box<WrittenPlan>),
-    /// A common table expression that reads itself.
+    /// A recursive common table expression.
     Recursive(Box<RecursivePlan>),
 }
 
@@ -71,7 +70,7 @@ pub(crate) struct SelectPlan {
     pub(crate) group: Option<GroupPlan>,
     /// The window functions of select list and ORDER BY, over filtered and grouped rows.
     pub(crate) windows: Vec<WindowFunction>,
-    /// The select list, followed by what is carried and what only ORDER BY needs.
+    /// The select list, followed by the hidden `carried` columns and the expressions that only ORDER BY needs.
     pub(crate) items: Vec<Bound>,
     /// DISTINCT.
     pub(crate) distinct: bool,
@@ -93,7 +92,7 @@ pub(crate) struct GroupPlan {
 /// Two queries combined.
 #[derive(Debug)]
 pub(crate) struct SetPlan {
-    /// How.
+    /// The set operator.
     pub(crate) op: SetOperator,
     /// Left rows.
     pub(crate) left: Plan,
@@ -106,9 +105,9 @@ pub(crate) struct SetPlan {
 /// TOP.
 #[derive(Debug)]
 pub(crate) struct TopPlan {
-    /// How many.
+    /// The row count or percentage.
     pub(crate) count: Bound,
-    /// Of a hundred.
+    /// PERCENT.
     pub(crate) percent: bool,
     /// WITH TIES.
     pub(crate) with_ties: bool,
@@ -147,10 +146,10 @@ impl Plan {
     }
 }
 
-/// Binds a query below the columns of `parent`.
+/// Binds a query nested in the scope `parent`.
 ///
 /// # Errors
-/// Everything that is wrong with names and types; 40510 for what is not built.
+/// Name and type errors; 40510 for unsupported features.
 pub(crate) fn bind_query(
     query: &Query,
     parent: Option<&Scope<'_>>,
@@ -208,7 +207,8 @@ pub(super) fn bind_offset(
     Ok(())
 }
 
-/// FOR XML and FOR JSON make a result for the client, or a value; rows to store or assign they do not make.
+/// Rejects FOR XML and FOR JSON where rows are stored or assigned. They only produce a result for the client, or a
+/// value.
 ///
 /// # Errors
 /// 6819

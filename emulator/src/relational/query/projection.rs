@@ -19,14 +19,15 @@ pub(crate) struct Projection {
     columns: Arc<[Column]>,
 }
 
-/// A list that has nothing but columns, each once. It depends on neither session nor catalog, so it can be kept.
+/// A select list that contains only columns, each once. It depends on neither the session nor the catalog, so it can be
+/// cached.
 #[derive(Debug)]
 pub(crate) struct Picked {
     places: Vec<Place>,
     columns: Arc<[Column]>,
 }
 
-/// A column of the row, or the first bytes of a binary one, with which a reader limits the size of its messages.
+/// A column of the row, or a prefix of a binary column, which a reader uses to limit the size of its messages.
 #[derive(Debug)]
 struct Place {
     index: usize,
@@ -66,7 +67,7 @@ impl Projection {
     /// Binds a list over rows with the given columns.
     ///
     /// # Errors
-    /// 207 for unknown columns and whatever else is wrong with names and types; 141 for assignments.
+    /// 207 for unknown columns, and other name and type errors; 141 for assignments.
     pub(crate) fn bind(
         items: &[SelectItem],
         columns: &[Column],
@@ -109,13 +110,13 @@ impl Projection {
         Ok(Projection { picked, items: bound, columns })
     }
 
-    /// The same list again, for [`take_row`](Projection::take_row).
+    /// Rebuilds a projection from a cached list, for [`take_row`](Projection::take_row).
     pub(crate) fn again(picked: Arc<Picked>) -> Projection {
         let columns = Arc::clone(&picked.columns);
         Projection { items: Vec::new(), picked: Some(picked), columns }
     }
 
-    /// What may be kept of it.
+    /// The cacheable form of the list, if it has one.
     pub(crate) fn picked(&self) -> Option<&Arc<Picked>> {
         self.picked.as_ref()
     }
@@ -133,10 +134,10 @@ impl Projection {
         self.row_in(&Frame::new(row, None), &mut Context::new(env, tx))
     }
 
-    /// The result for a row that nobody needs any more.
+    /// Projects a row and consumes it.
     ///
     /// # Errors
-    /// Those of expressions.
+    /// Errors from expressions.
     pub(crate) fn take_row(
         &self,
         mut row: Vec<Value>,

@@ -1,4 +1,4 @@
-//! A queue seen as a table: the columns of spec 2.3.1 and the row a message makes.
+//! A queue as a table: the columns of spec 2.3.1, and the row for each message.
 
 use std::sync::Arc;
 
@@ -40,7 +40,7 @@ pub(super) fn listed(mut messages: Vec<QueuedMessage>) -> Vec<Vec<Value>> {
     messages.iter().map(|message| queue_row(message, &mut names)).collect()
 }
 
-/// The names in the message made into values last: mostly those of the next one, too.
+/// Caches the values made from the previous message's names, because the next message usually has the same names.
 #[derive(Debug, Default)]
 pub(crate) struct KnownNames {
     names: [Option<(Arc<str>, Text)>; 3],

@@ -1,5 +1,5 @@
-//! Recursive common table expressions: rows to begin with, and queries that find more from the rows of the
-//! step before.
+//! Recursive common table expressions: an anchor query, and recursive queries that find more rows from the rows of the
+//! previous step.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -19,10 +19,10 @@ use crate::tsql::ast::name::Ident;
 use crate::tsql::ast::query::{CommonTable, JoinKind, QueryBody, Select, SetOperator, TableSource};
 use crate::value::{Column, NamedCollation, Value};
 
-/// How many rows a recursion without an end may find before it is refused.
+/// How many rows an unbounded recursion may find before it is rejected.
 const MOST_ROWS: usize = 10_000_000;
 
-/// The rows of the step before, shared by the plan that finds them and the sources that read them.
+/// The rows of the previous step, shared by the plan that produces them and the sources that read them.
 pub(crate) type StepRows = Rc<RefCell<Vec<Vec<Value>>>>;
 
 /// A common table expression while its recursive part is being bound.
@@ -45,12 +45,12 @@ pub(crate) struct RecursivePlan {
 }
 
 impl Recursion {
-    /// Whether a name in FROM means it.
+    /// Whether a name in FROM refers to this common table expression.
     pub(super) fn is(&self, name: &str) -> bool {
         self.name.is(name)
     }
 
-    /// The rows of the step before, as a source.
+    /// The rows of the previous step, as a source.
     pub(super) fn source(&self, qualifier: &Qualifier, database: NamedCollation) -> BoundSource {
         self.references.set(self.references.get() + 1);
         let columns = computed(qualifier, self.columns.clone(), database);
@@ -99,7 +99,8 @@ pub(super) fn bind_common_table(
     Ok(Plan { columns, carried: 0, body, order: Vec::new(), top: None, skip: None, fetch: None, reach: 0 })
 }
 
-/// The columns under the names that the expression gives them; any of them may become NULL on the way.
+/// Returns the columns with the names that the common table expression gives them. All are nullable, because any step
+/// may produce NULL.
 fn columns(table: &CommonTable, start: &Plan) -> Result<Vec<Column>, SqlError> {
     let name = table.name.as_str();
     let mut columns = start.columns.clone();
@@ -131,7 +132,7 @@ fn check_types(step: &Plan, recursion: &Recursion) -> Result<(), SqlError> {
     Ok(())
 }
 
-/// The query to begin with, and the parts that read the expression itself.
+/// Splits the query into the anchor and the recursive parts.
 fn parts<'q>(whole: &'q QueryBody, name: &Ident) -> Result<(&'q QueryBody, Vec<&'q Select>), SqlError> {
     let mut first = whole;
     let mut parts = Vec::new();
@@ -164,7 +165,7 @@ fn parts<'q>(whole: &'q QueryBody, name: &Ident) -> Result<(&'q QueryBody, Vec<&
     }
 }
 
-/// What the recursive part may not have.
+/// Rejects constructs that are not allowed in the recursive part.
 fn check_shape(select: &Select, name: &str) -> Result<(), SqlError> {
     if select.distinct {
         return Err(errors::recursive_distinct(name));
@@ -216,7 +217,7 @@ impl RecursivePlan {
         self.start.collating(index)
     }
 
-    /// All rows, those of each step behind those of the step before.
+    /// Returns all rows, in step order.
     ///
     /// # Errors
     /// 530 when a step beyond the last allowed one finds rows.

@@ -39,7 +39,7 @@ pub(super) struct Reading<'r> {
     /// Rows that fail one of these may be left out.
     pub(super) restrictions: Vec<Restriction<'r>>,
     pub(super) order: RowOrder,
-    /// The rows of the queries around.
+    /// The current rows of the enclosing queries.
     pub(super) outer: Option<&'r Frame<'r>>,
 }
 
@@ -162,9 +162,9 @@ pub(super) fn can_seek(source: &Source, equalities: &[Restriction<'_>], ctx: &Co
     }
 }
 
-/// The rows of a single table for which `filter` holds, no more than `limit`, each followed by its id. Rows
-/// are looked at one by one and no longer than needed, and none of them stays locked: see [`keep_locked`].
-/// `None` when the source is anything else.
+/// Returns at most `limit` rows of a single table that match `filter`, each followed by its id. Rows are read one at a
+/// time and only until there are enough. None of them stays locked: see [`keep_locked`]. Returns `None` if the source
+/// is not a single table.
 pub(crate) fn scan(
     source: &Source,
     filter: Option<&Predicate>,
@@ -216,21 +216,20 @@ pub(super) fn satisfies(
     condition.map_or(Ok(true), |condition| Ok(holds(condition, &Frame::new(row, outer), ctx)? == Some(true)))
 }
 
-/// Keeps the rows that a scan has found and its statement has taken locked, as the hints of the table ask
-/// for. The rows end with their ids.
+/// Holds locks on the scanned rows that the statement selected, as the table hints require. Each row ends with its id.
 pub(crate) fn keep_locked(source: &Source, rows: &[Vec<Value>], ctx: &mut Context<'_, '_>) -> Op<()> {
     let Source::Table { key, options, .. } = source else { return Ok(()) };
     for row in rows {
         if let Some(Value::BigInt(id)) = row.last() {
-            // What READPAST has to skip, the scan has skipped.
+            // The scan has already skipped the rows that READPAST must skip.
             ctx.tx.keep_locked(*key, RowId(*id as u64), *options)?;
         }
     }
     Ok(())
 }
 
-/// All rows of a table. They stay locked as the hints ask for, unless the statement changes them, which locks
-/// them itself.
+/// Reads all rows of a table. They stay locked as the hints require, unless the statement changes them and so takes its
+/// own locks.
 fn table_rows(source: &Source, reading: &Reading<'_>, ctx: &mut Context<'_, '_>) -> Op<Vec<Vec<Value>>> {
     let mut rows = Vec::new();
     let Source::Table { key, options, table_lock, recomputed, policy, with_ids } = source else {

@@ -1,5 +1,5 @@
-//! Running of plans: rows are found, filtered, grouped, given their window functions' values, projected, made
-//! distinct, sorted and cut, in this order.
+//! Runs plans. The steps are, in order: read, filter, group, compute window functions, project, remove duplicates, sort
+//! and limit.
 
 use std::cmp::Ordering;
 use std::collections::HashSet;
@@ -47,11 +47,10 @@ pub(crate) fn row_limit(
 }
 
 impl Plan {
-    /// The rows of the query. `outer` are the rows of the queries around; no more than `limit` rows are
-    /// needed.
+    /// Runs the query. `outer` holds the current rows of the enclosing queries. The caller needs at most `limit` rows.
     ///
     /// # Errors
-    /// Those of expressions; blocks where the rows are locked.
+    /// Errors from expressions. Blocks on locked rows.
     pub(crate) fn run(
         &self,
         outer: Option<&Frame<'_>>,
@@ -66,7 +65,7 @@ impl Plan {
         Ok(rows)
     }
 
-    /// The rows whose values could be computed before the first that could not. None where sorting or
+    /// Returns the rows before the first row whose values could not be computed. Returns no rows if sorting or
     /// combining needs all of them first.
     pub(super) fn rows_before_failure(&self, ctx: &mut Context<'_, '_>) -> Vec<Vec<Value>> {
         let Body::Select(select) = &self.body else { return Vec::new() };
@@ -86,7 +85,7 @@ impl Plan {
         sound
     }
 
-    /// The same with the values that only sorting needed left at the ends of the rows.
+    /// Like `run`, but keeps the trailing values that only sorting needed.
     pub(super) fn run_whole(
         &self,
         outer: Option<&Frame<'_>>,
@@ -118,8 +117,7 @@ impl Plan {
         Ok(rows)
     }
 
-    /// The table whose rows stay locked when the query takes them, and only then; its rows carry their ids at
-    /// the end.
+    /// Returns the table source if only the rows that the query returns must stay locked. Its rows end with their ids.
     fn claims(&self) -> Option<&Source> {
         let Body::Select(select) = &self.body else { return None };
         select.claims().then_some(&select.source)
@@ -277,13 +275,13 @@ impl SelectPlan {
         Ok(!self.unprojected(Some(1), RowOrder::Any, outer, ctx)?.is_empty())
     }
 
-    /// Whether each row stands for itself; grouped, distinct and windowed rows stay locked whether they are
-    /// taken or not.
+    /// Whether each result row corresponds to one source row. With grouping, DISTINCT or window functions, source rows
+    /// stay locked whether they are returned or not.
     fn is_scan(&self) -> bool {
         self.group.is_none() && !self.distinct && self.windows.is_empty()
     }
 
-    /// Whether the rows it takes stay locked.
+    /// Whether the rows that it returns stay locked.
     fn claims(&self) -> bool {
         let locks = matches!(&self.source, Source::Table { options, .. } if options.lock.is_some());
         locks && self.is_scan()

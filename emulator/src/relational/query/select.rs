@@ -24,9 +24,9 @@ use crate::value::{Column, SqlType};
 
 /// Binds SELECTs at one place of a statement.
 pub(super) struct SelectBinder<'b, 'c, 't> {
-    /// The query around.
+    /// The enclosing query.
     pub(super) parent: Option<&'b Scope<'b>>,
-    /// The common table expressions in sight.
+    /// The common table expressions in scope.
     pub(super) ctes: CommonTables<'b>,
     /// Session and operation.
     pub(super) ctx: &'b mut Context<'c, 't>,
@@ -46,10 +46,10 @@ pub(super) struct BoundSelect {
     pub(super) sources: Vec<ScopeColumn>,
 }
 
-/// Expands `*`, or passes an item on with its output name.
+/// Expands `*`, or binds a single item with its output name.
 ///
 /// # Errors
-/// 107 for a qualifier that is no source.
+/// 107 for a qualifier that does not name a source.
 pub(crate) fn expand(
     item: &SelectItem,
     binder: &mut Binder<'_, '_, '_>,
@@ -67,7 +67,8 @@ pub(crate) fn expand(
             };
             let columns = binder.scope.levels().nth(level).map(Scope::columns).unwrap_or_default();
             for place in places {
-                // Two columns may have one name; after grouping, and in a query around, a column has to be found by it.
+                // Two columns may have the same name, so bind by position. After grouping, or in an enclosing query,
+                // the column must be found by name.
                 items.push(match binder.grouping {
                     None if level == 0 => binder.column_at(place)?,
                     _ => binder.expression(&Expr::Column(reference(&columns[place])))?,
@@ -295,7 +296,7 @@ impl Listed {
         })
     }
 
-    /// Lets the columns and the id of an updatable query's table follow its own columns.
+    /// Appends the columns and row id of an updatable query's table after the query's own columns.
     fn carry(&mut self, target: &TargetRows, columns: &[ScopeColumn]) {
         let places = target.offset..=target.offset + target.width;
         self.items.extend(places.map(|index| Bound::column(index, &columns[index])));
@@ -307,7 +308,7 @@ impl Listed {
         Ok(())
     }
 
-    /// In a grouped list of assignments, lets the whole grouped row precede what ORDER BY has added.
+    /// For a grouped list of assignments, inserts the whole grouped row before the items that ORDER BY added.
     fn keep_groups(&mut self, keys: &[Bound]) {
         if self.assignments.is_empty() {
             return;
@@ -405,7 +406,7 @@ pub(super) fn reference(column: &ScopeColumn) -> ObjectName {
     ObjectName { parts }
 }
 
-/// Reading a table needs SELECT on it, except through a view of its owner.
+/// Reading a table needs SELECT permission on it, except through a view with the same owner.
 fn check_rights(source: &Source, ctes: CommonTables<'_>, ctx: &Context<'_, '_>) -> Result<(), SqlError> {
     match source {
         Source::Table { key, .. } if ctes.is_owned_alike(*key, ctx.tx) => Ok(()),

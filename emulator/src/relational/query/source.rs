@@ -1,4 +1,4 @@
-//! What rows come from: tables, queues, views, values, joins of these.
+//! Row sources: tables, queues, views, values, and joins of these.
 
 use super::access::EqualColumns;
 use super::change_table::Changes;
@@ -23,7 +23,7 @@ pub(crate) enum Source {
     Nothing,
     /// A table.
     Table {
-        /// Which.
+        /// The table.
         key: TableKey,
         /// How it is read.
         options: ReadOptions,
@@ -38,18 +38,18 @@ pub(crate) enum Source {
     },
     /// A queue.
     Queue {
-        /// Which.
+        /// The queue.
         key: QueueKey,
-        /// What to do about rows that somebody is receiving.
+        /// How to treat rows that another session is receiving.
         hint: ReadHint,
     },
     /// A catalog view.
     View {
-        /// Which.
+        /// The view.
         view: &'static View,
-        /// Of which database.
+        /// The database that the view describes.
         database: DatabaseId,
-        /// What to do about rows that somebody is changing.
+        /// How to treat rows that another session is changing.
         hint: ReadHint,
     },
     /// A table variable.
@@ -67,9 +67,9 @@ pub(crate) enum Source {
     Json(Box<OpenJson>),
     /// `CHANGETABLE(..)`
     Changes(Box<Changes>),
-    /// What the step before of a recursion has found.
+    /// The rows from the previous step of a recursion.
     Step(StepRows),
-    /// The rows of a function that a user has defined.
+    /// The rows of a user-defined function.
     Function(Box<FunctionRows>),
     /// The rows of a built-in function.
     Call(Box<TableCall>),
@@ -95,7 +95,7 @@ pub(crate) struct NodesSource {
 /// Two sources joined.
 #[derive(Debug)]
 pub(crate) struct Join {
-    /// How.
+    /// The join type.
     pub(crate) kind: JoinKind,
     /// Left side.
     pub(crate) left: Source,

@@ -1,4 +1,4 @@
-//! The columns that sources show: their qualifiers, aliases, and the id by which a change finds its rows.
+//! The columns of row sources: their qualifiers and aliases, and the hidden row id that a data change uses.
 
 use super::plan::Plan;
 use super::source::{BoundSource, Join, Source};

@@ -30,17 +30,17 @@ pub(crate) enum QueryOutcome {
         columns: Arc<[Column]>,
         /// The rows.
         rows: Vec<Vec<Value>>,
-        /// What a value of the next row met: the client gets the rows before it all the same.
+        /// The error from computing a value of the next row. The client still gets the rows before it.
         failure: Option<SqlError>,
     },
-    /// It assigned to variables, from so many rows.
+    /// It assigned to variables.
     Assigned {
-        /// The rows.
+        /// The number of rows that were assigned from.
         count: usize,
     },
-    /// It made a table of so many rows.
+    /// It created a table.
     Into {
-        /// The rows.
+        /// The number of rows inserted.
         count: usize,
     },
 }
@@ -48,8 +48,8 @@ pub(crate) enum QueryOutcome {
 /// Runs a SELECT.
 ///
 /// # Errors
-/// Everything that is wrong with names and types, what evaluation meets, and 40510 for what is not built.
-/// Blocks where rows are locked; nothing has been assigned or inserted then.
+/// Name, type and evaluation errors, and 40510 for unsupported features. Blocks on locked rows; in that case nothing
+/// has been assigned or inserted.
 pub(crate) fn query(
     statement: &SelectStatement,
     env: &mut dyn Environment,
@@ -81,15 +81,15 @@ fn is_of_a_value(number: i32) -> bool {
     )
 }
 
-/// Binds a SELECT and does not run it.
+/// Binds a SELECT without running it.
 ///
 /// # Errors
-/// Everything that is wrong with names and types, and 40510 for what is not built.
+/// Name and type errors, and 40510 for unsupported features.
 pub(crate) fn check_query(statement: &SelectStatement, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<()> {
     BoundStatement::bind(statement, &mut Context::new(env, tx)).map(drop)
 }
 
-/// A SELECT by what becomes of its rows.
+/// A bound SELECT, classified by what it does with its rows.
 enum BoundStatement<'s> {
     Assigning(Box<BoundSelect>),
     Storing(Box<Plan>, &'s ObjectName),
@@ -148,7 +148,7 @@ fn into_of(body: &QueryBody) -> Option<&ObjectName> {
     }
 }
 
-/// The columns of a table that SELECT INTO makes each need a name of their own.
+/// Checks that each column of a SELECT INTO table has a unique name.
 fn check_new_columns(columns: &[Column], table: &ObjectName) -> Result<(), SqlError> {
     for (index, column) in columns.iter().enumerate() {
         if column.name.is_empty() {

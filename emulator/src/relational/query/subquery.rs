@@ -1,7 +1,6 @@
-//! Queries inside expressions: as values, after EXISTS, after IN, ANY and ALL.
+//! Subqueries in expressions: scalar subqueries, and those after EXISTS, IN, ANY and ALL.
 //!
-//! One whose rows do not depend on the row around is run once for the whole statement, and its values are put
-//! in a set when they are looked through again.
+//! An uncorrelated subquery runs once per statement. Its values are put in a set when they are searched a second time.
 
 use std::cell::{Cell, OnceCell};
 use std::collections::HashSet;
@@ -31,7 +30,7 @@ pub(crate) struct Subquery {
     members: OnceCell<Option<Members>>,
 }
 
-/// The values of a query of one column, as what they are compared as.
+/// The values of a single-column query, converted to the comparison type.
 #[derive(Debug)]
 pub(crate) struct Members {
     /// Bytes that are equal for equal values.
@@ -42,7 +41,7 @@ pub(crate) struct Members {
 
 impl Members {
     /// # Errors
-    /// What a value that cannot be converted answers.
+    /// The conversion error for a value that cannot be converted.
     fn of(rows: &[Vec<Value>], ty: SqlType, collation: NamedCollation) -> Result<Self, SqlError> {
         let mut members = Self { keys: HashSet::with_capacity(rows.len()), has_null: false, collation };
         for row in rows {
@@ -56,7 +55,7 @@ impl Members {
         Ok(members)
     }
 
-    /// Whether a value is among them; `None` for unknown, which NULL on either side makes of "no".
+    /// Whether the set contains a value. Returns `None` (unknown) instead of false if either side has a NULL.
     pub(crate) fn contain(&self, wanted: &Value) -> Option<bool> {
         if self.keys.is_empty() && !self.has_null {
             return Some(false);
@@ -78,7 +77,7 @@ fn key(value: &Value, collation: NamedCollation) -> Vec<u8> {
     key
 }
 
-/// Subqueries are never taken for one another.
+/// Two subqueries never compare equal.
 impl PartialEq for Subquery {
     fn eq(&self, _: &Subquery) -> bool {
         false
@@ -101,7 +100,7 @@ pub(crate) fn bind_scalar_subquery(
     Ok(Bound { node: Node::Subquery(Box::new(subquery)), ty, collating, nullable: true })
 }
 
-/// Binds a subquery whose rows are compared with.
+/// Binds a subquery whose rows are used in a comparison.
 pub(crate) fn bind_subquery(
     query: &Query,
     scope: &Scope<'_>,
@@ -150,7 +149,7 @@ impl Subquery {
         matches!(&self.plan.body, Body::Written(written) if written.is_json())
     }
 
-    /// Its rows, for the row in hand.
+    /// Returns its rows for the current outer row.
     pub(crate) fn rows(&self, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<Rc<Vec<Vec<Value>>>> {
         if let Some(rows) = self.rows.get() {
             return Ok(Rc::clone(rows));
@@ -162,16 +161,17 @@ impl Subquery {
         Ok(rows)
     }
 
-    /// Its values as a set, converted to `ty`; the same type and collation in every call. `None` where
-    /// looking through its rows is better: they depend on the row in hand, or are asked for once only, or one
-    /// of them cannot be converted, which is an error only for who gets as far as that.
+    /// Returns its values as a set, converted to `ty`. Every call must pass the same type and collation.
+    ///
+    /// Returns `None` if scanning the rows is better: they depend on the current row, this is the first request, or a
+    /// value cannot be converted. A failed conversion is only an error if the scan reaches that value.
     pub(crate) fn members(
         &self,
         (ty, collation): (SqlType, NamedCollation),
         frame: &Frame<'_>,
         ctx: &mut Context<'_, '_>,
     ) -> Op<Option<&Members>> {
-        // A variant compares by what it holds, each as it is.
+        // A `sql_variant` compares by the type of the value that it holds.
         if !self.is_constant() || ty == SqlType::SqlVariant || !self.was_asked.replace(true) {
             return Ok(None);
         }

@@ -1,6 +1,6 @@
-//! Built-in functions with rows: STRING_SPLIT, GENERATE_SERIES and `fn_listextendedproperty`.
+//! Built-in table-valued functions: STRING_SPLIT, GENERATE_SERIES and `fn_listextendedproperty`.
 //!
-//! OPENJSON, which has columns of its own, stands in `open_json`.
+//! OPENJSON, which declares its own columns, is in `open_json`.
 
 use crate::engine::{Op, same_name};
 use crate::error::SqlError;
@@ -25,7 +25,7 @@ pub(crate) struct TableCall {
 
 #[derive(Debug, Clone, Copy)]
 enum Function {
-    /// `STRING_SPLIT(text, separator [, 1])`: whether the place of each part is shown.
+    /// `STRING_SPLIT(text, separator [, 1])`. `numbered` adds the position of each part.
     Split { numbered: bool },
     /// `GENERATE_SERIES(first, last [, step])` in a type.
     Series(SqlType),
@@ -34,10 +34,10 @@ enum Function {
 }
 
 impl TableCall {
-    /// Binds a call, and tells the columns of its rows.
+    /// Binds a call, and returns the result columns as well.
     ///
     /// # Errors
-    /// 208 for a function that is not there, 174 and 189 for the number of arguments, 8116 for their types.
+    /// 208 for an unknown function, 174 and 189 for a wrong number of arguments, 8116 for wrong argument types.
     pub(super) fn bind(
         function: &TableFunction,
         binder: &mut Binder<'_, '_, '_>,

@@ -5,39 +5,39 @@ use crate::tsql::ast::dml::DmlTarget;
 use crate::tsql::ast::name::eq_ignore_case;
 use crate::value::Value;
 
-/// The table a data change is about, to be found among the sources.
+/// The target of a data change, to be found among the sources.
 pub(crate) struct Target<'t> {
     /// How the statement names it.
     pub(crate) name: &'t DmlTarget,
-    /// What it is found by.
+    /// How it is matched against the sources.
     pub(crate) by: TargetMatch,
     /// What the statement does to it; `None` inside a view or common table expression that is the target.
     pub(crate) permission: Option<Permission>,
-    /// What it turned out to be.
+    /// The matching source, once it is found.
     pub(crate) found: Option<TargetRows>,
 }
 
-/// What the target of a data change is found by among the sources.
+/// How the target of a data change is matched against the sources.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TargetMatch {
-    /// What the source is called in the statement.
+    /// By the source's exposed name in the statement.
     Alias,
-    /// The name of its table, whatever it is called.
+    /// By the table's name, regardless of any alias.
     Name,
 }
 
-/// A target found.
+/// A resolved target.
 #[derive(Debug, Clone)]
 pub(crate) struct TargetRows {
     /// The table, or the view whose trigger runs instead; `None` for a table variable.
     pub(crate) table: Option<TableKey>,
-    /// Where its first column stands in a row.
+    /// The position of its first column in a row.
     pub(crate) offset: usize,
     /// Its columns in the row, without the id that follows them.
     pub(crate) width: usize,
     /// For a target seen through a common table expression: which table column each of its columns is.
     pub(crate) mapping: Option<Vec<(String, Option<usize>)>>,
-    /// Whether the right on a view of the same owner stands for that on the table.
+    /// Whether the permission on a view with the same owner also covers the table (ownership chaining).
     pub(crate) is_chained: bool,
 }
 

@@ -13,10 +13,10 @@ use crate::tsql::ast::name::{Ident, eq_ignore_case};
 use crate::tsql::{ParseOptions, parse_batch};
 use crate::value::Column;
 
-/// Reads the text of a view.
+/// Parses the text of a view.
 ///
 /// # Errors
-/// Those of syntax, which only a text can have that was not checked when it was kept.
+/// Syntax errors, which can only occur if the text was not checked when it was stored.
 pub(crate) fn view_definition(module: &ModuleDef) -> Result<ViewDefinition, SqlError> {
     let batch = parse_batch(&module.text, ParseOptions { quoted_identifier: module.quoted_identifier })
         .map_err(|error| SqlError::with_severity(error.number, 15, error.message))?;

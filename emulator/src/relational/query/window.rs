@@ -1,7 +1,7 @@
 //! Window functions: each row gets a value that is computed from the rows of its partition.
 //!
-//! A partition is kept as its groups of peers, rows that ORDER BY does not tell apart, in their order. Calls are bound
-//! in `expression::window`.
+//! A partition is stored as an ordered list of peer groups. Peers are rows that tie under ORDER BY. Calls are bound in
+//! `expression::window`.
 
 use std::cmp::Ordering;
 use std::collections::HashMap;
@@ -53,7 +53,7 @@ pub(crate) enum Calculation {
     Aggregate(Aggregate, Extent),
 }
 
-/// Which rows of its partition a function sees for a row.
+/// The window frame: the rows of the partition that a function uses for a given row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Extent {
     /// Where they begin.
@@ -65,18 +65,18 @@ pub(crate) struct Extent {
 /// One end of an extent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Edge {
-    /// That of the partition.
+    /// The start or end of the partition.
     Partition,
     /// The last of the row's peers on this side.
     Peers,
-    /// The row that is so many rows after this one, or before it when negative.
+    /// The row at this offset from the current row. A negative offset means a preceding row.
     Row(i64),
 }
 
 impl Extent {
     /// All rows of the partition.
     pub(crate) const PARTITION: Extent = Extent { from: Edge::Partition, to: Edge::Partition };
-    /// Those up to the row and its peers.
+    /// From the start of the partition through the current row and its peers.
     pub(crate) const TO_PEERS: Extent = Extent { from: Edge::Partition, to: Edge::Peers };
 
     /// The positions it covers, seen from a row.
@@ -99,14 +99,14 @@ impl Extent {
     }
 }
 
-/// What becomes of a window function at the place where expressions are bound.
+/// How a window function is handled in the part of the statement being bound.
 #[derive(Debug)]
 pub(crate) enum Windows {
-    /// It may not stand here.
+    /// Window functions are not allowed here.
     Misplaced,
-    /// It stands inside another one, or inside an aggregate.
+    /// The call is inside another window function or an aggregate.
     Nested,
-    /// It joins those of the select list and ORDER BY found so far.
+    /// The call is added to the functions found so far in the select list and ORDER BY.
     Listed(Vec<WindowFunction>),
 }
 
@@ -146,11 +146,11 @@ pub(super) fn windowed(
 /// The places of a partition's rows: its groups of peers in their order.
 pub(super) type Partition = Vec<Vec<usize>>;
 
-/// Where a row stands in its partition.
+/// The position of a row in its partition.
 pub(super) struct Position {
     /// Its own position.
     pub(super) own: usize,
-    /// Those of its peers, itself included.
+    /// The positions of its peers, including itself.
     pub(super) peers: Range<usize>,
     /// How many groups of peers precede its own.
     groups_before: usize,
@@ -242,7 +242,7 @@ impl WindowFunction {
 }
 
 impl Position {
-    /// What a ranking function says of the row.
+    /// Returns the row's value for a ranking function.
     fn rank(&self, ranking: &Calculation, tiles: usize) -> Value {
         let number = match ranking {
             Calculation::PercentRank => {
@@ -258,7 +258,8 @@ impl Position {
         Value::BigInt(number as i64)
     }
 
-    /// The number of its tile, of `count` that differ by at most one row, the larger ones first.
+    /// Returns the row's tile number. The `count` tiles differ in size by at most one row, and the larger ones come
+    /// first.
     fn tile(&self, count: usize) -> usize {
         let (small, larger) = (self.total / count, self.total % count);
         let in_larger = larger * (small + 1);
@@ -269,8 +270,8 @@ impl Position {
     }
 }
 
-/// Gives each row of a partition the aggregate over its extent. Rows are added as long as the extent only
-/// grows; where it leaves rows behind, it is added up anew.
+/// Gives each row of a partition the aggregate over its frame. While the frame only grows, rows are added
+/// incrementally. When its start moves, the aggregate is recomputed.
 fn aggregate_over<'a>(
     partition: &Partition,
     aggregate: &'a Aggregate,

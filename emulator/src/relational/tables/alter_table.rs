@@ -1,5 +1,4 @@
-//! ALTER TABLE, and CREATE, ALTER and DROP INDEX: another definition, and the rows that exist brought into its
-//! shape.
+//! ALTER TABLE, and CREATE, ALTER and DROP INDEX: builds the new definition and converts the existing rows to it.
 
 use super::computed::{bind_computed, compute, type_computed};
 use super::create_table::apply_null_default;
@@ -72,10 +71,10 @@ pub(crate) fn alter_table(
     }
 }
 
-/// Reads an ALTER TABLE without its table.
+/// Checks an ALTER TABLE without looking up its table.
 ///
 /// # Errors
-/// 40510 for what is not supported; any other only means that the table has to be known.
+/// 40510 for unsupported features. Any other error only means that the table has to be known.
 pub(crate) fn check_altered_table(statement: &AlterTable, tx: &Tx<'_>) -> Result<(), SqlError> {
     match &statement.action {
         AlterTableAction::Add { elements, .. } => extended_definition(
@@ -169,8 +168,7 @@ fn resolved(name: &ObjectName, tx: &Tx<'_>) -> Op<(TableKey, String)> {
     Ok((key, object.name.to_string()))
 }
 
-/// ADD: new columns get their default in the rows that exist if they must have a value, or WITH VALUES says
-/// so.
+/// ADD: existing rows get a new column's default if the column is NOT NULL or has WITH VALUES.
 fn add(
     (table, name): (TableKey, &str),
     old: TableDef,
@@ -260,7 +258,7 @@ fn with_values(elements: &[TableElement], column: &str) -> bool {
     })
 }
 
-/// The rows that exist must satisfy the constraints that are new.
+/// Checks that the existing rows satisfy the new constraints.
 pub(super) fn check_rows(table: TableKey, known: usize, ctx: &mut Context<'_, '_>) -> Op<()> {
     if ctx.tx.table_def(table).is_none_or(|def| def.checks.len() == known) {
         return Ok(());
@@ -342,7 +340,7 @@ fn remove_column(def: &mut TableDef, kept: &mut Vec<usize>, column: &str) -> Res
     Ok(true)
 }
 
-/// A key stays as long as foreign keys refer to it.
+/// Rejects dropping a key that a foreign key refers to.
 fn check_unreferenced(
     table: TableKey,
     def: &TableDef,

@@ -1,4 +1,4 @@
-//! Computed columns: their types when a table is made, and their values in rows that exist.
+//! Computed columns: their types when a table is created, and their values in existing rows.
 
 use crate::engine::{Op, TableColumn, TableDef, TableKey};
 use crate::error::SqlError;
@@ -15,7 +15,7 @@ use crate::tsql::ast::name::eq_ignore_case;
 use crate::tsql::ast::query::With;
 use crate::value::Value;
 
-/// Functions whose value is another one each time.
+/// Functions that may return a different value on each call.
 const VOLATILE: [&str; 10] = [
     "GETDATE",
     "GETUTCDATE",
@@ -29,16 +29,16 @@ const VOLATILE: [&str; 10] = [
     "USER_NAME",
 ];
 
-/// Whether an expression has another value each time it is looked at; rather too often than too seldom.
+/// Whether an expression may have a different value on each evaluation. The check errs toward true.
 pub(crate) fn is_volatile(expression: &str) -> bool {
     let mut words = expression.split(|c: char| !c.is_alphanumeric() && c != '_');
     words.any(|word| VOLATILE.iter().any(|known| eq_ignore_case(known, word)))
 }
 
-/// Gives the computed columns from number `first` on the types of their expressions.
+/// Sets the type of each computed column from position `first` on to the type of its expression.
 ///
 /// # Errors
-/// 4936 for a persisted one that is not deterministic, and those of the expressions.
+/// 4936 for a persisted column that is not deterministic, and errors from the expressions.
 pub(crate) fn type_computed(
     def: &mut TableDef,
     first: usize,
@@ -77,13 +77,13 @@ pub(crate) fn bind_computed(
     bind_chosen((columns, table), CommonTables::NONE, |_| true, ctx)
 }
 
-/// The same for those whose value can change while their row does not, so that each read has to compute them.
+/// Binds the computed columns whose value can change without a change to the row, so that each read must compute them.
 ///
-/// A column that calls a function keeps its stored value inside functions, which may be computing it, and in
-/// queries from another database, where the name means something else.
+/// A column that calls a function keeps its stored value in two cases: inside functions, which may be computing that
+/// value, and in queries from another database, where the function name means something else.
 ///
 /// # Errors
-/// Those of the expressions.
+/// Errors from the expressions.
 pub(crate) fn bind_changing(
     key: TableKey,
     (columns, table): (&[TableColumn], &str),
@@ -145,7 +145,7 @@ pub(crate) fn compute(
     Ok(())
 }
 
-/// The error for a computed column where no table is at hand.
+/// Rejects computed columns, which are not supported in table variables.
 pub(crate) fn refuse_computed(elements: &[TableElement]) -> Result<(), SqlError> {
     let is_computed = |element: &TableElement| matches!(element, TableElement::Column(column) if matches!(column.content, ColumnContent::Computed { .. }));
     match elements.iter().any(is_computed) {

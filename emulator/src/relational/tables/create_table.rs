@@ -28,8 +28,8 @@ pub(crate) fn create_table(
     add_foreign_keys(table, elements, false, &mut ctx)
 }
 
-/// Makes the new columns without NULL or NOT NULL follow the default. `null_default` is what the session's
-/// options say; if they say nothing, the option ANSI_NULL_DEFAULT of the table's database decides.
+/// Applies the default nullability to new columns that specify neither NULL nor NOT NULL. `null_default` comes from the
+/// session's options. If it is `None`, the ANSI_NULL_DEFAULT option of the table's database decides.
 pub(super) fn apply_null_default(
     def: &mut TableDef,
     elements: &[TableElement],
@@ -54,10 +54,10 @@ pub(super) fn apply_null_default(
     }
 }
 
-/// Reads a definition without making the table.
+/// Checks a definition without creating the table.
 ///
 /// # Errors
-/// 40510 for what is not supported; anything else comes when the table is made.
+/// 40510 for unsupported features. Other errors are reported when the table is created.
 pub(crate) fn check_new_table(
     name: &str,
     elements: &[TableElement],

@@ -1,4 +1,4 @@
-//! Table definitions as written, turned into what the engine keeps: CREATE TABLE and table variables.
+//! Converts the syntax of CREATE TABLE and table variables into the engine's table definitions.
 
 use std::sync::Arc;
 
@@ -18,11 +18,11 @@ use crate::value::{Column, NamedCollation, SqlType};
 /// `user_type_id` of `sysname`.
 const SYSNAME: UserTypeId = UserTypeId(256);
 
-/// The definition of a table; `table` names its unnamed constraints.
+/// Builds the definition of a table. `table` is used to name its unnamed constraints.
 ///
 /// # Errors
-/// 2705 for a column name used twice, 8110 for a second primary key, 1911 for a key over an unknown column,
-/// 2715 for unknown types, 2744, 2749 and 8111 for identity columns and keys that cannot be.
+/// 2705 for a duplicate column name, 8110 for a second primary key, 1911 for a key over an unknown column, 2715 for
+/// unknown types, 2744, 2749 and 8111 for invalid identity columns and keys.
 pub(crate) fn table_definition(
     elements: &[TableElement],
     table: &str,
@@ -65,7 +65,7 @@ pub(crate) fn extended_definition(
     Ok(builder.def)
 }
 
-/// What the catalog keeps of a computed column: the expression in the server's spelling where that is known.
+/// The catalog text of a computed column: the expression as SQL Server formats it, where that format is known.
 fn computed_text(value: &Expr, written: &str) -> String {
     match (value, expression_text(value)) {
         (Expr::Binary { .. } | Expr::Unary { .. }, Ok(text)) => text,
@@ -156,7 +156,7 @@ impl Builder<'_> {
         }
         let number = |text: &str| text.parse::<i64>().ok().filter(|number| ty.holds(*number));
         let seed = number(&written.seed).ok_or_else(|| errors::identity_numbers(true, column))?;
-        // The increment may lead downwards in a type that has no negative numbers.
+        // The increment may be negative even if the type has no negative numbers.
         let increment = written.increment.parse().ok().filter(|increment| *increment != 0);
         Ok((seed, increment.ok_or_else(|| errors::identity_numbers(false, column))?))
     }
@@ -200,12 +200,12 @@ impl Builder<'_> {
                 });
                 Ok(())
             }
-            // They are added when the table is there, which may refer to itself.
+            // Foreign keys are added after the table exists, because it may refer to itself.
             ConstraintKind::ForeignKey { .. } => Ok(()),
         }
     }
 
-    /// Adds a key over `columns`, or over the column it stands at.
+    /// Adds a key over `columns` or, for a column constraint, over that column.
     fn key(
         &mut self,
         columns: &[IndexColumn],

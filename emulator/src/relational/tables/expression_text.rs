@@ -1,16 +1,16 @@
-//! Expressions back to text, for what a table keeps of them: DEFAULT.
+//! Converts expressions back to the text that a table stores for a DEFAULT.
 //!
-//! Only forms that stand in defaults are written; anything else is refused rather than changed in meaning.
+//! Only the forms that appear in defaults are supported. Any other form is rejected, so that its meaning cannot change.
 
 use crate::error::SqlError;
 use crate::tsql::ast::expr::{BinaryOp, FunctionArguments, FunctionCall, UnaryOp};
 use crate::tsql::ast::name::{DataTypeName, TypeArguments};
 use crate::tsql::ast::{Expr, Literal, ObjectName};
 
-/// The expression as T-SQL that means the same.
+/// Returns equivalent T-SQL for the expression.
 ///
 /// # Errors
-/// 40510 for forms that are not written.
+/// 40510 for unsupported forms.
 pub(crate) fn expression_text(expr: &Expr) -> Result<String, SqlError> {
     Ok(match expr {
         // SQL Server puts numbers in parentheses.

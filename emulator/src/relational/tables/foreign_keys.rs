@@ -1,4 +1,4 @@
-//! FOREIGN KEY as written, turned into what a table keeps of it.
+//! Converts FOREIGN KEY syntax into the definition that a table stores.
 
 use crate::engine::{
     ForeignKeyDef, ObjectKind, Op, Permission, ReferentialAction, Securable, TableDef, TableKey,
@@ -11,8 +11,8 @@ use crate::relational::names::engine_name;
 use crate::tsql::ast::ddl::{self, ConstraintKind, TableConstraint, TableElement};
 use crate::tsql::ast::name::Ident;
 
-/// Adds the foreign keys among the elements to a table that has its columns already. `no_check` leaves rows
-/// alone that are there.
+/// Adds the foreign keys among `elements` to a table that already has its columns. `no_check` skips the validation of
+/// existing rows.
 ///
 /// # Errors
 /// 1761, 1763, 1767, 1769, 1770, 1773, 1776, 1778, 1785, 8139; 547 for rows that refer to nothing.
@@ -59,7 +59,7 @@ pub(crate) fn add_foreign_keys(
     Ok(())
 }
 
-/// Every constraint of columns and table, with the column it stands at.
+/// Returns all column and table constraints, each with the column it is declared on, if any.
 fn written(elements: &[TableElement]) -> impl Iterator<Item = (&TableConstraint, Vec<Ident>)> {
     elements.iter().flat_map(|element| match element {
         TableElement::Column(column) => {
@@ -130,7 +130,7 @@ fn check_columns(key: &ForeignKeyDef, def: &TableDef, parent: &TableDef) -> Resu
     Ok(())
 }
 
-/// Changes may reach a table by one way only.
+/// Checks that cascading changes reach each table by only one path.
 fn check_paths(table: TableKey, key: &ForeignKeyDef, ctx: &Context<'_, '_>) -> Result<(), SqlError> {
     let follows = |key: &ForeignKeyDef| {
         key.on_delete != ReferentialAction::NoAction || key.on_update != ReferentialAction::NoAction

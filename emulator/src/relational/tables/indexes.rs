@@ -1,4 +1,4 @@
-//! Index definitions as written, turned into what the engine keeps.
+//! Converts index syntax into the engine's index definitions.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Tables as written, turned into the definitions that the engine keeps, and such definitions changed.
+//! Converts table syntax into the engine's table definitions, and alters those definitions.
 
 pub(super) mod alter_table;
 pub(super) mod computed;

@@ -1,17 +1,16 @@
-//! What `sp_rename` renames: an object, or a column, index or constraint in the definition of a table.
+//! `sp_rename`: renames an object, or a column, index or constraint of a table.
 
 use crate::engine::errors;
 use crate::engine::{ObjectKey, ObjectKind, ObjectName, Op, TableDef, Tx, same_name};
 use crate::error::SqlError;
 use crate::name_text::{names_column, split_name};
 
-/// Renames a thing; `kind` is the third argument of `sp_rename`.
+/// Renames an object or a part of a table. `kind` is the third argument of `sp_rename`.
 ///
 /// # Errors
-/// 15004 and 15006 for a new name that is none; 15225 when there is nothing of that name; 15250 when it is in
-/// another database; 15248 when there is nothing of that kind; 15249 for a kind nobody knows; 15335 when the
-/// new name is taken; 15336 for a column that a constraint speaks of; 15001 for shipped objects; 40510 for
-/// user-defined types and statistics.
+/// 15004 and 15006 for an invalid new name; 15225 if nothing has that name; 15250 if it is in another database; 15248
+/// if nothing of that kind has the name; 15249 for an unknown kind; 15335 if the new name is taken; 15336 for a column
+/// that a constraint refers to; 15001 for shipped objects; 40510 for user-defined types and statistics.
 pub(crate) fn rename(name: &str, new_name: &str, kind: Option<&str>, tx: &mut Tx<'_>) -> Op<()> {
     let parts = split_name(name).ok_or_else(|| errors::nothing_to_rename(name, kind))?;
     check_new_name(new_name)?;
@@ -48,14 +47,14 @@ pub(crate) fn rename(name: &str, new_name: &str, kind: Option<&str>, tx: &mut Tx
     }
 }
 
-/// Whether all parts but the last name a table, and all of them together no object.
+/// Whether the name without its last part is a table, and the full name is not an object.
 fn is_part_of_table(parts: &[String], tx: &Tx<'_>) -> bool {
     let table = &parts[..parts.len().saturating_sub(1)];
     let is_object = parts.len() < 4 && matches!(tx.find_object(&object_name(parts)), Ok(Some(_)));
     !is_object && !table.is_empty() && tx.resolve_table(&object_name(table)).is_ok()
 }
 
-/// Names of temporary objects are the server's to give.
+/// Rejects empty names, and temporary object names, which only the server may assign.
 fn check_new_name(name: &str) -> Result<(), SqlError> {
     match name.trim() {
         "" => Err(errors::new_name_missing()),
@@ -88,8 +87,7 @@ fn rename_object(
     store(key, def, tx, |def| rename_constraint(def, constraint, new_name))
 }
 
-/// The table in whose definition a constraint of that name stands; a constraint belongs to the schema of its
-/// table.
+/// Finds the table that has a constraint with this name. A constraint belongs to the schema of its table.
 fn table_of_constraint(parts: &[String], tx: &Tx<'_>) -> Option<(ObjectKey, TableDef)> {
     let name = parts.last()?;
     let schema = parts.len().checked_sub(2).map_or("dbo", |at| parts[at].as_str());
@@ -116,7 +114,7 @@ fn rename_constraint(def: &mut TableDef, name: &str, new_name: &str) -> Result<(
     Ok(())
 }
 
-/// Changes the definition of the table that the name's parts but the last one are.
+/// Changes the definition of the table named by all but the last of `parts`.
 fn change_table(
     parts: &[String],
     missing: impl Fn() -> SqlError,

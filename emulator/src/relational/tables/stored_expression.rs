@@ -5,10 +5,10 @@ use crate::tsql::ast::query::{QueryBody, Select};
 use crate::tsql::ast::{Condition, Expr, SelectItem, StatementKind};
 use crate::tsql::{ParseOptions, parse_batch};
 
-/// The expression in a text.
+/// Parses a stored expression.
 ///
 /// # Errors
-/// 102 when the text is no expression.
+/// 102 if the text is not an expression.
 pub(crate) fn parse_expression(text: &str) -> Result<Expr, SqlError> {
     let batch = parse_batch(&format!("SELECT {text}"), ParseOptions::default())
         .map_err(|error| SqlError::with_severity(error.number, 15, error.message))?;
@@ -18,10 +18,10 @@ pub(crate) fn parse_expression(text: &str) -> Result<Expr, SqlError> {
     only_value(*select).ok_or_else(|| no_expression(text))
 }
 
-/// The condition in a text.
+/// Parses a stored condition.
 ///
 /// # Errors
-/// 102 when the text is no condition.
+/// 102 if the text is not a condition.
 pub(crate) fn parse_condition(text: &str) -> Result<Condition, SqlError> {
     let batch = parse_batch(&format!("SELECT 1 WHERE {text}"), ParseOptions::default())
         .map_err(|error| SqlError::with_severity(error.number, 15, error.message))?;

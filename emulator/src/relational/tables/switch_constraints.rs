@@ -7,11 +7,11 @@ use crate::relational::environment::Context;
 use crate::relational::errors;
 use crate::tsql::ast::name::{Ident, eq_ignore_case};
 
-/// Switches CHECK and FOREIGN KEY constraints on or off; no names means all. `validate` looks at the rows that
-/// exist.
+/// Enables or disables CHECK and FOREIGN KEY constraints. Empty `names` means all of them. `validate` checks the
+/// existing rows.
 ///
 /// # Errors
-/// 4917 for a constraint that is not there; 547 for rows that do not satisfy one.
+/// 4917 for an unknown constraint; 547 for rows that violate a constraint.
 pub(super) fn switch_constraints(
     (table, name): (TableKey, &str),
     names: &[Ident],
@@ -43,7 +43,7 @@ pub(super) fn switch_constraints(
     Ok(())
 }
 
-/// A constraint that was off is trusted again when the rows have been looked at.
+/// A constraint that was disabled is trusted again only after the rows have been validated.
 fn switch(def: &mut TableDef, concerns: &dyn Fn(&str) -> bool, on: bool, validate: bool) {
     let trust = |not_trusted: &mut bool| *not_trusted = !on || (*not_trusted && !validate);
     for check in def.checks.iter_mut().filter(|check| concerns(&check.name)) {

@@ -1,4 +1,4 @@
-//! Table variables: rows that belong to a batch and to no transaction.
+//! Table variables: rows that belong to a batch and are not part of any transaction.
 
 use std::collections::HashSet;
 use std::sync::Arc;
@@ -31,10 +31,10 @@ pub(crate) struct TableVariable {
 }
 
 impl TableVariable {
-    /// An empty table of that shape.
+    /// Creates an empty table with these columns and constraints.
     ///
     /// # Errors
-    /// What is wrong with the definition: see `definition`.
+    /// Errors for an invalid definition: see `definition`.
     pub(crate) fn define(elements: &[TableElement], types: &dyn Types) -> Result<TableVariable, SqlError> {
         refuse_computed(elements)?;
         table_definition(elements, "@table", types).map(TableVariable::of_definition)
@@ -62,7 +62,7 @@ impl TableVariable {
         }
     }
 
-    /// Whether it is a parameter, which is only read.
+    /// Whether it is a parameter, and therefore read-only.
     pub(crate) fn is_parameter(&self) -> bool {
         self.is_parameter
     }
@@ -140,8 +140,8 @@ impl TableVariable {
         TableVariable { columns: def.columns, checks: def.checks, keys: def.keys, ..TableVariable::default() }
     }
 
-    /// The first row after those `before` that does not go with the rows ahead of it. All together fail with
-    /// `error`.
+    /// Finds the first row after the initial `before` rows that conflicts with the rows ahead of it. `error` is the
+    /// error for all rows together.
     fn first_failure(&self, rows: &[Vec<Value>], before: usize, error: SqlError) -> RowFailure {
         let (mut good, mut bad, mut error) = (before, rows.len(), error);
         while good + 1 < bad {

@@ -1,5 +1,5 @@
-//! Statements run end to end against an engine in memory, without sessions or a wire: a script goes in, its
-//! rows come out as text.
+//! End-to-end tests against an in-memory engine, without sessions or the wire protocol. Each test runs a script and
+//! gets its rows as text.
 
 mod changes;
 mod documents;
@@ -123,7 +123,7 @@ impl Bench {
         Bench { core, session, variables }
     }
 
-    /// Runs a batch; every row is a line, its values parted by `|`.
+    /// Runs a batch and returns one line per row, with the values separated by `|`.
     fn run(&mut self, text: &str) -> Result<String, SqlError> {
         let batch = parse_batch(text, ParseOptions::default())
             .unwrap_or_else(|error| panic!("{text}: {}", error.message));
@@ -231,7 +231,7 @@ impl Bench {
     }
 }
 
-/// What a script in an engine of its own returns.
+/// Runs a script in a new engine and returns its rows.
 fn run(text: &str) -> String {
     Bench::new().run(text).unwrap_or_else(|error| panic!("{text}: {error}"))
 }

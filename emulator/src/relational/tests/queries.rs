@@ -1,4 +1,4 @@
-//! SELECT in all its built forms.
+//! SELECT in all its supported forms.
 
 use super::{Bench, check, fails, run};
 
@@ -51,7 +51,7 @@ fn joins_match_and_pad() {
     ]);
 }
 
-/// From the second row on the subquery's values are a set, which has to answer as its rows would.
+/// From the second row on, the subquery's values are a set, which must give the same results as its rows.
 #[test]
 fn in_and_not_in_a_query_are_the_same_for_the_first_row_and_the_others() {
     let values = "(VALUES(3),(1),(2),(NULL),(3)) v(x)";

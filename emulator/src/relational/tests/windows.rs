@@ -1,4 +1,4 @@
-//! Window functions: their values, where they may stand, and when they are computed.
+//! Window functions: their values, where they are allowed, and when they are computed.
 
 use super::{Bench, check, fails};
 

@@ -1,4 +1,4 @@
-//! CREATE TYPE: an alias or a table type as written, turned into what the engine keeps.
+//! CREATE TYPE: converts the syntax of an alias or table type into the engine's definition.
 
 use std::sync::Arc;
 
@@ -14,10 +14,10 @@ use crate::tsql::ast::ddl::{ConstraintKind, TableElement};
 use crate::tsql::ast::types::{CreateType, TypeContent};
 use crate::value::SqlType;
 
-/// Makes a type.
+/// Creates a type.
 ///
 /// # Errors
-/// 219 for a name that is taken, 222 for a base that cannot be one, and those of a table's definition.
+/// 219 for a name that is taken, 222 for an invalid base type, and errors from a table definition.
 pub(crate) fn create_type(written: &CreateType, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<()> {
     let name = engine_name(&written.name)?;
     if by_name(&name.name).is_some() {

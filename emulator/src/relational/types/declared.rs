@@ -1,6 +1,6 @@
-//! What a declaration means once the types and schema collections of a database are looked at.
+//! Resolves declared types against the types and schema collections of a database.
 //!
-//! The catalog is asked only for names that are no types of the system.
+//! The catalog is consulted only for names that are not system types.
 
 use std::sync::Arc;
 
@@ -19,15 +19,15 @@ use crate::value::{NamedCollation, SqlType, Value};
 /// The type of a variable, parameter or column.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Declared {
-    /// A type of the system.
+    /// A system type.
     System(SqlType),
-    /// Another name for one.
+    /// An alias for a system type.
     Alias {
-        /// Which.
+        /// The alias type's id.
         id: UserTypeId,
-        /// What it stands for.
+        /// The base type.
         base: SqlType,
-        /// Whether a column may be NULL of which nothing is said.
+        /// Whether a column that specifies neither NULL nor NOT NULL is nullable.
         nullable: bool,
     },
     /// `xml(collection)`
@@ -36,19 +36,19 @@ pub(crate) enum Declared {
     Table(Arc<TableType>),
 }
 
-/// The schemas that an xml value has to be valid by.
+/// The schemas that an xml value is validated against.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct TypedXml {
     collection: Arc<SchemaCollection>,
     is_document: bool,
 }
 
-/// A table type. Two of the same columns are still two types.
+/// A table type. Two table types with the same columns are still distinct.
 #[derive(Debug, PartialEq)]
 pub(crate) struct TableType {
     /// Where it is defined.
     pub(crate) database: DatabaseId,
-    /// Which.
+    /// The type's id.
     pub(crate) id: UserTypeId,
     /// Its name, for errors.
     pub(crate) name: Arc<str>,
@@ -56,12 +56,12 @@ pub(crate) struct TableType {
     pub(crate) def: Arc<TableDef>,
 }
 
-/// Whoever knows the types of a database.
+/// Looks up the types of a database.
 pub(crate) trait Types {
-    /// A type that is none of the system.
+    /// Resolves a type that is not a system type.
     ///
     /// # Errors
-    /// 2715 for an unknown type, 2716 for facets on one, 6314 for an unknown collection.
+    /// 2715 for an unknown type, 2716 for facets on a user-defined type, 6314 for an unknown collection.
     fn defined(&self, name: &DataTypeName) -> Result<Declared, SqlError>;
 
     /// The collation of new columns; `database_default` asks for that of the current database.
@@ -98,12 +98,12 @@ pub(crate) struct DatabaseTypes<'r, 't>(pub(crate) &'r Tx<'t>, pub(crate) Databa
 const UNKNOWN_TYPE: i32 = 2715;
 
 impl<'r, 't> DatabaseTypes<'r, 't> {
-    /// Those of the running module's database, outside of one those of the current database.
+    /// The types of the running module's database or, outside a module, of the current database.
     pub(crate) fn current(tx: &'r Tx<'t>) -> DatabaseTypes<'r, 't> {
         DatabaseTypes(tx, tx.module().map_or(tx.database(), |module| module.database))
     }
 
-    /// Checks the right to have a variable of a type: EXECUTE, for table types and typed xml.
+    /// Checks the permission to declare a variable of a type. Table types and typed xml need EXECUTE.
     ///
     /// # Errors
     /// 229
@@ -168,7 +168,7 @@ impl Declared {
         }
     }
 
-    /// What its values have to be valid by.
+    /// The schemas that its values are validated against, if it is typed xml.
     pub(crate) fn typed_xml(&self) -> Option<TypedXml> {
         match self {
             Declared::Xml(xml) => Some(xml.clone()),
@@ -184,7 +184,7 @@ impl Declared {
         self.typed_xml().map_or(Ok(()), |xml| xml.validate(value))
     }
 
-    /// What the catalog keeps of it beside the type of its values.
+    /// The reference that the catalog stores in addition to the type of its values.
     pub(crate) fn reference(&self) -> Option<TypeReference> {
         match self {
             Declared::System(_) => None,

@@ -1,6 +1,6 @@
-//! What is known of types without any value: names, precedence, facets, and the type two operands share.
+//! Type information that does not depend on values: names, precedence, facets, and the common type of two operands.
 //!
-//! Must not convert or compute values.
+//! This module must not convert or compute values.
 
 pub(super) mod create_type;
 pub(super) mod declared;
@@ -232,7 +232,7 @@ pub(crate) fn longer(left: Length, right: Length) -> Length {
     }
 }
 
-/// The varying-length text type of what operators and functions make of `ty`: Unicode stays Unicode.
+/// The varying-length text type that operators and functions return for `ty`. Unicode stays Unicode.
 pub(crate) fn varying_text(ty: SqlType, length: Length) -> SqlType {
     match (is_unicode(ty), length) {
         (true, Length::Limited(n)) => SqlType::nvarchar(n.clamp(1, 4000)),

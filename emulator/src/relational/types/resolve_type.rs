@@ -1,6 +1,6 @@
-//! Data types as written, resolved to the types of values.
+//! Resolves data type syntax to the types of values.
 //!
-//! Only types of the system; those of users are `declared`'s.
+//! This module handles only system types. `declared` handles user-defined types.
 
 use crate::error::SqlError;
 use crate::relational::errors;

@@ -1,6 +1,6 @@
-//! The statements of a function's body, run one after the other.
+//! Runs the statements of a function body in sequence.
 //!
-//! A body changes nothing but its own variables, so it needs no more than this.
+//! A body changes only its own variables, so this small interpreter is enough.
 
 use super::locals::Locals;
 use crate::engine::{Op, Tx};
@@ -21,7 +21,7 @@ use crate::value::Value;
 /// How many statements one call may run: all other sessions wait for it.
 const MOST_STATEMENTS: usize = 10_000_000;
 
-/// How a statement leaves the flow.
+/// Where control goes after a statement.
 enum Flow {
     Next,
     Break,

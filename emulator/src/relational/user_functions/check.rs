@@ -1,7 +1,7 @@
-//! What is refused when a function is made: statements with an effect outside of it, a body that may end
-//! without a value, and names that are wrong.
+//! Validates a function when it is created. Rejects statements with side effects, a body that may end without a value,
+//! and invalid names.
 //!
-//! Must not run anything.
+//! This module must not run anything.
 
 use std::sync::Arc;
 
@@ -24,10 +24,10 @@ use crate::tsql::ast::statement::{Declaration, VariableChange};
 use crate::tsql::ast::{SelectItem, Statement, StatementKind};
 use crate::value::Value;
 
-/// Everything that is wrong with a function, and the names of its columns when it has rows.
+/// Returns the column names of a table-valued function, and all errors found in the function.
 ///
 /// # Errors
-/// 2715 and the like for its parameters; those of the query of an inline function.
+/// 2715 and similar errors for its parameters; errors from the query of an inline function.
 pub(crate) fn check_function(
     definition: &FunctionDefinition,
     env: &mut dyn Environment,
@@ -145,7 +145,7 @@ impl Checker<'_, '_, '_> {
         }
     }
 
-    /// Keeps an error and goes on; waiting is no error.
+    /// Records an error and continues. A lock wait is not an error and is passed on.
     fn note(&mut self, checked: Op<()>, line: u32) -> Op<()> {
         match checked {
             Err(crate::engine::Interrupt::Error(error)) => {
@@ -157,7 +157,8 @@ impl Checker<'_, '_, '_> {
     }
 }
 
-/// What a function may not have for its effect, one error for each word a server names.
+/// Returns the errors for a statement that a function may not contain because of its effects: one for each keyword that
+/// SQL Server reports.
 fn refusals(statement: &StatementKind, has_value: bool) -> Vec<SqlError> {
     let side_effect = |what: &str| vec![errors::side_effect_in_function(what)];
     let changes = |target: &DmlTarget, what| match target {

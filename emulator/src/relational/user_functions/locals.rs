@@ -1,4 +1,4 @@
-//! What the body of a user function sees: variables of its own, and the session of its caller.
+//! The environment of a user-defined function's body: its own variables and its caller's session.
 
 use crate::error::SqlError;
 use crate::relational::environment::{Environment, SessionFacts};
@@ -8,7 +8,7 @@ use crate::relational::types::declared::{Declared, TypedXml};
 use crate::tsql::ast::name::eq_ignore_case;
 use crate::value::{SqlType, Value};
 
-/// How many functions may run inside each other.
+/// The maximum nesting depth of function calls.
 const DEEPEST: usize = 32;
 
 /// The environment of one call.
@@ -18,15 +18,15 @@ pub(super) struct Locals<'o> {
     tables: Vec<(String, TableVariable)>,
     row_count: usize,
     depth: usize,
-    /// Whether the function is only being made, so that tables may come later.
+    /// Whether the function is only being created, so that its tables need not exist yet.
     is_new: bool,
 }
 
 impl<'o> Locals<'o> {
-    /// Without any variables, for a call from `outer`.
+    /// Creates an environment without variables for a call from `outer`.
     ///
     /// # Errors
-    /// 217 within too many others.
+    /// 217 if calls are nested too deeply.
     pub(super) fn new(outer: &'o mut dyn Environment) -> Result<Locals<'o>, SqlError> {
         let depth = outer.function_depth() + 1;
         if depth > DEEPEST {
@@ -36,12 +36,12 @@ impl<'o> Locals<'o> {
         Ok(Locals { outer, scalars, tables, row_count: 0, depth, is_new: false })
     }
 
-    /// The same for a function that is only being made.
+    /// Marks the function as only being created.
     pub(super) fn of_new_function(self) -> Locals<'o> {
         Locals { is_new: true, ..self }
     }
 
-    /// Adds a variable that is NULL or empty; one that is there stays as it is.
+    /// Adds a variable that is NULL or empty. An existing variable is left unchanged.
     pub(super) fn declare(&mut self, name: &str, ty: &Declared) -> Result<(), SqlError> {
         match ty {
             Declared::Table(ty) => self.declare_table(name, TableVariable::of_type(ty)),
@@ -51,10 +51,10 @@ impl<'o> Locals<'o> {
         Ok(())
     }
 
-    /// Adds a parameter. That of a table takes the name of the caller's variable as its argument, or NULL.
+    /// Adds a parameter. For a table-valued parameter, `argument` is the name of the caller's variable, or NULL.
     ///
     /// # Errors
-    /// 206 for a table of another type; those of validation.
+    /// 206 for a table of another type, and validation errors.
     pub(super) fn pass(&mut self, name: &str, ty: &Declared, argument: Value) -> Result<(), SqlError> {
         let Declared::Table(ty) = ty else {
             self.declare(name, ty)?;
@@ -68,7 +68,7 @@ impl<'o> Locals<'o> {
         Ok(())
     }
 
-    /// Adds a table variable; one that is there keeps its rows.
+    /// Adds a table variable. An existing one keeps its rows.
     pub(super) fn declare_table(&mut self, name: &str, table: TableVariable) {
         if self.table(name).is_none() {
             self.tables.push((name.to_owned(), table));
@@ -80,7 +80,7 @@ impl<'o> Locals<'o> {
         self.tables.iter().find(|(known, _)| eq_ignore_case(known, name)).map(|(_, table)| table)
     }
 
-    /// Notes how many rows the last statement was about.
+    /// Records how many rows the last statement affected.
     pub(super) fn count_rows(&mut self, count: usize) {
         self.row_count = count;
     }
@@ -137,6 +137,6 @@ impl Environment for Locals<'_> {
         self.depth
     }
 
-    /// The identities of its own tables are no concern of the caller.
+    /// Identity values of the function's own tables do not affect the caller.
     fn identity_inserted(&mut self, _: i64) {}
 }

@@ -1,13 +1,13 @@
-//! Functions that users define: found by name, bound, called.
+//! User-defined functions: lookup, binding and calls.
 //!
-//! A function is kept as its text and understood anew for each statement that calls it. Its body runs inside
-//! the operation of that statement, with variables of its own.
+//! A function is stored as text and parsed again for each statement that calls it. Its body runs inside the operation
+//! of that statement, with its own variables.
 //!
-//! | module | holds |
+//! | module | contents |
 //! |---|---|
 //! | `body` | running the statements of a body |
-//! | `check` | what is refused when a function is made |
-//! | `locals` | what a body sees: its variables, and the session of its caller |
+//! | `check` | validation when a function is created |
+//! | `locals` | the environment of a body: its variables and its caller's session |
 
 mod body;
 mod check;
@@ -36,17 +36,17 @@ use locals::Locals;
 
 pub(crate) use check::check_function;
 
-/// A function, understood.
+/// A parsed function.
 #[derive(Debug, PartialEq)]
 pub(crate) struct UserFunction {
     key: ObjectKey,
     definition: FunctionDefinition,
     parameters: Vec<(String, Declared)>,
-    /// Type of its value; `None` for a function with rows.
+    /// The return type; `None` for a table-valued function.
     result: Option<Declared>,
 }
 
-/// A function with rows and its arguments.
+/// A table-valued function and its arguments.
 #[derive(Debug)]
 pub(crate) struct FunctionRows {
     function: Rc<UserFunction>,
@@ -54,10 +54,11 @@ pub(crate) struct FunctionRows {
 }
 
 impl UserFunction {
-    /// The function of that name; `None` when there is none, or one of the other kind.
+    /// Finds a function by name. Returns `None` if it does not exist, or if its kind (scalar or table-valued) does not
+    /// match `with_rows`.
     ///
     /// # Errors
-    /// 229 without the right to use it.
+    /// 229 without permission to use it.
     pub(crate) fn find(
         name: &ObjectName,
         with_rows: bool,
@@ -96,7 +97,7 @@ impl UserFunction {
         Ok(Some(Rc::new(UserFunction { key, definition, parameters, result })))
     }
 
-    /// Type of its value; `None` for a function with rows.
+    /// The return type; `None` for a table-valued function.
     ///
     /// # Errors
     /// 350 for a table type.
@@ -137,10 +138,10 @@ impl UserFunction {
         Ok(bound)
     }
 
-    /// The value for those arguments.
+    /// Calls a scalar function with these arguments.
     ///
     /// # Errors
-    /// 217 for calls within too many others, and whatever the body meets.
+    /// 217 if calls are nested too deeply, and errors from the body.
     pub(crate) fn value(&self, arguments: Vec<Value>, ctx: &mut Context<'_, '_>) -> Op<Value> {
         if self.definition.null_on_null && arguments.iter().any(Value::is_null) {
             return Ok(Value::Null);
@@ -153,7 +154,7 @@ impl UserFunction {
         Ok(result)
     }
 
-    /// Lets something happen where the function's variables are seen and its owner's rights count.
+    /// Runs `work` with the function's variables in scope and with its owner's permissions.
     fn within<T>(
         &self,
         arguments: Vec<Value>,
@@ -179,10 +180,11 @@ impl UserFunction {
 }
 
 impl FunctionRows {
-    /// Binds a call, and tells the columns of its rows.
+    /// Binds a call, and returns the result columns as well.
     ///
     /// # Errors
-    /// As [`UserFunction::bind_arguments`], and what is wrong with the function's query by now.
+    /// The same as [`UserFunction::bind_arguments`], and errors from binding the function's query against the current
+    /// schema.
     pub(crate) fn bind<'e>(
         function: Rc<UserFunction>,
         given: impl ExactSizeIterator<Item = Option<&'e Expr>>,
@@ -207,10 +209,10 @@ impl FunctionRows {
         Ok((FunctionRows { function, arguments }, columns))
     }
 
-    /// The rows.
+    /// Calls the function and returns its rows.
     ///
     /// # Errors
-    /// Whatever the function's query or body meets.
+    /// Errors from the function's query or body.
     pub(crate) fn rows(&self, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<Vec<Vec<Value>>> {
         self.rows_for(self.arguments(frame, ctx)?, ctx)
     }
@@ -263,7 +265,8 @@ fn parameters(
         .collect()
 }
 
-/// A table is no value, so its argument is the name of the variable; DEFAULT is NULL.
+/// Binds a table-valued argument. A table is not a value, so the variable's name is passed instead. DEFAULT becomes
+/// NULL.
 fn table_argument(given: Option<&Expr>, ty: &Arc<TableType>, binder: &mut Binder<'_, '_, '_>) -> Op<Bound> {
     let Some(given) = given else { return Ok(Bound::constant(Value::Null, SqlType::SYSNAME)) };
     let (Expr::Variable(name), Some(table)) = (given, binder.ctx.env.table_in(given)) else {

@@ -1,8 +1,7 @@
-//! The documents that a statement has in hand: what its xml values parse to, and the nodes its rows of
-//! `.nodes()` mean.
+//! The documents that a statement is using: its parsed xml values, and the nodes that its `.nodes()` rows refer to.
 //!
-//! Such a row is a number, so that its parent and the whole document stay in reach, however many rows there
-//! are. The numbers mean nothing outside the statement, and nothing but the methods may look at them.
+//! Such a row holds only a number, so its parent and the whole document stay accessible however many rows there are.
+//! The numbers are meaningless outside the statement, and only the xml methods may read them.
 
 use std::sync::Arc;
 
@@ -11,22 +10,22 @@ use crate::value::{Text, Value};
 use crate::xml::{Document, NodeId, Whitespace, parse};
 use crate::xquery::NodeRef;
 
-/// Before the number of a row; no xml value begins so.
+/// The prefix of a row number. No xml value starts with it.
 const ROW: &str = "\u{1}";
 
 /// The documents of one statement.
 #[derive(Debug, Default)]
 pub(crate) struct Documents {
     rows: Vec<NodeRef>,
-    /// The value parsed last, since several methods are often called on one.
+    /// The most recently parsed value, cached because several methods are often called on the same value.
     last: Option<(Text, Arc<Document>)>,
 }
 
 impl Documents {
-    /// The node that an xml value or a row of `.nodes()` stands for; `None` for NULL.
+    /// Returns the node for an xml value or a row of `.nodes()`; `None` for NULL.
     ///
     /// # Errors
-    /// 9400 and its like for a value that is no xml.
+    /// 9400 and related errors for a value that is not valid xml.
     pub(super) fn node(&mut self, value: &Value) -> Result<Option<NodeRef>, SqlError> {
         let Value::Xml(text) = value else { return Ok(None) };
         if text.units().first() == Some(&1) {

@@ -10,10 +10,10 @@ use crate::relational::types::{is_date_or_time, is_integer, type_name};
 use crate::value::{SqlType, Value};
 use crate::xquery::{Atomic, Item, ItemType, Shape, Textual};
 
-/// What an expression knows of a SQL value beforehand.
+/// The static XQuery type of a SQL value.
 ///
 /// # Errors
-/// 9344 for types that XQuery has no counterpart of, 40510 for `datetimeoffset`.
+/// 9344 for types that have no XQuery equivalent, 40510 for `datetimeoffset`.
 pub(crate) fn shape_of(ty: SqlType) -> Result<Shape, SqlError> {
     let item = match ty {
         SqlType::Xml => ItemType::Xml,
@@ -39,10 +39,10 @@ pub(crate) fn shape_of(ty: SqlType) -> Result<Shape, SqlError> {
     Ok(Shape::one(item))
 }
 
-/// SQL values as items; NULL is none.
+/// Converts SQL values to XQuery items. NULL becomes an empty sequence.
 ///
 /// # Errors
-/// 9400 and its like for an xml value that is no xml.
+/// 9400 and related errors for an xml value that is not valid xml.
 pub(super) fn items(values: Vec<Value>, documents: &mut Documents) -> Result<Vec<Vec<Item>>, SqlError> {
     let mut all = Vec::with_capacity(values.len());
     for value in values {

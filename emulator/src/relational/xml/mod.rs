@@ -1,6 +1,7 @@
-//! The methods of xml values over SQL values: value, query, exist, nodes, modify.
+//! The xml methods on SQL values: `value`, `query`, `exist`, `nodes` and `modify`.
 //!
-//! The language they take is `crate::xquery`; here its expressions meet documents, variables and columns.
+//! `crate::xquery` implements their language. This module evaluates its expressions against documents, variables and
+//! columns.
 
 mod documents;
 mod external;
@@ -23,12 +24,12 @@ pub(crate) enum XmlWork {
     Exist(Query),
     /// `.query(expression)`
     Query(Query),
-    /// `.modify(change)` of what is called so
+    /// `.modify(change)`, with the name of the modified variable or column.
     Modify(Edit, String),
 }
 
 impl XmlWork {
-    /// The type of what it yields.
+    /// The result type.
     pub(crate) fn result(&self) -> SqlType {
         match self {
             XmlWork::Value(_, ty) => *ty,
@@ -37,12 +38,12 @@ impl XmlWork {
         }
     }
 
-    /// Applies the method. `target` is an xml value, or a row of `.nodes()`; NULL yields NULL. `externals`
-    /// are the values that the expression names.
+    /// Applies the method. `target` is an xml value or a row of `.nodes()`; NULL yields NULL. `externals` are the
+    /// values that the expression refers to.
     ///
     /// # Errors
-    /// Those of converting what `value` finds, of constructing nodes, of changing a document; 5302 for a
-    /// change of NULL.
+    /// Errors from converting the result of `value`, constructing nodes or modifying a document; 5302 for modifying
+    /// NULL.
     pub(crate) fn apply(
         &self,
         target: &Value,
@@ -87,7 +88,7 @@ pub(crate) fn nodes(
     Ok(found.into_iter().map(|node| documents.keep(node)).collect())
 }
 
-/// What `value()` makes of text: binary types read base64, all others convert it.
+/// Converts the text that `value()` found. Binary types decode it as base64; other types use the normal conversion.
 fn from_text(text: &str, ty: SqlType) -> Result<Value, SqlError> {
     if ty.is_binary() {
         let digits: String = text.split_whitespace().collect();
@@ -99,12 +100,12 @@ fn from_text(text: &str, ty: SqlType) -> Result<Value, SqlError> {
     convert(Value::Text(Text::unicode(text)), ty, None, true)
 }
 
-/// The type that `value()` cannot yield, if this is one.
+/// Whether `value()` cannot return this type.
 pub(crate) fn is_valueless(ty: SqlType) -> bool {
     matches!(ty, SqlType::Xml | SqlType::Text | SqlType::NText | SqlType::Image | SqlType::SqlVariant)
 }
 
-/// The name a method has in messages, or `None` for an unknown one; the names are lower case only.
+/// Looks up a method by name, or returns `None` for an unknown name. Method names are lower case only.
 pub(crate) fn method(name: &str) -> Option<Method> {
     [Method::Value, Method::Exist, Method::Query, Method::Nodes]
         .into_iter()

@@ -1,6 +1,6 @@
-//! Queries that are watched for changes: which can be, and which rows count for them.
+//! Queries that are watched for changes (query notifications): which queries are eligible, and which rows affect them.
 //!
-//! It is independent of subscribers and their notifications.
+//! This module is independent of subscribers and their notifications.
 
 mod rows;
 mod rules;
@@ -13,10 +13,10 @@ use crate::tsql::ast::query::{QueryBody, SelectStatement, TableSource};
 use rows::Matching;
 use rules::Reader;
 
-/// What there is to watch of a query that has run.
+/// Returns the tables and row filter to watch for a query that has run.
 ///
 /// # Errors
-/// Why it cannot be watched.
+/// The reason why the query cannot be watched.
 pub(crate) fn watched_query(
     statement: &SelectStatement,
     env: &dyn Environment,
@@ -33,7 +33,7 @@ pub(crate) fn watched_query(
         .filter_map(|name| env.variable(name).map(|(ty, value)| (name.to_string(), *ty, value.clone())))
         .collect();
     let identity = format!("{:?}{variables:?}", statement.query);
-    // Rows of joins count whatever the condition says: what they are joined with may change, too.
+    // For a join, every row counts regardless of the condition, because the rows it is joined with may change too.
     let filter = match (&select.from[..], &select.filter) {
         ([TableSource::Table { name, alias, .. }], Some(condition)) => {
             let facts = env.session().clone();

@@ -36,7 +36,7 @@ impl Matching {
 }
 
 impl RowFilter for Matching {
-    /// What cannot be judged counts.
+    /// A row for which the condition cannot be evaluated counts as a match.
     fn takes(&self, row: &[Value], tx: &mut Tx<'_>) -> bool {
         let Some(table) = tx.table_def(self.table) else { return true };
         let columns = table.columns.iter().map(|column| column.column.clone()).collect();
@@ -50,14 +50,14 @@ impl RowFilter for Matching {
     }
 }
 
-/// What a session was when it asked.
+/// A snapshot of the session at the time it ran the query.
 #[derive(Debug)]
 struct Remembered {
     variables: Vec<(String, SqlType, Value)>,
     facts: SessionFacts,
 }
 
-/// To read; conditions change nothing.
+/// A read-only environment, because conditions change nothing.
 impl Environment for &Remembered {
     fn variable(&self, name: &str) -> Option<(&SqlType, &Value)> {
         let found = self.variables.iter().find(|(known, ..)| eq_ignore_case(known, name));

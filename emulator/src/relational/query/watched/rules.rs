@@ -1,5 +1,5 @@
-//! The rules of "Creating a Query for Notification": what a query may be made of so that it can be watched
-//! (M151). Whatever they do not name cannot be watched.
+//! The rules of "Creating a Query for Notification": the constructs that a watched query may contain (M151). A query
+//! with any construct that the rules do not list cannot be watched.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use crate::tsql::ast::query::{ForClause, JoinKind, Select, SelectStatement, Tabl
 use crate::tsql::ast::{Condition, Expr, SelectItem};
 use crate::value::SqlType;
 
-/// Functions that give the same for the same arguments, whoever asks and when.
+/// Functions that return the same result for the same arguments, regardless of caller and time.
 const DETERMINISTIC: [&str; 44] = [
     "ABS",
     "ACOS",
@@ -60,12 +60,12 @@ const DETERMINISTIC: [&str; 44] = [
     "UPPER",
 ];
 
-/// Reads a query and keeps what it is about.
+/// Checks a query and collects the tables and variables that it uses.
 pub(super) struct Reader<'r, 't> {
     tx: &'r Tx<'t>,
     tables: Vec<(TableKey, Arc<Object>)>,
     variables: Vec<String>,
-    /// Whether COUNT_BIG(*) and SUM may stand here.
+    /// Whether COUNT_BIG(*) and SUM are allowed here.
     grouped: bool,
 }
 
@@ -75,7 +75,7 @@ impl<'r, 't> Reader<'r, 't> {
         Reader { tx, tables: Vec::new(), variables: Vec::new(), grouped: false }
     }
 
-    /// The tables and variables of a query that it takes.
+    /// The tables and variables of an accepted query.
     pub(super) fn found(self) -> (Vec<TableKey>, Vec<String>) {
         (self.tables.into_iter().map(|(key, _)| key).collect(), self.variables)
     }
@@ -124,7 +124,7 @@ impl<'r, 't> Reader<'r, 't> {
         plain && !again
     }
 
-    /// Every column has a name of its own; a grouped query counts its rows.
+    /// Checks that every column has a unique name, and that a grouped query includes `COUNT_BIG(*)`.
     fn items(&mut self, select: &Select) -> bool {
         self.grouped = !select.group_by.is_empty();
         let mut names: Vec<&str> = Vec::new();
@@ -207,7 +207,7 @@ impl<'r, 't> Reader<'r, 't> {
             };
             return self.grouped && arguments.iter().all(never_null);
         }
-        // The part of a date is written like a column.
+        // The date part argument is parsed like a column name, so skip it.
         let values = if takes_date_part(name) { arguments.get(1..).unwrap_or_default() } else { arguments };
         DETERMINISTIC.iter().any(|known| known.eq_ignore_ascii_case(name))
             && values.iter().all(|argument| self.expression(argument))

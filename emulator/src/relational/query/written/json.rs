@@ -1,4 +1,4 @@
-//! FOR JSON: PATH makes objects of dots in names, AUTO arrays of joined tables.
+//! FOR JSON: PATH nests objects by the dots in column names, and AUTO nests an array for each joined table.
 
 use super::Origins;
 use super::levels::{Level, levels, together};
@@ -16,7 +16,7 @@ pub(super) struct JsonForm {
     root: Option<String>,
     /// NULL is written, not left out.
     nulls: bool,
-    /// The rows stand in an array.
+    /// The rows are wrapped in an array.
     wrapped: bool,
     /// Which columns are JSON text already.
     json: Vec<bool>,
@@ -131,8 +131,7 @@ impl JsonForm {
     }
 }
 
-/// Puts a column where its name says; `None` when something stands there, or the object has been left
-/// already.
+/// Adds a column at the path given by its name. Returns `None` if that path is taken, or its object is already closed.
 fn add(members: &mut Vec<Member>, parts: &[&str], place: usize) -> Option<()> {
     let (name, rest) = parts.split_first()?;
     let known = members.iter().position(|member| member.name == *name);

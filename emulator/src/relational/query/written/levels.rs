@@ -1,7 +1,7 @@
-//! AUTO: tables inside each other, in the order in which their columns come first.
+//! AUTO mode: nests tables in the order in which their columns first appear.
 //!
-//! Measured by others on SQL Server 2025: a computed column belongs to the table of the column before it; an
-//! outer level takes consecutive rows together whose values are equal there, the innermost one never does.
+//! Measured by others on SQL Server 2025: a computed column belongs to the table of the column before it. An outer
+//! level merges consecutive rows that have equal values at that level; the innermost level never does.
 
 use super::Origins;
 use crate::relational::operators::compare::write_key;

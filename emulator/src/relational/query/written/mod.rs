@@ -26,7 +26,7 @@ use crate::xquery::Namespaces;
 use json::JsonForm;
 use xml::XmlForm;
 
-/// A query with the form its rows take.
+/// A query with its FOR XML or FOR JSON format.
 #[derive(Debug)]
 pub(crate) struct WrittenPlan {
     rows: Plan,
@@ -42,7 +42,7 @@ enum Form {
 /// What is known of the columns of a query beyond their types.
 #[derive(Debug, Default)]
 pub(super) struct Origins {
-    /// The table that each column comes from as it is; nothing for computed ones.
+    /// The source table of each column; `None` for computed columns.
     tables: Vec<Option<String>>,
     /// The first table of FROM, if there is one.
     first: Option<String>,
@@ -51,7 +51,7 @@ pub(super) struct Origins {
 }
 
 impl Origins {
-    /// Those of combined queries, whose columns belong to the first table of the first query.
+    /// The origins for a set operation, whose columns belong to the first table of the first query.
     pub(super) fn of_combined(body: &QueryBody) -> Origins {
         let first = match body {
             QueryBody::SetOperation { left, .. } => return Origins::of_combined(left),
@@ -66,7 +66,7 @@ impl Origins {
         Origins { first, ..Origins::default() }
     }
 
-    /// Those of a SELECT over the given columns.
+    /// The origins for a SELECT over the given columns.
     pub(super) fn of(plan: &Plan, sources: &[ScopeColumn]) -> Origins {
         let Body::Select(select) = &plan.body else { return Origins::default() };
         let table = |column: &ScopeColumn| {
@@ -95,10 +95,11 @@ impl Origins {
     }
 }
 
-/// The plan of a query with FOR XML or FOR JSON: one row with one column. `origins` are those of its columns.
+/// Builds the plan of a query with FOR XML or FOR JSON, which returns one row with one column. `origins` describes the
+/// columns of `rows`.
 ///
 /// # Errors
-/// Those of names and options that the clause cannot take; 40510 for what is not built.
+/// Errors for names and options that the clause does not accept; 40510 for unsupported features.
 pub(super) fn written(
     rows: Plan,
     clause: Option<&ForClause>,
@@ -156,11 +157,10 @@ impl WrittenPlan {
     }
 }
 
-/// How many characters a row holds when a SELECT sends such a text to the client, which puts them together
-/// again.
+/// The number of characters per row when a SELECT sends FOR XML or FOR JSON text. The client concatenates the rows.
 const CHUNK: usize = 2033;
 
-/// The text of a statement's own FOR XML or FOR JSON in the rows in which the server sends it.
+/// Splits the text of a top-level FOR XML or FOR JSON into the rows in which the server sends it.
 pub(super) fn in_chunks(plan: &Plan, rows: Vec<Vec<Value>>) -> Vec<Vec<Value>> {
     let is_text = matches!(&plan.body, Body::Written(_)) && plan.columns[0].ty != SqlType::Xml;
     match rows.as_slice() {

@@ -1,5 +1,5 @@
-//! Names of columns and tables as names of elements and attributes: RAW and AUTO escape what XML cannot have,
-//! PATH refuses it.
+//! Converts column and table names to element and attribute names. RAW and AUTO escape characters that are invalid in
+//! XML names; PATH rejects them.
 
 use crate::error::SqlError;
 use crate::relational::errors;

@@ -1,4 +1,4 @@
-//! What a row becomes in FOR XML: elements with attributes and content, filled from its columns.
+//! The template for a row in FOR XML: elements with attributes and content, filled from the row's columns.
 
 use crate::error::SqlError;
 use crate::relational::convert::json_text::plain_text;
@@ -24,7 +24,7 @@ pub(super) enum Piece {
     Element(Element),
     /// The text of a column; xml as it is.
     Value(usize),
-    /// The same, with a blank after another one.
+    /// Like `Value`, but separated from a preceding `Data` by a space.
     Data(usize),
     /// `<!--..-->`
     Comment(usize),
@@ -47,8 +47,8 @@ impl Element {
 }
 
 impl Style {
-    /// Writes the element of a row, which stands even when nothing is in it. `declared` are declarations of
-    /// namespaces, `inner` is what follows its own content.
+    /// Writes the element of a row, even if it is empty. `declared` holds the namespace declarations, and `inner`
+    /// follows the element's own content.
     ///
     /// # Errors
     /// 9322 for two dashes in a comment.
@@ -76,7 +76,7 @@ impl Style {
         Ok(())
     }
 
-    /// Writes what is in an element, and says whether there was anything but NULL.
+    /// Writes the content of an element, and returns whether any of it was not NULL.
     fn content(
         &self,
         pieces: &[Piece],

@@ -81,7 +81,7 @@ impl XmlForm {
             true => rows.chunks(1).collect(),
             false => together(rows, columns).collect(),
         };
-        // Without an element for the row, `data()` of one row stands next to that of the row before.
+        // Without a row element, the `data()` of one row directly follows that of the previous row.
         let is_data = |piece: Option<&Piece>| matches!(piece, Some(Piece::Data(_)));
         let is_list =
             element.name.is_empty() && is_data(element.content.first()) && is_data(element.content.last());
@@ -194,7 +194,7 @@ fn path_row(name: Option<&str>, columns: &[Column], namespaces: &Namespaces) -> 
     Ok(row)
 }
 
-/// Puts a column where its name says: `a/b/@c`, `text()`, `data()` and so on.
+/// Adds a column at the path given by its name: `a/b/@c`, `text()`, `data()` and so on.
 fn add_path(
     row: &mut Element,
     place: usize,
@@ -251,7 +251,7 @@ fn add_path(
     Ok(())
 }
 
-/// The element of that name at the end of another one, which is gone on with if it is the last thing there.
+/// Returns the last child of `element` if it is an element with this name. Otherwise appends a new one.
 fn inner<'e>(element: &'e mut Element, name: &str) -> &'e mut Element {
     let goes_on = matches!(element.content.last(), Some(Piece::Element(last)) if last.name == name);
     if !goes_on {
