@@ -1,6 +1,7 @@
 //! Which pairs of types can be converted, and which only by CAST or CONVERT.
 //!
-//! The table of the language reference ("Data type conversion"), by families. Must not look at values.
+//! The rules follow the "Data type conversion" table of the language reference, by type family. This module must not
+//! inspect values.
 
 use crate::error::SqlError;
 use crate::relational::errors;

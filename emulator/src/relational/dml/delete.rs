@@ -18,7 +18,7 @@ use crate::tsql::ast::dml::Delete;
 /// Runs a DELETE.
 ///
 /// # Errors
-/// 208, 1087, 229, 4406, and those of conditions; blocks where rows are locked.
+/// 208, 1087, 229, 4406, and errors from conditions. Blocks on locked rows.
 pub(crate) fn delete(statement: &Delete, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<DmlOutcome> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let matching = matching_of(statement);

@@ -47,7 +47,7 @@ pub(crate) fn sent_table(
 /// Appends rows that have a value for each column, converted to its type.
 ///
 /// # Errors
-/// 1087, 10700, and those of conversions and constraints.
+/// 1087, 10700, and errors from conversions and constraints.
 pub(crate) fn store_received(
     variable: &str,
     received: Vec<Vec<Value>>,

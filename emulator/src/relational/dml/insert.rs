@@ -24,8 +24,8 @@ use crate::value::{SqlType, Value};
 /// Runs an INSERT.
 ///
 /// # Errors
-/// 109, 110, 120, 121, 213 for numbers of values that do not match, 544 for identity values, 515, 2628, 2627,
-/// and those of expressions and queries.
+/// 109, 110, 120, 121, 213 for numbers of values that do not match, 544 for identity values, 515, 2628, 2627, and
+/// errors from expressions and queries.
 pub(crate) fn insert(statement: &Insert, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<DmlOutcome> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let (shape, columns) = target_of(statement, &mut ctx)?;

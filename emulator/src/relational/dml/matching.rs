@@ -72,7 +72,7 @@ impl Matching<'_> {
     /// source.
     ///
     /// # Errors
-    /// 208, 1087, 229, 4406 and those of the sources.
+    /// 208, 1087, 229, 4406 and errors from the sources.
     pub(super) fn bind(&self, ctx: &mut Context<'_, '_>) -> Op<Found> {
         let own = [self.own_source()];
         let sources = if self.from.is_empty() { &own[..] } else { self.from };
@@ -104,7 +104,7 @@ impl Matching<'_> {
     /// The rows that match, each target row once.
     ///
     /// # Errors
-    /// Those of the condition; blocks where rows are locked.
+    /// Errors from the condition. Blocks on locked rows.
     pub(super) fn rows(&self, found: Found, ctx: &mut Context<'_, '_>) -> Op<(Found, Vec<Vec<Value>>)> {
         let Found { shape, rows: target, columns, source } = found;
         let filter = self.bind_filter(&columns, ctx)?;
@@ -165,7 +165,7 @@ impl Matching<'_> {
     /// Binds WHERE over the columns of the statement's rows.
     ///
     /// # Errors
-    /// Those of conditions.
+    /// Errors from conditions.
     pub(super) fn bind_filter(
         &self,
         columns: &[ScopeColumn],
@@ -214,7 +214,7 @@ impl Matching<'_> {
         }
     }
 
-    /// The table variable that the target, or the alias it names, stands for.
+    /// The name of the table variable that the target refers to, directly or through an alias.
     fn variable(&self) -> String {
         match self.target {
             DmlTarget::Variable(name) => name.as_str().to_owned(),

@@ -34,7 +34,7 @@ impl RowMaker {
     /// Binds the defaults and computed columns of a table.
     ///
     /// # Errors
-    /// Those of the stored expressions.
+    /// Errors from the stored expressions.
     pub(super) fn new(shape: &Shape, ctx: &mut Context<'_, '_>) -> Op<RowMaker> {
         let columns = shape.pseudo_columns(&shape.name);
         let scope = Scope::new(&columns, None);
@@ -52,8 +52,8 @@ impl RowMaker {
     /// A row to insert: columns without a value get their default, the identity column its next value.
     ///
     /// # Errors
-    /// 2628 for values that would be cut, 515 for NULL where it is not allowed, 33504 for a row that a security
-    /// policy blocks, and those of conversions and defaults.
+    /// 2628 for values that would be cut, 515 for NULL where it is not allowed, 33504 for a row that a security policy
+    /// blocks, and errors from conversions and defaults.
     pub(super) fn inserted(
         &self,
         shape: &Shape,
@@ -87,11 +87,10 @@ impl RowMaker {
         self.insert_blocks.check_inserted(&row, ctx).map(|()| row)
     }
 
-    /// A row as an INSTEAD OF trigger sees it: with defaults and computed columns, unchecked, the identity
-    /// column 0.
+    /// A row as an INSTEAD OF trigger sees it: with defaults and computed columns, unchecked, the identity column 0.
     ///
     /// # Errors
-    /// 2628 and those of conversions, defaults and computed columns.
+    /// 2628 and errors from conversions, defaults and computed columns.
     pub(super) fn offered(
         &self,
         shape: &Shape,
@@ -114,7 +113,7 @@ impl RowMaker {
     /// checked.
     ///
     /// # Errors
-    /// 515 and those of computed columns.
+    /// 515 and errors from computed columns.
     pub(super) fn updated(
         &self,
         shape: &Shape,
@@ -130,7 +129,7 @@ impl RowMaker {
     /// The default of a column, for `SET column = DEFAULT`.
     ///
     /// # Errors
-    /// Those of the default.
+    /// Errors from the default.
     pub(super) fn default_of(&self, index: usize, ctx: &mut Context<'_, '_>) -> Op<Value> {
         match &self.defaults[index] {
             Some(default) => value(default, &Frame::EMPTY, ctx),
@@ -138,10 +137,10 @@ impl RowMaker {
         }
     }
 
-    /// A row with its computed columns, checked.
+    /// Fills in the computed columns of a row, and checks the row.
     ///
     /// # Errors
-    /// 515, 547 and those of computed columns.
+    /// 515, 547 and errors from computed columns.
     pub(super) fn finished(
         &self,
         shape: &Shape,
@@ -211,10 +210,10 @@ fn bind_checks(shape: &Shape, scope: &Scope<'_>, ctx: &mut Context<'_, '_>) -> O
     Ok(bound)
 }
 
-/// A value as its column stores it: in the column's type and collation.
+/// Converts a value to the type and collation of its column.
 ///
 /// # Errors
-/// 2628 and those of conversions.
+/// 2628 and errors from conversions.
 pub(super) fn stored(
     value: Value,
     shape: &Shape,

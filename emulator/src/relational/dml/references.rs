@@ -15,7 +15,7 @@ use crate::relational::errors;
 use crate::relational::operators::compare::compare;
 use crate::value::Value;
 
-/// A row before and after a statement; `None` where it was not there.
+/// A row before and after a statement; `None` where it did not exist.
 pub(super) type Change = (Option<Vec<Value>>, Option<Vec<Value>>);
 
 /// Whether a table has foreign keys or is referred to by some.

@@ -10,7 +10,7 @@ use crate::tsql::ast::dml::DmlTarget;
 use crate::tsql::ast::name::ObjectName;
 use crate::value::SqlType;
 
-/// Whether a statement stopped because a table is not there.
+/// Whether a statement stopped because a table does not exist.
 pub(super) fn is_missing(interrupt: &Interrupt) -> bool {
     matches!(interrupt, Interrupt::Error(error) if error.number == errors::NO_OBJECT)
 }

@@ -24,8 +24,7 @@ use crate::value::{SqlType, Value};
 /// Runs an UPDATE.
 ///
 /// # Errors
-/// 207, 208, 264, 271, 515, 1087, 229, 2627, 2628, 4406, 8102, and those of expressions; blocks where rows
-/// are locked.
+/// 207, 208, 264, 271, 515, 1087, 229, 2627, 2628, 4406, 8102, and errors from expressions. Blocks on locked rows.
 pub(crate) fn update(statement: &Update, env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<DmlOutcome> {
     let mut ctx = changing(&statement.with, env, tx)?;
     let matching = matching_of(statement);
@@ -127,7 +126,7 @@ pub(super) struct Set {
 /// Binds the entries of SET over the columns of the statement's rows.
 ///
 /// # Errors
-/// 207, 264, 271, 8102, and those of expressions.
+/// 207, 264, 271, 8102, and errors from expressions.
 pub(super) fn bind_sets(
     assignments: &[UpdateAssignment],
     found: &Found,
@@ -219,7 +218,7 @@ fn declared(name: &VariableName, ctx: &Context<'_, '_>) -> Result<(String, SqlTy
 /// Computes a row's new values, and assigns the variables in SET.
 ///
 /// # Errors
-/// 515, 547, 2628, 33504, and those of expressions.
+/// 515, 547, 2628, 33504, and errors from expressions.
 pub(super) fn changed(
     sets: &[Set],
     found: &Found,

@@ -197,7 +197,7 @@ pub(crate) fn unknown_referencing_column(column: &str) -> SqlError {
     SqlError::new(1769, format!("the foreign key names a column '{column}' that its table does not have"))
 }
 
-/// 1770: a foreign key to a column that is not there.
+/// 1770: a foreign key to a column that does not exist.
 pub(crate) fn unknown_referenced_column(column: &str) -> SqlError {
     SqlError::new(1770, format!("the foreign key refers to a column '{column}' that is not there"))
 }

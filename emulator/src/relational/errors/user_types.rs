@@ -43,7 +43,7 @@ pub(crate) fn table_parameter_width(given: usize, ty: &str, wanted: usize) -> Sq
     SqlError::new(500, format!("the table-valued parameter has {given} columns, its type {ty} has {wanted}"))
 }
 
-/// 6314: xml typed by a collection that is not there.
+/// 6314: an XML schema collection that does not exist.
 pub(crate) fn unknown_collection(name: &str) -> SqlError {
     SqlError::new(6314, format!("there is no XML schema collection '{name}' in this database"))
 }

@@ -1,6 +1,6 @@
-//! Binding of scalar expressions: names to columns and variables, operators to types.
+//! Binds scalar expressions: names to columns and variables, operators to types.
 //!
-//! Conditions are bound in `condition`, calls in `call`. Must not evaluate anything but constants.
+//! Conditions are bound in `condition`, calls in `call`. This module must not evaluate anything but constants.
 
 use std::sync::Arc;
 

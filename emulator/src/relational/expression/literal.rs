@@ -8,7 +8,7 @@ use crate::tsql::ast::expr::UnaryOp;
 use crate::tsql::ast::{Expr, Literal};
 use crate::value::{Decimal, SqlType, Text, Value};
 
-/// The constant a literal stands for.
+/// Binds a literal as a constant.
 pub(super) fn bind_literal(literal: &Literal) -> Result<Bound, SqlError> {
     Ok(match literal {
         Literal::Null => Bound::constant(Value::Null, SqlType::Int),

@@ -155,7 +155,7 @@ impl<'p> Scope<'p> {
         self.columns
     }
 
-    /// This level and those around it, from the inside out.
+    /// Iterates over this scope and the enclosing scopes, innermost first.
     pub(crate) fn levels(&self) -> impl Iterator<Item = &Scope<'p>> {
         std::iter::successors(Some(self), |scope| scope.parent)
     }
@@ -195,7 +195,7 @@ impl<'p> Scope<'p> {
         })
     }
 
-    /// Whether the columns of this level are not all known, because a table is not there yet.
+    /// Whether some columns of this level are unknown, because a table does not exist yet.
     pub(crate) fn is_open(&self) -> bool {
         self.columns.iter().any(ScopeColumn::is_any)
     }
@@ -245,7 +245,7 @@ impl<'p> Scope<'p> {
 }
 
 impl Found {
-    /// Whether this is a column of a table that is not there yet; its type is not known.
+    /// Whether this is a column of a table that does not exist yet. Its type is unknown.
     pub(crate) fn is_of_missing_table(&self) -> bool {
         self.scoped.is_any()
     }
@@ -271,7 +271,7 @@ impl<'r> Frame<'r> {
     /// No row.
     pub(crate) const EMPTY: Frame<'static> = Frame { row: &[], windows: &[], outer: None };
 
-    /// A row below those of `outer`.
+    /// Creates a frame for `row`, nested in `outer`.
     pub(crate) fn new(row: &'r [Value], outer: Option<&'r Frame<'r>>) -> Frame<'r> {
         Frame { row, windows: &[], outer }
     }

@@ -80,10 +80,10 @@ impl Binder<'_, '_, '_> {
         Ok(call(target, work, externals))
     }
 
-    /// `target.modify('change')` as the new value of the target, which is called `name`.
+    /// Binds `target.modify('change')` as the new value of the target, which is called `name`.
     ///
     /// # Errors
-    /// 8113 for another method, and those of the change.
+    /// 8113 for another method, and errors from the change.
     pub(crate) fn xml_change(
         &mut self,
         target: &Expr,
@@ -132,7 +132,7 @@ impl Binder<'_, '_, '_> {
     /// Reads and checks the expression of a method.
     ///
     /// # Errors
-    /// Those of XQuery.
+    /// Errors from XQuery.
     pub(crate) fn xquery(&mut self, text: &str, method: Method) -> Op<(Query, Vec<Bound>)> {
         let query = Query::parse(text, method, &self.ctes.namespaces())?;
         let (externals, shapes) = self.externals(&query.externals)?;

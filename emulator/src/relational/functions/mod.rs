@@ -83,7 +83,7 @@ pub(crate) enum Parameter {
     Number,
     /// Any date or time; other types become `datetime`.
     Moment,
-    /// The same, but text becomes `datetime2`.
+    /// Like `Moment`, but text becomes `datetime2`.
     PreciseMoment,
     /// `varbinary(max)`
     Binary,

@@ -56,7 +56,7 @@ impl Pattern {
         self.matches_at(&letters, true)
     }
 
-    /// The same for Unicode text, whose trailing blanks count.
+    /// Like `matches`, but for Unicode text, whose trailing spaces count.
     pub(crate) fn matches_with_blanks(&self, text: &str) -> bool {
         let letters: Vec<char> = text.chars().collect();
         self.matches_at(&letters, false)

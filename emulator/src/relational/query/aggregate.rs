@@ -229,10 +229,10 @@ impl<'a> Running<'a> {
         }
     }
 
-    /// Takes one more row.
+    /// Adds a row to the aggregate.
     ///
     /// # Errors
-    /// Those of the argument; 8115 when the sum overflows.
+    /// Errors from the argument; 8115 when the sum overflows.
     pub(crate) fn add(&mut self, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<()> {
         let Some(argument) = &self.aggregate.argument else {
             self.count += 1;

@@ -10,11 +10,8 @@ use crate::tsql::ast::query::TableHint;
 /// Row versions are read where nothing requests a lock. READPAST requests no lock and has nothing to skip there, so a
 /// row that another session is deleting is still read (as reported by users of table-based queues).
 ///
-/// Versions of rows are read where nothing asks for a lock. READPAST does not: it has nothing to skip there,
-/// so a row that somebody is deleting is read (as users of queues in tables report it).
-///
 /// # Errors
-/// 650 for READPAST at an isolation level that cannot skip.
+/// 650 for READPAST at an isolation level that cannot skip rows.
 pub(super) fn read_options(
     tx: &Tx<'_>,
     database: DatabaseId,

@@ -1,6 +1,6 @@
-//! Views and common table expressions among the sources of FROM: read, or as the target of a change.
+//! Binds views and common table expressions in FROM, either for reading or as the target of a change.
 //!
-//! Must not read rows.
+//! This module must not read rows.
 
 use super::CommonTables;
 use super::from::FromBinder;

@@ -41,7 +41,7 @@ impl OtherRow {
     /// Gives each row of a partition its value.
     ///
     /// # Errors
-    /// Those of expressions; 8730 for a negative distance.
+    /// Errors from expressions; 8730 for a negative distance.
     pub(super) fn values(
         &self,
         partition: &Partition,

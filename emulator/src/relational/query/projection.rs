@@ -129,7 +129,7 @@ impl Projection {
     /// The result for one row.
     ///
     /// # Errors
-    /// Those of expressions.
+    /// Errors from expressions.
     pub(crate) fn row(&self, row: &[Value], env: &mut dyn Environment, tx: &mut Tx<'_>) -> Op<Vec<Value>> {
         self.row_in(&Frame::new(row, None), &mut Context::new(env, tx))
     }
@@ -153,7 +153,7 @@ impl Projection {
     /// The result for the row of a frame.
     ///
     /// # Errors
-    /// Those of expressions.
+    /// Errors from expressions.
     pub(crate) fn row_in(&self, frame: &Frame<'_>, ctx: &mut Context<'_, '_>) -> Op<Vec<Value>> {
         self.items.iter().map(|item| value(item, frame, ctx)).collect()
     }

@@ -58,11 +58,11 @@ impl Recursion {
     }
 }
 
-/// Binds the query of a common table expression, which may read itself.
+/// Binds the query of a common table expression, which may be recursive.
 ///
 /// # Errors
-/// 246, 252, 253, 460 to 462 and 467 for recursion of a forbidden shape, 240 for a column whose type changes;
-/// those of the query.
+/// 246, 252, 253, 460 to 462 and 467 for recursion of a forbidden shape, 240 for a column whose type changes; errors
+/// from the query.
 pub(super) fn bind_common_table(
     table: &CommonTable,
     inside: CommonTables<'_>,

@@ -335,7 +335,7 @@ impl SelectPlan {
     }
 }
 
-/// Whether the source lists its rows in the order of those of `sys.conversation_endpoints`, its first part.
+/// Whether the source starts with `sys.conversation_endpoints` and keeps the row order of that view.
 fn begins_with_endpoints(source: &Source) -> bool {
     match source {
         Source::View { view, database, .. } => {

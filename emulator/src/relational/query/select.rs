@@ -367,8 +367,8 @@ fn output_name(value: &Expr, alias: Option<&str>) -> String {
     }
 }
 
-/// The columns that `*` stands for: how many queries further out they are, and their places there. `None` where
-/// they may belong to a table that does not exist yet.
+/// Resolves `*`: returns how many query levels out its columns are, and their positions there. Returns `None` if they
+/// may belong to a table that does not exist yet.
 fn wildcard(
     qualifier: Option<&ObjectName>,
     scope: &Scope<'_>,

@@ -84,10 +84,10 @@ impl PartialEq for Subquery {
     }
 }
 
-/// Binds a subquery that stands for one value.
+/// Binds a scalar subquery.
 ///
 /// # Errors
-/// 116 for several columns, and those of the query.
+/// 116 for several columns, and errors from the query.
 pub(crate) fn bind_scalar_subquery(
     query: &Query,
     scope: &Scope<'_>,
@@ -182,7 +182,7 @@ impl Subquery {
         Ok(self.members.get().and_then(Option::as_ref))
     }
 
-    /// The one value it stands for; NULL when it has no row.
+    /// Returns the subquery's single value, or NULL if it has no row.
     ///
     /// # Errors
     /// 512 when it has several.

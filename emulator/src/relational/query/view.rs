@@ -33,8 +33,8 @@ pub(crate) fn view_definition(module: &ModuleDef) -> Result<ViewDefinition, SqlE
 /// The names of the columns that a view has by its definition.
 ///
 /// # Errors
-/// Those of its query; 4511 for a column without a name, 4506 for a name used twice, 8158 and 8159 for a list
-/// of names that does not fit.
+/// Errors from its query; 4511 for a column without a name, 4506 for a name used twice, 8158 and 8159 for a list of
+/// names that does not fit.
 pub(crate) fn view_columns(
     definition: &ViewDefinition,
     env: &mut dyn Environment,
@@ -66,7 +66,7 @@ pub(crate) fn view_columns(
 /// The columns of `inserted` and `deleted` for a table or view; `None` for any other object.
 ///
 /// # Errors
-/// Those of a view's query.
+/// Errors from a view's query.
 pub(crate) fn trigger_columns(
     key: ObjectKey,
     env: &mut dyn Environment,

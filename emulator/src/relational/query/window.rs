@@ -123,7 +123,7 @@ impl Windows {
 /// For each row the values of the functions, in their order; nothing at all when there are no functions.
 ///
 /// # Errors
-/// Those of expressions and aggregates; 4116 for a number of tiles that is not positive.
+/// Errors from expressions and aggregates; 4116 for a number of tiles that is not positive.
 pub(super) fn windowed(
     functions: &[WindowFunction],
     rows: &[Vec<Value>],

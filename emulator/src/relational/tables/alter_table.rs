@@ -31,8 +31,8 @@ use crate::value::{SqlType, Value};
 /// Runs an ALTER TABLE. `null_default` is as for [`apply_null_default`].
 ///
 /// # Errors
-/// 229, 515, 547, 1505, 2627, 3728, 3735, 4901, 4902, 4909, 4924, 5074, those of definitions and conversions,
-/// those of change tracking.
+/// 229, 515, 547, 1505, 2627, 3728, 3735, 4901, 4902, 4909, 4924, 5074, errors from definitions and conversions, and
+/// from change tracking.
 pub(crate) fn alter_table(
     statement: &AlterTable,
     null_default: Option<bool>,
@@ -97,7 +97,7 @@ pub(crate) fn check_altered_table(statement: &AlterTable, tx: &Tx<'_>) -> Result
 /// Runs a CREATE INDEX.
 ///
 /// # Errors
-/// 208, 229, 1505, 1913, and those of the definition.
+/// 208, 229, 1505, 1913, and errors from the definition.
 pub(crate) fn create_index(statement: &CreateIndex, tx: &mut Tx<'_>) -> Op<()> {
     let (table, name) = resolved(&statement.table, tx)?;
     let index = statement.index.name.as_str();

@@ -65,10 +65,10 @@ pub(crate) fn type_computed(
     Ok(())
 }
 
-/// The expressions of computed columns over the columns of their table, by their places.
+/// Binds the expressions of computed columns over the columns of their table, and returns them with their positions.
 ///
 /// # Errors
-/// Those of the expressions.
+/// Errors from the expressions.
 pub(crate) fn bind_computed(
     columns: &[TableColumn],
     table: &str,
@@ -130,7 +130,7 @@ fn bind_chosen(
 /// Puts the values of computed columns into a row.
 ///
 /// # Errors
-/// Those of the expressions.
+/// Errors from the expressions.
 pub(crate) fn compute(
     row: &mut [Value],
     bound: &[(usize, Bound)],

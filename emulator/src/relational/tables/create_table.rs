@@ -8,10 +8,10 @@ use crate::relational::environment::{Context, Environment};
 use crate::relational::types::declared::DatabaseTypes;
 use crate::tsql::ast::ddl::{ColumnContent, TableElement};
 
-/// Makes a table. `null_default` is as for [`apply_null_default`].
+/// Creates a table. `null_default` is as for [`apply_null_default`].
 ///
 /// # Errors
-/// Those of the definition, of computed columns and of foreign keys; 2714, 2760, 262.
+/// Errors from the definition, computed columns and foreign keys; 2714, 2760, 262.
 pub(crate) fn create_table(
     name: &engine::ObjectName,
     elements: &[TableElement],

@@ -67,7 +67,7 @@ impl TableVariable {
         self.is_parameter
     }
 
-    /// A table of those columns with rows that are there already: `inserted` and `deleted` of a trigger.
+    /// Creates a table with the given columns and rows, for a trigger's `inserted` and `deleted`.
     pub(crate) fn of_rows(columns: &[TableColumn], rows: Vec<Vec<Value>>) -> TableVariable {
         TableVariable { columns: columns.to_vec(), rows: Arc::new(rows), ..TableVariable::default() }
     }

@@ -105,10 +105,10 @@ impl UserFunction {
         self.result.as_ref().map(Declared::scalar).transpose()
     }
 
-    /// Binds the arguments of a call; `None` stands for DEFAULT.
+    /// Binds the arguments of a call. `None` means DEFAULT.
     ///
     /// # Errors
-    /// 313 for too few, 8144 for too many, and those of the expressions.
+    /// 313 for too few, 8144 for too many, and errors from the expressions.
     pub(crate) fn bind_arguments<'e>(
         &self,
         given: impl ExactSizeIterator<Item = Option<&'e Expr>>,

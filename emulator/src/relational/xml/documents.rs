@@ -44,7 +44,7 @@ impl Documents {
         Ok(Some(NodeRef { document, id: NodeId::ROOT }))
     }
 
-    /// A value that stands for a node.
+    /// Stores a node and returns a value that refers to it.
     pub(super) fn keep(&mut self, node: NodeRef) -> Value {
         self.rows.push(node);
         Value::Xml(Text::unicode(&format!("{ROW}{}", self.rows.len() - 1)))

@@ -72,10 +72,10 @@ impl XmlWork {
     }
 }
 
-/// The rows of `.nodes(expression)`: each stands for one node, in a form that only the methods understand.
+/// Returns the rows of `.nodes(expression)`. Each represents one node, in a form that only the xml methods can read.
 ///
 /// # Errors
-/// Those of the expression.
+/// Errors from the expression.
 pub(crate) fn nodes(
     query: &Query,
     target: &Value,

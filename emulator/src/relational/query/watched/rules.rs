@@ -240,7 +240,7 @@ fn counts_rows(call: &FunctionCall) -> bool {
     call.name.name().is("COUNT_BIG") && call.arguments == FunctionArguments::Star
 }
 
-/// Whether a column may be NULL; `None` when there is none that can be watched.
+/// Whether a column may be NULL. Returns `None` if the column does not exist or cannot be watched.
 fn nullability(table: &TableDef, name: &str) -> Option<bool> {
     let column = table.columns.iter().find(|column| eq_ignore_case(&column.column.name, name))?;
     let old = matches!(column.column.ty, SqlType::Text | SqlType::NText | SqlType::Image);
