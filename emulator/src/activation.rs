@@ -1,6 +1,6 @@
-//! Internal activation: runs the procedures that queues call for, each in a session of its own (spec 5.4).
+//! Internal activation: runs the activation procedures of queues, each in a session of its own (spec 5.4).
 //!
-//! What a procedure prints or fails with goes to the log; its result sets go nowhere.
+//! A procedure's PRINT output and errors go to the log. Its result sets are discarded.
 
 use std::future::Future;
 use std::io;
@@ -17,10 +17,10 @@ use crate::output::{Event, ResultSink};
 use crate::request::{ProcedureCall, ProcedureName, RequestHandler};
 use crate::session::Session;
 
-/// The login whose session a procedure runs in; it acts as the queue's user there.
+/// The login that owns the session of an activated procedure. The session runs as the queue's user.
 const SA: LoginId = LoginId(1);
 
-/// Runs one procedure to its end and reports that. `stop` cancels it.
+/// Runs one procedure to completion and reports that it has ended. `stop` cancels it.
 pub(crate) async fn run(instance: Arc<Instance>, request: ActivationRequest, stop: CancellationToken) {
     let opened = Session::internal(&instance, SA, Some(&request.database), "internal activation");
     let end = match opened {
@@ -56,7 +56,7 @@ async fn run_in(
     if log.last_error.is_some() { TaskEnd::NotStarted } else { TaskEnd::Ran }
 }
 
-/// Says in the log why a procedure ended, when it did not just return.
+/// Logs why a procedure ended, unless it returned normally.
 fn tell_end(instance: &Instance, request: &ActivationRequest, left_open: bool, error: Option<&SqlError>) {
     let procedure = &request.procedure;
     if left_open {
@@ -76,7 +76,7 @@ fn tell_end(instance: &Instance, request: &ActivationRequest, left_open: bool, e
     info!(number, %procedure, %why, "an activated procedure was ended");
 }
 
-/// Whether the queue still activates; `None` when it is gone.
+/// Whether activation is still enabled for the queue; `None` if the queue no longer exists.
 fn queue_state(instance: &Instance, queue: QueueKey) -> Option<bool> {
     instance.call(|core| {
         let def = core.state().queue_options(queue)?;
@@ -85,7 +85,7 @@ fn queue_state(instance: &Instance, queue: QueueKey) -> Option<bool> {
     })
 }
 
-/// Writes what an activated procedure says to the log, as message 9724 does: with `[schema].[procedure]` and
+/// Writes the output of an activated procedure to the log, as message 9724 does: with `[schema].[procedure]` and
 /// `database.schema.queue` (M114).
 struct Log<'a> {
     instance: &'a Instance,

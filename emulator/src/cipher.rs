@@ -1,7 +1,7 @@
-//! Symmetric encryption of values, in the layout that ENCRYPTBYKEY gives: the key's guid, a version, the initialisation vector,
-//! and in AES-CBC a header with the text.
+//! Symmetric encryption of values, in the layout that `ENCRYPTBYKEY` returns: the key's guid, a version, the
+//! initialisation vector, and then a header and the plaintext encrypted with AES-CBC.
 //!
-//! Pure.
+//! This module has no side effects.
 
 use aws_lc_rs::cipher::{
     AES_128, AES_192, AES_256, Algorithm, DecryptionContext, EncryptionContext, PaddedBlockDecryptingKey,
@@ -15,17 +15,17 @@ use uuid::Uuid;
 const VERSION: [u8; 4] = [2, 0, 0, 0];
 /// Guid, version and initialisation vector.
 const HEAD: usize = 36;
-/// What the text inside begins with.
+/// The magic number at the start of the decrypted data.
 const MAGIC: [u8; 4] = [0x0D, 0xF0, 0xAD, 0xBA];
 
-/// Bytes for a key, or for its guid, made of a text.
+/// Derives the bytes of a key, or of its guid, from a text.
 pub(crate) fn derived(text: &[u8]) -> [u8; 32] {
     let mut bytes = [0; 32];
     bytes.copy_from_slice(digest(&SHA256, text).as_ref());
     bytes
 }
 
-/// Encrypts a text; `None` for one that is too long.
+/// Encrypts a text. Returns `None` if it is too long.
 pub(crate) fn encrypt(
     key: &[u8],
     guid: Uuid,
@@ -50,7 +50,7 @@ pub(crate) fn key_of(encrypted: &[u8]) -> Option<Uuid> {
     (encrypted.len() > HEAD).then(|| Uuid::from_slice_le(guid).ok()).flatten()
 }
 
-/// The text; `None` for what the key or the authenticator does not fit.
+/// Decrypts a value. Returns `None` if the key or the authenticator does not match.
 pub(crate) fn decrypt(key: &[u8], encrypted: &[u8], authenticator: Option<&[u8]>) -> Option<Vec<u8>> {
     let vector: [u8; 16] = encrypted.get(20..HEAD)?.try_into().ok()?;
     let mut inner = encrypted.get(HEAD..)?.to_vec();
@@ -65,7 +65,7 @@ pub(crate) fn decrypt(key: &[u8], encrypted: &[u8], authenticator: Option<&[u8]>
     fits.then(|| text.to_vec())
 }
 
-/// What ties a value to its authenticator.
+/// The hash that binds a value to its authenticator.
 fn proof(authenticator: Option<&[u8]>) -> Vec<u8> {
     authenticator.map_or_else(Vec::new, |it| digest(&SHA1_FOR_LEGACY_USE_ONLY, it).as_ref().to_vec())
 }

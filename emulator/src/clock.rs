@@ -1,7 +1,7 @@
 //! The time of the emulator: the machine's, Tokio's, or one that a test moves.
 //!
-//! Only sessions and background tasks ask a clock; the engine is told the time. The server's local time is
-//! UTC unless the fault plan sets a time zone.
+//! Only sessions and background tasks read a clock; they pass the time to the engine. The server's local time is UTC
+//! unless the fault plan sets a time zone.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicI64, Ordering};
@@ -13,8 +13,7 @@ use tokio::time::Instant;
 
 use crate::value::Timestamp;
 
-/// Longest single sleep of the real clock: a machine that was suspended, or whose clock was set, is noticed
-/// by then.
+/// Longest single sleep of the real clock. A suspended machine or a changed system clock is noticed within this time.
 const LONGEST_SLEEP: Duration = Duration::from_secs(30);
 
 /// A source of time. Cheap to clone; clones share one time.
@@ -25,7 +24,7 @@ pub struct Clock {
 
 #[derive(Debug, Clone)]
 enum Source {
-    /// The system's clock; holds the latest time given out.
+    /// The system's clock; holds the latest time returned.
     Real(Arc<AtomicI64>),
     /// Tokio's clock; holds the time that was shown at an instant.
     Tokio(Timestamp, Instant),
@@ -33,7 +32,7 @@ enum Source {
 }
 
 impl Clock {
-    /// The machine's clock. It never goes back, even if the machine's does: it then stands still.
+    /// The machine's clock. It never goes backwards: if the machine's clock does, this clock pauses.
     pub fn real() -> Clock {
         Clock { source: Source::Real(Arc::new(AtomicI64::new(i64::MIN))) }
     }
@@ -44,7 +43,7 @@ impl Clock {
         Clock { source: Source::Tokio(start, Instant::now()) }
     }
 
-    /// A clock that stands at `start` until its [`ManualClock`] is moved.
+    /// A clock that stays at `start` until its [`ManualClock`] is moved.
     pub fn manual(start: Timestamp) -> (Clock, ManualClock) {
         let manual = ManualClock::new(start);
         (Clock { source: Source::Manual(manual.clone()) }, manual)
@@ -115,7 +114,7 @@ impl ManualClock {
         state.now = state.now.plus(by);
         let now = state.now;
         while let Some(first) = state.sleepers.first_entry().filter(|first| first.key().0 <= now) {
-            // The sleeper may have been dropped at this moment; nobody is left to wake then.
+            // The sleeper may have just been dropped, in which case there is nothing to wake.
             let _ = first.remove().send(());
         }
         self.shared.sleeping.send_replace(state.sleepers.len());
@@ -130,8 +129,7 @@ impl ManualClock {
 
     async fn sleep_until(&self, deadline: Timestamp) {
         let Some((sleeper, woken)) = self.enter(deadline) else { return };
-        // An error would mean that the sender is gone without having sent; the caller looks at the clock
-        // again.
+        // An error would mean that the sender was dropped without sending. The caller checks the clock again.
         let _ = woken.await;
         drop(sleeper);
     }

@@ -1,7 +1,7 @@
 //! `SET DATEFORMAT` of the running request.
 //!
-//! Text becomes a date in expressions, assignments, arguments and inserts, through functions that know no session.
-//! So the setting belongs to the task that runs the request.
+//! Text is converted to dates in expressions, assignments, arguments and inserts, by functions that have no access to
+//! the session. The setting is therefore stored in the task that runs the request.
 
 use std::cell::Cell;
 
@@ -12,7 +12,7 @@ tokio::task_local! {
     static FORMAT: Cell<&'static str>;
 }
 
-/// The format of that name. A language stands for the default.
+/// The format with this name. Any other name, such as a language, gives the default.
 pub(crate) fn by_name(name: &str) -> &'static str {
     FORMATS.into_iter().find(|format| format.eq_ignore_ascii_case(name)).unwrap_or(FORMATS[0])
 }

@@ -1,4 +1,4 @@
-//! The embedded broker as a whole: an instance, its listener and its connections, started in one line.
+//! The emulator (embedded broker) as a whole: an instance, its listener and its connections, started with one call.
 
 use std::fmt;
 use std::io;
@@ -29,16 +29,15 @@ use crate::tls::{ServerTls, TlsError};
 use crate::tokens::AccessTokens;
 use crate::value::NamedCollation;
 
-/// Characters of a password that nobody has chosen.
+/// Length in characters of a generated password.
 const PASSWORD_LENGTH: usize = 24;
-/// The length of a `sysname`, which `@@SERVERNAME` is.
+/// The maximum length of a `sysname`, the type of `@@SERVERNAME`.
 const MAX_SERVER_NAME: usize = 128;
 
 /// A running emulator (embedded broker): a TDS 7.4 server with Service Broker.
 ///
-/// It listens on a port and takes connections in memory alike. Everything it keeps is in memory and goes with
-/// it. Dropping it closes the listener and all connections; [`shutdown`](Emulator::shutdown) also waits for
-/// them.
+/// It listens on a port and also accepts in-memory connections. All its data is in memory and is lost when it stops.
+/// Dropping it closes the listener and all connections; [`shutdown`](Emulator::shutdown) also waits for them.
 pub struct Emulator {
     instance: Arc<Instance>,
     acceptor: Acceptor,
@@ -48,7 +47,7 @@ pub struct Emulator {
     stop: CancellationToken,
 }
 
-/// Settings of an [`Emulator`]; ends in [`start`](EmulatorBuilder::start).
+/// Settings of an [`Emulator`]. Call [`start`](EmulatorBuilder::start) to run it.
 #[must_use = "nothing runs before `start`"]
 pub struct EmulatorBuilder {
     listen: SocketAddr,
@@ -63,15 +62,15 @@ pub struct EmulatorBuilder {
 }
 
 impl Emulator {
-    /// Starts one on a free port of the loopback address, with a random password and the machine's clock.
+    /// Starts an emulator on a free port of the loopback address, with a random password and the machine's clock.
     ///
     /// # Errors
-    /// [`StartError`] when no port can be had.
+    /// [`StartError`] if no port is available.
     pub async fn start() -> Result<Emulator, StartError> {
         Emulator::builder().start().await
     }
 
-    /// Settings to start from.
+    /// Returns a builder with the default settings.
     pub fn builder() -> EmulatorBuilder {
         EmulatorBuilder {
             listen: SocketAddr::from(([127, 0, 0, 1], 0)),
@@ -86,7 +85,7 @@ impl Emulator {
         }
     }
 
-    /// Where it listens.
+    /// The address that the emulator listens on.
     pub fn address(&self) -> SocketAddr {
         self.address
     }
@@ -96,12 +95,13 @@ impl Emulator {
         &self.password
     }
 
-    /// The access tokens that log in, in place of tokens from Microsoft Entra ID. There are none at first.
+    /// The access tokens that the emulator accepts in place of tokens from Microsoft Entra ID. Initially there are
+    /// none.
     pub fn access_tokens(&self) -> AccessTokens {
         self.acceptor.logins.access_tokens().clone()
     }
 
-    /// The server's certificate in PEM form, for clients that are to trust it.
+    /// The server's certificate in PEM form, for clients that need to trust it.
     pub fn certificate_pem(&self) -> &str {
         &self.certificate_pem
     }
@@ -113,27 +113,27 @@ impl Emulator {
         format!("Server=tcp:{host},{port};Database={database};User ID=sa;Password={password};Encrypt=false")
     }
 
-    /// A connection in memory: the client's end of the stream.
+    /// Opens an in-memory connection and returns the client's end of the stream.
     pub fn connect(&self) -> DuplexStream {
         self.acceptor.connect()
     }
 
-    /// A handle that opens such connections from other tasks.
+    /// A handle that opens in-memory connections from other tasks.
     pub fn acceptor(&self) -> Acceptor {
         self.acceptor.clone()
     }
 
-    /// What the server has counted: requests, logins, attentions, open connections.
+    /// The server's counters: requests, logins, attentions, open connections.
     pub fn server_counters(&self) -> &ServerCounters {
         &self.acceptor.options.counters
     }
 
-    /// What the broker has counted: dialogs begun, messages sent, delivered, received.
+    /// The broker's counters: dialogs begun, messages sent, delivered, received.
     pub fn broker_counters(&self) -> BrokerCounters {
         self.instance.call(|core| core.broker_counters())
     }
 
-    /// What can be made to go wrong.
+    /// The handle for injecting faults.
     pub fn faults(&self) -> Faults {
         Faults::of(&self.instance)
     }
@@ -144,22 +144,22 @@ impl Emulator {
         self.instance.save_state();
     }
 
-    /// Returns to the saved state, which at first is that of a new emulator. Idle sessions stay connected unless
-    /// their database or login is gone; those that wait, or have changed or locked something, are ended.
+    /// Returns to the saved state, which at first is that of a new emulator. Idle sessions stay connected unless their
+    /// database or login is gone; sessions that are waiting, or have changed or locked something, are ended.
     /// `EXEC sp_emulator_reset` does the same.
     pub fn reset(&self) {
         self.instance.reset(None);
     }
 
-    /// Lets a conversation fail with a broker's error, as a network or another server could cause it: the
-    /// Error message at this endpoint carries `number` negated, and what was sent and not delivered stays in
-    /// the transmission queue. Returns whether there is such an endpoint.
+    /// Fails a conversation with a broker error, as a network or another server could. The Error message at this
+    /// endpoint carries `number` negated, and undelivered messages stay in the transmission queue. Returns whether the
+    /// endpoint exists.
     pub fn fail_conversation(&self, handle: Uuid, number: u32, text: &str) -> bool {
         let now = self.instance.clock().now();
         self.instance.call(|core| core.fail_conversation(handle, number, text, now))
     }
 
-    /// Closes the listener and all connections, rolling back what is open, and waits until that is done.
+    /// Closes the listener and all connections, rolling back open transactions, and waits until that is done.
     pub async fn shutdown(self) {
         self.instance.end_activation();
         self.stop.cancel();
@@ -195,13 +195,13 @@ impl EmulatorBuilder {
         self
     }
 
-    /// The clock that timers, lifetimes and time-outs run by; see [`Clock::manual`].
+    /// The clock that drives timers, lifetimes and timeouts; see [`Clock::manual`].
     pub fn clock(mut self, clock: Clock) -> Self {
         self.clock = clock;
         self
     }
 
-    /// Where conversation handles and other identifiers come from (default: random).
+    /// The source of conversation handles and other identifiers (default: random).
     pub fn ids(mut self, ids: impl IdSource + Send + 'static) -> Self {
         self.ids = Box::new(ids);
         self
@@ -213,9 +213,8 @@ impl EmulatorBuilder {
         self
     }
 
-    /// The keytab that the Kerberos tickets of Windows accounts are checked with; it holds the key of
-    /// `MSSQLSvc/host:port`. Without this it is the one that Kerberos' library finds by itself
-    /// (`KRB5_KTNAME`).
+    /// The keytab that verifies the Kerberos tickets of Windows accounts. It holds the key of `MSSQLSvc/host:port`.
+    /// Default: the keytab that the Kerberos library finds by itself (`KRB5_KTNAME`).
     ///
     /// The account `user@CORP.EXAMPLE` is the login made by `CREATE LOGIN [CORP\user] FROM WINDOWS`.
     pub fn keytab(mut self, file: impl Into<PathBuf>) -> Self {
@@ -247,7 +246,7 @@ impl EmulatorBuilder {
         self
     }
 
-    /// Starts it. Needs a tokio runtime, which runs it from then on.
+    /// Starts the emulator. Must be called within a Tokio runtime, which then runs it.
     ///
     /// # Errors
     /// [`StartError`] when the address cannot be listened on, the certificate cannot be made, or the keytab or
@@ -355,7 +354,7 @@ fn nth_address(first: SocketAddr, index: usize) -> io::Result<SocketAddr> {
 }
 
 impl Emulator {
-    /// Accepts connections until the stop.
+    /// Accepts connections until the emulator stops.
     fn accept(&self, listener: TcpListener) {
         let (acceptor, stop) = (self.acceptor(), self.stop.clone());
         self.acceptor.connections.spawn(async move {
@@ -366,8 +365,8 @@ impl Emulator {
                 };
                 match accepted.and_then(|(stream, _)| stream.set_nodelay(true).map(|()| stream)) {
                     Ok(stream) => acceptor.serve(stream),
-                    // The client gave up before it was accepted, or descriptors ran out: the next one may
-                    // fare better.
+                    // The client disconnected before it was accepted, or file descriptors ran out. The next accept may
+                    // succeed.
                     Err(error) => warn!(%error, "a connection could not be accepted"),
                 }
                 tokio::task::yield_now().await;
@@ -422,12 +421,12 @@ impl std::error::Error for StartError {
     }
 }
 
-/// Identifiers nobody can guess.
+/// Unpredictable random identifiers.
 struct RandomIds;
 
 impl IdSource for RandomIds {
     fn uuid(&mut self) -> Uuid {
-        // The system's own source costs a call of the system each time.
+        // The operating system's random source would cost a system call each time.
         uuid::Builder::from_random_bytes(rand::random()).into_uuid()
     }
 }
@@ -442,7 +441,7 @@ impl IdSource for SharedIds {
     }
 }
 
-/// A value as a connection string takes it: in quotes if it would otherwise be misread.
+/// Formats a value for a connection string, in quotes if it would otherwise be misread.
 fn setting_value(value: &str) -> String {
     match value.contains([';', '\'', '"']) || value.starts_with('=') || value.trim() != value {
         true => format!("\"{}\"", value.replace('"', "\"\"")),

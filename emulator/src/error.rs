@@ -1,6 +1,6 @@
-//! One server error or notice as a client sees it: number, severity, state, text, place.
+//! One server error or notice as a client sees it: number, severity, state, text, location.
 //!
-//! Every part of the emulator answers with this type. The message texts are beside the code that raises them
+//! Every part of the emulator returns its errors as this type. The message texts are beside the code that raises them
 //! (`engine/errors.rs`, `relational/errors`, ...).
 
 use std::fmt;
@@ -31,12 +31,12 @@ impl SqlError {
         SqlError::with_severity(number, 16, message)
     }
 
-    /// An error with a severity of its own.
+    /// An error with the given severity.
     pub fn with_severity(number: i32, severity: u8, message: impl Into<String>) -> SqlError {
         SqlError { number, severity, state: 1, message: message.into(), line: 0, procedure: String::new() }
     }
 
-    /// The one error for what the emulator does not support: 40510, naming the construct.
+    /// The error for every unsupported construct: 40510, naming the construct.
     pub fn unsupported(construct: impl fmt::Display) -> SqlError {
         SqlError::new(UNSUPPORTED, format!("not supported by the emulator: {construct}"))
     }
@@ -52,13 +52,13 @@ impl SqlError {
         self
     }
 
-    /// The same error as one of calling a procedure: it stands at line 0 of it.
+    /// Marks the error as raised by the call of a procedure, so it is reported at line 0 of that procedure.
     pub fn at_beginning_of(mut self, procedure: &str) -> SqlError {
         self.procedure = procedure.to_owned();
         self
     }
 
-    /// The same error with its line, unless it has a place already.
+    /// Sets the line, unless the error already has a line or a procedure.
     pub fn at_line(mut self, line: u32) -> SqlError {
         if self.line == 0 && self.procedure.is_empty() {
             self.line = line;

@@ -1,7 +1,7 @@
 //! The event types and groups that CREATE EVENT NOTIFICATION can name, as
 //! `sys.event_notification_event_types` lists them.
 //!
-//! Pure; the table is `event_types.txt`.
+//! This module has no side effects. The table is in `event_types.txt`.
 
 use std::sync::LazyLock;
 
@@ -21,7 +21,7 @@ pub(crate) enum Watched {
 pub(crate) enum Source {
     /// A queue.
     Queue,
-    /// A definition statement.
+    /// A DDL statement.
     Ddl,
     /// SQL Trace.
     Trace,
@@ -65,7 +65,7 @@ pub(crate) fn find(name: &str) -> Option<&'static EventType> {
 }
 
 impl EventType {
-    /// Whether it stands for others.
+    /// Whether this is a group of events.
     pub(crate) fn is_group(&self) -> bool {
         self.number >= FIRST_GROUP
     }
@@ -91,7 +91,7 @@ impl EventType {
         }
     }
 
-    /// Whether it can happen to what is watched (M126, M130).
+    /// Whether the event can occur on the watched object (M126, M130).
     pub(crate) fn happens_to(&self, watched: Watched) -> bool {
         match (watched, self.source()) {
             (Watched::Queue, source) => source == Source::Queue,
@@ -103,7 +103,7 @@ impl EventType {
         }
     }
 
-    /// The events it stands for: itself, or those of the group.
+    /// The events that this entry covers: itself, or the events of the group.
     pub(crate) fn events(&'static self) -> impl Iterator<Item = &'static EventType> {
         let candidates = if self.is_group() { all() } else { std::slice::from_ref(self) };
         candidates.iter().filter(|event| !event.is_group() && event.is_in(self))
@@ -114,7 +114,7 @@ fn by_number(number: i32) -> Option<&'static EventType> {
     ALL.binary_search_by_key(&number, |event| event.number).ok().map(|place| &ALL[place])
 }
 
-/// The entries of one line: a group, unless there is none, and what is directly in it.
+/// The entries of one line: the group, if there is one, and its direct members.
 fn line(line: &'static str) -> Vec<EventType> {
     let Some((group, members)) = line.split_once(':') else { return Vec::new() };
     let mut words = group.split(' ');

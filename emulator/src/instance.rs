@@ -22,7 +22,7 @@ use crate::interpreter::Programs;
 use crate::size_limit::SizeLimit;
 use crate::value::Timestamp;
 
-/// Time for another thread to take over the tasks of a thread that runs a long engine call.
+/// Time for another thread to take over the tasks of a thread that is in a long engine call.
 const HANDOVER: Duration = Duration::from_micros(100);
 
 /// A running server that any number of sessions share. It ends when the last handle to it is dropped.
@@ -45,7 +45,7 @@ pub struct Instance {
     network: OnceLock<mpsc::Sender<()>>,
 }
 
-/// What the timer task sleeps towards, and how it is told of an earlier deadline.
+/// The deadline that the timer task sleeps until, and the signal that notifies it of an earlier one.
 #[derive(Default)]
 struct Timer {
     deadline: Mutex<Option<Timestamp>>,
@@ -59,7 +59,7 @@ impl Instance {
         Instance::with_size_limit(options, clock, ids, SizeLimit::DEFAULT)
     }
 
-    /// The same with another limit for batches and values.
+    /// Like `new`, with a different size limit for batches and values.
     pub(crate) fn with_size_limit(
         options: CoreOptions,
         clock: Clock,
@@ -95,12 +95,12 @@ impl Instance {
         &self.clock
     }
 
-    /// Ends the activated procedures, and starts no more: they keep the instance alive while they run.
+    /// Ends the activated procedures and starts no new ones. Running procedures keep the instance alive.
     pub fn end_activation(&self) {
         self.activation.cancel();
     }
 
-    /// What goes wrong on purpose.
+    /// The plan of injected faults.
     pub(crate) fn faults(&self) -> &FaultPlan {
         &self.faults
     }
@@ -128,7 +128,7 @@ impl Instance {
         self.faults.restore(now);
     }
 
-    /// What its sessions have parsed.
+    /// The cache of programs that the sessions have parsed.
     pub(crate) fn programs(&self) -> &Programs {
         &self.programs
     }
@@ -140,7 +140,7 @@ impl Instance {
         outcome
     }
 
-    /// Reads what the engine keeps. That wakes nobody.
+    /// Reads the engine's state without waking any session.
     pub(crate) fn look<T>(&self, read: impl FnOnce(&Core) -> T) -> T {
         read(&self.core())
     }
@@ -174,7 +174,7 @@ impl Instance {
         self.call(|core| core.close_session(session, now));
     }
 
-    /// Runs an engine call and wakes sessions; also the engine's next deadline.
+    /// Runs an engine call and wakes sessions. Also returns the engine's next deadline.
     fn call_and_wake<T>(&self, operation: impl FnOnce(&mut Core) -> T) -> (T, Option<Timestamp>) {
         let (outcome, wakes, activations, deadline) = {
             let mut core = self.core();
@@ -201,7 +201,7 @@ impl Instance {
         }
     }
 
-    /// Starts the procedures that queues call for.
+    /// Starts the activation procedures that queues have requested.
     fn activate(&self, requests: Vec<ActivationRequest>) {
         for request in requests {
             if let Some(instance) = self.me.upgrade().filter(|_| !self.activation.is_cancelled()) {
@@ -210,8 +210,8 @@ impl Instance {
         }
     }
 
-    /// Lets the engine do what is due; the deadline to sleep towards next. Calls that end meanwhile compare
-    /// theirs with it afterwards, so none is missed.
+    /// Lets the engine do the work that is due, and returns the next deadline to sleep until. Engine calls that finish
+    /// in the meantime compare their deadlines with it afterwards, so no deadline is missed.
     fn tick(&self) -> Option<Timestamp> {
         let mut aimed = lock(&self.timer.deadline);
         let now = self.clock.now();
@@ -228,7 +228,7 @@ impl std::fmt::Debug for Instance {
 }
 
 impl Timer {
-    /// Tells the timer task when `deadline` comes before the one it sleeps towards.
+    /// Notifies the timer task if `deadline` is earlier than the one it is sleeping until.
     fn aim_at(&self, deadline: Option<Timestamp>) {
         let Some(deadline) = deadline else { return };
         let mut aimed = lock(&self.deadline);
@@ -267,7 +267,7 @@ fn blocking<T>(work: impl FnOnce() -> T) -> T {
     }
 }
 
-/// Locks a mutex that guards state whole sections of code leave consistent.
+/// Locks a mutex whose state every critical section leaves consistent.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().expect("no thread panics while it holds the engine or its registers")
 }

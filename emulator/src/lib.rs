@@ -20,10 +20,10 @@
 //! 3. `interpreter` walks the tree. Control flow and variables are its own; every statement that touches data
 //!    becomes one engine call under the instance's mutex, with `relational` evaluating expressions and
 //!    queries inside it and `catalog` showing the engine's state as views.
-//! 4. `engine` does it, or answers that it has to wait; the session then waits outside the mutex and runs it
-//!    again.
-//! 5. A commit delivers what was sent: routing, validation, queues; waiting receivers are woken, queue
-//!    monitors judged.
+//! `engine` performs the operation, or reports that it has to wait. The session then waits outside the mutex and runs
+//! the operation again.
+//! 5. A commit delivers what was sent: routing, validation, queues; waiting receivers are woken, and queue monitors are
+//!    evaluated.
 //! 6. Results leave as [`output`] events, which `tds` encodes as tokens.
 //!
 //! An unsupported construct returns error 40510, which names it, before any statement of its batch runs.

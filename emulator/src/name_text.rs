@@ -1,7 +1,6 @@
 //! Names inside texts: in the arguments of OBJECT_ID and its relatives, and in stored expressions and modules.
 
-/// The parts of `db.schema.[name]`, quotes undone; an omitted part is empty. `None` for text that is no such
-/// name.
+/// The unquoted parts of `db.schema.[name]`; an omitted part is empty. `None` if the text is not such a name.
 pub(crate) fn split_name(text: &str) -> Option<Vec<String>> {
     let mut parts = Vec::new();
     let mut rest = text.trim();

@@ -140,7 +140,7 @@ impl Network {
     }
 }
 
-/// Reads `TCP://host:port`. A service name that a TRANSPORT route uses as its address goes on after a slash.
+/// Reads `TCP://host:port`. A service name that a TRANSPORT route uses as its address follows after a slash.
 fn host_and_port(address: &str) -> Option<(&str, u16)> {
     let (_, rest) = address.split_once("://")?;
     let (host, port) = rest.split('/').next()?.rsplit_once(':')?;

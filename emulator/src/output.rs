@@ -1,4 +1,4 @@
-//! What running a request yields, as a stream of events, and the sink that takes them.
+//! The output of a running request as a stream of events, and the sink that receives them.
 //!
 //! The interpreter emits events; the wire encodes them as tokens, a test collects them, an activated procedure's sink
 //! writes them to the log.
@@ -11,7 +11,7 @@ use std::sync::Arc;
 use crate::error::SqlError;
 use crate::value::{Column, SqlType, Value};
 
-/// One thing a running request tells its client, in order.
+/// One item of a running request's output. Events reach the client in order.
 #[derive(Debug, Clone, PartialEq)]
 pub enum Event {
     /// A result set begins.
@@ -51,7 +51,7 @@ pub enum Event {
     Info(SqlError),
     /// An error: severity 11 and up.
     Error(SqlError),
-    /// A change the client must know of.
+    /// A session change that the client must be notified of.
     Change(Change),
 }
 
@@ -69,7 +69,7 @@ pub enum Change {
     TransactionBegun(u64),
     /// The transaction of that descriptor committed.
     TransactionCommitted(u64),
-    /// The transaction of that descriptor was rolled back, by whomever.
+    /// The transaction of that descriptor was rolled back, whatever the cause.
     TransactionRolledBack(u64),
     /// The session was reset on the client's request.
     Reset,
@@ -93,7 +93,7 @@ pub enum Command {
 }
 
 impl Command {
-    /// Its word.
+    /// The statement's keyword.
     pub(crate) fn name(self) -> &'static str {
         match self {
             Command::Select => "SELECT",
@@ -106,21 +106,21 @@ impl Command {
     }
 }
 
-/// Takes the events of a request.
+/// Receives the events of a request.
 pub trait ResultSink: Send {
-    /// Takes one event. Never blocks; what cannot leave at once is kept.
+    /// Receives one event. Never blocks; output that cannot be sent immediately is buffered.
     fn emit(&mut self, event: Event);
 
-    /// Whether so much is kept that [`flush`](ResultSink::flush) should run before more is emitted.
+    /// Whether so much is buffered that [`flush`](ResultSink::flush) should run before more is emitted.
     fn is_full(&self) -> bool;
 
-    /// Lets everything kept leave, waiting for a slow reader. An error means that the reader is gone.
+    /// Sends the buffered output, waiting for a slow reader. An error means that the reader is gone.
     fn flush(&mut self) -> Pin<Box<dyn Future<Output = io::Result<()>> + Send + '_>>;
 
-    /// Cuts the way to the reader: nothing that is kept or comes later leaves.
+    /// Cuts the connection to the reader. Neither buffered nor later output is sent.
     fn cut(&mut self) {}
 
-    /// Lets everything leave at once, however little it is (`RAISERROR .. WITH NOWAIT`).
+    /// Sends all buffered output immediately, however little there is (`RAISERROR .. WITH NOWAIT`).
     fn flush_all(&mut self) -> Pin<Box<dyn Future<Output = io::Result<()>> + Send + '_>> {
         self.flush()
     }

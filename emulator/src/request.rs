@@ -1,5 +1,5 @@
-//! The requests a session answers, free of their wire form, and the trait through which the server hands them
-//! over.
+//! The requests that a session handles, independent of their wire format, and the trait through which the server passes
+//! them to the session.
 //!
 //! The server knows only this trait; [`crate::session::Session`] implements it. Keeping them apart lets the
 //! wire be tested with a scripted handler, and sessions be driven without a wire.
@@ -14,12 +14,12 @@ use crate::error::SqlError;
 use crate::output::{Event, ResultSink};
 use crate::value::{SqlType, Value};
 
-/// What a client says about itself at login (LOGIN7, MS-TDS 2.2.6.4). The password never prints.
+/// The details that a client sends at login (LOGIN7, MS-TDS 2.2.6.4). The password is never printed.
 #[derive(Clone, Default)]
 pub struct LoginRequest {
     /// Login name.
     pub user: String,
-    /// Password in clear.
+    /// Password in plain text.
     pub password: String,
     /// Database asked for; empty means the login's default.
     pub database: String,
@@ -52,7 +52,7 @@ pub enum ProcedureName {
 /// A parameter of a remote call.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CallParameter {
-    /// Name with its `@`, possibly empty; the first parameters of `sp_executesql` and its kin count by
+    /// Name with its `@`, possibly empty; the first parameters of `sp_executesql` and related procedures are matched by
     /// position.
     pub name: String,
     /// Whether the client wants the value back.
@@ -65,11 +65,11 @@ pub struct CallParameter {
     pub value: Value,
 }
 
-/// A table-valued parameter of a remote call. Among the call's parameters a NULL with its name stands for it.
+/// A table-valued parameter of a remote call. A NULL with the same name is its placeholder among the call's parameters.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub struct TableParameter {
-    /// Its place among the call's parameters, from 0.
+    /// Its position among the call's parameters, from 0.
     pub position: usize,
     /// Name of its type without the schema; empty where the client leaves that to the procedure.
     pub type_name: String,
@@ -80,7 +80,7 @@ pub struct TableParameter {
 /// A remote procedure call.
 #[derive(Debug, Clone, PartialEq)]
 pub struct ProcedureCall {
-    /// What is called.
+    /// The procedure to call.
     pub procedure: ProcedureName,
     /// Its parameters.
     pub parameters: Vec<CallParameter>,
@@ -142,24 +142,24 @@ pub struct NextTransaction {
     pub name: String,
 }
 
-/// What a client wants to be told when the results of its queries may have changed (MS-TDS 2.2.5.3.1). It
-/// comes with the request that runs the queries.
+/// A client's request to be notified when the results of its queries may have changed (MS-TDS 2.2.5.3.1). It is sent
+/// with the request that runs the queries.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct NotificationRequest {
     /// The text that the notification will carry.
     pub text: String,
-    /// Who is told: `service=..;local database=..` or `service=..;broker instance=..`.
+    /// The service to notify: `service=..;local database=..` or `service=..;broker instance=..`.
     pub deployment: String,
-    /// For how many seconds; 0 leaves that to the server.
+    /// The timeout in seconds; 0 lets the server choose.
     pub timeout: u32,
 }
 
-/// A session: answers one request at a time. A request is cancelled through its token: it then stops at the
-/// next possible point, keeps its transaction (unless XACT_ABORT is on) and emits nothing more. Dropping the
-/// session rolls back.
+/// A session: handles one request at a time. A request is cancelled through its token: it then stops at the next
+/// possible point, keeps its transaction (unless XACT_ABORT is on) and emits nothing more. Dropping the session rolls
+/// back.
 pub trait RequestHandler: Send + 'static {
-    /// What the client wants to be notified of: changes of what the request that follows selects, or nothing.
-    /// A handler that watches no queries has nothing to do.
+    /// Sets the query notification for the results of the next request, or none. A handler that does not support query
+    /// notifications can ignore this.
     fn watch(&mut self, request: Option<NotificationRequest>) {
         let _ = request;
     }
@@ -185,7 +185,7 @@ pub trait RequestHandler: Send + 'static {
         cancel: &CancellationToken,
     ) -> impl Future<Output = ()> + Send;
 
-    /// Runs a procedure that is passed tables. Refused unless a handler does it.
+    /// Runs a procedure with table-valued parameters. The default implementation rejects the call.
     fn call_with_tables(
         &mut self,
         call: ProcedureCall,
@@ -213,33 +213,32 @@ pub trait RequestHandler: Send + 'static {
     -> impl Future<Output = ()> + Send;
 }
 
-/// Opens sessions: checks the login and answers with a handler, or with the error of a refused login (18456,
-/// 4060).
+/// Opens sessions: checks the login and returns a handler, or the error for a rejected login (18456, 4060).
 pub trait LoginHandler: Send + Sync + 'static {
     /// The sessions it opens.
     type Session: RequestHandler;
 
-    /// Logs in. What the client must know of (change of database, language) goes to `sink`.
+    /// Logs in. Changes that the client must be notified of (database, language) go to `sink`.
     fn login(
         &self,
         request: LoginRequest,
         sink: &mut dyn ResultSink,
     ) -> impl Future<Output = Result<Self::Session, SqlError>> + Send;
 
-    /// The fault that takes the place of this login: an error, a redirect, or else a cut connection.
+    /// The fault to inject instead of this login: an error, a redirect, or else a cut connection.
     fn planned_fault(&self, request: &LoginRequest) -> impl Future<Output = Option<crate::Fault>> + Send {
         let _ = request;
         async { None }
     }
 
-    /// The keys that tickets of Windows accounts are checked with; `None` is the keytab that Kerberos'
-    /// library finds by itself (`KRB5_KTNAME`).
+    /// The keytab that verifies the tickets of Windows accounts. `None` means the keytab that the Kerberos library
+    /// finds by itself (`KRB5_KTNAME`).
     fn keytab(&self) -> Option<Keytab> {
         None
     }
 
-    /// Logs in the Windows account that a ticket names (`user@REALM`), whatever user `request` holds. Refused
-    /// unless a handler does it.
+    /// Logs in the Windows account that a ticket names (`user@REALM`), ignoring the user in `request`. The default
+    /// implementation rejects the login.
     fn login_with_ticket(
         &self,
         account: &str,
@@ -255,12 +254,12 @@ pub trait LoginHandler: Send + Sync + 'static {
         async move { Err(refused) }
     }
 
-    /// The URL, ending in the tenant, that is named to a client that asks where to get an access token.
+    /// The URL, ending in the tenant, that is sent to a client that asks where to get an access token.
     fn token_authority(&self) -> &str {
         DEFAULT_TOKEN_AUTHORITY
     }
 
-    /// Logs in the bearer of an access token, whatever user `request` holds. The default rejects it.
+    /// Logs in the bearer of an access token, ignoring the user in `request`. The default rejects it.
     fn login_with_token(
         &self,
         token: &str,

@@ -1,4 +1,4 @@
-//! Sessions: logging in, answering requests, and being closed. With or without a wire before them.
+//! Sessions: logging in, handling requests, and closing. A session works with or without a TDS connection.
 
 use std::sync::Arc;
 
@@ -32,31 +32,31 @@ pub struct Logins {
 }
 
 impl Logins {
-    /// Logins of that instance.
+    /// Creates the login handler for an instance.
     pub fn new(instance: Arc<Instance>) -> Logins {
         let tokens = AccessTokens::new(instance.clock().clone());
         Logins { instance, keytab: None, tokens, token_authority: DEFAULT_TOKEN_AUTHORITY.to_owned() }
     }
 
-    /// The access tokens that log in.
+    /// The access tokens that are accepted for login.
     pub fn access_tokens(&self) -> &AccessTokens {
         &self.tokens
     }
 
-    /// The same, naming this URL to clients that ask where to get an access token.
+    /// Sets the URL that is sent to clients that ask where to get an access token.
     pub(crate) fn with_token_authority(mut self, url: String) -> Logins {
         self.token_authority = url;
         self
     }
 
-    /// The same, checking tickets of Windows accounts with these keys.
+    /// Sets the keytab that verifies the tickets of Windows accounts.
     #[must_use]
     pub fn with_keytab(mut self, keytab: Keytab) -> Logins {
         self.keytab = Some(keytab);
         self
     }
 
-    /// Opens a session for a login that was checked, and tells the client where it is.
+    /// Opens a session for an authenticated login, and reports the current database to the client.
     fn open(
         &self,
         login: LoginId,
@@ -187,7 +187,7 @@ impl Session {
     }
 }
 
-/// A request as long as it runs.
+/// A guard that exists while a request is running.
 struct Running(Arc<Activity>);
 
 impl Drop for Running {
@@ -197,7 +197,7 @@ impl Drop for Running {
 }
 
 impl Session {
-    /// Notes that a request has come in, until the result is dropped.
+    /// Marks a request as running until the returned guard is dropped.
     fn running(&self) -> Running {
         self.state.activity.begin(self.state.instance.clock().now());
         Running(Arc::clone(&self.state.activity))

@@ -3,7 +3,7 @@
 use crate::error::SqlError;
 use crate::value::Value;
 
-/// What every error about this limit ends with.
+/// The hint at the end of every error about this limit.
 pub(crate) const HOW_TO_RAISE: &str =
     "Raise the limit with `ssbroker emulator --max-size` or EmulatorBuilder::max_size.";
 

@@ -1,13 +1,13 @@
-//! Room on the stack for queries that nest deeply.
+//! Stack space for deeply nested queries.
 //!
-//! The parser bounds one text, but views and functions put 32 of them inside each other, and the threads
-//! belong to whoever embeds the broker.
+//! The parser limits the nesting within one text, but views and functions can nest 32 texts, and the threads belong to
+//! the program that embeds the emulator.
 
-/// More than any one level takes in a build that is not optimised.
+/// More stack than any single nesting level uses in an unoptimised build.
 const ENOUGH: usize = 512 * 1024;
 const MORE: usize = 4 * 1024 * 1024;
 
-/// Goes one level deeper, on a new piece of stack if little is left of this one.
+/// Runs the next nesting level, on a new stack segment if the current one is nearly used up.
 pub(crate) fn with_room<T>(deeper: impl FnOnce() -> T) -> T {
     stacker::maybe_grow(ENOUGH, MORE, deeper)
 }

@@ -1,6 +1,6 @@
-//! Long runs of random input, for the tests that ask for them: as long as `FUZZ_SECONDS` says, from the seed `FUZZ_SEED`.
+//! Fuzzing support for tests: runs random input for `FUZZ_SECONDS`, starting from the seed `FUZZ_SEED`.
 //!
-//! Every round has a seed of its own. When one fails the run says which, and `FUZZ_SEED` with that number begins there.
+//! Every round has its own seed. When a round fails, the run prints that seed; set `FUZZ_SEED` to it to start there.
 
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::time::{Duration, Instant};
@@ -8,10 +8,10 @@ use std::time::{Duration, Instant};
 use rand::SeedableRng;
 use rand::rngs::StdRng;
 
-/// Rounds between two looks at the clock.
+/// Rounds between two checks of the clock.
 const STEP: u64 = 64;
 
-/// Tries random input until the time is over; says how much that was.
+/// Tries random input until the time is up, and reports how much it tried.
 pub(crate) fn random_input(what: &str, mut round: impl FnMut(&mut StdRng)) {
     let seconds = number("FUZZ_SECONDS").unwrap_or(1);
     let first = number("FUZZ_SEED").unwrap_or(1);

@@ -1,8 +1,8 @@
 //! TLS of the server: a certificate made at start, and the acceptor that uses it.
 //!
-//! Only TLS 1.2 is offered: inside TDS 7.x the session tickets of TLS 1.3 arrive where most clients expect a
-//! packet. There is no resumption either, so that the server always speaks last in a handshake. How the
-//! handshake travels in packets is the server's concern, not this file's.
+//! Only TLS 1.2 is offered: inside TDS 7.x the session tickets of TLS 1.3 arrive where most clients expect a packet.
+//! There is no resumption either, so that the server always sends the last message of a handshake. The `server` module
+//! wraps the handshake in TDS packets.
 
 use std::fmt;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use tokio_rustls::TlsAcceptor;
 /// Names every certificate is valid for.
 const LOCAL_NAMES: [&str; 3] = ["localhost", "127.0.0.1", "::1"];
 
-/// A certificate with its key, ready to accept connections. Cheap to clone; prints no key.
+/// A certificate with its key, ready to accept connections. Cheap to clone; never prints the key.
 #[derive(Clone)]
 pub struct ServerTls {
     acceptor: TlsAcceptor,
@@ -25,8 +25,8 @@ pub struct ServerTls {
 }
 
 impl ServerTls {
-    /// Makes a key and a self-signed certificate for `localhost`, `127.0.0.1`, `::1` and `names` (host names
-    /// or addresses). It is a leaf (CA:FALSE): rustls refuses a self-signed CA certificate as a server's own.
+    /// Makes a key and a self-signed certificate for `localhost`, `127.0.0.1`, `::1` and `names` (host names or
+    /// addresses). It is a leaf (CA:FALSE): rustls rejects a self-signed CA certificate as a server's own.
     ///
     /// # Errors
     ///
@@ -48,7 +48,7 @@ impl ServerTls {
         })
     }
 
-    /// The certificate, for clients that are to trust it.
+    /// The certificate, for clients that need to trust it.
     pub fn certificate_pem(&self) -> &str {
         &self.certificate_pem
     }

@@ -1,7 +1,7 @@
 //! The access tokens that the emulator accepts in place of tokens from Microsoft Entra ID.
 //!
-//! A token is an opaque text that stands for a login until it expires. No signature is checked, so a token
-//! that was not registered here is rejected. Tokens never print.
+//! A token is an opaque string that represents a login until it expires. No signature is checked, so a token that was
+//! not registered here is rejected. Tokens are never printed.
 
 use std::collections::HashMap;
 use std::fmt;
@@ -69,7 +69,7 @@ impl AccessTokens {
         self.grants().remove(token);
     }
 
-    /// The name of the login that `token` stands for, or error 18456.
+    /// The name of the login that `token` represents, or error 18456.
     pub(crate) fn login_of(&self, token: &str) -> Result<String, SqlError> {
         match self.grants().get(token) {
             Some(grant) if self.clock.now() < grant.expires => Ok(grant.login.clone()),

@@ -1,8 +1,8 @@
 //! X.509 certificates of databases: made for CREATE CERTIFICATE, and read.
 //!
-//! They are real ones, so that what CERTENCODED gives can be read elsewhere and what a server gave can be read
-//! here; the private key is thrown away, since nothing is signed or encrypted with it. How the server talks TLS
-//! is `tls`'s concern, not this file's.
+//! They are real certificates, so other software can read the output of `CERTENCODED`, and the emulator can read
+//! certificates from a real server. The private key is discarded, since nothing is signed or encrypted with it. The
+//! server's TLS certificate is in the `tls` module.
 
 use std::time::Duration;
 
@@ -14,10 +14,10 @@ use crate::engine::X509;
 use crate::error::SqlError;
 use crate::value::Timestamp;
 
-/// Makes a certificate that is signed by itself.
+/// Creates a self-signed certificate.
 ///
 /// # Errors
-/// 15468 when none can be made of that.
+/// 15468 if no certificate can be created from the arguments.
 pub(crate) fn self_signed(subject: &str, starts: Timestamp, expires: Timestamp) -> Result<X509, SqlError> {
     let failed = |_| SqlError::new(15468, "no certificate could be made with that subject and these dates");
     let mut parameters = CertificateParams::default();
@@ -35,7 +35,7 @@ pub(crate) fn self_signed(subject: &str, starts: Timestamp, expires: Timestamp) 
 /// Reads a certificate in DER encoding.
 ///
 /// # Errors
-/// 15297 when the bytes are none.
+/// 15297 if the bytes are not a certificate.
 pub(crate) fn read(encoded: &[u8]) -> Result<X509, SqlError> {
     let (_, certificate) = X509Certificate::from_der(encoded)
         .map_err(|_| SqlError::new(15297, "the bytes are not an X.509 certificate in DER encoding"))?;
@@ -52,7 +52,7 @@ pub(crate) fn read(encoded: &[u8]) -> Result<X509, SqlError> {
     })
 }
 
-/// A name that is nothing but a common name is shown as that.
+/// A name that consists only of a common name is shown as just that common name.
 fn text(name: &X509Name<'_>) -> String {
     let mut common = name.iter_common_name().filter_map(|it| it.as_str().ok());
     match (common.next(), name.iter_attributes().count()) {

@@ -185,7 +185,7 @@ fn bindings(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
                     it.id.0.into(),
                     it.owner.0.into(),
                     binary_name(&it.remote_service),
-                    // 0 stands for all contracts; the statement cannot name one.
+                    // 0 means all contracts; the statement cannot name a specific one.
                     0.into(),
                     it.user.0.into(),
                     bit(it.anonymous),
@@ -219,7 +219,7 @@ fn priorities(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     }))
 }
 
-/// Rows made from one database; none if it does not exist (any more).
+/// The rows for one database; none if the database does not exist.
 pub(super) fn rows_of<'a, I: Iterator<Item = Vec<Value>> + 'a>(
     tx: &'a Tx<'_>,
     database: DatabaseId,

@@ -12,7 +12,7 @@ pub(super) const VIEWS: &[View] =
 const SERIAL_BYTES: usize = 16;
 /// Length in bits that the server gives the keys it makes.
 const KEY_LENGTH: i32 = 2048;
-/// What every sid of a certificate begins with: `S-1-9-1`, before the thumbprint.
+/// The prefix of every certificate's SID: `S-1-9-1`. The thumbprint follows it.
 const SID_OF_CERTIFICATE: [u8; 12] = [1, 6, 0, 0, 0, 0, 0, 9, 1, 0, 0, 0];
 
 const CERTIFICATES: &[ViewColumn] = &[

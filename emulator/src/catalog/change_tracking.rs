@@ -19,7 +19,7 @@ const DATABASES: &[ViewColumn] = &[
     always("max_cleanup_version", SqlType::BigInt, Null),
 ];
 
-/// Of the whole instance, like `sys.databases`.
+/// Covers the whole instance, like `sys.databases`.
 fn databases(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let tracked = tx.state().databases.values().filter_map(|it| Some((it.def.id, it.def.change_tracking?)));
     let row = |(id, retention): (DatabaseId, crate::engine::ChangeRetention)| {

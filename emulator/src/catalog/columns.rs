@@ -26,7 +26,7 @@ pub(super) const VIEWS: &[View] = &[
     },
 ];
 
-/// What the views say of a column.
+/// The columns with which the views describe a table column.
 pub(super) const COLUMNS: &[ViewColumn] = &[
     required("object_id", SqlType::Int),
     optional("name", SqlType::SYSNAME),
@@ -120,8 +120,7 @@ fn row(object: ObjectId, it: &TableColumn, default: i32) -> Vec<Value> {
     ]
 }
 
-/// What `sys.columns` says of a type: its number in `sys.types`, length in bytes (-1 for max), precision,
-/// scale.
+/// How `sys.columns` describes a type: its number in `sys.types`, length in bytes (-1 for max), precision, scale.
 pub(crate) struct Facets {
     pub(super) id: u8,
     pub(crate) max_length: i16,
@@ -130,7 +129,7 @@ pub(crate) struct Facets {
 }
 
 impl Facets {
-    /// Those of a table type.
+    /// The facets of a table type.
     pub(super) const TABLE: Facets = Facets::new(243, -1, 0, 0);
 
     /// `user_type_id`, `is_xml_document` and `xml_collection_id`.

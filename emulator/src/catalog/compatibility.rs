@@ -1,7 +1,7 @@
 //! The compatibility views `sysdatabases`, `sysobjects`, `sysprocesses`, `sysusers` and `syslogins`, which need no
 //! schema before their name.
 //!
-//! Columns that describe what the emulator lacks hold what the real views show for "nothing".
+//! Columns about features that the emulator lacks hold the value that the real views use for "none".
 
 use super::Same::{Null, Number, Text};
 use super::{View, ViewColumn, always, datetime, name, optional, required, unset_datetime};
@@ -61,7 +61,7 @@ fn database_row(tx: &Tx<'_>, it: &Database) -> Vec<Value> {
     ]
 }
 
-/// One row for each of `sys.objects`; what these columns said of older servers is 0.
+/// One row for each row of `sys.objects`. Columns that only had a meaning on older servers are 0.
 const OBJECTS: &[ViewColumn] = &[
     required("name", SqlType::SYSNAME),
     required("id", SqlType::Int),

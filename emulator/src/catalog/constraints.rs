@@ -1,6 +1,6 @@
-//! Views of constraints, and of the columns that computed and identity values make special.
+//! Views of constraints, computed columns and identity columns.
 //!
-//! The engine knows constraints by their names; their ids here follow from table and name.
+//! The engine identifies constraints by name. Their ids here are derived from the table and the name.
 
 use super::Same::{Null, Number};
 use super::columns::{COLUMNS, column_row};
@@ -39,7 +39,7 @@ pub(super) const VIEWS: &[View] = &[
     View { schema: "sys", name: "key_constraints", columns: &KEY_CONSTRAINTS, rows: key_constraints },
 ];
 
-/// What all constraints have, as objects.
+/// The object columns that all constraints share.
 const OBJECT: &[ViewColumn] = &[
     required("name", SqlType::SYSNAME),
     required("object_id", SqlType::Int),
@@ -72,7 +72,7 @@ fn object(table: &Object, constraint: &str, code: &str, description: &str) -> Ve
 /// The position of `create_date` in a row of [`object`].
 const CREATE_DATE: usize = 6;
 
-/// The id of a constraint. The engine keeps constraints by name, within their table; the number is made of both.
+/// The id of a constraint. The engine stores constraints by name within their table, so the id is derived from both.
 pub(crate) fn constraint_id(table: &Object, constraint: &str) -> i32 {
     let mix = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
     let start = table.id.0.to_le_bytes().into_iter().fold(0x811C_9DC5, mix);
@@ -107,7 +107,7 @@ pub(crate) fn find_constraint<'t>(
     })
 }
 
-/// Whether nobody has named it.
+/// Whether the constraint has a system-generated name.
 fn is_made_up(constraint: &str, prefix: &str) -> Value {
     bit(constraint.starts_with(prefix))
 }

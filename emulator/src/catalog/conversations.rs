@@ -1,4 +1,4 @@
-//! Views of conversations and of messages on their way (spec 3.4, 4.2).
+//! Views of conversations and of messages in transit (spec 3.4, 4.2).
 
 use std::sync::Arc;
 
@@ -19,7 +19,7 @@ pub(super) const VIEWS: &[View] = &[
     View { schema: "sys", name: "transmission_queue", columns: TRANSMISSION, rows: transmission_queue },
 ];
 
-/// What each of these views shows.
+/// The kind of broker rows that a view shows.
 pub(super) fn broker_rows(view: &str, database: DatabaseId) -> Option<BrokerRows> {
     match view {
         "conversation_endpoints" => Some(BrokerRows::Endpoints(database, None)),
@@ -29,14 +29,14 @@ pub(super) fn broker_rows(view: &str, database: DatabaseId) -> Option<BrokerRows
     }
 }
 
-/// A part of the rows of one of these views.
+/// One page of the rows of one of these views.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Page {
     /// Whether endpoints are sorted by their handles.
     pub(crate) by_handle: bool,
     /// Sorted endpoints begin after this handle.
     pub(crate) after: Option<Uuid>,
-    /// The only `conversation_id` of endpoints, or the only id of groups, that is wanted.
+    /// Selects only the endpoints with this `conversation_id`, or only the group with this id.
     pub(crate) id: Option<Uuid>,
     /// How many rows are on earlier pages.
     pub(crate) skip: usize,
@@ -50,8 +50,8 @@ type LazyRows = Box<dyn ExactSizeIterator<Item = Vec<Value>>>;
 impl Page {
     const ALL: Page = Page { by_handle: false, after: None, id: None, skip: 0, limit: usize::MAX };
 
-    /// The rows of this page. Members of db_owner see the transmission queue, everybody else an empty view: that
-    /// is built into the real one.
+    /// The rows of this page. Members of `db_owner` see the transmission queue and all other users see an empty view.
+    /// SQL Server's view has the same rule built in.
     pub(crate) fn rows(self, tx: &Tx<'_>, wanted: BrokerRows) -> LazyRows {
         let State { endpoints, groups, transmission, .. } = tx.state();
         match wanted {
@@ -133,7 +133,7 @@ fn endpoint_row(it: &Endpoint) -> Vec<Value> {
     let key = |of: fn(&DialogSecurity) -> uuid::Uuid| {
         Value::Uuid(it.inbound.security.as_ref().map(of).unwrap_or_default())
     };
-    // Without dialog security known to the target only; measured for dialogs that dbo has begun (M046).
+    // Without dialog security, only the target knows the far owner. Measured for dialogs begun by `dbo` (M046).
     let far_owner = if it.is_initiator { -1 } else { 1 };
     vec![
         it.handle.into(),

@@ -1,4 +1,4 @@
-//! `sys.databases`: the databases of the instance with their broker switches.
+//! `sys.databases`: the databases of the instance with their broker options.
 
 use super::{View, ViewColumn, always, bit, datetime, name, off, on, optional, required};
 use crate::catalog::Same::{Null, Number, Text};

@@ -1,4 +1,4 @@
-//! Views that every server has and that hold nothing here, so that tools which ask for them go on.
+//! Views that every server has but that are empty here. They exist so that tools which query them keep working.
 //!
 //! Their columns are in `empty_views.txt`.
 
@@ -14,7 +14,7 @@ static ALL: LazyLock<Vec<View>> = LazyLock::new(|| {
     lines.filter_map(view).collect()
 });
 
-/// The views; made once, so that they live as long as the others.
+/// The views. They are built once, so that they have the same lifetime as the other views.
 pub(super) fn views() -> &'static [View] {
     &ALL
 }
@@ -27,8 +27,8 @@ fn view(line: &'static str) -> Option<View> {
     Some(View { schema, name, columns: columns.leak(), rows })
 }
 
-/// Views that have rows on SQL Server for what can be created here. Their columns are known, but reading them is
-/// rejected.
+/// Views that would have rows on SQL Server for objects that the emulator can create. Their columns are known, but
+/// reading them is rejected.
 const NOT_EMPTY: [&str; 7] = [
     "COLUMN_PRIVILEGES",
     "TABLE_PRIVILEGES",

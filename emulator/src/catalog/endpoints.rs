@@ -1,4 +1,4 @@
-//! Views of the endpoints of the instance: the one that clients come in by, and those for other instances.
+//! Views of the instance's endpoints: the client endpoint and the endpoints for other instances.
 
 use super::{View, ViewColumn, always, bit, joined, name, off, optional, required};
 use crate::catalog::Same::{Number, Text};
@@ -44,7 +44,7 @@ const ENDPOINTS: &[ViewColumn] = &[
     off("is_admin_endpoint"),
 ];
 
-/// The endpoint that clients come in by, and the others.
+/// The client endpoint, followed by the other endpoints.
 fn endpoints(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     Ok([client_endpoint()].into_iter().chain(visible_endpoints(tx).map(endpoint_row)).collect())
 }
@@ -114,7 +114,7 @@ fn service_broker_endpoints(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Va
     Ok(rows.collect())
 }
 
-/// Endpoints that the acting principal owns or has a right on.
+/// Endpoints that the acting principal owns or has a permission on.
 fn visible_endpoints<'a>(tx: &'a Tx<'_>) -> impl Iterator<Item = &'a TcpEndpoint> {
     let all = tx.state().database_by_name("master").into_iter().flat_map(|it| it.tcp_endpoints.iter());
     let rights = [Permission::ViewDefinition, Permission::Connect, Permission::Alter];

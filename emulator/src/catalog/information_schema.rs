@@ -223,7 +223,7 @@ fn domain_name(database: &DatabaseState, it: &UserType) -> [Value; 3] {
     [name(&database.def.name), schema, name(&it.name)]
 }
 
-/// A column from its name on.
+/// The values that describe a column, starting with its name.
 fn column_row(position: i32, it: &TableColumn) -> Vec<Value> {
     let default = it.default.as_deref().map_or(Value::Null, name);
     let nullable = name(if it.column.nullable { "YES" } else { "NO" });
@@ -233,7 +233,7 @@ fn column_row(position: i32, it: &TableColumn) -> Vec<Value> {
         .collect()
 }
 
-/// A column from DATA_TYPE to COLLATION_NAME.
+/// The values that describe a column, from `DATA_TYPE` to `COLLATION_NAME`.
 fn type_row(ty: SqlType, collation: NamedCollation) -> [Value; 9] {
     let facets = Facets::of(ty);
     let (characters, bytes) = lengths(ty, facets.max_length);
@@ -271,7 +271,7 @@ fn lengths(ty: SqlType, bytes: i16) -> (Option<i32>, Option<i32>) {
     }
 }
 
-/// Digits behind the second.
+/// The number of fractional-second digits.
 fn moment_precision(ty: SqlType, scale: u8) -> Option<i16> {
     match ty {
         SqlType::Date | SqlType::SmallDateTime => Some(0),
@@ -281,7 +281,7 @@ fn moment_precision(ty: SqlType, scale: u8) -> Option<i16> {
     }
 }
 
-/// What a function returns is not told.
+/// The return type of a function is not reported.
 const ROUTINES: &[ViewColumn] = &[
     optional("SPECIFIC_CATALOG", SqlType::nvarchar(128)),
     optional("SPECIFIC_SCHEMA", SqlType::nvarchar(128)),

@@ -1,4 +1,4 @@
-//! Views of the server itself: its name, its files, its connections and locks, and who is asking.
+//! Views of the server itself: its name, its files, its connections and locks, and the caller's identity.
 
 use super::{View, ViewColumn, always, local_datetime, name, off, on, optional, required, unset_datetime};
 use crate::catalog::Same::{Null, Number, Text};
@@ -45,7 +45,7 @@ const SERVERS: &[ViewColumn] = &[
     off("is_rda_server"),
 ];
 
-/// The server itself; there are no linked ones.
+/// The server itself; there are no linked servers.
 fn servers(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let own = name(tx.server_name());
     Ok(vec![vec![own.clone(), own, unset_datetime()]])
@@ -63,8 +63,8 @@ const CONFIGURATIONS: &[ViewColumn] = &[
     off("is_advanced"),
 ];
 
-/// The settings that scripts read, as a new server has them. Only `nested triggers` and the last can be
-/// changed.
+/// The settings that scripts read, with the values of a new server. Only `nested triggers` and
+/// `contained database authentication` can be changed.
 fn configurations(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let known: [(i32, &str, i32, i32); 8] = [
         (101, "recovery interval (min)", 0, 32767),
@@ -127,7 +127,7 @@ fn login_token(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     Ok(login.map(row).into_iter().collect())
 }
 
-/// The user that the session acts as, and the role that everybody has.
+/// The user that the session acts as, and the role that every user belongs to.
 fn user_token(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let Some(state) = tx.state().database(database) else { return Ok(Vec::new()) };
     let public = crate::engine::User::PUBLIC;
@@ -217,7 +217,7 @@ fn locks(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
         .collect())
 }
 
-/// Database, description and object of what is locked.
+/// The database, description and object of a locked resource.
 fn described(resource: &Resource) -> (i32, String, Option<i32>) {
     match resource {
         Resource::Database(database) => (database.0, String::new(), None),

@@ -2,8 +2,8 @@
 //!
 //! Each view is a list of columns and a function that makes its rows from the engine's state; nothing is stored. Column
 //! names, types and order are those of SQL Server 2022 (spec 3.4, 4.2, 5.1, 8 and the manual pages they name), since
-//! scripts say `SELECT *`. Columns about what the emulator lacks say in the list what they always hold. This module is
-//! independent of T-SQL.
+//! scripts use `SELECT *`. Columns about features that the emulator lacks have a constant value, which is given in the
+//! list. This module is independent of T-SQL.
 
 mod broker;
 mod certificates;
@@ -62,7 +62,7 @@ impl View {
         self.columns.iter().map(|column| column.to_column()).collect()
     }
 
-    /// Whether a name is spelled as a case-sensitive database wants it.
+    /// Whether a name has the exact case that a case-sensitive database requires.
     pub(crate) fn is_spelled(&self, schema: Option<&str>, name: &str) -> bool {
         name == self.name && schema.is_none_or(|schema| schema == self.schema || schema == "dbo")
     }
@@ -93,7 +93,7 @@ impl View {
         }
     }
 
-    /// What of the broker the view shows, if readers have to wait for those who change it.
+    /// The broker rows that the view shows, if readers must wait for transactions that change them.
     pub(crate) fn broker_rows(&self, database: DatabaseId) -> Option<BrokerRows> {
         conversations::broker_rows(self.name, database)
     }
@@ -112,7 +112,7 @@ impl View {
         matches!(self.name, "conversation_endpoints" | "transmission_queue")
     }
 
-    /// A row with the values that are the same in every row put in.
+    /// Completes a row by inserting the values of the constant columns.
     fn completed(&self, row: Vec<Value>) -> Vec<Value> {
         let mut own = row.into_iter();
         let value = |column: &ViewColumn| match column.always {
@@ -123,8 +123,7 @@ impl View {
     }
 }
 
-/// The view of that name, compared without case; without a schema or with `dbo` only the compatibility views
-/// match.
+/// The view with this name, ignoring case. Without a schema, or with `dbo`, only the compatibility views match.
 pub(crate) fn find(schema: Option<&str>, name: &str) -> Option<&'static View> {
     let schema = match schema {
         Some(schema) if !schema.eq_ignore_ascii_case("dbo") => schema,
@@ -136,7 +135,7 @@ pub(crate) fn find(schema: Option<&str>, name: &str) -> Option<&'static View> {
         .find(|view| view.schema.eq_ignore_ascii_case(schema) && view.name.eq_ignore_ascii_case(name))
 }
 
-/// The id of a view, which is below 0 as on a server: its place among all.
+/// The id of a view, derived from its position among all views. It is negative, as on SQL Server.
 pub(crate) fn view_id(schema: Option<&str>, name: &str) -> Option<i32> {
     let view = find(schema, name)?;
     let place = families().flatten().position(|other| (other.schema, other.name) == (view.schema, view.name));
@@ -188,7 +187,7 @@ struct ViewColumn {
     ty: SqlType,
     nullable: bool,
     collation: Collation,
-    /// What it holds in every row; rows are made without it then.
+    /// The column's constant value, if it has one. Rows are then built without this column.
     always: Option<Same>,
 }
 
@@ -228,22 +227,22 @@ const fn required(name: &'static str, ty: SqlType) -> ViewColumn {
     ViewColumn { name, ty, nullable: false, collation: Collation::DEFAULT, always: None }
 }
 
-/// A column that holds the same in every row.
+/// A column with the same value in every row.
 const fn always(name: &'static str, ty: SqlType, value: Same) -> ViewColumn {
     ViewColumn { nullable: matches!(value, Same::Null), always: Some(value), ..required(name, ty) }
 }
 
-/// A switch that is off in every row.
+/// A flag that is off in every row.
 const fn off(name: &'static str) -> ViewColumn {
     always(name, SqlType::Bit, Same::Number(0))
 }
 
-/// A switch that is on in every row.
+/// A flag that is on in every row.
 const fn on(name: &'static str) -> ViewColumn {
     always(name, SqlType::Bit, Same::Number(1))
 }
 
-/// The columns of a view that has those of another one first; `N` is how many they are together.
+/// The columns of a view that starts with another view's columns. `N` is the total number of columns.
 const fn joined<const N: usize>(inherited: &[ViewColumn], own: &[ViewColumn]) -> [ViewColumn; N] {
     let mut all = [inherited[0]; N];
     let mut at = 0;
@@ -264,7 +263,7 @@ const fn public_name(name: &'static str, ty: SqlType) -> ViewColumn {
     ViewColumn { collation: Collation::Binary, ..optional(name, ty) }
 }
 
-/// Whether the acting principal may see that it exists; views leave out the rest (spec 8).
+/// Whether the acting principal may see that the securable exists. Views omit securables that it may not see (spec 8).
 fn visible(tx: &Tx<'_>, securable: Securable) -> bool {
     can_see(tx.state(), tx.principal(), securable)
 }

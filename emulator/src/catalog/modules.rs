@@ -51,7 +51,7 @@ const COMMENTS: &[ViewColumn] = &[
     optional("text", SqlType::nvarchar(4000)),
 ];
 
-/// One row for each text, which the column cuts: the parts that follow are in `sys.sql_modules`.
+/// One row for each module text, truncated to fit the column. The rest of the text is in `sys.sql_modules`.
 fn comments(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     Ok(seen(tx, database, |object, module, text| {
         let shown: String = module.text.chars().take(4000).collect();
@@ -59,7 +59,7 @@ fn comments(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     }))
 }
 
-/// The modules of a database; their text shows with VIEW DEFINITION.
+/// The modules of a database. Their text is visible with VIEW DEFINITION permission.
 fn seen(
     tx: &Tx<'_>,
     database: DatabaseId,

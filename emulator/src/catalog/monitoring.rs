@@ -72,7 +72,7 @@ const ACTIVATED_TASKS: &[ViewColumn] = &[
     optional("execute_as", SqlType::Int),
 ];
 
-/// The activated procedures that run, of all databases.
+/// The running activated procedures of all databases.
 fn activated_tasks(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     require_server_state(tx)?;
     let tasks = tx.activated_tasks().into_iter();
@@ -97,8 +97,8 @@ const WAITS: &[ViewColumn] = &[
     always("signal_wait_time_ms", SqlType::BigInt, Number(0)),
 ];
 
-/// What sessions have waited for. The threads of SQL Server's broker, which its other BROKER types are about,
-/// are not there.
+/// The wait statistics of sessions. SQL Server's other BROKER wait types concern its broker threads, which the emulator
+/// does not have.
 fn waits(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     require_server_state(tx)?;
     let milliseconds = |time: Duration| i64::try_from(time.as_millis()).unwrap_or(i64::MAX).into();
@@ -162,7 +162,7 @@ const SESSIONS: &[ViewColumn] = &[
     always("page_server_reads", SqlType::BigInt, Number(0)),
 ];
 
-/// The caller's own session shows to everybody, others with VIEW SERVER STATE only, as in the real view.
+/// Every caller sees its own session. Seeing other sessions requires VIEW SERVER STATE, as in the real view.
 fn exec_sessions(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let sees_all = tx.has_permission(Permission::ViewServerState, Securable::Server);
     let visible = tx.sessions().filter(|(id, ..)| sees_all || *id == tx.call().session);

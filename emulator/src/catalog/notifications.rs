@@ -46,8 +46,8 @@ const NOTIFICATIONS: &[ViewColumn] = &[
     optional("creator_sid", SqlType::VarBinary(Length::Limited(85))),
 ];
 
-/// Notifications on queues and on the database. They show to whoever may see every definition of the
-/// database: that a right on the queue is enough is not documented, and not assumed.
+/// Notifications on queues and on the database. They are visible to principals that may view every definition in the
+/// database. It is not documented that a permission on the queue is enough, so the emulator does not assume it.
 pub(super) fn event_notifications(
     tx: &Tx<'_>,
     database: DatabaseId,
@@ -66,7 +66,7 @@ pub(super) fn event_notifications(
     }))
 }
 
-/// Notifications ON SERVER, in whatever database they are asked for.
+/// Notifications ON SERVER. The rows are the same in every database.
 fn server_event_notifications(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     Ok(rows_of(tx, MSDB, |database| {
         database.event_notifications.iter().filter(|it| of_server(it)).map(|it| notification_row(it))
@@ -107,7 +107,7 @@ const EVENTS: &[ViewColumn] = &[
     optional("event_group_type_desc", SqlType::nvarchar(60)),
 ];
 
-/// One row for each event of each notification on a queue or on the database; groups are taken apart.
+/// One row for each event of each notification on a queue or on the database; groups are expanded into their events.
 pub(super) fn events(tx: &Tx<'_>, database: DatabaseId, id: Option<ObjectId>) -> Op<Vec<Vec<Value>>> {
     Ok(rows_of(tx, database, |database| {
         database.event_notifications.only(id).filter(|it| !of_server(it)).flat_map(|it| event_rows(it))
@@ -161,7 +161,7 @@ const SUBSCRIPTIONS: &[ViewColumn] = &[
     always("status", SqlType::Int, Same::Number(0)),
 ];
 
-/// Queries that are watched, of all databases.
+/// The queries that have a notification subscription, in all databases.
 fn subscriptions(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let all = tx.subscriptions().into_iter();
     Ok(all

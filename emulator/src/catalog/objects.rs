@@ -161,7 +161,7 @@ fn views(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     Ok(rows_where(tx, (database, None), is_view, object_row))
 }
 
-/// The views of the server, which all databases have; their ids are those that OBJECT_ID gives.
+/// The system views, which every database has. Their ids match the results of `OBJECT_ID`.
 fn system_views(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let Some(database) = tx.state().database(database) else { return Ok(Vec::new()) };
     let row = |view: &View| {
@@ -227,7 +227,7 @@ pub(super) fn object_row(it: &Object) -> Vec<Value> {
     ]
 }
 
-/// The table of a trigger; 0 for all others.
+/// The id of a trigger's table; 0 for all other objects.
 fn parent(it: &Object) -> i32 {
     match &it.kind {
         ObjectKind::Trigger(trigger) => trigger.table.0,
@@ -285,13 +285,12 @@ fn activation_procedure(it: &Activation) -> String {
     parts.map(|part: &Arc<str>| format!("[{}]", part.replace(']', "]]"))).collect::<Vec<_>>().join(".")
 }
 
-/// Ids of a queue's internal table are the queue's own with the sign turned: unique, and the way back is
-/// easy.
+/// The id of a queue's internal table is the negated id of the queue. That is unique and easy to reverse.
 pub(super) fn internal_id(queue: &Object) -> i32 {
     -queue.id.0
 }
 
-/// The queue of an internal table; any other object itself.
+/// The queue that owns an internal table. Any other id is returned unchanged.
 pub(super) fn owner_id(table: ObjectId) -> ObjectId {
     ObjectId(table.0.wrapping_abs())
 }
@@ -311,8 +310,8 @@ const INTERNAL_TABLE_COLUMNS: &[ViewColumn] = &[
 /// Id of the schema `sys`, which internal tables belong to.
 const SYS: i32 = 4;
 
-/// One internal table for each queue; with `sys.partitions` it makes the usual count that reads no message
-/// (spec 8).
+/// One internal table for each queue. Joined with `sys.partitions`, it supports the usual query that counts messages
+/// without reading them (spec 8).
 pub(super) fn internal_tables(
     tx: &Tx<'_>,
     database: DatabaseId,

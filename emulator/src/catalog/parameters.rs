@@ -22,7 +22,7 @@ const PARAMETERS: &[ViewColumn] = &[
     required("scale", SqlType::TinyInt),
     required("is_output", SqlType::Bit),
     off("is_cursor_ref"),
-    // The catalog has it for CLR procedures only.
+    // The catalog sets this for CLR procedures only.
     off("has_default_value"),
     required("is_xml_document", SqlType::Bit),
     always("default_value", SqlType::SqlVariant, Null),

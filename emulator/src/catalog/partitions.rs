@@ -1,5 +1,4 @@
-//! `sys.partitions` and `sys.dm_db_partition_stats`: how many rows tables and queues have, told without
-//! reading them.
+//! `sys.partitions` and `sys.dm_db_partition_stats`: the row counts of tables and queues, without reading the rows.
 
 use std::sync::Arc;
 
@@ -85,7 +84,7 @@ pub(super) fn partition_stats(
     Ok(rows.map(wanted).collect())
 }
 
-/// The same of every object, whether the acting principal sees it or not.
+/// The row counts of every object, whether or not the acting principal can see it.
 fn all_partitions(tx: &Tx<'_>, database: DatabaseId, id: Option<ObjectId>) -> Vec<Vec<Value>> {
     let Some(state) = tx.state().database(database) else { return Vec::new() };
     state.objects.only(id.map(owner_id)).filter_map(|object| partition_row(tx, state, object)).collect()

@@ -25,7 +25,8 @@ const PERMISSIONS: &[ViewColumn] = &[
     optional("state_desc", SqlType::nvarchar(60)),
 ];
 
-/// Everybody sees the permissions it has by itself or through roles; those of others need a right on these.
+/// A principal sees the permissions that it holds directly or through roles. Seeing another principal's permissions
+/// requires VIEW DEFINITION on that principal.
 fn database_permissions(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let seen = |grantee: PrincipalId| {
         tx.is_member(grantee)
@@ -65,7 +66,7 @@ fn row(key: &PermissionKey, grant: &Grant) -> Vec<Value> {
     ]
 }
 
-/// Class, its name, and the id of the thing in it (M026).
+/// The class number, the class name, and the id of the securable within the class (M026).
 fn class_of(securable: Securable) -> (u8, &'static str, i32) {
     match securable {
         Securable::Database(_) => (0, "DATABASE", 0),

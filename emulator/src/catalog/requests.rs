@@ -11,7 +11,7 @@ pub(super) const VIEWS: &[View] = &[
     View { schema: "sys", name: "dm_os_waiting_tasks", columns: WAITING_TASKS, rows: waiting_tasks },
 ];
 
-/// Nothing is measured of processors, pages and memory.
+/// CPU, page and memory usage are not measured.
 const REQUESTS: &[ViewColumn] = &[
     required("session_id", SqlType::SmallInt),
     always("request_id", SqlType::Int, Number(0)),
@@ -77,7 +77,7 @@ const REQUESTS: &[ViewColumn] = &[
     always("dist_statement_id", SqlType::UniqueIdentifier, Null),
 ];
 
-/// The caller's own request shows to everybody, others with VIEW SERVER STATE only.
+/// Every caller sees its own request. Seeing other requests requires VIEW SERVER STATE.
 fn requests(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let sees_all = tx.has_permission(Permission::ViewServerState, Securable::Server);
     let seen = tx.requests().into_iter().filter(|it| sees_all || it.session == tx.call().session);
@@ -129,7 +129,7 @@ const WAITING_TASKS: &[ViewColumn] = &[
     optional("resource_description", SqlType::nvarchar(3072)),
 ];
 
-/// The requests that wait, with VIEW SERVER STATE.
+/// The waiting requests. Requires VIEW SERVER STATE.
 fn waiting_tasks(tx: &Tx<'_>, _database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     require_server_state(tx)?;
     let row = |it: RequestRow| {

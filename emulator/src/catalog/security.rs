@@ -198,7 +198,7 @@ const SYMMETRIC_KEYS: &[ViewColumn] = &[
     optional("cryptographic_provider_algid", SqlType::SqlVariant),
 ];
 
-/// The database's master key, for those who may use it.
+/// The database's master key, visible to principals that may use it.
 fn symmetric_keys(tx: &Tx<'_>, database: DatabaseId) -> Op<Vec<Vec<Value>>> {
     let key = tx
         .state()

@@ -1,5 +1,5 @@
-//! Views that find the rows of one object by its id without making the others. The activator reads these for
-//! each of its queues, and the trigger of a watch for each write.
+//! Views that find the rows of one object by its id without building all other rows. The activator reads these for each
+//! of its queues, and the trigger of a watch for each write.
 
 use super::{View, columns, constraints, indexes, monitoring, notifications, objects, partitions, triggers};
 use crate::engine::{DatabaseId, ObjectId, Op, Tx};

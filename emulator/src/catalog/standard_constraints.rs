@@ -1,4 +1,4 @@
-//! The views of INFORMATION_SCHEMA about constraints and the columns that they use.
+//! The INFORMATION_SCHEMA views of constraints and the columns that they use.
 
 use super::Same::Text;
 use super::information_schema::{SCHEMA, full_name, rows_of};
@@ -30,7 +30,7 @@ const COLUMN_NAME: ViewColumn = optional("COLUMN_NAME", SqlType::SYSNAME);
 struct Constraint<'d> {
     /// Its catalog, schema and name.
     own: [Value; 3],
-    /// Those of its table.
+    /// The catalog, schema and name of its table.
     table: [Value; 3],
     kind: Kind<'d>,
     columns: Vec<&'d str>,

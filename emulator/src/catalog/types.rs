@@ -1,4 +1,4 @@
-//! `sys.types` and `sys.table_types`: the data types of the system, and those of users.
+//! `sys.types` and `sys.table_types`: system and user-defined data types.
 
 use std::sync::Arc;
 
@@ -32,7 +32,7 @@ const TYPES: &[ViewColumn] = &[
 const TABLE_TYPES: &[ViewColumn] =
     &joined::<17>(TYPES, &[required("type_table_object_id", SqlType::Int), off("is_memory_optimized")]);
 
-/// Id of the schema `sys`, to which those of the system belong.
+/// Id of the schema `sys`, which the system types belong to.
 pub(super) const SYS: i32 = 4;
 
 /// Name, `system_type_id`, `user_type_id`, `max_length`, `precision`, `scale`, and whether it holds text.
@@ -77,7 +77,7 @@ pub(super) fn type_name(id: u8) -> Option<&'static str> {
     SYSTEM_TYPES.iter().find(|(_, system_id, ..)| *system_id == id).map(|(name, ..)| *name)
 }
 
-/// The types of users that the principal may see.
+/// The user-defined types that the principal may see.
 pub(super) fn user_types<'t>(
     tx: &'t Tx<'_>,
     database: DatabaseId,

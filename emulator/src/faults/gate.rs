@@ -1,5 +1,4 @@
-//! The gate that connections come through: it can be shut for a while, and everything that came through it be
-//! cut.
+//! The gate that all connections pass through. It can reject new connections for a while, and cut all open ones.
 
 use std::sync::{Mutex, MutexGuard};
 
@@ -23,13 +22,13 @@ struct State {
 }
 
 impl Gate {
-    /// An open gate; `stop` ends all connections for good.
+    /// An open gate; `stop` ends all connections permanently.
     pub(crate) fn new(stop: CancellationToken) -> Gate {
         let current = stop.child_token();
         Gate { stop, state: Mutex::new(State { current, refused_until: None, refused: 0 }) }
     }
 
-    /// The token that ends a connection made at `now`; `None` when it is refused.
+    /// The token that ends a connection made at `now`; `None` when it is rejected.
     pub(crate) fn enter(&self, now: Timestamp) -> Option<CancellationToken> {
         let mut state = self.state();
         if state.refused_until.is_some_and(|until| now < until) {
@@ -39,19 +38,19 @@ impl Gate {
         Some(state.current.child_token())
     }
 
-    /// Cuts every connection; those that come afterwards live.
+    /// Cuts every open connection. Later connections are not affected.
     pub(crate) fn cut(&self) {
         let mut state = self.state();
         state.current.cancel();
         state.current = self.stop.child_token();
     }
 
-    /// Refuses connections until then.
+    /// Rejects connections until the given time.
     pub(crate) fn refuse_until(&self, until: Timestamp) {
         self.state().refused_until = Some(until);
     }
 
-    /// How many connections were refused.
+    /// How many connections were rejected.
     pub(crate) fn refused(&self) -> u64 {
         self.state().refused
     }

@@ -1,4 +1,4 @@
-//! The fault plan: what goes wrong on purpose, when, and to whom. One line of test code for each fault.
+//! Fault injection: which faults occur, when, and in which sessions. Each fault takes one line of test code.
 //!
 //! ```
 //! # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
@@ -12,7 +12,7 @@
 //! # Ok(()) }
 //! ```
 //!
-//! A plan is deterministic: it counts occasions, and all its times are those of the emulator's clock. This module is
+//! A plan is deterministic: it counts events, and all its times are those of the emulator's clock. This module is
 //! independent of statements and packets.
 
 mod conditions;
@@ -36,7 +36,7 @@ use crate::engine::EventFault;
 use crate::error::SqlError;
 use crate::instance::Instance;
 
-/// Makes things go wrong in a running emulator. Cheap to clone.
+/// Injects faults into a running emulator. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Faults {
     instance: Arc<Instance>,
@@ -54,8 +54,8 @@ impl Faults {
         self.instance.faults().add(trigger, fault, self.instance.clock().now())
     }
 
-    /// Forgets everything planned that has not struck, lets acknowledgements come that were withheld, restores the
-    /// links to other servers, and sends logins to the primary.
+    /// Removes all pending faults, releases withheld acknowledgements, restores the links to other servers, and sends
+    /// logins to the primary.
     pub fn clear(&self) {
         self.send_logins_to_secondary(false);
         self.instance.faults().clear();
@@ -83,15 +83,15 @@ impl Faults {
         self.gate.refused()
     }
 
-    /// Cuts all connections, as a server that fails over or restarts does: what is open is rolled back at
-    /// once, which counts for the poison rule (U-35). New connections are taken.
+    /// Cuts all connections, as a failover or restart does. Open transactions are rolled back immediately, which counts
+    /// towards poison message handling (U-35). New connections are accepted.
     pub fn fail_over(&self) {
         self.gate.cut();
         let now = self.instance.clock().now();
         self.instance.call(|core| core.kill_all(now));
     }
 
-    /// The same, and new connections are closed for this long.
+    /// Fails over, and closes new connections for this long.
     pub(crate) fn fail_over_for(&self, down: Duration) {
         self.refuse_connections(down);
         self.fail_over();
@@ -129,7 +129,7 @@ impl Faults {
         self.set_queue_status(database, queue, false)
     }
 
-    /// Switches a queue on.
+    /// Enables a queue.
     ///
     /// # Errors
     /// 911 and 15151 when there is no such database or queue.
@@ -137,20 +137,20 @@ impl Faults {
         self.set_queue_status(database, queue, true)
     }
 
-    /// The next `count` events that event notifications ask for are never posted.
+    /// Drops the next `count` events that event notifications subscribe to; they are never posted.
     pub fn drop_event_notifications(&self, count: u64) {
         self.instance.call(|core| core.set_event_fault(EventFault::Drop(count)));
     }
 
-    /// Events that event notifications ask for are posted so much later, until [`clear`](Faults::clear).
-    /// Those held back then still come when they are due.
+    /// Delays the events that event notifications subscribe to by this time, until [`clear`](Faults::clear). Events
+    /// that are already delayed at that point are still posted when they are due.
     pub fn delay_event_notifications(&self, by: Duration) {
         self.instance.call(|core| core.set_event_fault(EventFault::Delay(by)));
     }
 
-    /// Messages of applications reach their targets from now on, and stay in the sender's transmission queue:
-    /// their acknowledgements come with [`clear`](Faults::clear) only. The acknowledgements of other
-    /// servers are lost, so the messages are sent again; a reply still acknowledges the messages before it.
+    /// From now on, application messages reach their targets but also stay in the sender's transmission queue, because
+    /// their acknowledgements are withheld until [`clear`](Faults::clear). The acknowledgements of other servers are
+    /// lost, so the messages are sent again; a reply still acknowledges the messages before it.
     pub fn withhold_acknowledgements(&self) {
         let now = self.instance.clock().now();
         self.instance.call(|core| core.withhold_acknowledgements(true, now));
@@ -162,8 +162,8 @@ impl Faults {
         self.instance.call(|core| core.transport().delay = by);
     }
 
-    /// Disconnects this server from the others until [`clear`](Faults::clear). What is in flight is lost, and is sent
-    /// again with backoff. Clients are not affected.
+    /// Disconnects this server from the others until [`clear`](Faults::clear). Messages in flight are lost, and are
+    /// sent again with backoff. Clients are not affected.
     pub fn cut_server_links(&self) {
         self.instance.call(|core| core.transport().is_cut = true);
     }

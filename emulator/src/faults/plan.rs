@@ -1,4 +1,4 @@
-//! Which fault strikes at which occasion. It only counts the occasions.
+//! Decides which fault is injected at which event. It only counts the events.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock};
@@ -12,33 +12,34 @@ use super::replicas::Replicas;
 use crate::error::SqlError;
 use crate::value::Timestamp;
 
-/// How the names of the procedures begin that plan and clear faults. No fault strikes a call of them.
+/// The name prefix of the procedures that plan and clear faults. Faults are never injected into calls of them.
 const CONTROL_PREFIX: &str = "sp_emulator_";
 
-/// What happens when a trigger fires. "It" is the statement, request, commit or login.
+/// What happens when a trigger fires. The operation is the statement, request, commit or login.
 #[derive(Debug, Clone, PartialEq)]
 #[non_exhaustive]
 pub enum Fault {
-    /// The connection is cut instead of it; what is open is rolled back.
+    /// The connection is cut before the operation runs. An open transaction is rolled back.
     CutBefore,
     /// The operation runs, then the connection is cut without a response.
     CutAfter,
     /// The operation runs and its response is never sent; the connection stays open.
     LoseAnswer,
-    /// It is done so much later.
+    /// The operation is delayed by this time.
     Delay(Duration),
     /// The operation runs immediately, and its response is delayed by this time.
     DelayAnswer(Duration),
     /// The session is chosen as a deadlock victim: its transaction is rolled back, error 1205.
     Deadlock,
-    /// It fails with this error, without having been done.
+    /// The operation does not run and fails with this error.
     Error(SqlError),
-    /// The server fails over instead of it: all connections are cut and all transactions rolled back.
+    /// The server fails over instead of running the operation: all connections are cut and all transactions rolled
+    /// back.
     Failover {
         /// How long new connections are closed afterwards.
         down: Duration,
     },
-    /// A login is sent on to this server, as a gateway or the listener of an availability group does.
+    /// A login is redirected to this server, as a gateway or the listener of an availability group does.
     Redirect {
         /// A host name or address, or `host\instance`.
         server: String,
@@ -54,23 +55,23 @@ impl Fault {
     }
 }
 
-/// What a fault strikes at.
+/// The kind of operation at which a fault can be injected.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Point {
     /// A statement about to run, in a batch, procedure or dynamic text.
     Statement,
     /// A request of a client: a batch, a remote call, a transaction request.
     Request,
-    /// The end of an explicit transaction by COMMIT, whoever asks for it.
+    /// The commit of an explicit transaction, however it was requested.
     Commit,
     /// A login over the wire, before its credentials are checked.
     Login,
 }
 
-/// Something that a fault may strike at.
+/// An event at which a fault may be injected.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Occasion<'o> {
-    /// What it is.
+    /// The kind of operation.
     pub(crate) point: Point,
     /// Its text.
     pub(crate) text: &'o str,
@@ -101,14 +102,14 @@ impl Trigger {
         Trigger::at(Point::Commit)
     }
 
-    /// A login, before its credentials are checked. Its text is the database that it asks for. A cut or a lost
-    /// answer opens no session, and [`Fault::Deadlock`] does not apply.
+    /// A login, before its credentials are checked. Its text is the database that it asks for. A cut or a lost response
+    /// opens no session, and [`Fault::Deadlock`] does not apply.
     pub fn login() -> Trigger {
         Trigger::at(Point::Login)
     }
 
-    /// A request of a client. The text of a remote call is the procedure's name and, for `sp_executesql` and
-    /// its kin, the statement; that of a transaction request is `BEGIN`, `COMMIT`, `ROLLBACK` or `SAVE`.
+    /// A request of a client. The text of a remote call is the procedure's name and, for `sp_executesql` and related
+    /// procedures, the statement; that of a transaction request is `BEGIN`, `COMMIT`, `ROLLBACK` or `SAVE`.
     pub fn request() -> Trigger {
         Trigger::at(Point::Request)
     }
@@ -118,25 +119,25 @@ impl Trigger {
         Trigger::at(Point::Statement)
     }
 
-    /// Only those whose text contains this, compared without ASCII case.
+    /// Matches only events whose text contains this, ignoring ASCII case.
     pub fn containing(mut self, text: impl Into<String>) -> Trigger {
         self.text = Some(text.into().to_ascii_lowercase());
         self
     }
 
-    /// Only those of sessions of this login.
+    /// Matches only events in sessions of this login.
     pub fn of_login(mut self, login: impl Into<String>) -> Trigger {
         self.login = Some(login.into());
         self
     }
 
-    /// Only those of sessions of this application (`Application Name` of the connection string).
+    /// Matches only events in sessions of this application (`Application Name` of the connection string).
     pub fn of_application(mut self, application: impl Into<String>) -> Trigger {
         self.application = Some(application.into());
         self
     }
 
-    /// The `n`-th of them from now on, counted from 1.
+    /// Injects the fault at the `n`-th matching event from now on, counted from 1.
     pub fn nth(mut self, n: u64) -> Trigger {
         self.nth = n;
         self
@@ -148,7 +149,7 @@ impl Trigger {
         self
     }
 
-    /// All of them, until [`PlannedFault::end`].
+    /// Injects the fault at every matching event, until [`PlannedFault::end`].
     pub fn always(self) -> Trigger {
         self.times(u64::MAX)
     }
@@ -198,18 +199,18 @@ pub struct PlannedFault {
 }
 
 impl PlannedFault {
-    /// How often it has struck.
+    /// How many times the fault has been injected.
     pub fn struck(&self) -> u64 {
         *self.struck.borrow()
     }
 
-    /// Waits until it has struck at least once.
+    /// Waits until the fault has been injected at least once.
     pub async fn strike(&self) {
         let mut struck = self.struck.subscribe();
         struck.wait_for(|count| *count > 0).await.expect("the sender lives as long as this handle");
     }
 
-    /// Ends it: it does not strike any more.
+    /// Ends the fault, so that it is no longer injected.
     pub fn end(&self) {
         self.ended.store(true, Ordering::Release);
     }
@@ -221,7 +222,7 @@ pub(crate) struct FaultPlan {
     planned: Mutex<Vec<Planned>>,
     any: AtomicBool,
     replicas: Replicas,
-    /// What a reset plans again.
+    /// The faults that a reset plans again.
     saved: Mutex<Vec<(Trigger, Fault)>>,
     gate: OnceLock<Arc<Gate>>,
 }
@@ -237,7 +238,7 @@ struct Planned {
 }
 
 impl FaultPlan {
-    /// Whether anything is planned, so that occasions are worth describing.
+    /// Whether no fault is planned, in which case callers need not describe their events.
     pub(crate) fn is_empty(&self) -> bool {
         !self.any.load(Ordering::Acquire)
     }
@@ -247,7 +248,7 @@ impl FaultPlan {
         &self.replicas
     }
 
-    /// The gate that connections come through. The first call makes it, with `stop` as their final end.
+    /// The gate that connections pass through. The first call creates it; `stop` ends all connections permanently.
     pub(crate) fn gate(&self, stop: &CancellationToken) -> Arc<Gate> {
         Arc::clone(self.gate.get_or_init(|| Arc::new(Gate::new(stop.clone()))))
     }
@@ -282,13 +283,13 @@ impl FaultPlan {
         handle
     }
 
-    /// Forgets everything.
+    /// Removes all planned faults.
     pub(crate) fn clear(&self) {
         self.planned().clear();
         self.any.store(false, Ordering::Release);
     }
 
-    /// The fault that strikes at this occasion.
+    /// The fault to inject at this event, if any.
     pub(crate) fn strike(&self, occasion: &Occasion<'_>) -> Option<Fault> {
         if !self.is_empty() && occasion.text.to_ascii_lowercase().contains(CONTROL_PREFIX) {
             return None;

@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 /// The server that a session has reached.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Replica {
-    /// The server that was the primary after so many failovers.
+    /// The server that was the primary after this many failovers.
     PrimaryAfter(u64),
     /// A secondary.
     Secondary,

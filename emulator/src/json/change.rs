@@ -1,4 +1,4 @@
-//! JSON_MODIFY: a value put into a text, or taken out of it. Everything else stays as it was written.
+//! `JSON_MODIFY`: puts a value into a JSON text or removes one. The rest of the text stays exactly as written.
 
 use super::fault::JsonFault;
 use super::find::find_from;
@@ -8,7 +8,7 @@ use super::read::{JsonKind, Span, document, entries};
 /// The text with the value at the end of the path changed; `new` is JSON text, `None` is NULL.
 ///
 /// # Errors
-/// 13606, 13609 for the text; 13608, 13613 for a strict path to something that is not there.
+/// 13606 or 13609 for an invalid text; 13608 or 13613 if the target of a strict path does not exist.
 pub(crate) fn change(units: &[u16], path: &JsonPath, new: Option<&[u16]>) -> Result<Vec<u16>, JsonFault> {
     let root = document(units)?;
     let null: Vec<u16> = "null".encode_utf16().collect();
@@ -46,7 +46,7 @@ fn replaced(units: &[u16], range: std::ops::Range<usize>, new: &[u16]) -> Vec<u1
     [&units[..range.start], new, &units[range.end..]].concat()
 }
 
-/// An entry behind the last one of an array or object.
+/// Appends an entry to an array or object.
 fn add(units: &[u16], container: Span, entry: &[u16]) -> Result<Vec<u16>, JsonFault> {
     let last = entries(units, container)?.last().map(|(_, value)| value.end);
     let comma = [u16::from(b',')];
@@ -64,7 +64,7 @@ fn append(units: &[u16], path: &JsonPath, span: Span, new: &[u16]) -> Result<Vec
     }
 }
 
-/// The text without a member of an object, and without the comma that parted it from the others.
+/// The text without a member of an object, and without the comma that separated it from the others.
 fn without(units: &[u16], root: Span, steps: &[JsonStep], member: Span) -> Result<Vec<u16>, JsonFault> {
     let Some(object) = find_from(units, root, &steps[..steps.len() - 1])? else { return Ok(units.to_vec()) };
     let members = entries(units, object)?;

@@ -1,18 +1,18 @@
-//! What is wrong with a JSON text or path, with the number the server gives it.
+//! Errors in a JSON text or path, with SQL Server's error numbers.
 
 use crate::error::SqlError;
 
-/// A fault.
+/// An error in a JSON text or path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct JsonFault {
     /// The error number.
     pub(crate) number: i32,
-    /// The whole text.
+    /// The full error message.
     pub(crate) message: String,
 }
 
 impl JsonFault {
-    /// 13609: text that is no JSON.
+    /// 13609: the text is not valid JSON.
     pub(super) fn text(units: &[u16], at: usize) -> JsonFault {
         JsonFault {
             number: 13609,
@@ -20,7 +20,7 @@ impl JsonFault {
         }
     }
 
-    /// 13607: a path that is none.
+    /// 13607: the path is not valid.
     pub(super) fn path(units: &[u16], at: usize) -> JsonFault {
         JsonFault {
             number: 13607,
@@ -28,13 +28,13 @@ impl JsonFault {
         }
     }
 
-    /// 13606: more levels than there may be.
+    /// 13606: too many levels of nesting.
     pub(super) fn too_deep(levels: usize) -> JsonFault {
         let message = format!("JSON text/path that has more than {levels} nesting levels cannot be parsed.");
         JsonFault { number: 13606, message }
     }
 
-    /// 13608: a strict path to something that is not there.
+    /// 13608: the target of a strict path does not exist.
     pub(crate) fn missing() -> JsonFault {
         JsonFault {
             number: 13608,
@@ -42,13 +42,13 @@ impl JsonFault {
         }
     }
 
-    /// 13613: something appended to what is no array.
+    /// 13613: the target of an append is not an array.
     pub(super) fn no_array() -> JsonFault {
         JsonFault { number: 13613, message: "Array cannot be found in the specified JSON path.".to_owned() }
     }
 }
 
-/// The end of a text is told as a point after it.
+/// Describes a position for an error message. The end of the text is reported as the character `.`.
 fn place(units: &[u16], at: usize) -> String {
     let character = char::decode_utf16(units.iter().skip(at).copied()).next();
     let character = character.map_or('.', |found| found.unwrap_or(char::REPLACEMENT_CHARACTER));

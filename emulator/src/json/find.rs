@@ -1,4 +1,4 @@
-//! A path followed through a text. What comes after the value is not looked at.
+//! Follows a path through a JSON text. The text after the value that is found is not read.
 
 use super::fault::JsonFault;
 use super::path::JsonStep;
@@ -16,7 +16,7 @@ pub(crate) fn find(units: &[u16], steps: &[JsonStep]) -> Result<Option<Span>, Js
     }
     let found = follow(&mut reader, steps)?;
     if found.is_none() && !steps.is_empty() {
-        // An object without the name was read to its end, and so is the rest.
+        // If an object was read to its end without finding the name, the rest of the text is validated too.
         let is_object = reader.at > 0 && units.get(reader.at - 1) == Some(&u16::from(b'}'));
         if is_object {
             document(units)?;
@@ -25,7 +25,7 @@ pub(crate) fn find(units: &[u16], steps: &[JsonStep]) -> Result<Option<Span>, Js
     Ok(found)
 }
 
-/// The value at the end of a path that starts at a value of a text known to be good.
+/// The value at the end of a path that starts at a value of a text known to be valid.
 ///
 /// # Errors
 /// As [`find`].
@@ -81,7 +81,7 @@ fn enter_array(reader: &mut Reader<'_>, wanted: usize) -> Result<bool, JsonFault
     Ok(false)
 }
 
-/// Passes a comma; another entry has to follow it.
+/// Skips a comma; another entry has to follow it.
 fn next_entry(reader: &mut Reader<'_>, close: u8) -> Result<(), JsonFault> {
     reader.blanks();
     if reader.next() == Some(b',') {

@@ -1,4 +1,4 @@
-//! JSON text as SQL Server reads it: as far as it has to, in place, character by character.
+//! JSON text, read as SQL Server reads it: in place, character by character, and only as far as necessary.
 //!
 //! | file | holds |
 //! |---|---|
@@ -7,9 +7,9 @@
 //! | `find` | a path followed through a text |
 //! | `change` | a value put into a text or taken out of it |
 //!
-//! A general parser would not do: JSON_QUERY answers with the text as it was written, numbers keep their digits, a name
-//! may stand twice, errors tell a position, and what comes after a value that was found is not looked at. It is pure,
-//! and independent of T-SQL and SQL values.
+//! A general-purpose parser would not work: `JSON_QUERY` returns the text as it was written, numbers keep their digits,
+//! a name may appear twice, errors report a position, and the text after a value that was found is not read. This
+//! module has no side effects and is independent of T-SQL and SQL values.
 
 mod change;
 mod fault;

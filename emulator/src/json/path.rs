@@ -9,7 +9,7 @@ const MOST_STEPS: usize = 128;
 /// A path.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct JsonPath {
-    /// What is not there is an error.
+    /// Whether a missing value is an error.
     pub(crate) strict: bool,
     /// JSON_MODIFY adds to the array it finds.
     pub(crate) append: bool,
@@ -20,14 +20,14 @@ pub(crate) struct JsonPath {
 /// One step.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum JsonStep {
-    /// Into an object; the short escapes stand as written.
+    /// Into an object. Short escapes are kept as written.
     Name(Vec<u16>),
     /// Into an array, counted from 0.
     Index(usize),
 }
 
 impl JsonPath {
-    /// Reads a path. `append` is a word of JSON_MODIFY only.
+    /// Parses a path. Only `JSON_MODIFY` accepts the keyword `append`.
     ///
     /// # Errors
     /// 13606, 13607
@@ -64,7 +64,7 @@ impl PathReader<'_> {
         self.units.get(self.at).map(|unit| u8::try_from(*unit).unwrap_or(0xFF))
     }
 
-    /// The next character that is no blank.
+    /// The next non-whitespace character.
     fn next(&mut self) -> Option<u8> {
         while matches!(self.here(), Some(b' ' | b'\t' | b'\r' | b'\n' | 12)) {
             self.at += 1;
@@ -84,7 +84,7 @@ impl PathReader<'_> {
         Ok(())
     }
 
-    /// A word that ends there; the letters count as they are.
+    /// Consumes `word` if it comes next as a whole word. The match is case-sensitive.
     fn word(&mut self, word: &str) -> bool {
         self.next();
         let end = self.at + word.len();

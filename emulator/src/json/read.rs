@@ -1,11 +1,11 @@
-//! JSON values and where they stand in a text.
+//! JSON values and their positions in a text.
 
 use super::fault::JsonFault;
 
 /// How many levels of arrays and objects a text may have.
 const DEEPEST: usize = 128;
 
-/// What a value is; the numbers are those that OPENJSON tells.
+/// The kind of a value. The numbers are the type codes that `OPENJSON` returns.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum JsonKind {
     Null = 0,
@@ -26,11 +26,11 @@ impl JsonKind {
 /// A value in a text.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Span {
-    /// What it is.
+    /// The kind of value.
     pub(crate) kind: JsonKind,
-    /// Its first character.
+    /// The position of its first character.
     pub(crate) start: usize,
-    /// After its last.
+    /// The position after its last character.
     pub(crate) end: usize,
 }
 
@@ -52,7 +52,7 @@ pub(crate) fn document(units: &[u16]) -> Result<Span, JsonFault> {
     if reader.at < units.len() { Err(JsonFault::text(units, reader.at)) } else { Ok(span) }
 }
 
-/// The values in an array or object, with the name of each in an object: a string as written.
+/// The values in an array or object. For an object, each value comes with its name, as a string as written.
 ///
 /// # Errors
 /// 13606, 13609
@@ -63,7 +63,7 @@ pub(crate) fn entries(units: &[u16], container: Span) -> Result<Vec<(Option<Span
     Ok(found)
 }
 
-/// The characters that a string stands for.
+/// The characters of a string, with escapes decoded.
 pub(crate) fn unescaped(units: &[u16], string: Span) -> Vec<u16> {
     decoded(&units[string.start + 1..string.end - 1], true)
 }
@@ -107,12 +107,12 @@ pub(super) struct Reader<'t> {
 }
 
 impl<'t> Reader<'t> {
-    /// Before the first character.
+    /// A reader positioned before the first character.
     pub(super) fn new(units: &'t [u16]) -> Reader<'t> {
         Reader { units, at: 0, depth: 0 }
     }
 
-    /// The next character, as far as it matters to JSON.
+    /// The next character as a byte; 0xFF for a code unit that does not fit in one.
     pub(super) fn next(&self) -> Option<u8> {
         self.units.get(self.at).map(|unit| u8::try_from(*unit).unwrap_or(0xFF))
     }
@@ -136,7 +136,7 @@ impl<'t> Reader<'t> {
         Ok(())
     }
 
-    /// The array or object that a text has to be.
+    /// Reads the top-level value, which must be an array or object.
     pub(super) fn root(&mut self) -> Result<Span, JsonFault> {
         self.blanks();
         if matches!(self.next(), Some(b'{' | b'[')) { self.value() } else { Err(self.fault()) }
@@ -158,7 +158,7 @@ impl<'t> Reader<'t> {
         Ok(Span { kind, start, end: self.at })
     }
 
-    /// An array or object; everything in it is told.
+    /// Reads an array or object and calls `found` for each entry.
     fn container(&mut self, found: &mut dyn FnMut(Option<Span>, Span)) -> Result<JsonKind, JsonFault> {
         let is_object = self.next() == Some(b'{');
         let (close, kind) = if is_object { (b'}', JsonKind::Object) } else { (b']', JsonKind::Array) };

@@ -1,7 +1,7 @@
-//! Names that SQL Server has built in. One that the emulator lacks raises 40510, so that nobody looks for a
-//! mistake in their own script.
+//! Names that are built into SQL Server. Using one that the emulator lacks raises 40510, so that users do not search
+//! for a mistake in their own script.
 //!
-//! The names are in `names.txt`. A name may stay there after it has been built, since the list is asked last.
+//! The names are in `names.txt`. A name may stay there after it has been implemented, since the list is checked last.
 
 use crate::error::SqlError;
 use crate::value::Value;
@@ -44,7 +44,7 @@ pub(crate) fn check(kind: BuiltIn, name: &str) -> Option<SqlError> {
     known.then(|| SqlError::unsupported(format_args!("{title}{name}")))
 }
 
-/// The value of a property that the emulator has no answer for: NULL, unless SQL Server has one.
+/// The value of a property that the emulator does not know: NULL, or an error if SQL Server has the property.
 pub(crate) fn property(name: &str) -> Result<Value, SqlError> {
     check(BuiltIn::Property, name).map_or(Ok(Value::Null), Err)
 }
