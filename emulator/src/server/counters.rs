@@ -1,9 +1,9 @@
-//! What a server has done so far, for tests and status pages.
+//! Server activity counters, for tests and status pages.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-/// Counts since the server started. Each number is read on its own; together they are no snapshot.
+/// Counts since the server started. Each counter is read separately, so together they are not a consistent snapshot.
 #[derive(Debug, Default)]
 pub struct ServerCounters {
     /// Requests of all kinds, ignored ones not included.
@@ -23,7 +23,7 @@ pub struct ServerCounters {
 }
 
 impl ServerCounters {
-    /// Counts a connection as open until the answer is dropped.
+    /// Counts a connection as open until the returned guard is dropped.
     pub(super) fn connection_opened(self: &Arc<ServerCounters>) -> OpenConnection {
         self.connections_open.fetch_add(1, Ordering::Relaxed);
         OpenConnection { counters: self.clone() }

@@ -1,4 +1,4 @@
-//! Settles the encryption of a connection from what client and server want (MS-TDS 2.2.6.5, table of
+//! Negotiates the encryption of a connection from the settings of client and server (MS-TDS 2.2.6.5, table of
 //! ENCRYPTION).
 
 use super::options::Encryption;
@@ -14,11 +14,11 @@ pub(super) enum Agreed<'a> {
     Login(&'a ServerTls),
     /// Everything from here on.
     Everything(&'a ServerTls),
-    /// The two cannot agree; the connection ends after the answer.
+    /// Client and server cannot agree; the connection ends after the response.
     Disagreed,
 }
 
-/// The ENCRYPTION option of the answer, and what follows from it. REQ, which tiberius sends, counts as ON.
+/// The ENCRYPTION option of the response, and the resulting encryption. REQ, which tiberius sends, counts as ON.
 pub(super) fn settle(server: &Encryption, client: EncryptionOption) -> (EncryptionOption, Agreed<'_>) {
     match (server, client) {
         (Encryption::Unsupported, _) | (Encryption::Offered(_), EncryptionOption::NotSupported) => {

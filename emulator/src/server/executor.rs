@@ -1,4 +1,4 @@
-//! Answers the requests of a logged-in client, one after the other, in the order of their arrival.
+//! Executes the requests of a logged-in client, one after the other, in the order of their arrival.
 
 use std::io;
 use std::sync::Arc;
@@ -17,10 +17,10 @@ use crate::tds::packet::{Message, PacketType, Status};
 use crate::tds::reply::ReplySink;
 use crate::tds::{batch, rpc, transaction_manager};
 
-/// Time a client gets to take the end of a connection that the server closes.
+/// How long to wait for the client when the server closes a connection.
 const SHUTDOWN_TIMEOUT: Duration = Duration::from_secs(1);
 
-/// A session with its way back to the client.
+/// A session and the sink for its replies.
 pub(super) struct Executor<H, W> {
     session: H,
     reply: ReplySink<W>,
@@ -34,8 +34,8 @@ impl<H: RequestHandler, W: AsyncWrite + Unpin + Send> Executor<H, W> {
         Executor { session, reply, counters }
     }
 
-    /// Answers until nothing more comes or an error of severity 20 or above went out, then drops the session
-    /// and ends the stream.
+    /// Handles requests until the queue is closed or an error of severity 20 or above has been sent. Then drops the
+    /// session and closes the stream.
     pub(super) async fn run(mut self, mut queue: mpsc::Receiver<Incoming>) -> io::Result<()> {
         while let Some(incoming) = queue.recv().await {
             match incoming {
@@ -63,8 +63,8 @@ impl<H: RequestHandler, W: AsyncWrite + Unpin + Send> Executor<H, W> {
         tokio::time::timeout(SHUTDOWN_TIMEOUT, reply.shutdown()).await.unwrap_or(Ok(()))
     }
 
-    /// Answers a request by exactly one message. An Attention that comes too late to interrupt it is
-    /// acknowledged all the same, as it is next in the queue.
+    /// Responds to a request with exactly one message. An Attention that arrives too late to interrupt the request is
+    /// still acknowledged, because it is next in the queue.
     async fn answer(&mut self, message: Message, cancel: CancellationToken) -> io::Result<()> {
         count(&self.counters.requests);
         self.reset(message.status).await;
@@ -89,7 +89,7 @@ impl<H: RequestHandler, W: AsyncWrite + Unpin + Send> Executor<H, W> {
         }
     }
 
-    /// Runs a request, or says why it is not understood; the connection is in step either way.
+    /// Runs a request, or reports why it cannot be decoded. The connection stays in sync either way.
     async fn execute(&mut self, message: Message, cancel: &CancellationToken) {
         let executed = match message.kind {
             PacketType::SqlBatch => self.batch(message, cancel).await,

@@ -1,4 +1,4 @@
-//! From the first byte to the answered login.
+//! The handshake: from the first byte of a connection to the login response.
 
 use std::io;
 use std::sync::Arc;
@@ -33,14 +33,14 @@ use crate::tds::reply::ReplySink;
 use crate::tds::token::{EnvChange, LoginAck, write_authentication, write_feature_ext_ack};
 use crate::value::Collation;
 
-/// Version clients are told: that of SQL Server 2022, build 4003.
+/// The version reported to clients: SQL Server 2022, build 4003.
 const SERVER_VERSION: [u8; 4] = [16, 0, 0x0F, 0xA3];
-/// Name of the server program, by which some clients tell its kind.
+/// Name of the server program, which some clients use to detect the kind of server.
 const PROGRAM: &str = "Microsoft SQL Server";
 const LANGUAGE: &str = "us_english";
 const CANNOT_OPEN_DATABASE: i32 = 4060;
 
-/// A connection whose login was accepted and answered.
+/// A connection whose login was accepted and acknowledged.
 pub(super) struct LoggedIn<H, S> {
     /// The stream, plain or under TLS.
     pub(super) transport: Transport<S>,
@@ -50,8 +50,8 @@ pub(super) struct LoggedIn<H, S> {
     pub(super) packet_size: usize,
 }
 
-/// Takes a connection through PRELOGIN, TLS and LOGIN7. `None` means that it ended in order: the client left,
-/// or was refused and told why.
+/// Takes a connection through PRELOGIN, TLS and LOGIN7. `None` means that the connection ended cleanly: the client
+/// disconnected, or its login was rejected with an error.
 pub(super) async fn log_in<L, S>(
     mut stream: S,
     logins: &L,
@@ -200,7 +200,7 @@ where
     Ok(Some(LoggedIn { transport, session, packet_size }))
 }
 
-/// Ends a login that a planned fault has struck.
+/// Ends a login into which a planned fault was injected.
 async fn answer_with_fault<T, W: AsyncWrite + Unpin>(
     mut reply: ReplySink<W>,
     login: &Login,
@@ -219,7 +219,7 @@ async fn answer_with_fault<T, W: AsyncWrite + Unpin>(
     Ok(None)
 }
 
-/// Tells why the login is refused: an ERROR, and a DONE with the error bit.
+/// Reports why the login is rejected: an ERROR, and a DONE with the error bit.
 async fn refuse<T, W: AsyncWrite + Unpin>(
     mut reply: ReplySink<W>,
     error: SqlError,
@@ -239,8 +239,8 @@ fn settled_packet_size(asked: u32) -> usize {
     }
 }
 
-/// Writes what follows the session's own events in the answer to an accepted login. mssql-tds insists on
-/// collation and packet size; the language is for completeness.
+/// Writes what follows the session's own events in the response to an accepted login. mssql-tds requires collation and
+/// packet size; the language is for completeness.
 fn acknowledge<W: AsyncWrite + Unpin>(reply: &mut ReplySink<W>, login: &Login, packet_size: usize) {
     let encoder = reply.encoder();
     EnvChange::Collation(Collation::DEFAULT.wire_bytes()).write(encoder.buffer().tail());

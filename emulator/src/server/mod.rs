@@ -5,9 +5,9 @@
 //! session     reader task -> queue of one -> executor -> RequestHandler -> ReplySink
 //! ```
 //!
-//! The reader always reads, so that an Attention or the end of the stream is seen while a request runs; each
-//! fires the request's token. The executor answers in the order of arrival. What a request does stays unknown
-//! here: sessions are reached through [`RequestHandler`](crate::request::RequestHandler) only.
+//! The reader reads continuously, so it sees an Attention or the end of the stream while a request is running. Either
+//! one fires the request's cancellation token. The executor responds in order of arrival. This module does not
+//! interpret requests: it reaches sessions only through [`RequestHandler`](crate::request::RequestHandler).
 
 mod counters;
 mod encryption;
@@ -39,11 +39,12 @@ use crate::request::LoginHandler;
 use executor::Executor;
 use handshake::LoggedIn;
 
-/// Requests that may wait while one runs. The reader holds at most one more, and reads on when there is room.
+/// Requests that may wait while one runs. The reader holds at most one more, and resumes reading when the queue has
+/// space.
 const QUEUED_REQUESTS: usize = 1;
 
-/// Serves one connection until the client leaves, breaks the protocol, or `shutdown` fires. A request that
-/// runs then is cancelled; the session is dropped, which rolls back. Dropping the future has the same effect.
+/// Serves one connection until the client disconnects, breaks the protocol, or `shutdown` fires. A running request is
+/// cancelled; the session is dropped, which rolls back. Dropping the future has the same effect.
 pub(crate) async fn serve<L, S>(
     stream: S,
     logins: Arc<L>,
@@ -79,7 +80,7 @@ where
 {
     let (read_half, write_half) = tokio::io::split(logged_in.transport);
     let (sender, inbox) = mpsc::channel(QUEUED_REQUESTS);
-    // A set, so that the reader ends with this future even if that is dropped.
+    // A `JoinSet` ends the reader task together with this future, even if the future is dropped.
     let mut reader = JoinSet::new();
     reader.spawn(reader::read_requests(
         read_half,

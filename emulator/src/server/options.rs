@@ -10,12 +10,12 @@ use crate::tls::ServerTls;
 /// Whether connections are encrypted.
 #[derive(Debug, Clone, Default)]
 pub enum Encryption {
-    /// Never. Clients that demand encryption refuse to connect (tedious goes on in plain text).
+    /// Never. Clients that demand encryption refuse to connect (tedious continues in plain text).
     #[default]
     Unsupported,
     /// As the client asks: everything, the login only, or nothing.
     Offered(ServerTls),
-    /// Everything; clients that cannot are sent away.
+    /// Everything is encrypted. Clients that cannot encrypt are rejected.
     Required(ServerTls),
 }
 
@@ -30,7 +30,7 @@ pub struct ServerOptions {
     pub max_message: usize,
     /// Time from connect to login, after which the connection is closed. Default: 30 seconds.
     pub login_timeout: Duration,
-    /// Counts what the server does.
+    /// The server's activity counters.
     pub counters: Arc<ServerCounters>,
 }
 

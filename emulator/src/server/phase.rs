@@ -1,4 +1,4 @@
-//! The phases of a connection: which messages each takes, and how long they may be.
+//! The phases of a connection: which messages each accepts, and how long they may be.
 
 use crate::tds::error::ProtocolError;
 use crate::tds::packet::PacketType;
@@ -8,16 +8,16 @@ const MAX_PRELOGIN: usize = 4088;
 /// Longest LOGIN7 (MS-TDS 2.2.6.4: 128 KiB less one byte).
 const MAX_LOGIN: usize = 128 * 1024 - 1;
 
-/// Where a connection stands.
+/// The current phase of a connection.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Phase {
-    /// Nothing was settled yet.
+    /// Nothing has been negotiated yet.
     PreLogin,
     /// PRELOGIN was answered, and TLS established where it was agreed.
     Login,
-    /// The login goes on with another token of integrated authentication.
+    /// The login continues with another token of integrated authentication.
     Token,
-    /// The login goes on with an access token.
+    /// The login continues with an access token.
     AccessToken,
     /// Logged in; requests may be as long as this.
     Requests {
@@ -27,7 +27,7 @@ pub(super) enum Phase {
 }
 
 impl Phase {
-    /// Longest message taken, in bytes.
+    /// Longest message accepted, in bytes.
     pub(super) fn max_message(self) -> usize {
         match self {
             Phase::PreLogin => MAX_PRELOGIN,
@@ -36,7 +36,7 @@ impl Phase {
         }
     }
 
-    /// Refuses message types that do not belong here.
+    /// Rejects message types that are not valid in this phase.
     pub(super) fn check(self, kind: PacketType) -> Result<(), ProtocolError> {
         let belongs = match self {
             Phase::PreLogin => kind == PacketType::PreLogin,

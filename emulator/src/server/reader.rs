@@ -1,7 +1,7 @@
-//! Reads the requests of a logged-in client, at all times.
+//! Continuously reads the requests of a logged-in client.
 //!
-//! It decodes nothing: messages go to the executor as they are. What it does at once is cancelling: an
-//! Attention cancels all requests before it, the end of the stream cancels everything.
+//! The reader does not decode messages; it passes them to the executor unchanged. It handles only cancellation itself:
+//! an Attention cancels all earlier requests, and the end of the stream cancels everything.
 
 use std::sync::Arc;
 
@@ -15,7 +15,7 @@ use super::phase::Phase;
 use crate::tds::error::ProtocolError;
 use crate::tds::packet::{Message, MessageReader, PacketType, ReadError, Status};
 
-/// What the executor has to answer.
+/// An item that the executor has to respond to.
 #[derive(Debug)]
 pub(super) enum Incoming {
     /// A request.
@@ -32,7 +32,7 @@ pub(super) enum Incoming {
         /// Its status bits, which may ask for a reset of the session.
         status: Status,
     },
-    /// A request the client took back while it sent it.
+    /// A request that the client withdrew while sending it.
     Ignored,
     /// An Attention, which is acknowledged after everything before it.
     Attention,
@@ -40,10 +40,10 @@ pub(super) enum Incoming {
     Broken(ProtocolError),
 }
 
-/// Reads until the stream ends, the client breaks the protocol, or `closed` fires; fires `closed` at the end
-/// of the stream. While the queue is full it waits and reads nothing: a client that sends more before its
-/// first answer, which the protocol does not allow, loses the prompt reaction to a closed socket, and nothing
-/// else.
+/// Reads until the stream ends, the client breaks the protocol, or `closed` fires; fires `closed` at the end of the
+/// stream. While the queue is full it waits and reads nothing. That only affects a client that sends more requests
+/// before its first response, which the protocol does not allow, and the only effect is that a closed socket is not
+/// noticed promptly.
 pub(super) async fn read_requests<R: AsyncRead + Unpin>(
     stream: R,
     queue: mpsc::Sender<Incoming>,
@@ -88,7 +88,7 @@ pub(super) async fn read_requests<R: AsyncRead + Unpin>(
     }
 }
 
-/// What a read means to the executor; `None` at the end of the stream.
+/// Converts the result of a read into an item for the executor; `None` at the end of the stream.
 fn classify(
     read: Result<Option<Message>, ReadError>,
     phase: Phase,

@@ -12,7 +12,7 @@ use crate::tds::packet::{MessageReader, MessageWriter, PacketType, ReadError};
 /// The resource that tokens for Azure SQL are issued for.
 const RESOURCE: &str = "https://database.windows.net/";
 
-/// Returns the client's token, after naming `authority` to a client that asks. `None` if the client left.
+/// Returns the client's token, after sending `authority` to a client that asks. `None` if the client disconnected.
 pub(super) async fn receive<S>(
     stream: &mut S,
     login: TokenLogin,

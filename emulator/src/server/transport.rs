@@ -35,7 +35,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> Transport<S> {
         }
     }
 
-    /// Stays as it is after the login.
+    /// Keeps the current transport after the login.
     pub(super) fn stay(&mut self) {
         if let Transport::Tls(stream) = self {
             stream.get_mut().0.login_done();

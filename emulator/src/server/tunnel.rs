@@ -1,8 +1,7 @@
-//! Carries a TLS handshake inside PRELOGIN packets, and then gets out of the way (MS-TDS 2.2.6.5, 3.2.5.2).
+//! Carries a TLS handshake inside PRELOGIN packets, and then passes bytes through unchanged (MS-TDS 2.2.6.5, 3.2.5.2).
 //!
-//! It never reads beyond what is asked for: during the handshake not beyond the packet, during an encrypted
-//! login not beyond the TLS record. What follows an encrypted login in plain text is therefore still in the
-//! socket.
+//! The tunnel never reads ahead: during the handshake it stops at the end of the packet, and during an encrypted login
+//! at the end of the TLS record. Plain text that follows an encrypted login is therefore still in the socket.
 
 use std::io;
 use std::pin::Pin;
@@ -17,14 +16,14 @@ use crate::tds::packet::{HEADER_LEN, PacketCutter, PacketHeader, PacketType};
 /// Bytes of the header of a TLS record, whose last two are the length of the rest.
 const RECORD_HEADER_LEN: usize = 5;
 
-/// What the stream consists of now.
+/// The current framing of the stream.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Framing {
     /// Packets around the handshake.
     Packets,
     /// TLS records, read one at a time.
     Records,
-    /// Bytes that are nobody's business here.
+    /// No framing: bytes pass through unchanged.
     Nothing,
 }
 
@@ -33,14 +32,14 @@ enum Framing {
 pub(super) struct Tunnel<S> {
     stream: S,
     framing: Framing,
-    /// The header being read, and how much of it is there.
+    /// The header being read, and how much of it has arrived.
     header: [u8; HEADER_LEN],
     header_len: usize,
     /// Bytes left of the packet or record whose header was read.
     left: usize,
     /// Handshake bytes not yet in a packet.
     outgoing: OutputBuffer,
-    /// Packets on their way.
+    /// Packets waiting to be written.
     packets: BytesMut,
 }
 
@@ -58,25 +57,25 @@ impl<S> Tunnel<S> {
         }
     }
 
-    /// The handshake is over: TLS records follow, bare.
+    /// Marks the end of the handshake. TLS records follow without packet headers.
     pub(super) fn handshake_done(&mut self) {
         self.framing = Framing::Records;
         (self.header_len, self.left) = (0, 0);
     }
 
-    /// The login is over, too, and everything stays encrypted: records need not be told apart any more.
+    /// Marks the end of the login on a fully encrypted connection. Record boundaries no longer need to be tracked.
     pub(super) fn login_done(&mut self) {
         self.framing = Framing::Nothing;
     }
 
-    /// The stream itself, from which nothing too much was read.
+    /// Returns the underlying stream. No bytes have been read ahead from it.
     pub(super) fn into_inner(self) -> S {
         self.stream
     }
 }
 
 impl<S: AsyncRead + Unpin> Tunnel<S> {
-    /// Reads at most `limit` bytes into `target`; answers how many, 0 at the end of the stream.
+    /// Reads at most `limit` bytes into `target`; returns how many, 0 at the end of the stream.
     fn poll_some(
         &mut self,
         cx: &mut Context<'_>,
@@ -91,7 +90,7 @@ impl<S: AsyncRead + Unpin> Tunnel<S> {
         Poll::Ready(Ok(read))
     }
 
-    /// Reads the header of the next packet, which stays here. `false` means the end of the stream.
+    /// Reads the header of the next packet, which is not passed on. `false` means the end of the stream.
     fn poll_packet_header(&mut self, cx: &mut Context<'_>) -> Poll<io::Result<bool>> {
         while self.header_len < HEADER_LEN {
             let mut part = ReadBuf::new(&mut self.header[self.header_len..]);

@@ -1,7 +1,7 @@
 //! The login of a Windows account: the Kerberos ticket that came with LOGIN7 is checked with the server's
 //! keytab.
 //!
-//! What the account may do is not known here.
+//! This module does not check the account's permissions.
 
 use bytes::Bytes;
 use ssbroker_kerberos::{Acceptor, Cause, Failure, Keytab};
@@ -13,18 +13,18 @@ use crate::tds::buffer::OutputBuffer;
 use crate::tds::packet::{MessageReader, MessageWriter, PacketType, ReadError};
 use crate::tds::token::write_authentication;
 
-/// Tokens taken after the first; Kerberos needs none, its negotiation one or two.
+/// The most tokens accepted after the first. Kerberos needs none, and its negotiation needs one or two.
 const FURTHER_TOKENS: usize = 4;
 
-/// An account whose ticket is right.
+/// An account whose ticket is valid.
 pub(super) struct Account {
     /// Its principal, `user@REALM`.
     pub(super) name: String,
-    /// The server's own token, by which the client knows that this is the server it asked for.
+    /// The server's own token, which proves to the client that this is the server it asked for.
     pub(super) answer: Vec<u8>,
 }
 
-/// Checks the token of a client. The inner error is to be told to the client.
+/// Checks a client's token. The caller must send the inner error to the client.
 pub(super) async fn check<S>(
     stream: &mut S,
     keytab: Option<Keytab>,
@@ -59,7 +59,7 @@ where
     Ok(Err(refusal("the client and the server do not come to an end")))
 }
 
-/// An answer that holds a token and nothing else asks for another one.
+/// A response that contains only a token asks the client for another token.
 async fn ask_on<S: AsyncWrite + Unpin>(stream: &mut S, token: &[u8]) -> std::io::Result<()> {
     let mut bytes = OutputBuffer::default();
     write_authentication(bytes.tail(), token);
@@ -76,7 +76,7 @@ async fn in_background(
     }
 }
 
-/// The embedded broker runs where its user is, so it says more than a server would.
+/// The emulator runs on its user's own machine, so it gives more detail than a server would.
 fn reason(failure: &Failure) -> String {
     let hint = match failure.cause() {
         Cause::NoServiceKey => {

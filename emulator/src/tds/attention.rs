@@ -1,9 +1,9 @@
 //! Attention: how a cancelled request ends, and how the Attention itself is acknowledged (MS-TDS 2.2.1.7,
 //! 2.2.7.6).
 //!
-//! The answer takes two messages: the first ends the interrupted reply without an ERROR token, the second is
-//! the acknowledgement alone. Real servers answer so; one message alone leaves tedious waiting, and an empty
-//! first message breaks SqlClient.
+//! The response takes two messages: the first ends the interrupted reply without an ERROR token, the second is the
+//! acknowledgement alone. Real servers respond this way; one message alone leaves tedious waiting, and an empty first
+//! message breaks SqlClient.
 
 use super::token::{Done, DoneKind};
 

@@ -1,6 +1,6 @@
-//! Bytes on their way out, without packet headers: small fields are gathered, large bodies kept by reference.
+//! A buffer of outgoing bytes, without packet headers. Small fields are copied and large bodies are kept by reference.
 //!
-//! A body of 20 MB that a row carries is put here as a reference to the engine's own bytes.
+//! For example, a 20 MB body in a row is stored as a reference to the engine's own bytes.
 
 use std::collections::VecDeque;
 
@@ -18,12 +18,12 @@ pub(crate) struct OutputBuffer {
 }
 
 impl OutputBuffer {
-    /// Bytes kept.
+    /// The number of buffered bytes.
     pub(crate) fn len(&self) -> usize {
         self.settled_len + self.tail.len()
     }
 
-    /// Whether nothing is kept.
+    /// Whether the buffer is empty.
     pub(crate) fn is_empty(&self) -> bool {
         self.len() == 0
     }
@@ -33,7 +33,7 @@ impl OutputBuffer {
         &mut self.tail
     }
 
-    /// Appends bytes, by reference if they are many.
+    /// Appends bytes, by reference if they are large.
     pub(crate) fn put_shared(&mut self, bytes: Bytes) {
         if bytes.len() < SHARE_FROM {
             self.tail.put_slice(&bytes);
@@ -44,7 +44,7 @@ impl OutputBuffer {
         self.settled.push_back(bytes);
     }
 
-    /// Forgets everything beyond the first `len` bytes, as when the value last begun cannot be written.
+    /// Discards everything after the first `len` bytes, for example when a partly written value cannot be completed.
     pub(crate) fn truncate(&mut self, len: usize) {
         let mut excess = self.len().saturating_sub(len);
         let from_tail = excess.min(self.tail.len());

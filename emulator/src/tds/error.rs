@@ -17,14 +17,14 @@ pub(crate) enum ProtocolError {
         /// Where, in bytes from the start of the message.
         offset: usize,
     },
-    /// The bytes are understood, but the emulator does not do what they ask.
+    /// The message is valid, but the emulator does not support what it requests.
     Unsupported(String),
     /// The message is longer than this many bytes.
     TooLong(usize),
 }
 
 impl ProtocolError {
-    /// A message that is wrong at `offset`.
+    /// A message that is malformed at `offset`.
     pub(crate) fn malformed(what: impl Into<String>, offset: usize) -> ProtocolError {
         ProtocolError::Malformed { what: what.into(), offset }
     }
@@ -34,7 +34,7 @@ impl ProtocolError {
         ProtocolError::Unsupported(what.into())
     }
 
-    /// The error as its sender is told: 4002 for a broken stream, 40510 for what is not supported.
+    /// The error that is sent to the client: 4002 for a broken stream, 40510 for what is not supported.
     pub(crate) fn to_sql_error(&self) -> SqlError {
         match self {
             ProtocolError::Malformed { .. } | ProtocolError::TooLong(_) => {

@@ -8,8 +8,8 @@ const QUERY_NOTIFICATION: u16 = 1;
 const TRANSACTION_DESCRIPTOR: u16 = 2;
 const TRACE_ACTIVITY: u16 = 3;
 
-/// Reads the headers up to the body, and gives the query notification they ask for. The transaction descriptor
-/// is checked for its form only: a connection has one transaction at most, and the session knows it.
+/// Reads the headers up to the body, and returns the query notification they ask for. Only the format of the
+/// transaction descriptor is checked: a connection has one transaction at most, and the session knows it.
 pub(crate) fn read_headers(message: &mut WireReader) -> Result<Option<NotificationRequest>, ProtocolError> {
     let total = message.u32("ALL_HEADERS length")? as usize;
     if total < 4 {
@@ -36,7 +36,7 @@ pub(crate) fn read_headers(message: &mut WireReader) -> Result<Option<Notificati
     Ok(notification)
 }
 
-/// What is to be said, to whom, and for how long the query is to be watched (MS-TDS 2.2.5.3.1).
+/// Reads the notification text, the service to notify, and the timeout (MS-TDS 2.2.5.3.1).
 fn notification_request(mut data: WireReader) -> Result<NotificationRequest, ProtocolError> {
     let text = byte_counted_text(&mut data, "notification text")?;
     let deployment = byte_counted_text(&mut data, "notification service")?;
@@ -44,7 +44,7 @@ fn notification_request(mut data: WireReader) -> Result<NotificationRequest, Pro
     Ok(NotificationRequest { text, deployment, timeout })
 }
 
-/// Text with its length in bytes in two bytes.
+/// Reads text that is prefixed with its length in bytes, as a two-byte number.
 fn byte_counted_text(data: &mut WireReader, what: &str) -> Result<String, ProtocolError> {
     let bytes = data.u16(what)?;
     if bytes % 2 != 0 {

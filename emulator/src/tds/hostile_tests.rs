@@ -1,8 +1,8 @@
-//! Hostile bytes: every decoder answers cut, changed and random messages by a value or an error, without a
-//! panic.
+//! Malformed input: every decoder returns a value or an error for truncated, mutated and random messages, and never
+//! panics.
 //!
-//! Memory is bounded by construction, as decoders only slice the message; that a huge announced length is
-//! refused before anything is allocated has a test of its own.
+//! Memory is bounded by construction, because decoders only slice the message. A separate test checks that a huge
+//! declared length is rejected before anything is allocated.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use rand::rngs::StdRng;
@@ -17,7 +17,7 @@ use crate::value::{Length, SqlType, Value};
 
 const ROUNDS: usize = 4000;
 
-/// Runs all decoders; what they answer does not matter.
+/// Runs all decoders and ignores their results.
 fn decode_all(bytes: &Bytes) {
     let _ = PreLogin::decode(bytes.clone());
     let _ = Login::decode(bytes.clone());
@@ -105,7 +105,7 @@ async fn c128_random_packets_do_not_panic() {
     }
 }
 
-/// The same for as long as somebody asks for it, and packets as they come off a socket.
+/// The same with random input for as long as `FUZZ_SECONDS` says, including packets as they arrive from a socket.
 #[test]
 fn random_input_is_read_or_refused() {
     let messages = valid_messages();
@@ -145,7 +145,7 @@ fn change(message: &mut BytesMut, random: &mut StdRng) {
     }
 }
 
-/// A message in packets whose headers are right but for some of them.
+/// Splits a message into packets, some of which have invalid headers.
 fn in_packets(message: &[u8], random: &mut StdRng) -> Vec<u8> {
     let kind = [1, 3, 6, 14, 16, 18][random.random_range(0..6)];
     let mut bytes = Vec::new();

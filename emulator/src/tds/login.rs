@@ -1,4 +1,4 @@
-//! LOGIN7: who logs in, and with which wishes (MS-TDS 2.2.6.4).
+//! LOGIN7: the client's credentials and requested options (MS-TDS 2.2.6.4).
 //!
 //! The password leaves this file only inside [`LoginRequest`], which never prints it.
 
@@ -16,7 +16,7 @@ const OLDEST_VERSION: u32 = 0x7400_0000;
 const TABLE: usize = 36;
 /// Length of the fixed part.
 const FIXED_LEN: usize = 94;
-/// Where the length of a long ticket stands.
+/// The offset of the field that holds the length of a long ticket.
 const LONG_TICKET_LENGTH: usize = 90;
 const INTEGRATED_SECURITY: u8 = 0x80;
 const HAS_EXTENSION: u8 = 0x10;
@@ -64,7 +64,7 @@ impl Feature {
 pub(crate) struct Login {
     /// Version of the protocol, at least 7.4.
     pub(crate) tds_version: u32,
-    /// Packet size wished for; 0 leaves it to the server.
+    /// Requested packet size; 0 lets the server choose.
     pub(crate) packet_size: u32,
     /// The features asked for.
     pub(crate) features: Vec<Feature>,
@@ -75,7 +75,7 @@ pub(crate) struct Login {
 }
 
 impl Login {
-    /// Decodes the message. Versions before 7.4 and a change of password are refused by name.
+    /// Decodes the message. Versions before 7.4 and a change of password are rejected with an error that names them.
     pub(crate) fn decode(payload: Bytes) -> Result<Login, ProtocolError> {
         let mut fixed = WireReader::new(payload.clone());
         let length = fixed.u32("LOGIN7 length")? as usize;
@@ -102,7 +102,7 @@ struct Fields {
 }
 
 impl Fields {
-    /// Its length counts bytes, and stands in a field of its own if it is a long one.
+    /// The ticket's length is in bytes. A long ticket has its length in a separate field.
     fn ticket(&self) -> Result<Option<Bytes>, ProtocolError> {
         if self.bytes[25] & INTEGRATED_SECURITY == 0 {
             return Ok(None);
@@ -183,7 +183,7 @@ impl Fields {
     }
 }
 
-/// The password's bytes: each had its halves swapped and was then combined with 0xA5.
+/// The password's bytes: each had its halves swapped and was then XORed with 0xA5.
 fn unscrambled(bytes: &[u8]) -> Vec<u8> {
     bytes.iter().map(|byte| (byte ^ 0xA5).rotate_left(4)).collect()
 }

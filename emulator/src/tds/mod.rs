@@ -1,8 +1,8 @@
 //! The wire: packets, the messages of clients, the tokens of replies (MS-TDS, version 7.4).
 //!
-//! A request comes in as packets, which [`packet`] joins to a message; [`batch`], [`rpc`] and
-//! [`transaction_manager`] decode it. The events of its answer become tokens in [`encoder`], and packets
-//! again in [`reply`]. This module knows values and their types, but neither SQL nor sessions.
+//! A request comes in as packets, which [`packet`] joins to a message; [`batch`], [`rpc`] and [`transaction_manager`]
+//! decode it. The events of its response become tokens in [`encoder`], and packets again in [`reply`]. This module
+//! knows values and their types, but neither SQL nor sessions.
 
 pub(crate) mod attention;
 pub(crate) mod batch;

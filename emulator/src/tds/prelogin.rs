@@ -1,4 +1,4 @@
-//! PRELOGIN: versions, encryption and what else is settled before the login (MS-TDS 2.2.6.5).
+//! PRELOGIN: versions, encryption and the other options that are negotiated before the login (MS-TDS 2.2.6.5).
 
 use bytes::{BufMut, Bytes, BytesMut};
 
@@ -52,10 +52,9 @@ impl EncryptionOption {
 pub(crate) struct PreLogin {
     /// Version of the sender's program: major, minor, build (big-endian), sub-build.
     pub(crate) version: [u8; 6],
-    /// What it says about encryption.
+    /// The sender's encryption setting.
     pub(crate) encryption: EncryptionOption,
-    /// FEDAUTHREQUIRED, if it was sent. A reply must have it only if the request had (ODBC 18 gives up
-    /// otherwise).
+    /// FEDAUTHREQUIRED, if it was sent. A reply must have it only if the request had (ODBC 18 disconnects otherwise).
     pub(crate) federated_authentication: Option<u8>,
 }
 

@@ -1,6 +1,6 @@
 //! Sends replies: the [`ResultSink`] of a connection.
 //!
-//! Large replies leave while they are made; a slow reader holds the request up in [`ResultSink::flush`]. The
+//! Large replies are sent while they are being produced; a slow reader blocks the request in [`ResultSink::flush`]. The
 //! stream may be a socket, a TLS stream or a pipe in memory.
 
 use std::future::Future;
@@ -31,12 +31,12 @@ impl<W: AsyncWrite + Unpin> ReplySink<W> {
         ReplySink { encoder, writer: MessageWriter::new(stream), closed, cut: false }
     }
 
-    /// Sets the packet size settled at login.
+    /// Sets the packet size negotiated at login.
     pub(crate) fn set_packet_size(&mut self, size: usize) {
         self.writer.set_packet_size(size);
     }
 
-    /// Sets the session that the packets name.
+    /// Sets the session id for the packet headers.
     pub(crate) fn set_spid(&mut self, spid: u16) {
         self.writer.set_spid(spid);
     }
@@ -74,7 +74,7 @@ impl<W: AsyncWrite + Unpin> ReplySink<W> {
         self.encoder.is_fatal()
     }
 
-    /// Ends the stream in order.
+    /// Shuts the stream down cleanly.
     pub(crate) async fn shutdown(&mut self) -> io::Result<()> {
         self.writer.shutdown().await
     }
@@ -117,7 +117,7 @@ impl<W: AsyncWrite + Unpin + Send> ResultSink for ReplySink<W> {
         self.cut = true;
     }
 
-    /// Sends whole packets; the last, unfinished one stays. Safe to cancel.
+    /// Sends whole packets; the last, unfinished one stays buffered. Safe to cancel.
     fn flush(&mut self) -> Pin<Box<dyn Future<Output = io::Result<()>> + Send + '_>> {
         Box::pin(self.send_unless_cut(false))
     }

@@ -16,14 +16,14 @@ const ROLLBACK: u16 = 8;
 const SAVE: u16 = 9;
 const BEGIN_NEXT: u8 = 0x01;
 
-/// What a length of a name counts: bytes as MS-TDS says and SqlClient sends, or characters as tedious sends.
+/// The unit of a name's length: bytes, as MS-TDS specifies and SqlClient sends, or characters, as tedious sends.
 #[derive(Debug, Clone, Copy)]
 enum NameUnit {
     Byte,
     Character,
 }
 
-/// Decodes a request; those for distributed transactions are refused by name.
+/// Decodes a request. Requests for distributed transactions are rejected with an error that names them.
 pub(crate) fn decode(payload: Bytes) -> Result<TransactionRequest, ProtocolError> {
     let mut message = WireReader::new(payload);
     headers::read_headers(&mut message)?;

@@ -1,4 +1,4 @@
-//! Reads the fields of one message: every read is checked against what is left, before anything is allocated.
+//! Reads the fields of one message: every read is checked against the remaining length, before anything is allocated.
 //!
 //! Byte strings come out as slices that share the message's memory.
 
@@ -39,12 +39,12 @@ impl WireReader {
         self.rest.is_empty()
     }
 
-    /// The next byte, which stays.
+    /// The next byte, without consuming it.
     pub(crate) fn peek(&self) -> Option<u8> {
         self.rest.first().copied()
     }
 
-    /// A "malformed" error at this place.
+    /// A "malformed" error at this position.
     pub(crate) fn malformed(&self, what: impl Into<String>) -> ProtocolError {
         ProtocolError::malformed(what, self.offset())
     }
@@ -90,19 +90,19 @@ impl WireReader {
         Ok(utf16_text(&self.take(units.saturating_mul(2), what)?))
     }
 
-    /// Text with its length in characters in one byte (B_VARCHAR).
+    /// Text prefixed with its length in characters as one byte (B_VARCHAR).
     pub(crate) fn b_varchar(&mut self, what: &str) -> Result<String, ProtocolError> {
         let units = self.u8(what)?;
         self.utf16(usize::from(units), what)
     }
 
-    /// Bytes with their number in one byte (B_VARBYTE).
+    /// Bytes prefixed with their count as one byte (B_VARBYTE).
     pub(crate) fn b_varbyte(&mut self, what: &str) -> Result<Bytes, ProtocolError> {
         let count = self.u8(what)?;
         self.take(usize::from(count), what)
     }
 
-    /// Text with its length in characters in two bytes (US_VARCHAR).
+    /// Text prefixed with its length in characters as two bytes (US_VARCHAR).
     pub(crate) fn us_varchar(&mut self, what: &str) -> Result<String, ProtocolError> {
         let units = self.u16(what)?;
         self.utf16(usize::from(units), what)

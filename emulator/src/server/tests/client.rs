@@ -125,7 +125,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin> TestClient<S> {
         PreLogin::decode(self.message().await.unwrap()).unwrap()
     }
 
-    /// Logs in and answers the tokens of the reply.
+    /// Logs in and returns the tokens of the reply.
     pub(super) async fn login(&mut self, password: &str) -> Vec<Token> {
         self.send_login(password).await;
         self.reply().await.unwrap()

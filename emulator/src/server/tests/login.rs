@@ -91,7 +91,7 @@ async fn only_the_login_is_encrypted_when_both_say_off() {
     client.send_login("secret").await;
     client.stream.flush().await.unwrap();
     let mut client = TestClient::new(client.stream.into_inner().0.into_inner());
-    // The request follows the encrypted login at once, so that reading too much of the latter would lose it.
+    // The request follows the encrypted login at once, so that reading too much of the login would lose the request.
     client.batch("rows 2").await;
     assert!(matches!(client.reply().await.unwrap()[0], Token::EnvChange(_)));
     assert_eq!(client.reply().await.unwrap().len(), 4);

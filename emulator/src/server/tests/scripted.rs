@@ -1,4 +1,4 @@
-//! A session that does what the text of a batch says, and writes down what it was asked.
+//! A session that follows the script in the text of a batch and records the requests it receives.
 
 use std::sync::{Arc, Mutex};
 
@@ -17,7 +17,7 @@ pub(super) struct ScriptedLogins {
     pub(super) seen: Seen,
 }
 
-/// What the sessions were asked, in order; tests may wait for it.
+/// The requests that the sessions received, in order. Tests can wait for them.
 #[derive(Debug, Clone)]
 pub(super) struct Seen {
     lines: Arc<Mutex<Vec<String>>>,
@@ -67,7 +67,7 @@ impl LoginHandler for ScriptedLogins {
     }
 }
 
-/// The session; its end is written down, too.
+/// The scripted session. Its end is recorded too.
 #[derive(Debug)]
 pub(super) struct ScriptedSession {
     seen: Seen,

@@ -15,31 +15,31 @@ use crate::error::SqlError;
 use crate::output::Event;
 use crate::value::{Column, Value};
 
-/// Bytes kept from which on a flush should come first.
+/// The number of buffered bytes at which the caller should flush.
 const FULL: usize = 32 * 1024;
-/// Number of the error for a row that is not of its columns' types.
+/// Number of the error for a row that does not match its column types.
 const INTERNAL_ERROR: i32 = 8624;
 
-/// Gathers the tokens of one reply after the other.
+/// Collects the tokens of a connection's replies, one reply at a time.
 #[derive(Debug)]
 pub(crate) struct TokenEncoder {
     server: Arc<str>,
     buffer: OutputBuffer,
     columns: Option<Arc<[Column]>>,
     pending: Option<Done>,
-    /// An ERROR went out that no DONE has followed yet.
+    /// An ERROR was emitted and no DONE has followed it yet.
     error_open: bool,
     /// A value could not be sent; rows are withheld up to the next DONE, which says "failed".
     broken: bool,
-    /// An error that ends the connection went out.
+    /// An error that ends the connection was emitted.
     fatal: bool,
 }
 
-/// Severity from which on an error ends the connection.
+/// The lowest severity at which an error ends the connection.
 const FATAL: u8 = 20;
 
 impl TokenEncoder {
-    /// An encoder that names the server so in its messages.
+    /// An encoder that uses this server name in its messages.
     pub(crate) fn new(server: Arc<str>) -> TokenEncoder {
         TokenEncoder {
             server,
@@ -52,8 +52,8 @@ impl TokenEncoder {
         }
     }
 
-    /// Takes one event. A value that is not of its declared type becomes an ERROR token (8624): it is the
-    /// emulator's own mistake, and must neither pass silently nor garble the reply.
+    /// Encodes one event. A value that is not of its declared type becomes an ERROR token (8624): it is a bug in the
+    /// emulator, and must neither pass silently nor garble the reply.
     pub(crate) fn emit(&mut self, event: Event) {
         self.write_pending();
         match event {
@@ -80,7 +80,7 @@ impl TokenEncoder {
         }
     }
 
-    /// Answers a request that was not understood.
+    /// Responds with an error to a request that could not be decoded.
     pub(crate) fn refuse(&mut self, error: &ProtocolError) {
         self.emit(Event::Error(error.to_sql_error()));
     }
@@ -90,12 +90,12 @@ impl TokenEncoder {
         self.buffer.len() >= FULL
     }
 
-    /// Whether an error went out that ends the connection.
+    /// Whether an error that ends the connection was emitted.
     pub(crate) fn is_fatal(&self) -> bool {
         self.fatal
     }
 
-    /// Gives up waiting whether anything follows the DONE held back: something will, as the reply goes on.
+    /// Writes the DONE that was held back. The reply continues, so more tokens will follow it.
     pub(crate) fn release(&mut self) {
         self.write_pending();
     }
@@ -105,19 +105,19 @@ impl TokenEncoder {
         &mut self.buffer
     }
 
-    /// Sees to it that a DONE of a statement ends what was emitted so far.
+    /// Ensures that the output so far ends with a statement's DONE.
     pub(crate) fn end_statements(&mut self) {
         if self.pending.is_none() {
             self.hold(Done::plain(DoneKind::Statement).failed_if(self.error_open));
         }
     }
 
-    /// Another procedure call begins: what was held back does not end it.
+    /// Starts another procedure call. A DONE that was held back does not count as the end of this call.
     pub(crate) fn begin_procedure(&mut self) {
         self.write_pending();
     }
 
-    /// Sees to it that a DONEPROC ends what was emitted so far.
+    /// Ensures that the output so far ends with a DONEPROC.
     pub(crate) fn end_procedure(&mut self) {
         if self.pending.is_none_or(|done| done.kind != DoneKind::Procedure) {
             self.write_pending();

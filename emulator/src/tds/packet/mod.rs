@@ -1,7 +1,7 @@
 //! Framing: the only place that knows packet headers (MS-TDS 2.2.3.1).
 //!
-//! [`MessageReader`] assembles the messages of a client, [`MessageWriter`] cuts replies into packets. What a
-//! message contains must stay unknown here.
+//! [`MessageReader`] assembles the messages of a client, [`MessageWriter`] cuts replies into packets. This module must
+//! not depend on the contents of a message.
 
 use std::io;
 use std::time::Duration;
@@ -14,9 +14,9 @@ use super::error::ProtocolError;
 
 /// Bytes of a packet header.
 pub(crate) const HEADER_LEN: usize = 8;
-/// Packet size until LOGIN7 has settled another.
+/// Packet size until LOGIN7 has negotiated another.
 pub(crate) const DEFAULT_PACKET_SIZE: usize = 4096;
-/// Smallest and largest packet size that can be settled (MS-TDS 2.2.6.4, PacketSize).
+/// Smallest and largest packet size that can be negotiated (MS-TDS 2.2.6.4, PacketSize).
 pub(crate) const PACKET_SIZES: std::ops::RangeInclusive<usize> = 512..=32767;
 
 /// Bytes gathered before the socket is written to.
@@ -78,7 +78,7 @@ impl Status {
     pub(crate) const END_OF_MESSAGE: Status = Status(0x01);
     /// The message is to be ignored.
     pub(crate) const IGNORE: Status = Status(0x02);
-    /// The session is to be reset before the message is answered.
+    /// The session is to be reset before the message is processed.
     pub(crate) const RESET_CONNECTION: Status = Status(0x08);
     /// As `RESET_CONNECTION`, but the transaction is kept.
     pub(crate) const RESET_CONNECTION_SKIP_TRANSACTION: Status = Status(0x10);
@@ -107,7 +107,7 @@ pub(crate) struct PacketHeader {
 }
 
 impl PacketHeader {
-    /// Decodes a header; a length below the header's own is refused.
+    /// Decodes a header. A packet length smaller than the header itself is rejected.
     pub(crate) fn decode(header: &[u8; HEADER_LEN]) -> Result<PacketHeader, ProtocolError> {
         let mut bytes = header.as_slice();
         let kind = bytes.get_u8();
@@ -154,7 +154,7 @@ pub(crate) struct Message {
 pub(crate) enum ReadError {
     /// The stream failed, or ended inside a message.
     Io(io::Error),
-    /// The packets make no message.
+    /// The packets do not form a valid message.
     Protocol(ProtocolError),
 }
 
@@ -179,7 +179,7 @@ impl From<ProtocolError> for ReadError {
     }
 }
 
-/// Assembles the packets of a stream to messages. It never reads beyond the packet it is in.
+/// Assembles the packets of a stream into messages. It never reads beyond the current packet.
 #[derive(Debug)]
 pub(crate) struct MessageReader<R> {
     stream: R,
@@ -188,15 +188,14 @@ pub(crate) struct MessageReader<R> {
 }
 
 impl<R: AsyncRead + Unpin> MessageReader<R> {
-    /// A reader at the border of two messages.
+    /// A reader positioned at a message boundary.
     pub(crate) fn new(stream: R) -> MessageReader<R> {
         MessageReader { stream, excess: None }
     }
 
-    /// The next message, or `None` at an orderly end of the stream. A message of more than `limit` bytes is
-    /// refused before its excess is read. An Attention inside an unfinished message takes that message's
-    /// place: the client has given it up. Not safe to cancel: a reader whose future was dropped is out of
-    /// step.
+    /// The next message, or `None` at a clean end of the stream. A message of more than `limit` bytes is rejected
+    /// before its excess is read. An Attention inside an unfinished message replaces that message, because the client
+    /// has abandoned it. Not safe to cancel: a reader whose future was dropped is out of sync.
     pub(crate) async fn read(&mut self, limit: usize) -> Result<Option<Message>, ReadError> {
         let Some(first) = self.header().await? else { return Ok(None) };
         let (mut header, mut status) = (first, first.status);
@@ -282,8 +281,8 @@ impl PacketCutter {
         PacketCutter { packet_size: DEFAULT_PACKET_SIZE, next_id: 1, spid: 0 }
     }
 
-    /// Moves one full packet from `data` to `target` if more than one packet's worth is there: no packet but
-    /// a message's last may be short, and the last must not be empty.
+    /// Moves one full packet from `data` to `target` if more than one packet's worth is buffered. Only the last packet
+    /// of a message may be short, and it must not be empty.
     pub(crate) fn cut_full(
         &mut self,
         kind: PacketType,
@@ -326,25 +325,25 @@ impl<W: AsyncWrite + Unpin> MessageWriter<W> {
         MessageWriter { stream, cutter: PacketCutter::new(), stage: BytesMut::new() }
     }
 
-    /// Sets the packet size, for the messages from the next on.
+    /// Sets the packet size, starting with the next message.
     pub(crate) fn set_packet_size(&mut self, size: usize) {
         self.cutter.packet_size = size.clamp(*PACKET_SIZES.start(), *PACKET_SIZES.end());
     }
 
-    /// Sets the session that the headers name.
+    /// Sets the session id for the packet headers.
     pub(crate) fn set_spid(&mut self, spid: u16) {
         self.cutter.spid = spid;
     }
 
-    /// Writes whole packets of an unfinished message and leaves the rest. Safe to cancel: what was not
-    /// written is kept and goes first next time.
+    /// Writes whole packets of an unfinished message and leaves the rest. Safe to cancel: unwritten bytes are kept and
+    /// written first next time.
     pub(crate) async fn write_full(&mut self, kind: PacketType, data: &mut OutputBuffer) -> io::Result<()> {
         self.stage_full(kind, data).await?;
         self.drain().await
     }
 
-    /// Writes all of an unfinished message so far: its packets may be short, which clients tell by their
-    /// length. The last packet of the message follows in any case. Safe to cancel.
+    /// Writes all of an unfinished message so far: its packets may be short, which clients detect from their length.
+    /// The last packet of the message follows in any case. Safe to cancel.
     pub(crate) async fn write_all(&mut self, kind: PacketType, data: &mut OutputBuffer) -> io::Result<()> {
         self.stage_full(kind, data).await?;
         if !data.is_empty() {
@@ -360,7 +359,7 @@ impl<W: AsyncWrite + Unpin> MessageWriter<W> {
         self.drain().await
     }
 
-    /// Ends the stream in order, as far as the peer lets it.
+    /// Shuts the stream down cleanly, as far as the peer allows.
     pub(crate) async fn shutdown(&mut self) -> io::Result<()> {
         self.stream.shutdown().await
     }
@@ -382,7 +381,7 @@ impl<W: AsyncWrite + Unpin> MessageWriter<W> {
 
 #[cfg(test)]
 impl<W> MessageWriter<W> {
-    /// Gives the stream back.
+    /// Returns the underlying stream.
     pub(crate) fn into_inner(self) -> W {
         self.stream
     }

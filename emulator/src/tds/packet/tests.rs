@@ -1,4 +1,4 @@
-//! Framing: what comes out of the packets that went in.
+//! Framing tests: the messages that are read from given packets.
 
 use super::*;
 

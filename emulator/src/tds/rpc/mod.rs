@@ -11,12 +11,12 @@ use super::wire::WireReader;
 use crate::request::{CallParameter, NotificationRequest, ProcedureCall, ProcedureName, TableParameter};
 use crate::value::{SqlType, Value};
 
-/// Stands for the length of a name when the procedure is called by number.
+/// Sent in place of the name length when the procedure is called by number.
 const BY_NUMBER: u16 = 0xFFFF;
 /// Separates calls since TDS 7.2.
 const BATCH_FLAG: u8 = 0xFF;
-/// Separated calls before; some clients still send it. No name is so long: the `@` included, it has at most
-/// 128 characters, of which clients send no more than 127.
+/// The separator before TDS 7.2, which some clients still send. It cannot be mistaken for a name length: a name has at
+/// most 128 characters including the `@`, and clients send no more than 127.
 const OLD_BATCH_FLAG: u8 = 0x80;
 /// Ends a call that is not to be executed.
 const NO_EXECUTION_FLAG: u8 = 0xFE;
@@ -55,7 +55,7 @@ fn call(message: &mut WireReader, items: &mut usize) -> Result<Call, ProtocolErr
         BY_NUMBER => ProcedureName::Number(message.u16("procedure number")?),
         length => ProcedureName::Name(message.utf16(usize::from(length), "procedure name")?),
     };
-    // Recompilation and reuse of metadata change no answer: metadata is always sent.
+    // Recompilation and reuse of metadata do not affect the response: metadata is always sent.
     let _options = message.u16("procedure options")?;
     let (mut parameters, mut tables) = (Vec::new(), Vec::new());
     loop {

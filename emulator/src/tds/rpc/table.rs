@@ -5,7 +5,7 @@ use crate::tds::error::ProtocolError;
 use crate::tds::types::{TypeInfo, read_value};
 use crate::tds::wire::WireReader;
 
-/// The byte that stands where other parameters have their type.
+/// The type byte that marks a table-valued parameter.
 pub(super) const TYPE: u8 = 0xF3;
 
 const NO_COLUMNS: u16 = 0xFFFF;
@@ -14,7 +14,7 @@ const END: u8 = 0x00;
 const ROW: u8 = 0x01;
 const SORT_ORDER: u8 = 0x10;
 const COLUMN_ORDER: u8 = 0x11;
-/// A default takes memory and no byte of the message, so the size of the message is no bound.
+/// A default value takes memory but no bytes in the message, so the message size does not limit the number of values.
 const MOST_VALUES: usize = 10_000_000;
 
 /// Reads the parameter at that position, from its type byte on.
@@ -56,7 +56,7 @@ fn columns(message: &mut WireReader) -> Result<Vec<Option<TypeInfo>>, ProtocolEr
     (0..count.unwrap_or(0)).map(column).collect()
 }
 
-/// The columns in the order in which a row has their values. That rows are sorted is of no use here.
+/// The columns in the order in which a row has their values. The sort order of the rows is ignored.
 fn order_of_values(message: &mut WireReader, width: usize) -> Result<Vec<usize>, ProtocolError> {
     let mut order: Vec<usize> = (0..width).collect();
     loop {

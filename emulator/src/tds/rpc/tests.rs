@@ -71,7 +71,7 @@ fn what_the_emulator_lacks_is_refused_by_name() {
 fn a_cut_message_is_an_error_wherever_it_is_cut() {
     let whole = bytes_of(&sample_calls()[..1]).freeze();
     let complete: Vec<usize> = (0..whole.len()).filter(|cut| decode(whole.slice(..*cut)).is_ok()).collect();
-    // Only where a parameter ends is the rest a message of its own: before each of the three.
+    // A truncated message is complete only if it ends at a parameter boundary: before each of the three parameters.
     assert_eq!(complete.len(), 3, "{complete:?}");
 }
 

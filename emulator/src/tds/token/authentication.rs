@@ -6,7 +6,7 @@ use super::put_with_length;
 
 const TOKEN: u8 = 0xED;
 
-/// Writes the token. Answers of Kerberos are some hundred bytes long.
+/// Writes the token. Kerberos responses are a few hundred bytes long.
 pub(crate) fn write_authentication(target: &mut BytesMut, answer: &[u8]) {
     put_with_length(target, TOKEN, |body| body.put_slice(answer));
 }

@@ -7,7 +7,7 @@ use crate::tds::types::{write_type_info, write_type_info_not_null};
 use crate::value::{Column, SqlType};
 
 const TOKEN: u8 = 0x81;
-/// User type of `timestamp`, by which clients tell it from `binary(8)`.
+/// User type of `timestamp`, which lets clients distinguish it from `binary(8)`.
 const TIMESTAMP: u32 = 0x50;
 const NULLABLE: u16 = 0x0001;
 /// Whether the column can be updated is not known, as for most queries of a real server.

@@ -24,7 +24,7 @@ pub(crate) struct Done {
     pub(crate) status: u16,
     /// CurCmd: what kind of statement it was.
     pub(crate) command: u16,
-    /// Rows returned or changed; of meaning only with [`Done::COUNT`].
+    /// Rows returned or changed; only meaningful with [`Done::COUNT`].
     pub(crate) count: u64,
 }
 
@@ -58,7 +58,7 @@ impl Done {
         self
     }
 
-    /// The same token, followed by more.
+    /// The same token, with the MORE bit set.
     pub(crate) fn followed(mut self) -> Done {
         self.status |= Done::MORE;
         self

@@ -7,7 +7,7 @@ use crate::output::Change;
 
 const TOKEN: u8 = 0xE3;
 
-/// The changes this server tells of.
+/// The changes this server reports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum EnvChange {
     /// What a session changed (types 1, 8, 9, 10 and 18).

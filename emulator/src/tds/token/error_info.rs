@@ -1,4 +1,4 @@
-//! ERROR and INFO: what the server has to say (MS-TDS 2.2.7.10, 2.2.7.13).
+//! ERROR and INFO: errors and informational messages (MS-TDS 2.2.7.10, 2.2.7.13).
 
 use bytes::{BufMut, BytesMut};
 

@@ -1,4 +1,4 @@
-//! FEATUREEXTACK: which of the features asked for the server has (MS-TDS 2.2.7.11).
+//! FEATUREEXTACK: which of the requested features the server supports (MS-TDS 2.2.7.11).
 
 use bytes::{BufMut, BytesMut};
 
@@ -8,8 +8,8 @@ const TOKEN: u8 = 0xAE;
 /// The features of the server, each with the data of its acknowledgement.
 const SUPPORTED: [(u8, &[u8]); 2] = [(Feature::FEDERATED_AUTHENTICATION, &[]), (Feature::UTF8_SUPPORT, &[1])];
 
-/// Writes the token, or nothing if nothing is acknowledged. Only FEDAUTH and UTF8_SUPPORT ever are: a feature
-/// that is not named counts as lacking, and all clients accept that.
+/// Writes the token, or nothing if nothing is acknowledged. Only FEDAUTH and UTF8_SUPPORT are ever acknowledged. A
+/// feature that is not listed counts as unsupported, and all clients accept that.
 pub(crate) fn write_feature_ext_ack(target: &mut BytesMut, asked: &[Feature]) {
     let is_asked = |(id, _): &&(u8, &[u8])| asked.iter().any(|feature| feature.id == *id);
     let mut acknowledged = SUPPORTED.iter().filter(is_asked).peekable();

@@ -30,15 +30,15 @@ pub(crate) use row::write_row;
 #[cfg(test)]
 pub(crate) use testing::{Token, read_tokens};
 
-/// Writes text with its length in characters in one byte (B_VARCHAR); what is beyond 255 is cut.
+/// Writes text prefixed with its length in characters as one byte (B_VARCHAR). Text is truncated to 255 characters.
 pub(crate) fn put_b_varchar(target: &mut BytesMut, text: &str) {
     let at = target.len();
     target.put_u8(0);
     target[at] = put_units(target, text, usize::from(u8::MAX)) as u8;
 }
 
-/// Writes text with its length in characters in two bytes (US_VARCHAR). Texts are cut at 8000 characters, the
-/// most that PRINT can say; that is well below what the two-byte length of their token allows.
+/// Writes text prefixed with its length in characters as two bytes (US_VARCHAR). Texts are truncated to 8000
+/// characters, the most that PRINT can output; that is well below what the two-byte length of their token allows.
 pub(crate) fn put_us_varchar(target: &mut BytesMut, text: &str) {
     let at = target.len();
     target.put_u16_le(0);
@@ -46,7 +46,7 @@ pub(crate) fn put_us_varchar(target: &mut BytesMut, text: &str) {
     target[at..at + 2].copy_from_slice(&length.to_le_bytes());
 }
 
-/// Writes the first characters of a text; how many there are.
+/// Writes at most `most` characters of a text and returns how many it wrote.
 fn put_units(target: &mut BytesMut, text: &str, most: usize) -> usize {
     let start = target.len();
     if !text.is_ascii() {

@@ -6,7 +6,7 @@ use crate::tds::error::ProtocolError;
 use crate::tds::wire::WireReader;
 use crate::value::{Collation, Length, SqlType};
 
-/// Length that stands for `(max)`, hence for values in chunks.
+/// The length that means `(max)`. Such values are sent in chunks.
 const MAX_LENGTH: u16 = 0xFFFF;
 /// Largest length of a sql_variant with its description.
 const VARIANT_LENGTH: u32 = 8009;
@@ -22,7 +22,7 @@ const BINARY_COLLATION: u32 = 0b11 << 24;
 pub(crate) enum Form {
     /// No bytes at all; the value is NULL.
     Absent,
-    /// So many bytes; never NULL.
+    /// This many bytes; never NULL.
     Fixed(usize),
     /// A length of one byte; 0 is NULL.
     ByteLength,
@@ -94,8 +94,8 @@ impl TypeInfo {
     }
 }
 
-/// Writes the description of a column or parameter that may be NULL. `text`, `ntext` and `image` go out as
-/// their `(max)` kin, which clients read alike and which need no text pointers.
+/// Writes the description of a column or parameter that may be NULL. `text`, `ntext` and `image` are sent as the
+/// matching `(max)` types, which clients read the same way and which need no text pointers.
 pub(crate) fn write_type_info(target: &mut BytesMut, ty: SqlType, collation: Collation) {
     match ty {
         SqlType::Bit => target.put_slice(&[0x68, 1]),
@@ -131,8 +131,8 @@ pub(crate) fn write_type_info(target: &mut BytesMut, ty: SqlType, collation: Col
     }
 }
 
-/// Writes the description of a column without NULLs. Where a type has a form of fixed length, it must be
-/// used: SqlClient breaks the connection when a column without NULLs has the other.
+/// Writes the description of a column without NULLs. Where a type has a fixed-length form, it must be used: SqlClient
+/// breaks the connection when a column without NULLs has the variable-length form.
 pub(crate) fn write_type_info_not_null(target: &mut BytesMut, ty: SqlType, collation: Collation) {
     match fixed_byte(ty) {
         Some(byte) => target.put_u8(byte),
@@ -158,8 +158,8 @@ pub(super) fn fixed_byte(ty: SqlType) -> Option<u8> {
     }
 }
 
-/// Largest length in bytes of a character or binary type; `None` for those that go out in chunks and for all
-/// others.
+/// Largest length in bytes of a character or binary type; `None` for types that are sent in chunks and for all other
+/// types.
 pub(super) fn limited_bytes(ty: SqlType) -> Option<u16> {
     let limit = |length: u16, unit: u16| (length <= 8000 / unit).then(|| length.max(1) * unit);
     match ty {

@@ -9,9 +9,9 @@ use crate::tds::error::ProtocolError;
 use crate::tds::wire::WireReader;
 use crate::value::{Date, DateTime, DateTime2, DateTimeOffset, Decimal, SqlType, Text, Time, Value};
 
-/// Total length of a value in chunks that is NULL.
+/// The total length that marks a chunked value as NULL.
 pub(super) const CHUNKS_NULL: u64 = u64::MAX;
-/// Total length of a value in chunks when its sender did not know it.
+/// The total length of a chunked value whose sender did not know its length.
 const CHUNKS_UNKNOWN: u64 = u64::MAX - 1;
 /// 100 ns units in one day.
 pub(super) const TICKS_PER_DAY: u64 = 864_000_000_000;
@@ -47,7 +47,7 @@ pub(crate) fn read_value(message: &mut WireReader, info: &TypeInfo) -> Result<Va
     bytes.map_or(Ok(Value::Null), |bytes| value_of(info, bytes, message))
 }
 
-/// The value of type `info` that `bytes` stand for; `at` tells errors where they are.
+/// Decodes `bytes` as a value of type `info`. `at` gives the position for errors.
 pub(super) fn value_of(info: &TypeInfo, bytes: Bytes, at: &WireReader) -> Result<Value, ProtocolError> {
     match info.ty {
         ty if ty.is_text() => {
@@ -60,7 +60,7 @@ pub(super) fn value_of(info: &TypeInfo, bytes: Bytes, at: &WireReader) -> Result
     }
 }
 
-/// The bytes, copied if they are a small part of the message, which they would otherwise keep in memory.
+/// Copies the bytes if they are a small part of the message. A slice would keep the whole message in memory.
 fn detached(bytes: Bytes, message: &WireReader) -> Bytes {
     if bytes.len() < message.total() / 2 { Bytes::copy_from_slice(&bytes) } else { bytes }
 }
@@ -131,7 +131,7 @@ fn utf8_xml(bytes: &[u8], at: &WireReader) -> Result<String, ProtocolError> {
     String::from_utf8(bytes.to_vec()).map_err(|_| at.malformed("xml that is neither UTF-16 nor UTF-8"))
 }
 
-/// A value of fixed size; `None` if the bytes are not one.
+/// A value of fixed size; `None` if the bytes are not a valid value.
 fn scalar(ty: SqlType, mut bytes: &[u8]) -> Option<Value> {
     Some(match (ty, bytes.len()) {
         (SqlType::Bit, 1) => Value::Bit(bytes[0] != 0),

@@ -87,7 +87,7 @@ fn decimal(precision: u8, scale: u8, value: &Value) -> Result<Scalar, Misfit> {
     Ok(bytes)
 }
 
-/// The digits at another scale; `None` if that would lose some.
+/// The digits at another scale; `None` if that would lose digits.
 fn rescaled(number: Decimal, scale: u8) -> Option<i128> {
     if number.scale <= scale {
         return number.unscaled.checked_mul(10_i128.checked_pow(u32::from(scale - number.scale))?);

@@ -1,4 +1,4 @@
-//! Values go out and come back equal; what does not fit is refused.
+//! Values survive a round trip, and values that do not fit their type are rejected.
 
 use bytes::{BufMut, Bytes, BytesMut};
 use uuid::Uuid;

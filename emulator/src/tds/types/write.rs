@@ -11,17 +11,17 @@ use super::variant;
 use crate::tds::buffer::OutputBuffer;
 use crate::value::{SqlType, Text, Value};
 
-/// Longest chunk of a value in chunks.
+/// Maximum size of one chunk of a chunked value.
 const CHUNK: usize = 1 << 16;
 
-/// A value that is not of its declared type: an error of the emulator, never of the client.
+/// A value that is not of its declared type: a bug in the emulator, never a client error.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Misfit {
     what: String,
 }
 
 impl Misfit {
-    /// `value` cannot go out as `ty`.
+    /// `value` cannot be sent as `ty`.
     pub(super) fn new(ty: SqlType, value: &Value, why: &str) -> Misfit {
         Misfit { what: format!("a {} is not sent as {ty:?}: {why}", kind(value)) }
     }
@@ -40,7 +40,7 @@ impl fmt::Display for Misfit {
 
 impl std::error::Error for Misfit {}
 
-/// Writes a value as type `ty`. Nothing is converted that could change; the accepted pairs are:
+/// Writes a value as type `ty`. No conversion that could change the value is made. The accepted pairs are:
 ///
 /// * NULL with every type;
 /// * any integer with any integer type and `decimal`, if it fits;
