@@ -26,7 +26,7 @@ pub(crate) struct ReplySink<W> {
 }
 
 impl<W: AsyncWrite + Unpin> ReplySink<W> {
-    /// A sink that writes to `stream`; once `closed` fires, it waits for no reader any more.
+    /// A sink that writes to `stream`; once `closed` fires, it stops waiting for the reader.
     pub(crate) fn new(stream: W, encoder: TokenEncoder, closed: CancellationToken) -> ReplySink<W> {
         ReplySink { encoder, writer: MessageWriter::new(stream), closed, cut: false }
     }

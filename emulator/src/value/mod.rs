@@ -1,8 +1,8 @@
-//! Values and their SQL types: what an expression yields, a column stores and the wire carries.
+//! Values and their SQL types, as expressions return them, columns store them and TDS carries them.
 //!
-//! A value carries what cannot be derived from its bytes: a text knows whether it is Unicode and its collation, a
-//! decimal its scale. Declared types ([`SqlType`]) belong to columns, variables and expressions. This module is
-//! independent of T-SQL, the engine and TDS. Conversions between types are in `relational::convert`.
+//! A value carries the information that cannot be derived from its bytes: a text knows whether it is Unicode and its
+//! collation, a decimal its scale. Declared types ([`SqlType`]) belong to columns, variables and expressions. This
+//! module is independent of T-SQL, the engine and TDS. Conversions between types are in `relational::convert`.
 
 mod best_fit;
 mod collation;
@@ -24,8 +24,7 @@ pub use time::{Date, DateTime, DateTime2, DateTimeOffset, Time, Timestamp};
 pub use types::{Column, Length, SqlType};
 pub(crate) use uuid_order::uuid_order;
 
-/// One SQL value. `Null` has no type of its own: its type is that of the expression, column or variable it
-/// stands in.
+/// One SQL value. `Null` has no type of its own: its type is that of the expression, column or variable that holds it.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub enum Value {
     /// NULL of any type.

@@ -1,7 +1,7 @@
 //! The collations that T-SQL can name, and how each of them orders and matches text.
 //!
-//! Values and result columns carry only a [`Collation`], which says whether case counts. Databases, table
-//! columns and expressions carry one of these. All of them use code page 1252.
+//! Values and result columns carry only a [`Collation`], which says whether case matters. Databases, table columns and
+//! expressions carry a `NamedCollation`. All of them use code page 1252.
 
 use std::cmp::Ordering;
 
@@ -60,7 +60,7 @@ impl NamedCollation {
         }
     }
 
-    /// The same for a database or a column, whose keys cannot ignore accents here.
+    /// Like `by_name`, for a database or a column. The emulator's keys cannot ignore accents.
     ///
     /// # Errors
     /// As [`NamedCollation::by_name`]; 40510 for accent-insensitive collations.
@@ -86,12 +86,12 @@ impl NamedCollation {
         matches!(self.rules(), Rules::CaseSensitive | Rules::Binary)
     }
 
-    /// What values and result columns carry of it.
+    /// The simplified collation that values and result columns carry.
     pub(crate) fn of_values(self) -> Collation {
         if self.is_case_sensitive() { Collation::Binary } else { Collation::CaseInsensitive }
     }
 
-    /// The code unit that stands for all units which equal this one.
+    /// The canonical code unit for all units that compare equal to this one.
     pub(crate) fn fold(self, unit: u16) -> u16 {
         match self.rules() {
             Rules::IgnoreCase => lower(unit),
@@ -100,8 +100,8 @@ impl NamedCollation {
         }
     }
 
-    /// Orders two texts, without their trailing blanks. A dictionary order looks at the letters first, then at
-    /// their accents, then at their case.
+    /// Orders two texts, without their trailing blanks. A dictionary order compares the letters first, then their
+    /// accents, then their case.
     pub(crate) fn compare(self, left: &[u16], right: &[u16]) -> Ordering {
         let (left, right) = (trimmed(left), trimmed(right));
         let same = left.iter().zip(right).take_while(|(left, right)| left == right).count();

@@ -23,7 +23,8 @@ impl Text {
         Text::from_units(text.encode_utf16().collect(), true)
     }
 
-    /// Code-page text in the default collation; what code page 1252 lacks becomes a similar character or `?`.
+    /// Code-page text in the default collation; a character that code page 1252 lacks becomes a similar character or
+    /// `?`.
     pub fn code_page(text: &str) -> Text {
         let (bytes, _, lossy) = encoding_rs::WINDOWS_1252.encode(text);
         if lossy {
@@ -66,7 +67,7 @@ impl Text {
         &self.units
     }
 
-    /// The text as a string; `to_string` takes a longer way.
+    /// The text as a `String`. More direct than `to_string`.
     pub(crate) fn to_utf8(&self) -> String {
         let mut bytes = vec![0; self.units.len() * 3];
         let length = encoding_rs::mem::convert_utf16_to_utf8(&self.units, &mut bytes);
@@ -92,7 +93,7 @@ impl Text {
         encoding_rs::WINDOWS_1252.encode(&self.to_string()).0.into_owned()
     }
 
-    /// Compares as the collation of `self` says, ignoring trailing blanks as SQL comparison does.
+    /// Compares using the collation of `self`, ignoring trailing blanks as SQL comparison does.
     pub fn compare(&self, other: &Text) -> Ordering {
         NamedCollation::from(self.collation).compare(&self.units, &other.units)
     }

@@ -22,13 +22,13 @@ impl Timestamp {
         Timestamp(DAYS_TO_1970 as i64 * TICKS_PER_DAY + ticks)
     }
 
-    /// Later by `duration`; stays at the end of time instead of overflowing.
+    /// Later by `duration`; saturates instead of overflowing.
     pub fn plus(self, duration: Duration) -> Timestamp {
         let ticks = i64::try_from(duration.as_nanos() / 100).unwrap_or(i64::MAX);
         Timestamp(self.0.saturating_add(ticks))
     }
 
-    /// Earlier by `duration`; stays at the beginning of time instead of overflowing.
+    /// Earlier by `duration`; saturates instead of overflowing.
     pub fn minus(self, duration: Duration) -> Timestamp {
         let ticks = i64::try_from(duration.as_nanos() / 100).unwrap_or(i64::MAX);
         Timestamp(self.0.saturating_sub(ticks))
@@ -40,7 +40,7 @@ impl Timestamp {
         Duration::new(ticks / TICKS_PER_SECOND as u64, (ticks % TICKS_PER_SECOND as u64) as u32 * 100)
     }
 
-    /// The moment that a `datetime` in UTC says.
+    /// The timestamp of a `datetime` in UTC.
     pub fn from_datetime(of: DateTime) -> Timestamp {
         let ticks = i64::from(of.thirds) * TICKS_PER_SECOND / 300;
         Timestamp(i64::from(of.days + DAYS_TO_1900) * TICKS_PER_DAY + ticks)

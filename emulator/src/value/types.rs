@@ -93,7 +93,7 @@ impl SqlType {
     /// `sysname`: `nvarchar(128)`.
     pub const SYSNAME: SqlType = SqlType::nvarchar(128);
 
-    /// Whether a whole number lies within this type, which is one that an identity column may have.
+    /// Whether an integer is in the range of this type. The type must be valid for an identity column.
     pub(crate) fn holds(self, number: i64) -> bool {
         match self {
             SqlType::TinyInt => u8::try_from(number).is_ok(),
@@ -134,7 +134,7 @@ pub struct Column {
     pub ty: SqlType,
     /// Whether NULL may occur.
     pub nullable: bool,
-    /// Collation; of meaning for text only.
+    /// Collation; only meaningful for text.
     pub collation: Collation,
 }
 

@@ -1,6 +1,6 @@
 //! The tree of an XML value: a document or a fragment, whose top-level nodes are the children of its root.
 //!
-//! Nodes are numbered in the order of the document as it was read; what is added later comes after.
+//! Nodes are numbered in document order as they are parsed. Nodes added later get higher numbers.
 
 /// How many levels of elements a value may have (error 6335).
 pub(super) const DEEPEST: usize = 128;
@@ -25,7 +25,7 @@ pub(crate) struct Name {
     pub(crate) local: String,
 }
 
-/// What a node is.
+/// The kind of a node.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Kind {
     /// The document.
@@ -50,9 +50,9 @@ pub(crate) enum Kind {
     Comment(String),
     /// `<?target data?>`
     Instruction {
-        /// What it is for.
+        /// The target of the processing instruction.
         target: String,
-        /// The rest.
+        /// The text after the target.
         data: String,
     },
 }
@@ -78,17 +78,17 @@ impl Document {
         Document { nodes: vec![root] }
     }
 
-    /// What a node is.
+    /// The kind of a node.
     pub(crate) fn kind(&self, node: NodeId) -> &Kind {
         &self.node(node).kind
     }
 
-    /// The node it stands in.
+    /// The parent of a node.
     pub(crate) fn parent(&self, node: NodeId) -> Option<NodeId> {
         self.node(node).parent
     }
 
-    /// The nodes in it, without attributes.
+    /// The children of a node, without attributes.
     pub(crate) fn children(&self, node: NodeId) -> &[NodeId] {
         &self.node(node).children
     }
@@ -134,7 +134,7 @@ impl Document {
         }
     }
 
-    /// The node itself and everything below it but attributes, in order.
+    /// The node and all its descendants except attributes, in document order.
     pub(crate) fn subtree(&self, node: NodeId) -> Vec<NodeId> {
         let mut found = Vec::new();
         let mut open = vec![node];
@@ -145,7 +145,7 @@ impl Document {
         found
     }
 
-    /// Adds a node at the end of its kind's place in `parent`. A text joins one that stands before it.
+    /// Appends a node to the children or attributes of `parent`. A text node is merged with a text node just before it.
     pub(crate) fn add(&mut self, parent: NodeId, kind: Kind) -> NodeId {
         let place = match kind {
             Kind::Attribute { .. } => self.attributes(parent).len(),
@@ -160,7 +160,7 @@ impl Document {
         self.insert(parent, place, kind)
     }
 
-    /// Puts a node at a place among the children or attributes of `parent`.
+    /// Inserts a node at a position among the children or attributes of `parent`.
     pub(crate) fn insert(&mut self, parent: NodeId, place: usize, kind: Kind) -> NodeId {
         let id = NodeId(self.nodes.len() as u32);
         let is_attribute = matches!(kind, Kind::Attribute { .. });
@@ -171,7 +171,7 @@ impl Document {
         id
     }
 
-    /// Puts a copy of a node of any document, with everything in it, at a place in `parent`.
+    /// Inserts a deep copy of a node from any document at a position in `parent`.
     pub(crate) fn insert_copy(
         &mut self,
         parent: NodeId,

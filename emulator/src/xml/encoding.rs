@@ -1,18 +1,18 @@
-//! The characters that the bytes of an XML value mean.
+//! Decodes the bytes of an XML value into characters.
 //!
-//! Bytes are read by their byte order mark; without one as UTF-16 when they begin with a UTF-16 `<`; else as
-//! the declaration says, or as UTF-8. Assumed: the documentation ("Create instances of XML data") promises
-//! UTF-16 only with a mark, but scripts cast the body of `SEND .. (N'<a/>')`, which has none (M045).
+//! A byte order mark determines the encoding. Without one, bytes that begin with a UTF-16 `<` are UTF-16. Otherwise the
+//! declared encoding applies, or UTF-8. This is an assumption: the documentation ("Create instances of XML data")
+//! promises UTF-16 only with a mark, but scripts cast the body of `SEND .. (N'<a/>')`, which has none (M045).
 
 use encoding_rs::{Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 use super::fault::XmlFault;
 
-/// The characters of bytes.
+/// Decodes bytes into characters.
 ///
 /// # Errors
-/// 9401 for an unknown encoding, 9402 for a declaration that contradicts the bytes, 9420 for bytes that are
-/// no characters.
+/// 9401 for an unknown encoding, 9402 for a declaration that contradicts the bytes, 9420 for bytes that are not valid
+/// characters.
 pub(crate) fn characters(bytes: &[u8]) -> Result<String, XmlFault> {
     let marked = Encoding::for_bom(bytes);
     let (apparent, body) = match marked {
@@ -35,7 +35,7 @@ pub(crate) fn characters(bytes: &[u8]) -> Result<String, XmlFault> {
     }
 }
 
-/// The characters of code-page text, whose bytes a declaration may give another meaning.
+/// Decodes code-page text. An XML declaration may specify a different encoding for its bytes.
 ///
 /// # Errors
 /// As [`characters`].
@@ -43,7 +43,7 @@ pub(crate) fn characters_of_code_page(text: String, bytes: &[u8]) -> Result<Stri
     if declared(&text)?.is_some() { characters(bytes) } else { Ok(text) }
 }
 
-/// Checks that Unicode text does not declare itself to be anything else.
+/// Checks that Unicode text does not declare a different encoding.
 ///
 /// # Errors
 /// 9401, 9402

@@ -1,19 +1,19 @@
-//! What is wrong with an XML text, with the number the server gives it.
+//! Errors in an XML text, with SQL Server's error numbers.
 
 use crate::error::SqlError;
 
-/// A fault of an XML text. The numbers 9400 to 9465 are those of the server's parser ("Database Engine events
-/// and errors", 9000 to 9999).
+/// An error in an XML text. The numbers 9400 to 9465 are those of the server's parser ("Database Engine events and
+/// errors", 9000 to 9999).
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct XmlFault {
     /// The error number.
     pub(crate) number: i32,
-    /// The whole text.
+    /// The full error message.
     pub(crate) message: String,
 }
 
 impl XmlFault {
-    /// A fault of the parser at a place, both counted from 1.
+    /// A parser error at a line and character, both counted from 1.
     pub(crate) fn at(number: i32, line: u32, character: u32, what: &str) -> XmlFault {
         XmlFault { number, message: format!("XML parsing: line {line}, character {character}, {what}") }
     }

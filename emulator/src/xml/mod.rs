@@ -1,4 +1,4 @@
-//! XML documents: their characters, their tree, their text.
+//! XML documents: decoding, parsing into a tree, and serialising.
 //!
 //! | file | holds |
 //! |---|---|
@@ -8,7 +8,7 @@
 //! | `schemas` | XML schemas, and what is valid by them |
 //! | `write` | tree to text, with the namespaces that each piece needs |
 //!
-//! Pure. This module is independent of T-SQL, values of other types and XQuery.
+//! This module has no side effects and is independent of T-SQL, values of other types and XQuery.
 
 mod document;
 pub(crate) mod encoding;

@@ -1,6 +1,6 @@
-//! XML text to a tree.
+//! Parses XML text into a tree.
 //!
-//! The parser is `roxmltree`; its findings become the server's error numbers, told in the places of the
+//! The parser is `roxmltree`; its errors are mapped to SQL Server's error numbers and reported at positions in the
 //! original text. A value may be a fragment: several elements, bare text, nothing.
 
 use roxmltree::{Document as Parsed, Error, ParsingOptions};
@@ -12,7 +12,7 @@ use super::fault::XmlFault;
 /// Wrapped around a value, so that fragments parse.
 const OPENING: &str = "<_>";
 
-/// What becomes of text that is nothing but white space.
+/// How whitespace-only text is handled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Whitespace {
     /// It is text like any other.
@@ -24,7 +24,7 @@ pub(crate) enum Whitespace {
 /// Parses a value. A declaration is skipped.
 ///
 /// # Errors
-/// 9400 to 9459 with the place; 6335 for a value that nests too deep, 6359 for a DOCTYPE.
+/// 9400 to 9459 with the position; 6335 for a value that nests too deep, 6359 for a DOCTYPE.
 pub(crate) fn parse(text: &str, whitespace: Whitespace) -> Result<Document, XmlFault> {
     let text = text.strip_prefix('\u{FEFF}').unwrap_or(text);
     let body = &text[declaration(text).map_or(0, str::len)..];
@@ -54,7 +54,7 @@ struct Builder<'t> {
 }
 
 impl Builder<'_> {
-    /// Copies everything in the wrapper, without recursion: the depth is the text's.
+    /// Copies everything in the wrapper, without recursion: the input controls the depth.
     fn content(&mut self, wrapper: roxmltree::Node<'_, '_>) -> Result<(), XmlFault> {
         let mut open = vec![(wrapper.first_child(), NodeId::ROOT, self.whitespace)];
         while let Some((next, parent, whitespace)) = open.pop() {
@@ -107,7 +107,7 @@ impl Builder<'_> {
     }
 }
 
-/// The prefixes that a start tag declares, in order; `attributes` is what follows its name in a well-formed
+/// The prefixes that a start tag declares, in order; `attributes` is the text after the tag's name in a well-formed
 /// text.
 fn declared_prefixes(attributes: &str) -> Vec<&str> {
     let mut prefixes = Vec::new();
@@ -133,7 +133,7 @@ fn is_blank(c: char) -> bool {
     matches!(c, ' ' | '\t' | '\r' | '\n')
 }
 
-/// What `xml:space` says of an element's content.
+/// The whitespace handling that `xml:space` sets for an element's content.
 fn space_in(node: roxmltree::Node<'_, '_>) -> Option<Whitespace> {
     match node.attribute(("http://www.w3.org/XML/1998/namespace", "space")) {
         Some("preserve") => Some(Whitespace::Keep),
@@ -150,10 +150,10 @@ fn full_name(written: &str, namespace: Option<&str>, local: &str) -> Name {
     }
 }
 
-/// A place in a text: line and character from 1.
+/// A position in a text: line and character, counted from 1.
 type TextPosition = (u32, u32);
 
-/// A fault of the wrapped body, told in the places of the whole text.
+/// Converts an error in the wrapped body, reporting its position in the whole text.
 fn fault_in_body(error: &Error, body: &str, whole: &str) -> XmlFault {
     if body.trim_start().starts_with("<!DOCTYPE") {
         let message = "an xml value cannot have a DOCTYPE here";
@@ -166,7 +166,7 @@ fn fault_in_body(error: &Error, body: &str, whole: &str) -> XmlFault {
     let wrapped = if line == 1 { OPENING.len() as u32 } else { 0 };
     let in_body = (line, character.saturating_sub(wrapped).max(1));
     let end = end_of(body);
-    // What the wrapper's end tag runs into is the end of the text.
+    // An error in the wrapper's end tag is reported at the end of the text.
     let place = if in_body > end { end } else { in_body };
     let (skipped_lines, skipped) = end_of(&whole[..whole.len() - body.len()]);
     let character = if place.0 == 1 { place.1 + skipped - 1 } else { place.1 };
@@ -177,7 +177,7 @@ fn fault_in_body(error: &Error, body: &str, whole: &str) -> XmlFault {
     fault(error, place_in_whole)
 }
 
-/// The place after the last character.
+/// The position after the last character.
 fn end_of(text: &str) -> TextPosition {
     let last = text.rsplit('\n').next().unwrap_or_default();
     (text.matches('\n').count() as u32 + 1, last.chars().count() as u32 + 1)
@@ -190,7 +190,7 @@ fn place_of(error: &Error, text: &str) -> TextPosition {
     }
 }
 
-/// The server's number and short phrase for what the parser found.
+/// SQL Server's error number and short description for a parser error.
 fn fault(error: &Error, (line, character): TextPosition) -> XmlFault {
     let (number, what) = match error {
         Error::UnexpectedEndOfStream | Error::UnclosedRootNode | Error::NoRootNode => {

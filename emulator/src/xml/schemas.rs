@@ -1,7 +1,7 @@
-//! XML schemas that belong together, and whether a value is valid by them.
+//! XML schema collections, and validation of values against them.
 //!
-//! The validator is `xsd-schema`; its findings become the server's error numbers. As on a server, a
-//! `schemaLocation` is never followed: what a schema imports has to be among the others.
+//! The validator is `xsd-schema`; its errors are mapped to SQL Server's error numbers. As on a server, a
+//! `schemaLocation` is never followed: an imported schema must be in the same collection.
 
 use std::fmt;
 use std::sync::{Mutex, PoisonError};
@@ -30,11 +30,11 @@ struct SchemaDocument {
 }
 
 impl Schemas {
-    /// Compiles the schemas in a text, together with those that were there before.
+    /// Compiles the schemas in a text, together with the collection's existing schemas.
     ///
     /// # Errors
-    /// 2378 for anything but schemas, 2391 and 9336 for what a server does not take, 2302, 2307 and 2297 for
-    /// schemas that are wrong; those of parsing.
+    /// 2378 for content that is not a schema, 2391 and 9336 for constructs that SQL Server does not accept, 2302, 2307
+    /// and 2297 for invalid schemas, and any XML parsing error.
     pub(crate) fn compile(before: Option<&Schemas>, text: &str) -> Result<Schemas, XmlFault> {
         let mut documents = before.map_or_else(Vec::new, |before| before.documents.clone());
         documents.extend(schema_documents(text)?);
@@ -47,7 +47,7 @@ impl Schemas {
         Ok(Schemas { documents, compiled: Mutex::new(compiled) })
     }
 
-    /// The target namespaces, each once; no namespace is the empty one.
+    /// The distinct target namespaces. A schema without one has the empty namespace.
     pub(crate) fn namespaces(&self) -> Vec<&str> {
         let mut namespaces = Vec::new();
         for document in &self.documents {
@@ -61,7 +61,7 @@ impl Schemas {
     /// Validates a value: any number of elements, or with `is_document` exactly one.
     ///
     /// # Errors
-    /// 6901 to 6965 with the place; those of parsing.
+    /// 6901 to 6965 with the location, and any XML parsing error.
     pub(crate) fn validate(&self, text: &str, is_document: bool) -> Result<(), XmlFault> {
         let value = parse(text, Whitespace::Drop)?;
         let elements = top_elements(&value);
@@ -104,7 +104,7 @@ fn schema_documents(text: &str) -> Result<Vec<SchemaDocument>, XmlFault> {
     schemas.into_iter().map(document).collect()
 }
 
-/// Parts of XML Schema that a server refuses ("Requirements and limitations for XML schema collections").
+/// Rejects the parts of XML Schema that SQL Server rejects ("Requirements and limitations for XML schema collections").
 fn refuse_beyond_server(value: &Document) -> Result<(), XmlFault> {
     value.subtree(NodeId::ROOT).into_iter().try_for_each(|node| match xsd_name(value, node) {
         Some("redefine") => Err(fault(2391, "SQL Server does not take schemas that redefine others")),
@@ -127,7 +127,7 @@ fn xsd_name(value: &Document, node: NodeId) -> Option<&str> {
     value.name(node).filter(|name| name.namespace == XSD).map(|name| name.local.as_str())
 }
 
-/// `None` when there is text beside them.
+/// The top-level elements; `None` if there is also top-level text.
 fn top_elements(value: &Document) -> Option<Vec<NodeId>> {
     let top = value.children(NodeId::ROOT).iter().copied();
     let has_text = top.clone().any(|node| matches!(value.kind(node), Kind::Text(_)));
@@ -153,7 +153,7 @@ fn validate_element(text: &str, schemas: &SchemaSet) -> Result<(), XmlFault> {
     }
 }
 
-/// The number goes by the rule of XML Schema that is broken.
+/// The error number depends on which XML Schema rule was violated.
 fn invalid(error: &ValidationError) -> XmlFault {
     let number = match error.constraint {
         "cvc-complex-type.3" | "cvc-complex-type.3.2.1" | "cvc-complex-type.3.2.2" => 6905,

@@ -1,4 +1,4 @@
-//! Characters, places of faults, and texts that come back as they are stored.
+//! Tests of decoding, error positions, and round trips of stored text.
 
 use super::encoding::{characters, characters_of_code_page, check_unicode};
 use super::{Document, Fragment, NodeId, Whitespace, parse, written};

@@ -1,8 +1,7 @@
-//! A tree, or nodes out of one, to text.
+//! Serialises a tree, or nodes from a tree, to text.
 //!
-//! Elements without content close themselves; namespaces are declared where they are used and not known yet.
-//! A node that stands outside its document takes its prefixes from what the query declared, else `p1`, `p2`
-//! and so on.
+//! Empty elements are self-closing. A namespace is declared where it is used and not yet in scope. A node written
+//! outside its document uses the prefixes that the query declared, or else `p1`, `p2` and so on.
 
 use super::document::{DEEPEST, Document, Kind, Name, NodeId};
 use super::fault::XmlFault;
@@ -20,9 +19,9 @@ pub(crate) struct Fragment<'p> {
     pub(crate) text: String,
     /// Prefixes to choose from, with their namespaces; an empty prefix is the default for elements.
     offered: &'p [(String, String)],
-    /// The prefixes in sight, innermost last.
+    /// The prefixes in scope, innermost last.
     scope: Vec<(String, String)>,
-    /// How many prefixes were made up.
+    /// How many prefixes were generated.
     made: usize,
     depth: usize,
     deepest: usize,
@@ -34,7 +33,7 @@ impl<'p> Fragment<'p> {
         Fragment { text: String::new(), offered, scope: Vec::new(), made: 0, depth: 0, deepest: 0 }
     }
 
-    /// The text, if it can be read again.
+    /// Returns the text, provided that it can be parsed again.
     ///
     /// # Errors
     /// 6335 for more levels of elements than a value may have.
@@ -97,7 +96,7 @@ impl<'p> Fragment<'p> {
         self.text.push('"');
     }
 
-    /// The name with a prefix that is in sight here, and what has to be declared for that.
+    /// The name with a prefix that is in scope here, and the declaration that this requires, if any.
     fn named(&mut self, name: &Name, is_element: bool) -> (String, Option<(String, String)>) {
         let uri = name.namespace.as_str();
         let no_prefix_fits = if is_element { self.bound("") == uri } else { uri.is_empty() };
@@ -132,7 +131,7 @@ impl<'p> Fragment<'p> {
         (prefix, uri.to_owned())
     }
 
-    /// What a prefix stands for here; nothing for an unknown one.
+    /// The namespace bound to a prefix here; empty for an unknown prefix.
     fn bound(&self, prefix: &str) -> &str {
         let found = self.scope.iter().rev().find(|(known, _)| known == prefix);
         found.map_or("", |(_, uri)| uri)
@@ -167,7 +166,7 @@ pub(crate) fn escape_text(text: &str, to: &mut String) {
     }
 }
 
-/// Adds the value of an attribute that stands in double quotes.
+/// Adds the escaped value of a double-quoted attribute.
 pub(crate) fn escape_attribute(text: &str, to: &mut String) {
     for c in text.chars() {
         match c {
@@ -180,7 +179,7 @@ pub(crate) fn escape_attribute(text: &str, to: &mut String) {
     }
 }
 
-/// Control characters and the two that are none become references.
+/// Control characters and the noncharacters U+FFFE and U+FFFF are written as character references.
 fn push_character(c: char, to: &mut String) {
     match c {
         '\0'..='\x1F' | '\u{FFFE}' | '\u{FFFF}' => to.push_str(&format!("&#x{:02X};", u32::from(c))),

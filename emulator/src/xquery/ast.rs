@@ -4,12 +4,12 @@ use super::atomic::{Atomic, AtomicType};
 use super::functions::Function;
 use crate::xml::Name;
 
-/// Prefixes and what they stand for; the empty prefix is the default for elements.
+/// Prefixes and their namespaces; the empty prefix is the default for elements.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Namespaces(pub(crate) Vec<(String, String)>);
 
 impl Namespaces {
-    /// What a prefix stands for.
+    /// The namespace bound to a prefix.
     pub(crate) fn of(&self, prefix: &str) -> Option<&str> {
         let declared = self.0.iter().rev().find(|(known, _)| known == prefix).map(|(_, uri)| uri.as_str());
         declared.or_else(|| PREDECLARED.iter().find(|(known, _)| *known == prefix).map(|(_, uri)| *uri))
@@ -25,7 +25,7 @@ pub(super) const FUNCTIONS: &str = "http://www.w3.org/2004/07/xpath-functions";
 /// The namespace of `sql:variable` and `sql:column`.
 pub(super) const EXTENSIONS: &str = "urn:schemas-microsoft-com:xml-sql";
 
-/// The prefixes that every expression knows.
+/// The prefixes that are predeclared in every expression.
 const PREDECLARED: [(&str, &str); 6] = [
     ("xml", "http://www.w3.org/XML/1998/namespace"),
     ("xs", SCHEMA),
@@ -35,7 +35,7 @@ const PREDECLARED: [(&str, &str); 6] = [
     ("sql", EXTENSIONS),
 ];
 
-/// Something of the SQL statement that an expression names.
+/// A SQL variable or column that an expression refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum External {
     /// `sql:variable("@name")`
@@ -47,7 +47,7 @@ pub(crate) enum External {
 /// An expression.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) enum Expr {
-    /// A value written down.
+    /// A literal value.
     Literal(Atomic),
     /// `a, b`; `()` is an empty one.
     Sequence(Vec<Expr>),
@@ -55,11 +55,11 @@ pub(super) enum Expr {
     Context,
     /// `/`
     Root,
-    /// `$name`: its place among the variables in sight.
+    /// `$name`: its index among the variables in scope.
     Variable(usize),
-    /// `sql:variable()`, `sql:column()`: its place among the externals.
+    /// `sql:variable()`, `sql:column()`: its index among the externals.
     External(usize),
-    /// Steps from somewhere.
+    /// A path: a start expression followed by steps.
     Path { start: Box<Expr>, steps: Vec<Step> },
     /// `(..)[predicate]`
     Filter { input: Box<Expr>, predicates: Vec<Expr> },
@@ -67,9 +67,9 @@ pub(super) enum Expr {
     Call { function: Function, arguments: Vec<Expr> },
     /// `x cast as xs:type ?`, `xs:type(x)`
     Cast { operand: Box<Expr>, to: AtomicType },
-    /// All of them.
+    /// `and`: true if all operands are true.
     And(Vec<Expr>),
-    /// Any of them.
+    /// `or`: true if any operand is true.
     Or(Vec<Expr>),
     /// `=`, `eq` and so on.
     Compare { op: Comparison, single: bool, left: Box<Expr>, right: Box<Expr> },
@@ -113,15 +113,15 @@ pub(super) struct Element {
 /// One step of a path.
 #[derive(Debug, Clone, PartialEq)]
 pub(super) struct Step {
-    /// Where it goes.
+    /// The axis that the step follows.
     pub(super) axis: Axis,
-    /// What it takes there.
+    /// The node test, which selects nodes on the axis.
     pub(super) test: Test,
-    /// Which of that it keeps.
+    /// The predicates, which filter the selected nodes.
     pub(super) predicates: Vec<Expr>,
 }
 
-/// Where a step goes.
+/// The axis of a step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Axis {
     Child,
@@ -132,10 +132,10 @@ pub(super) enum Axis {
     DescendantOrSelf,
 }
 
-/// What a step takes.
+/// The node test of a step.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Test {
-    /// A name; `None` stands for any.
+    /// A name; `None` matches any.
     Name { namespace: Option<String>, local: Option<String> },
     /// `node()`
     Node,
@@ -196,7 +196,7 @@ pub(super) struct Flwor {
     pub(super) clauses: Vec<Clause>,
     /// `where`
     pub(super) condition: Option<Expr>,
-    /// `order by`: what, and whether downwards.
+    /// `order by`: each key, and whether it is descending.
     pub(super) order: Vec<(Expr, bool)>,
     /// `return`
     pub(super) result: Expr,
@@ -207,6 +207,6 @@ pub(super) struct Flwor {
 pub(super) enum Clause {
     /// `for`: each item in turn.
     For(Expr),
-    /// `let`: all of it.
+    /// `let`: the whole sequence.
     Let(Expr),
 }

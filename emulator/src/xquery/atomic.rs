@@ -1,6 +1,6 @@
-//! Values that are no nodes: their types, their text, their comparison.
+//! Atomic values: their types, text form and comparison.
 //!
-//! Untyped text takes the type of what it meets; text that is no such value compares with nothing.
+//! Untyped text takes the type of the other operand. Text that is not a valid value of that type is incomparable.
 
 use std::cmp::Ordering;
 
@@ -10,7 +10,7 @@ use super::number::{Number, decimal_from, double_from};
 /// A value.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum Atomic {
-    /// Text out of a document.
+    /// Untyped text from a document.
     Untyped(String),
     /// `xs:string`
     String(String),
@@ -18,7 +18,7 @@ pub(crate) enum Atomic {
     Boolean(bool),
     /// A number.
     Number(Number),
-    /// A value that only its text stands for.
+    /// A value that is represented only by its text.
     Textual(Textual, String),
 }
 
@@ -81,7 +81,7 @@ impl Atomic {
         }
     }
 
-    /// The number that it is, or that its untyped text says.
+    /// The value as a number, if it is one or is untyped text that parses as one.
     pub(super) fn number(&self) -> Option<Number> {
         match self {
             Atomic::Number(number) => Some(*number),
@@ -90,7 +90,7 @@ impl Atomic {
         }
     }
 
-    /// The value as another type, if it has one there.
+    /// Casts the value to another type; `None` if that is not possible.
     pub(super) fn cast(&self, to: AtomicType) -> Option<Atomic> {
         let text = self.text();
         Some(match (to, self) {
@@ -122,7 +122,7 @@ fn boolean_from(text: &str) -> Option<bool> {
     }
 }
 
-/// How two values compare; `None` when one of them is no value of the other's type.
+/// How two values compare; `None` when one of them is not a valid value of the other's type.
 pub(super) fn order(left: &Atomic, right: &Atomic) -> Option<Ordering> {
     match (left, right) {
         (Atomic::Number(_), _) | (_, Atomic::Number(_)) => left.number()?.compare(right.number()?),
@@ -142,7 +142,7 @@ fn as_boolean(value: &Atomic) -> Option<bool> {
     }
 }
 
-/// The text of a moment without zeros at the end of its fraction.
+/// The text of a date or time without trailing zeros in its fraction.
 fn moment(text: &str) -> String {
     let text = text.trim();
     if text.contains('.') {

@@ -1,4 +1,4 @@
-//! Nodes that an expression makes; each stands in a document of its own.
+//! Node constructors. Each constructed node has its own document.
 
 use std::sync::Arc;
 
@@ -33,7 +33,7 @@ pub(super) fn items(evaluator: &mut Evaluator<'_>, constructor: &Expr) -> Result
     Ok(vec![Item::Node(NodeRef { document: Arc::new(document), id })])
 }
 
-/// The values of items with blanks between them; nothing for no items.
+/// The values of items with blanks between them; `None` if there are no items.
 pub(super) fn joined(items: &[Item]) -> Option<String> {
     let texts: Vec<String> = items.iter().map(Item::text).collect();
     (!texts.is_empty()).then(|| texts.join(" "))

@@ -1,19 +1,19 @@
 //! The characters of an expression, taken one token at a time.
 //!
-//! What a token is depends on where it stands (`<` opens an element or compares), so there is no list of
-//! tokens beforehand.
+//! The meaning of a token depends on its context (`<` opens an element or compares), so the text is not tokenised in
+//! advance.
 
 use super::report::Report;
 use crate::error::SqlError;
 
-/// A place in the text.
+/// A position in the text.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Cursor<'t> {
-    /// What is left.
+    /// The remaining text.
     pub(super) rest: &'t str,
 }
 
-/// Whether a name may begin so.
+/// Whether a name may begin with this character.
 pub(super) fn starts_name(c: char) -> bool {
     c.is_alphabetic() || c == '_'
 }
@@ -23,7 +23,7 @@ fn is_name(c: char) -> bool {
 }
 
 impl<'t> Cursor<'t> {
-    /// Passes blanks and `(: comments :)`, which nest.
+    /// Skips whitespace and `(: comments :)`, which nest.
     pub(super) fn skip(&mut self) {
         loop {
             self.rest = self.rest.trim_start();
@@ -42,13 +42,13 @@ impl<'t> Cursor<'t> {
         }
     }
 
-    /// The next character that is no blank.
+    /// The next non-whitespace character.
     pub(super) fn peek(&mut self) -> Option<char> {
         self.skip();
         self.rest.chars().next()
     }
 
-    /// Takes a symbol if it is next.
+    /// Consumes a symbol if it is next.
     pub(super) fn take(&mut self, symbol: &str) -> bool {
         self.skip();
         let after = self.rest.strip_prefix(symbol);
@@ -56,7 +56,7 @@ impl<'t> Cursor<'t> {
         after.is_some()
     }
 
-    /// Takes a word if it is next and ends there.
+    /// Consumes `word` if it comes next as a whole word.
     pub(super) fn word(&mut self, word: &str) -> bool {
         self.skip();
         let after = self.rest.strip_prefix(word).filter(|after| !after.starts_with(is_name));
@@ -64,7 +64,7 @@ impl<'t> Cursor<'t> {
         after.is_some()
     }
 
-    /// Takes words that follow each other, or nothing.
+    /// Consumes a sequence of words, either all of them or none.
     pub(super) fn words(&mut self, words: &[&str]) -> bool {
         let before = *self;
         let all = words.iter().all(|word| self.word(word));
@@ -74,7 +74,7 @@ impl<'t> Cursor<'t> {
         all
     }
 
-    /// Takes a name without a colon, right here.
+    /// Consumes a name without a colon at the current position.
     pub(super) fn name(&mut self) -> Option<&'t str> {
         let starts = self.rest.starts_with(starts_name);
         let end = self.rest.find(|c| !is_name(c)).unwrap_or(self.rest.len());
@@ -83,7 +83,7 @@ impl<'t> Cursor<'t> {
         Some(name)
     }
 
-    /// Takes a name that may have a prefix.
+    /// Consumes a name that may have a prefix.
     pub(super) fn qualified(&mut self) -> Option<(&'t str, &'t str)> {
         self.skip();
         let first = self.name()?;
@@ -97,7 +97,7 @@ impl<'t> Cursor<'t> {
         Some(("", first))
     }
 
-    /// What errors name: the next word or character.
+    /// The next word or character, for use in error messages.
     pub(super) fn near(&mut self) -> String {
         self.skip();
         let mut ahead = *self;
@@ -112,10 +112,10 @@ impl<'t> Cursor<'t> {
         }
     }
 
-    /// Takes a string in quotes; a doubled quote stands for one, references are resolved.
+    /// Consumes a quoted string. A doubled quote means one quote, and references are resolved.
     ///
     /// # Errors
-    /// 2225 for anything else, 2282 for a wrong reference.
+    /// 2225 for anything else, 2282 for an invalid reference.
     pub(super) fn string(&mut self, report: Report) -> Result<String, SqlError> {
         self.skip();
         let quote = self.rest.chars().next().filter(|c| matches!(c, '"' | '\''));

@@ -13,7 +13,7 @@ use crate::xml::{Document, Fragment, Kind, NodeId};
 
 const REPORT: Report = Report("modify");
 
-/// A change of a document, read.
+/// A parsed `modify()` statement.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Edit {
     change: Change,
@@ -39,10 +39,10 @@ enum InsertPosition {
 }
 
 impl Edit {
-    /// Reads a change; `outer` are the namespaces of WITH XMLNAMESPACES.
+    /// Parses a `modify()` statement; `outer` are the namespaces of WITH XMLNAMESPACES.
     ///
     /// # Errors
-    /// Those of expressions; 6305 for an expression that changes nothing.
+    /// Any error of parsing an expression; 6305 for an expression that does not modify anything.
     pub(crate) fn parse(text: &str, outer: &Namespaces) -> Result<Edit, SqlError> {
         let mut parser = Parser::new(text, outer, REPORT)?;
         let change = if parser.cursor.word("insert") {
@@ -64,10 +64,10 @@ impl Edit {
         Ok(Edit { change, externals: parser.externals, namespaces: parser.namespaces })
     }
 
-    /// Checks what can be told from the shape of the expressions alone.
+    /// Runs the static checks, which use only the shape of the expressions.
     ///
     /// # Errors
-    /// 2207, 2226, 2240, 2249, 2258, 2264, 2337, 2356, 9310 and those of expressions.
+    /// 2207, 2226, 2240, 2249, 2258, 2264, 2337, 2356, 9310 and any error of checking an expression.
     pub(crate) fn check(&self, externals: &[Shape]) -> Result<(), SqlError> {
         let mut checker = Checker::new(externals, REPORT);
         match &self.change {
@@ -84,10 +84,10 @@ impl Edit {
         }
     }
 
-    /// The changed document as text. A target that is not there changes nothing.
+    /// The changed document as text. If the target does not exist, nothing changes.
     ///
     /// # Errors
-    /// 6308, 6320, 6325 and those of expressions.
+    /// 6308, 6320, 6325 and any error of evaluating an expression.
     pub(crate) fn apply(&self, context: &NodeRef, externals: &[Vec<Item>]) -> Result<String, SqlError> {
         let mut evaluator = Evaluator::new(context, externals);
         let mut document = Document::clone(&context.document);
@@ -231,8 +231,8 @@ fn insert(
         InsertPosition::Before => at,
         InsertPosition::After => at + 1,
     };
-    // New attributes take their places between the old ones, the first behind the first; declarations count
-    // as old ones.
+    // New attributes are interleaved with the existing ones: the first new one goes after the first existing one.
+    // Namespace declarations count as existing attributes.
     let declared = match document.kind(target) {
         Kind::Element { declares, .. } => declares.len(),
         _ => 0,

@@ -1,4 +1,4 @@
-//! Expressions run over a document.
+//! Evaluates expressions against a document.
 
 use std::sync::Arc;
 
@@ -11,7 +11,7 @@ use super::steps::{found, in_document_order};
 use crate::error::SqlError;
 use crate::xml::{Document, NodeId};
 
-/// A node with the document it stands in.
+/// A node with the document that contains it.
 #[derive(Debug, Clone)]
 pub(crate) struct NodeRef {
     /// The document.
@@ -21,13 +21,13 @@ pub(crate) struct NodeRef {
 }
 
 impl NodeRef {
-    /// Whether it stands in that document.
+    /// Whether the node belongs to that document.
     pub(super) fn is_in(&self, document: &Arc<Document>) -> bool {
         Arc::ptr_eq(&self.document, document)
     }
 }
 
-/// One thing in a sequence.
+/// One item of a sequence.
 #[derive(Debug, Clone)]
 pub(crate) enum Item {
     /// A node.
@@ -45,7 +45,7 @@ impl Item {
         }
     }
 
-    /// The value in it.
+    /// The item's atomic value.
     pub(super) fn atomized(&self) -> Atomic {
         match self {
             Item::Node(node) => Atomic::Untyped(node.document.string(node.id)),
@@ -62,14 +62,14 @@ impl Item {
     }
 }
 
-/// The values in items.
+/// The atomic values of the items.
 pub(super) fn atomized(items: &[Item]) -> Vec<Atomic> {
     items.iter().map(Item::atomized).collect()
 }
 
 type Items = Result<Vec<Item>, SqlError>;
 
-/// What `.`, `position()` and `last()` mean.
+/// The evaluation context that `.`, `position()` and `last()` refer to.
 #[derive(Clone)]
 struct Focus {
     item: Item,
@@ -80,7 +80,7 @@ struct Focus {
 /// One run of an expression.
 pub(super) struct Evaluator<'q> {
     externals: &'q [Vec<Item>],
-    /// The `$` variables in sight, innermost last.
+    /// The `$` variables in scope, innermost last.
     variables: Vec<Arc<[Item]>>,
     focus: Focus,
 }
@@ -92,7 +92,7 @@ impl<'q> Evaluator<'q> {
         Evaluator { externals, variables: Vec::new(), focus }
     }
 
-    /// What the expression yields.
+    /// Evaluates the expression.
     pub(super) fn whole(&mut self, expression: &Expr) -> Items {
         self.items(expression)
     }
@@ -149,7 +149,7 @@ impl<'q> Evaluator<'q> {
         }
     }
 
-    /// The value of the one item there is, if there is one.
+    /// The atomic value of the expression's single item; `None` if there is no item.
     fn first(&mut self, expression: &Expr) -> Result<Option<Atomic>, SqlError> {
         Ok(self.items(expression)?.first().map(Item::atomized))
     }
@@ -168,7 +168,7 @@ impl<'q> Evaluator<'q> {
         Ok(items)
     }
 
-    /// What each predicate keeps of what the one before has left.
+    /// Applies the predicates in order, each to the items that the previous one kept.
     fn filtered(&mut self, mut items: Vec<Item>, predicates: &[Expr]) -> Items {
         for predicate in predicates {
             if let Expr::Literal(value) = predicate
@@ -227,7 +227,7 @@ impl<'q> Evaluator<'q> {
         Ok(!decisive)
     }
 
-    /// Nothing and text that is no number make nothing.
+    /// An empty operand, or text that is not a number, gives an empty result.
     fn arithmetic(&mut self, first: &Expr, rest: &[(Operator, Expr)]) -> Result<Option<Atomic>, SqlError> {
         let mut result = self.first(first)?.and_then(|value| value.number());
         for (op, operand) in rest {
@@ -237,7 +237,8 @@ impl<'q> Evaluator<'q> {
         Ok(result.map(Atomic::Number))
     }
 
-    /// General comparisons hold when any pair does; those of single values have no result without operands.
+    /// A general comparison is true if any pair of values matches. A value comparison has no result if an operand is
+    /// empty.
     fn comparison(
         &mut self,
         op: Comparison,
@@ -328,13 +329,13 @@ impl<'q> Evaluator<'q> {
     }
 }
 
-/// The variables of one round of `for` and `let`, with what it is sorted by.
+/// The variables of one iteration of `for` and `let`, with its sort keys.
 struct Tuple {
     variables: Vec<Arc<[Item]>>,
     keys: Vec<Option<Atomic>>,
 }
 
-/// A missing key comes first; untyped text counts by its characters.
+/// A missing key comes first; untyped text is compared as a string.
 fn in_order(order: &[(Expr, bool)], left: &[Option<Atomic>], right: &[Option<Atomic>]) -> std::cmp::Ordering {
     for (((_, descending), left), right) in order.iter().zip(left).zip(right) {
         let compared = match (left, right) {

@@ -1,4 +1,4 @@
-//! The functions of the library over their arguments' items.
+//! The built-in functions, applied to the items of their arguments.
 
 use std::cmp::Ordering;
 
@@ -38,11 +38,11 @@ pub(super) enum Function {
     UpperCase,
 }
 
-/// Functions that SQL Server has and this library has not.
+/// Functions that SQL Server has and this library does not.
 pub(super) const MISSING: [&str; 4] =
     ["id", "expanded-QName", "local-name-from-QName", "namespace-uri-from-QName"];
 
-/// Names with the least and the greatest number of arguments.
+/// Names with the minimum and maximum number of arguments.
 const FUNCTIONS: [(&str, Function, usize, usize); 26] = [
     ("avg", Function::Avg, 1, 1),
     ("ceiling", Function::Ceiling, 1, 1),
@@ -83,18 +83,18 @@ impl Function {
         FUNCTIONS.iter().find(|(_, function, ..)| *function == self).map_or("", |(name, ..)| name)
     }
 
-    /// The least and the greatest number of arguments.
+    /// The minimum and maximum number of arguments.
     pub(super) fn arguments(self) -> (usize, usize) {
         let found = FUNCTIONS.iter().find(|(_, function, ..)| *function == self);
         found.map_or((0, 0), |(_, _, least, most)| (*least, *most))
     }
 
-    /// Whether it looks at the context item when it has no argument.
+    /// Whether it uses the context item when it has no argument.
     pub(super) fn takes_context(self) -> bool {
         self.arguments() == (0, 1)
     }
 
-    /// Applies a function that needs its arguments alone.
+    /// Applies a function that depends only on its arguments.
     pub(super) fn call(self, arguments: &[Vec<Item>]) -> Vec<Item> {
         let first = arguments.first().map(Vec::as_slice).unwrap_or_default();
         let value = match self {
@@ -140,7 +140,7 @@ impl Function {
     }
 }
 
-/// The text of the one item there is, or of none.
+/// The text of the single item; empty if there is no item.
 pub(super) fn string(items: &[Item]) -> String {
     items.first().map_or_else(String::new, Item::text)
 }
@@ -154,7 +154,7 @@ fn rounded(items: &[Item], how: Rounding) -> Option<Atomic> {
     items.first()?.atomized().number().map(|number| Atomic::Number(number.rounded(how)))
 }
 
-/// `sum` of nothing is 0, `avg` of nothing is nothing; text that is no number makes both nothing.
+/// For an empty sequence, `sum` is 0 and `avg` is empty. Text that is not a number makes both empty.
 fn total(function: Function, values: &[Atomic]) -> Option<Atomic> {
     let mut sum = Number::Integer(0);
     for value in values {
@@ -167,7 +167,7 @@ fn total(function: Function, values: &[Atomic]) -> Option<Atomic> {
     }
 }
 
-/// The least or greatest value; numbers among untyped text decide by their size.
+/// The minimum or maximum value. Untyped text is compared as a number.
 fn extreme(values: &[Atomic], wanted: Ordering) -> Option<Atomic> {
     let typed = |value: &Atomic| match value {
         Atomic::Untyped(_) => value.number().map(Atomic::Number),

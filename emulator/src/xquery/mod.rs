@@ -1,4 +1,4 @@
-//! XQuery as SQL Server has it: what the methods of xml values take.
+//! SQL Server's dialect of XQuery, as used by the methods of `xml` values.
 //!
 //! | file | holds |
 //! |---|---|
@@ -9,9 +9,9 @@
 //! | `evaluate`, `steps`, `functions`, `construct` | the tree run over a document |
 //! | `edit` | insert, delete, replace value of |
 //!
-//! No crate fits: the dialect is that of a draft of 2004, with refusals that depend on the shape of an expression
-//! alone. What SQL Server has and this folder has not is refused with 40510. It is pure, and independent of T-SQL and
-//! SQL values.
+//! No existing crate fits: the dialect follows a 2004 draft, and rejects some expressions by their shape alone.
+//! Features that SQL Server has and this module lacks are rejected with 40510. The module has no side effects and is
+//! independent of T-SQL and SQL values.
 
 mod ast;
 mod atomic;
@@ -67,7 +67,7 @@ impl Method {
     }
 }
 
-/// An expression, read; its externals have to be found before it is checked.
+/// A parsed expression. Its externals must be resolved before it is checked.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Query {
     body: Expr,
@@ -77,26 +77,27 @@ pub(crate) struct Query {
 }
 
 impl Query {
-    /// Reads an expression; `outer` are the namespaces of WITH XMLNAMESPACES.
+    /// Parses an expression; `outer` are the namespaces of WITH XMLNAMESPACES.
     ///
     /// # Errors
-    /// 2209 and its like for the syntax, 9335 for what SQL Server does not have, 40510 for what is not here.
+    /// 2209 and similar errors for invalid syntax, 9335 for features that SQL Server lacks, 40510 for features that the
+    /// emulator lacks.
     pub(crate) fn parse(text: &str, method: Method, outer: &Namespaces) -> Result<Query, SqlError> {
         let mut parser = parse::Parser::new(text, outer, Report(method.name()))?;
         let body = parser.whole()?;
         Ok(Query { body, externals: parser.externals, namespaces: parser.namespaces })
     }
 
-    /// Checks what can be told from the shape of the expression alone; `externals` are the types of what it
-    /// names.
+    /// Runs the static checks, which use only the shape of the expression. `externals` are the types of the SQL
+    /// variables and columns that it names.
     ///
     /// # Errors
-    /// 2389 where one item is needed and several may come, and the other refusals of `check`.
+    /// 2389 where one item is required and several are possible, and the other errors of `check`.
     pub(crate) fn check(&self, method: Method, externals: &[Shape]) -> Result<(), SqlError> {
         check::check(&self.body, method, externals)
     }
 
-    /// What the expression yields from a node on.
+    /// Evaluates the expression with a node as its context.
     ///
     /// # Errors
     /// 6307, 6308 for attributes that constructed elements cannot have.
@@ -104,7 +105,7 @@ impl Query {
         Evaluator::new(context, externals).whole(&self.body)
     }
 
-    /// Items as xml text: nodes with the namespaces they need, values apart from each other by blanks.
+    /// Items as xml text: nodes with the namespaces they need, values separated by spaces.
     ///
     /// # Errors
     /// 6307 for an attribute.

@@ -1,11 +1,11 @@
 //! Numbers of expressions: exact ones with ten digits after the point, and doubles; their text and
 //! arithmetic.
 //!
-//! What an exact operation cannot hold, and a division by zero, is no value at all, as on the server.
+//! An exact operation that overflows, or a division by zero, has an empty result, as on SQL Server.
 
 use super::ast::Operator;
 
-/// One, as exact numbers are kept.
+/// The number 1 in the fixed-point representation of exact numbers.
 pub(super) const ONE: i128 = 10_000_000_000;
 /// The last digit that products and quotients keep: six after the point.
 const SIXTH_DIGIT: i128 = 10_000;
@@ -17,7 +17,7 @@ pub(crate) enum Number {
     Integer(i128),
     /// In units of the tenth digit after the point.
     Decimal(i128),
-    /// `xs:double`; what comes out of untyped text is one.
+    /// `xs:double`. Numbers converted from untyped text have this type.
     Double(f64),
 }
 
@@ -39,7 +39,7 @@ impl Number {
         }
     }
 
-    /// How two numbers compare; nothing compares with what is no number.
+    /// Compares two numbers; `None` if either is NaN.
     pub(super) fn compare(self, other: Number) -> Option<std::cmp::Ordering> {
         match (self.exact(), other.exact()) {
             (Some(left), Some(right)) => Some(left.cmp(&right)),
@@ -47,7 +47,7 @@ impl Number {
         }
     }
 
-    /// The text that the number becomes.
+    /// The number as text.
     pub(super) fn text(self) -> String {
         match self {
             Number::Integer(value) => value.to_string(),
@@ -56,7 +56,7 @@ impl Number {
         }
     }
 
-    /// The opposite.
+    /// The negated number.
     pub(super) fn negated(self) -> Number {
         match self {
             Number::Integer(value) => Number::Integer(value.saturating_neg()),
@@ -86,16 +86,16 @@ impl Number {
     }
 }
 
-/// Which whole number.
+/// The rounding mode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Rounding {
     Floor,
     Ceiling,
-    /// A half goes up.
+    /// A half is rounded up.
     Nearest,
 }
 
-/// An operator applied; `None` where there is no result.
+/// Applies an operator; `None` if there is no result.
 pub(super) fn apply(op: Operator, left: Number, right: Number) -> Option<Number> {
     if matches!(left, Number::Double(_)) || matches!(right, Number::Double(_)) {
         return Some(Number::Double(doubles(op, left.double(), right.double())));
@@ -125,7 +125,7 @@ pub(super) fn apply(op: Operator, left: Number, right: Number) -> Option<Number>
     }
 }
 
-/// Cut after the sixth digit.
+/// The quotient, truncated after the sixth decimal digit.
 fn quotient(a: i128, b: i128) -> Option<Number> {
     let millionths = a.checked_mul(ONE / SIXTH_DIGIT)?.checked_div(b)?;
     millionths.checked_mul(SIXTH_DIGIT).map(Number::Decimal)
@@ -141,7 +141,7 @@ fn doubles(op: Operator, a: f64, b: f64) -> f64 {
     }
 }
 
-/// Text as a double, if it is one.
+/// Parses text as a double; `None` if it is not one.
 pub(super) fn double_from(text: &str) -> Option<f64> {
     match text.trim() {
         "INF" => Some(f64::INFINITY),
@@ -151,7 +151,8 @@ pub(super) fn double_from(text: &str) -> Option<f64> {
     }
 }
 
-/// Text as a number with a point but without an exponent, if it is one; the eleventh digit rounds.
+/// Parses text as a decimal number without an exponent; `None` if it is not one. The eleventh decimal digit is used for
+/// rounding.
 pub(super) fn decimal_from(text: &str) -> Option<i128> {
     let text = text.trim();
     let (negative, digits) = match text.strip_prefix('-') {
@@ -181,7 +182,7 @@ fn decimal_text(value: i128) -> String {
     format!("{sign}{whole}{point}{fraction}")
 }
 
-/// Fifteen digits at most; with an exponent from a million on and below a millionth.
+/// Formats a double with at most fifteen digits. Values of a million or more, or below a millionth, get an exponent.
 fn double_text(value: f64) -> String {
     if value.is_nan() {
         return "NaN".to_owned();

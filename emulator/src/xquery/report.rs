@@ -1,7 +1,7 @@
-//! The errors of expressions, each told with the method that carries it.
+//! Errors in expressions. Each message names the method that the expression was passed to.
 //!
-//! Numbers: "Database Engine events and errors", 2000 to 2999 and 9000 to 9999; which refusal meets which
-//! expression was measured by others on SQL Server 2025.
+//! Numbers: "Database Engine events and errors", 2000 to 2999 and 9000 to 9999; which expression raises which error was
+//! measured by others on SQL Server 2025.
 
 use std::fmt::Display;
 
@@ -13,7 +13,7 @@ use crate::error::SqlError;
 pub(super) struct Report(pub(super) &'static str);
 
 impl Report {
-    /// An error of a number, with its text.
+    /// An error with this number and text.
     pub(super) fn error(self, number: i32, text: impl Display) -> SqlError {
         SqlError::new(number, format!("XQuery [{}()]: {text}", self.0))
     }
@@ -28,7 +28,7 @@ impl Report {
         self.error(9303, format_args!("Syntax error near '{near}', expected '{what}'."))
     }
 
-    /// 9335: what SQL Server reads and refuses.
+    /// 9335: syntax that SQL Server recognises but rejects.
     pub(super) fn not_there(self, syntax: &str) -> SqlError {
         self.error(9335, format_args!("The XQuery syntax '{syntax}' is not supported."))
     }
@@ -51,13 +51,13 @@ impl Report {
         self.error(2373, format_args!("{operation} is not supported with constructed XML"))
     }
 
-    /// 40510: what SQL Server has and the emulator has not.
+    /// 40510: a feature that SQL Server has and the emulator lacks.
     pub(super) fn unsupported(self, construct: impl Display) -> SqlError {
         SqlError::unsupported(format_args!("XQuery {construct} in {}()", self.0))
     }
 }
 
-/// 6307: an attribute where no element takes it.
+/// 6307: an attribute in a position where it cannot belong to an element.
 pub(super) fn misplaced_attribute() -> SqlError {
     SqlError::new(6307, "XML well-formedness check: an attribute is outside the start tag of an element")
 }

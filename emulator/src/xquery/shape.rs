@@ -1,5 +1,4 @@
-//! What is known of an expression without any document: the kind of its items, and whether there may be
-//! several.
+//! The static type of an expression: the kind of its items, and whether there may be several.
 
 use std::fmt;
 
@@ -20,13 +19,13 @@ pub(crate) enum ItemType {
     Remark,
     /// Nodes of several kinds.
     Node,
-    /// Text out of a document, which takes the type of what it meets.
+    /// Untyped text from a document, which takes the type of the other operand.
     Untyped,
     /// `xs:string`
     String,
     /// `xs:boolean`
     Boolean,
-    /// `xs:integer` and its like
+    /// `xs:integer` and related types
     Integer,
     /// `xs:decimal`
     Decimal,
@@ -82,11 +81,11 @@ impl ItemType {
 /// The shape of an expression.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Shape {
-    /// What it yields.
+    /// The kind of items that the expression returns.
     pub(crate) item: ItemType,
     /// There may be more than one.
     pub(crate) many: bool,
-    /// The expression makes its nodes itself; little may be done with them.
+    /// The expression constructs its nodes. Few operations are allowed on constructed nodes.
     pub(crate) constructed: bool,
 }
 

@@ -4,7 +4,7 @@ use super::ast::{Axis, Step, Test};
 use super::evaluate::{Item, NodeRef};
 use crate::xml::{Document, Kind, NodeId};
 
-/// Everything that a step finds from a node, in the order of the document, before predicates.
+/// The nodes that a step selects from a node, in document order, before predicates are applied.
 pub(super) fn found(step: &Step, from: &NodeRef) -> Vec<Item> {
     let document = &*from.document;
     let fits = |node: &NodeId| fits(&step.test, step.axis, document, *node);
@@ -35,7 +35,7 @@ fn fits(test: &Test, axis: Axis, document: &Document, node: NodeId) -> bool {
     }
 }
 
-/// Puts what several nodes have given into the order of the document, each node once.
+/// Sorts the results from several nodes into document order and removes duplicates.
 pub(super) fn in_document_order(items: Vec<Item>) -> Vec<Item> {
     let nodes: Vec<NodeRef> = items.into_iter().filter_map(Item::into_node).collect();
     let follows = |pair: &[NodeRef]| pair[0].is_in(&pair[1].document) && pair[0].id < pair[1].id;

@@ -1,5 +1,4 @@
-//! Expressions over small documents: what they yield, and what they are refused for before any document is
-//! looked at.
+//! Tests of expressions on small documents: their results, and the static errors raised before any document is read.
 //!
 //! Measured by others on SQL Server 2025 (the public project RyanLamansky/sql-server-simulator); the wording
 //! is ours.

@@ -1,4 +1,4 @@
-//! Calls of functions, checked: their arguments, and what they yield.
+//! Static checks of function calls: their arguments and result types.
 
 use super::{Checker, Found, atomized};
 use crate::error::SqlError;

@@ -1,4 +1,4 @@
-//! What an expression is refused for by its shape alone, before any document is looked at.
+//! Static checks, which reject an expression by its shape alone, before any document is read.
 //!
 //! Cardinalities multiply along a path, and only a position narrows a step: `/a/b[1]` may find several,
 //! `(/a/b)[1]` may not.
@@ -41,7 +41,7 @@ fn atomized(shape: Shape) -> Shape {
     Shape { item: shape.item.atomized(), ..shape }
 }
 
-/// Finds shapes, and refuses on the way.
+/// Infers shapes and rejects invalid expressions along the way.
 pub(super) struct Checker<'q> {
     externals: &'q [Shape],
     variables: Vec<Shape>,
@@ -123,7 +123,7 @@ impl<'q> Checker<'q> {
         })
     }
 
-    /// The shape of something that must not be constructed.
+    /// The shape of an operand that must not contain constructed nodes.
     fn plain(&mut self, expression: &Expr, operation: &str) -> Found {
         let shape = self.shape(expression)?;
         if shape.constructed { Err(self.report.constructed(operation)) } else { Ok(shape) }
@@ -155,7 +155,7 @@ impl<'q> Checker<'q> {
         self.report.error(2234, text)
     }
 
-    /// Nodes and values do not stand side by side.
+    /// Combines two shapes. A sequence may not mix nodes and atomic values.
     fn together(&self, left: Shape, right: Shape) -> Found {
         let constructed = left.constructed || right.constructed;
         let item = match (left.item, right.item) {

@@ -1,11 +1,11 @@
-//! Expressions that begin with a word: `for` and `let`, `some` and `every`, `if`.
+//! Expressions that begin with a keyword: `for` and `let`, `some` and `every`, `if`.
 
 use super::{MOST_VARIABLES, Parser};
 use crate::error::SqlError;
 use crate::xquery::ast::{Clause, Expr, Flwor};
 
 impl Parser<'_> {
-    /// Such an expression, if one begins here.
+    /// Parses such an expression, if one begins here.
     pub(super) fn clause(&mut self) -> Result<Option<Expr>, SqlError> {
         if self.ahead("for", '$') || self.ahead("let", '$') {
             return self.flwor().map(Some);
@@ -23,7 +23,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Whether a word comes that is followed by a character; without it, the word is a name.
+    /// Whether `word` comes next, followed by the character `next`. Without that character, the word is a name.
     pub(super) fn ahead(&mut self, word: &str, next: char) -> bool {
         let mut ahead = self.cursor;
         ahead.word(word) && ahead.peek() == Some(next)

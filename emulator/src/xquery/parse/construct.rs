@@ -8,7 +8,7 @@ use crate::xquery::ast::{Element, Expr};
 use crate::xquery::cursor::{resolved, starts_name};
 
 impl Parser<'_> {
-    /// What begins with `<` where a value is expected.
+    /// Parses a direct constructor, which begins with `<` where a value is expected.
     pub(super) fn direct(&mut self) -> Result<Expr, SqlError> {
         let rest = self.cursor.rest;
         if rest.starts_with("<!--") {
@@ -22,7 +22,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Text up to an end, which is passed.
+    /// Returns the text up to `end`, and consumes `end` too.
     fn until(&mut self, start: &str, end: &str) -> Result<String, SqlError> {
         let inside = &self.cursor.rest[start.len()..];
         let (text, rest) = inside.split_once(end).ok_or_else(|| self.report.syntax("<eof>"))?;
@@ -145,7 +145,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `{..}`; nothing in it is an empty sequence.
+    /// `{..}`; empty braces are an empty sequence.
     fn enclosed(&mut self) -> Result<Expr, SqlError> {
         self.expect("{")?;
         if self.cursor.take("}") {
@@ -182,7 +182,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Text up to the next tag or brace; doubled braces stand for one.
+    /// Text up to the next tag or brace; doubled braces mean one brace.
     fn characters(&mut self) -> Result<String, SqlError> {
         let mut text = String::new();
         loop {
@@ -204,7 +204,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `element name {..}` and its like, if one begins here.
+    /// `element name {..}` and the other computed constructors, if one begins here.
     pub(super) fn computed(&mut self) -> Result<Option<Expr>, SqlError> {
         let before = self.cursor;
         let Some(("", kind)) = self.cursor.qualified() else {

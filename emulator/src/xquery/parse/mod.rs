@@ -1,6 +1,6 @@
-//! Text to tree: the prolog, operators and what stands between them.
+//! Parses text into a tree: the prolog, operators and their operands.
 //!
-//! `path` reads paths and calls, `clauses` reads `for`, `some` and `if`, `construct` reads what makes nodes.
+//! `path` reads paths and calls, `clauses` reads `for`, `some` and `if`, `construct` reads node constructors.
 
 mod clauses;
 mod construct;
@@ -14,19 +14,19 @@ use crate::error::SqlError;
 
 /// The longest text an expression may have, in characters (error 9502).
 const LONGEST: usize = 16_000;
-/// How deep expressions may stand in each other.
+/// The maximum nesting depth of expressions.
 const DEEPEST: usize = 40;
-/// How many `$` variables may be in sight at once.
+/// How many `$` variables may be in scope at once.
 const MOST_VARIABLES: usize = 40;
 
 /// Reads one expression.
 pub(super) struct Parser<'t> {
     pub(super) cursor: Cursor<'t>,
-    /// The prefixes in sight.
+    /// The prefixes in scope.
     pub(super) namespaces: Namespaces,
     /// The SQL variables and columns found so far.
     pub(super) externals: Vec<External>,
-    /// The `$` variables in sight, innermost last.
+    /// The `$` variables in scope, innermost last.
     variables: Vec<String>,
     depth: usize,
     pub(super) report: Report,
@@ -43,7 +43,7 @@ enum Infix {
 }
 
 impl Infix {
-    /// How strongly it binds.
+    /// The operator's precedence.
     fn strength(self) -> u8 {
         match self {
             Infix::Or => 1,
@@ -56,10 +56,10 @@ impl Infix {
 }
 
 impl<'t> Parser<'t> {
-    /// Begins to read, and passes the prolog.
+    /// Creates a parser and parses the prolog.
     ///
     /// # Errors
-    /// 6306 for an empty text, 9502 for one that is too long, those of the prolog.
+    /// 6306 for an empty text, 9502 for one that is too long, and any error in the prolog.
     pub(super) fn new(text: &'t str, outer: &Namespaces, report: Report) -> Result<Parser<'t>, SqlError> {
         if text.trim().is_empty() {
             return Err(SqlError::new(6306, "Invalid XQuery expression passed to XML data type method."));
@@ -87,7 +87,7 @@ impl<'t> Parser<'t> {
         Ok(body)
     }
 
-    /// Nothing may follow.
+    /// Checks that no text remains.
     pub(super) fn end(&mut self) -> Result<(), SqlError> {
         if self.cursor.peek().is_none() { Ok(()) } else { Err(self.syntax()) }
     }
@@ -127,12 +127,12 @@ impl<'t> Parser<'t> {
         self.report.syntax(&near)
     }
 
-    /// A symbol that has to come.
+    /// Consumes a required symbol.
     pub(super) fn expect(&mut self, symbol: &str) -> Result<(), SqlError> {
         if self.cursor.take(symbol) { Ok(()) } else { Err(self.syntax()) }
     }
 
-    /// A word that has to come here (9303).
+    /// Consumes a required keyword (9303 if it is missing).
     pub(super) fn expect_word(&mut self, word: &str) -> Result<(), SqlError> {
         if self.cursor.word(word) {
             return Ok(());
@@ -168,7 +168,7 @@ impl<'t> Parser<'t> {
         Ok(expression)
     }
 
-    /// Operands with operators that bind at least so strongly.
+    /// Parses operands joined by operators whose precedence is at least `weakest`.
     fn infix(&mut self, weakest: u8) -> Result<Expr, SqlError> {
         let mut left = self.operand()?;
         let mut compared = false;

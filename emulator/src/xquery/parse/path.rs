@@ -1,4 +1,4 @@
-//! Paths: steps, tests, predicates, and what a path may start from: literals, variables, calls.
+//! Paths: steps, tests, predicates, and the expressions that can start a path: literals, variables, calls.
 
 use super::Parser;
 use crate::error::SqlError;
@@ -7,17 +7,17 @@ use crate::xquery::atomic::{Atomic, AtomicType};
 use crate::xquery::cursor::starts_name;
 use crate::xquery::functions::{Function, MISSING};
 
-/// Axes that SQL Server knows and refuses.
+/// Axes that SQL Server recognises but rejects.
 const REFUSED_AXES: [&str; 6] =
     ["ancestor", "ancestor-or-self", "following", "following-sibling", "preceding", "preceding-sibling"];
 
-/// `//` stands for this step.
+/// The step that `//` abbreviates.
 fn any_depth() -> Step {
     Step { axis: Axis::DescendantOrSelf, test: Test::Node, predicates: Vec::new() }
 }
 
 impl Parser<'_> {
-    /// A path, or the one thing that it would start from.
+    /// A path, or just its start expression if no steps follow.
     pub(super) fn path(&mut self) -> Result<Expr, SqlError> {
         let mut steps = Vec::new();
         let start = if self.cursor.take("//") {
@@ -48,7 +48,7 @@ impl Parser<'_> {
         }
     }
 
-    /// What is no step: a literal, a variable, parentheses, `.`, a constructor, a call.
+    /// A start of a path that is not a step: a literal, a variable, parentheses, `.`, a constructor, a call.
     fn start(&mut self) -> Result<Option<Expr>, SqlError> {
         let Some(next) = self.cursor.peek() else { return Err(self.syntax()) };
         let after = self.cursor.rest.chars().nth(1);
@@ -113,7 +113,7 @@ impl Parser<'_> {
         Ok(inner)
     }
 
-    /// A call, if a name with a parenthesis comes that is no test of nodes.
+    /// A function call, if a name and a parenthesis come next and are not a node test.
     fn call(&mut self) -> Result<Option<Expr>, SqlError> {
         const TESTS: [&str; 8] = [
             "text",
@@ -298,7 +298,7 @@ impl Parser<'_> {
         Ok(Test::Name { namespace: Some(uri.to_owned()), local: Some(local.to_owned()) })
     }
 
-    /// `text()` and its like.
+    /// `text()` and the other kind tests.
     fn kind_test(&mut self, name: &str) -> Result<Test, SqlError> {
         self.expect("(")?;
         let test = match name {
