@@ -155,7 +155,7 @@ impl Receipt {
         (Self { sender: Some(Arc::new(Mutex::new(Some(sender)))), until }, given)
     }
 
-    /// For events nobody waits for.
+    /// A receipt for events that no sender waits for.
     pub(crate) fn none() -> Self {
         Self { sender: None, until: Until::Safe }
     }

@@ -9,16 +9,14 @@
 //!
 //! 1. A listener for each notification service (`watch`) receives the message and reads it
 //!    ([`notification`]).
-//! 2. The event goes through one channel (`inbox`) to one loop (`daemon`), which asks the pure `supervisor`
-//!    what is to be done.
-//! 3. For a launch the intent is written to the [`journal`], then the handler is started (`process`), and its
-//!    identity written. So is a notification that cannot be acted on now.
-//! 4. Once that is on disk the listener commits. Whenever the daemon dies, the notification is either on its
-//!    queue or in the journal, and every process is in the journal or bears its launch id: the next start
-//!    finds out.
+//! 2. The event goes through one channel (`inbox`) to one loop (`daemon`), which asks the pure `supervisor` what to do.
+//! 3. For a launch, the intent is written to the [`journal`], then the handler is started (`process`), and then its
+//!    identity is written. A notification that cannot be acted on now is journalled too.
+//! 4. Once that is on disk the listener commits. Whenever the daemon dies, the notification is either on its queue or
+//!    in the journal, and every process is in the journal or carries its launch id, so the next start finds them.
 //! 5. The activator does not rely on notifications alone. Beside each listener, a task polls for messages
 //!    that wait without a reader, and reports problems with queues and event notifications.
-//! 6. A task for each process reports its exit, which frees a slot and may start what waited for it.
+//! 6. A task for each process reports its exit, which frees a slot and may start a waiting launch.
 //!
 //! # Modules
 //!

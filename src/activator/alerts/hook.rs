@@ -145,7 +145,7 @@ async fn post(client: &HttpClient, url: &AlertUrl, body: Bytes) -> Result<(), St
     if status.is_success() { Ok(()) } else { Err(format!("it answered {status}")) }
 }
 
-/// Tries until it works or the pauses are used up; answers the last failure.
+/// Retries until an attempt succeeds or the backoff delays are used up. Returns the last failure.
 async fn persist<F>(mut attempt: impl FnMut() -> F) -> Result<(), String>
 where
     F: Future<Output = Result<(), String>>,
@@ -209,7 +209,7 @@ mod tests {
         parse(Path::new("a.toml"), Path::new("/"), text.as_bytes(), &Nothing).unwrap().config.alerts
     }
 
-    /// Reads one request and answers it; the body of the request.
+    /// Reads one request and responds to it. Returns the body of the request.
     async fn serve(listener: &TcpListener, status: &str) -> String {
         let (mut client, _) = listener.accept().await.unwrap();
         let mut request = Vec::new();

@@ -136,7 +136,8 @@ impl Report {
         list(&mut self.warnings, &self.file, line, message.into());
     }
 
-    /// The warnings if there is no fault, else the faults; both by line, in the order found within a line.
+    /// Returns the warnings if there is no error, and otherwise the errors. Both are sorted by line, and in the order
+    /// found within a line.
     pub(crate) fn finish(mut self) -> Result<Vec<Fault>, LoadError> {
         if self.faults.is_empty() {
             self.warnings.sort_by_key(|warning| warning.line);

@@ -1,6 +1,6 @@
 //! Turns the paths of programs, folders and files in a configuration into absolute paths.
 //!
-//! Pure: it looks at the text of a path only, never at the file system.
+//! Pure: it uses only the text of a path, never the file system.
 
 use crate::activator::platform::HAS_DRIVES;
 use std::path::{Path, PathBuf};
@@ -22,7 +22,7 @@ pub(super) fn path(written: &str, folder: &Path) -> Result<PathBuf, String> {
     if written.starts_with('/') || is_windows_absolute(written) {
         return Ok(PathBuf::from(written));
     }
-    // What a drive's own folder is by now nobody can say.
+    // The current directory of a drive cannot be known.
     if has_drive(written) || (written.contains('\\') && !HAS_DRIVES) {
         return Err(format!("'{written}' is a relative Windows path; write it in full"));
     }

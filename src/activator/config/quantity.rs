@@ -97,8 +97,8 @@ pub(crate) fn parse_account(text: &str) -> Result<Account, String> {
     Ok(Account::Name(text.to_owned()))
 }
 
-/// The number before a unit, `None` if it is too large, and what the unit counts; `None` if the text is no
-/// such thing.
+/// Returns the number before a unit (`None` if it is too large) and the unit's multiplier. Returns `None` if the text
+/// is not a number with a unit.
 fn number_and_unit(text: &str, units: &[(&str, u64)]) -> Option<(Option<u64>, u64)> {
     let count = text.len() - text.trim_start_matches(|c: char| c.is_ascii_digit()).len();
     let (number, unit) = text.split_at(count);

@@ -1,4 +1,4 @@
-//! Connection strings, which never print, and the `${env:NAME}` and `${file:PATH}` references in them.
+//! Connection strings, which are never printed, and the `${env:NAME}` and `${file:PATH}` references in them.
 //!
 //! The caller's [`Resolver`] reads the environment and the files.
 

@@ -49,7 +49,7 @@ fn read_trusted(path: &Path, most: u64, too_large: &'static str) -> io::Result<S
     })
 }
 
-/// What is doubtful about a secret file: that everybody can read it.
+/// A warning about a secret file, if every user can read it.
 #[must_use]
 pub fn doubt_about_secret(path: &Path) -> Option<String> {
     let readers = platform::doubtful_readers(path)?;

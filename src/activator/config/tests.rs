@@ -54,7 +54,7 @@ fn both_reference_files_mean_the_same() {
     assert!(connection.contains("password=\"hunter2;\";encrypt"));
 }
 
-/// The native reference with every key: without the marks of those that stand there with no default.
+/// The TOML reference file with every key enabled, including the commented-out keys that have no default.
 fn every_key() -> String {
     let text = std::fs::read_to_string(folder().join("activator.toml")).unwrap();
     let unmarked = |line: &str| match line.strip_prefix('#') {
@@ -110,8 +110,7 @@ fn the_native_reference_shows_every_key() {
     }
 }
 
-/// What the reader answers for a misspelt key is a key, so its own list is read out of the source of the
-/// reader.
+/// The reader suggests a valid key for a misspelt one, so the list of its keys is extracted from its source code.
 fn every_key_known_to_the_reader() -> Vec<String> {
     let sources = [include_str!("toml/mod.rs"), include_str!("toml/process.rs")];
     let keys = sources.iter().flat_map(|source| source.split("report, \"").skip(1));

@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-/// A save is over when nothing has happened for so long.
+/// A save is over when nothing has happened for this long.
 const QUIET: Duration = Duration::from_millis(100);
 /// A file that is written again and again is looked at all the same.
 const LONGEST_UNREST: Duration = Duration::from_secs(2);

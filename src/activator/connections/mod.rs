@@ -26,7 +26,7 @@ impl Link {
         Self { options, broker: Arc::default() }
     }
 
-    /// The broker; connects if nobody did. A failure is not remembered: the next call tries again.
+    /// Returns the broker, connecting on first use. A failure is not remembered: the next call tries again.
     pub(crate) async fn broker(&self) -> client::Result<&Broker> {
         let options = || self.options.clone().with_max_pool_size(1);
         self.broker.get_or_try_init(|| Broker::with_options(options())).await

@@ -72,7 +72,7 @@ pub(super) enum Phase {
 }
 
 impl EventLoop {
-    /// Runs until the stop is through, and answers what is left to be brought to its end. Each message of
+    /// Runs until the shutdown is complete, and returns the parts that the caller still has to stop. Each message on
     /// `shutdown` is a request to stop; a second one kills.
     pub(crate) async fn run(
         mut self,
@@ -103,7 +103,7 @@ impl EventLoop {
         (self.listeners, self.run_table, self.pair)
     }
 
-    /// What answers people about this loop.
+    /// The control server that responds to operators' requests about this loop.
     pub(super) fn control_server(&self, events: EventSender, reload: ReloadHandle) -> ControlServer {
         let (board, history) = (self.board.clone(), self.history.clone());
         ControlServer { board, history, events, looks: self.listeners.looks(), reload }
@@ -208,8 +208,8 @@ impl EventLoop {
         }
     }
 
-    /// What has become of a launch or a queue is written down before anything follows from it. Answers the
-    /// line that the journal is due for the end of a launch.
+    /// Records what happened to a launch or a queue before anything acts on it. Returns the journal entry to write if a
+    /// launch has ended.
     fn take_report(&mut self, event: &Event) -> Option<Entry> {
         match event {
             Event::Exited { launch, outcome } => {
@@ -236,10 +236,10 @@ impl EventLoop {
         None
     }
 
-    /// Journals the end of a launch before anything follows from it. Only the notification that is to survive
-    /// the launch goes first, so that the journal knows of one or the other at any moment; where it cannot be
-    /// written the end is not written either, and the next start finds that out. Answers whether the
-    /// notification, if there is one, is safe.
+    /// Journals the end of a launch before anything acts on it. A notification that must survive the launch is written
+    /// first, so that the journal always has either the launch or the notification. If the notification cannot be
+    /// written, the end is not written either, and the next start detects it. Returns whether the notification, if
+    /// there is one, is safe.
     fn journal_report(&mut self, report: Option<Entry>, actions: &mut Vec<Action>) -> bool {
         let Some(report) = report else { return true };
         let first =
@@ -260,8 +260,8 @@ impl EventLoop {
         }
     }
 
-    /// Does what is to be done, up to the start of processes, which are added to `orders`. Answers false if a
-    /// notification is lost unless its sender keeps it.
+    /// Executes an action. Processes are not started here, but added to `orders`. Returns false if a notification would
+    /// be lost unless its sender keeps it.
     fn carry_out(
         &mut self,
         action: Action,
@@ -324,8 +324,8 @@ impl EventLoop {
         outcome.is_ok()
     }
 
-    /// First the intent, then the process, then its identity: whenever the daemon dies, its successor finds
-    /// the process. Answers the order again if it is to be carried out.
+    /// Journals the intent before the process starts and its identity is recorded. So whenever the daemon dies, its
+    /// successor finds the process. Returns the order if it should be carried out.
     fn intend(&mut self, order: LaunchOrder, receipt: &Receipt) -> Option<(LaunchOrder, Receipt)> {
         let intent = Entry::Intent {
             launch: order.launch,
@@ -393,7 +393,7 @@ impl EventLoop {
     }
 }
 
-/// Where there is no pair nobody's turn ever changes.
+/// Without a pair, the turn never changes.
 async fn turn(pair: &mut Option<Pair>) -> Turn {
     match pair {
         Some(pair) => pair.turn().await,

@@ -162,7 +162,7 @@ pub(crate) fn settle(replay: Replay, system: &impl ProcessTable) -> Recovered {
             let RunningLaunch { launch, notice, process } = running;
             recovered.adopted.push(Survivor { launch, app: notice.app, process });
         } else {
-            // Nobody waited for it, so nobody knows how it ended, nor whether it ever received.
+            // No daemon waited for the process, so it is unknown how it ended and whether it ever received.
             recovered.act_again(running.notice);
             recovered.entries.push(Entry::Ended { launch: running.launch, outcome: Outcome::Unknown });
         }

@@ -22,7 +22,7 @@ const FILE_NAME: &str = "deliveries";
 /// The file is written anew when it has grown beyond this, and to a multiple of what it must hold.
 const COMPACT_ABOVE: u64 = 1024 * 1024;
 const COMPACT_GROWN: u64 = 4;
-/// What has not been handed over for so long is forgotten.
+/// A message that has not been handed over for this long is forgotten.
 const KEPT: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
 type Key = (ConversationHandle, i64);
@@ -53,7 +53,7 @@ struct Delivery {
 }
 
 impl Deliveries {
-    /// Reads what an earlier daemon left in the state folder, and goes on from there.
+    /// Reads what an earlier daemon left in the state folder, and continues from there.
     pub(crate) fn open(state_dir: &Path) -> io::Result<Self> {
         let path = state_dir.join(FILE_NAME);
         let open = match std::fs::read(&path) {
@@ -67,8 +67,8 @@ impl Deliveries {
         Ok(Self(Mutex::new(Log { path, file, length, compact_above, open })))
     }
 
-    /// Notes that a message, which failed `failures` times as far as the table knows, is handed over now;
-    /// answers the number of this attempt. It counts for this daemon even if it cannot be written down.
+    /// Records that a message is being handed over, and returns the number of this attempt. `failures` is its count in
+    /// the table. The attempt counts for this daemon even if it cannot be written to the file.
     pub(super) fn begin(&self, message: &Message, failures: u32) -> (u32, io::Result<()>) {
         let mut log = self.lock();
         let delivery = log.open.entry(message.key()).or_default();
@@ -149,7 +149,7 @@ fn without_old(mut open: HashMap<Key, Delivery>, now: u64) -> HashMap<Key, Deliv
     open
 }
 
-/// Writes these deliveries to a new file, which takes the name of the old one; answers it, open for more, and its
+/// Writes these deliveries to a new file that replaces the old one. Returns the file, open for appending, and its
 /// length.
 fn write_anew(path: &Path, open: &HashMap<Key, Delivery>) -> io::Result<(File, u64)> {
     let temporary = path.with_extension("tmp");

@@ -54,8 +54,8 @@ impl Input {
         self.pipe = None;
     }
 
-    /// Whether the handler has read any of the last line. Where the system cannot tell, it has read what was
-    /// written.
+    /// Whether the handler has read any of the last line. If the system cannot report that, everything written counts
+    /// as read.
     pub(super) fn has_begun_reading(&self) -> bool {
         self.written > self.pipe.as_ref().and_then(platform::unread_input).unwrap_or(0)
     }
@@ -221,7 +221,7 @@ mod tests {
                 handler.write_all(b"\n").await.unwrap();
             }
         });
-        // The clock is paused: it goes on when nothing else can.
+        // The clock is paused: it advances only when no task can run.
         tokio::time::sleep(Duration::from_secs(1)).await;
         assert_eq!(lines.0.len(), 4, "that is as much as may wait");
         assert!(!says.is_finished());

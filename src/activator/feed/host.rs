@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::process::{ChildStdin, ChildStdout};
 
-/// A handler is kept at least so long without a message, so that the first RECEIVE can return.
+/// A handler is kept at least this long without a message, so that the first RECEIVE can return.
 const SHORTEST_IDLE: Duration = Duration::from_secs(1);
 
 struct Feed {

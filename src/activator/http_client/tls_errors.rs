@@ -3,7 +3,8 @@
 use crate::activator::text::errors::chain;
 use std::error::Error;
 
-/// What the TLS library says, and the explanation. `{ca}` stands for the setting that names trusted certificates.
+/// The TLS library's error texts with their explanations. `{ca}` is a placeholder for the setting that names trusted
+/// certificates.
 const EXPLANATIONS: [(&str, &str); 10] = [
     (
         "UnknownIssuer",

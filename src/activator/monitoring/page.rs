@@ -203,7 +203,7 @@ fn known(value: Option<impl ToString>) -> String {
 
 /// An RFC 3339 time in UTC, to the second.
 pub(crate) fn moment(text: &str) -> Markup {
-    // Without fractions of a second; a text that is no moment stays as it is.
+    // Drops the fractions of a second. A text that is not a timestamp is left unchanged.
     let short = text.split_once('.').map_or(text, |(whole, _)| whole).replace('T', " ");
     html! { time datetime=(text) title="UTC" { (short) } }
 }

@@ -39,7 +39,7 @@ const CONNECTIONS: usize = 64;
 /// Runs on the page for people.
 const RUNS: usize = 20;
 
-/// Answers requests.
+/// Serves HTTP requests.
 #[derive(Debug, Clone)]
 pub(crate) struct Web {
     pub(crate) board: Board,
@@ -50,7 +50,7 @@ pub(crate) struct Web {
 type Page = Response<Full<Bytes>>;
 
 impl Web {
-    /// Answers until dropped.
+    /// Serves requests until dropped.
     pub(crate) async fn run(self, listener: TcpListener) {
         let places = Arc::new(Semaphore::new(CONNECTIONS));
         let mut connections = JoinSet::new();

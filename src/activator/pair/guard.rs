@@ -61,7 +61,7 @@ impl Guard {
     }
 }
 
-/// Starts a guard; answers the pipe to it.
+/// Starts a guard; returns the pipe to it.
 fn start(program: &Path, state: &Path, reaper: &Reaper) -> io::Result<(Process, File)> {
     let own = platform::identify(std::process::id())?;
     let words = [
@@ -118,7 +118,7 @@ fn said() -> Receiver<Option<Duration>> {
     said
 }
 
-/// Waits until the activator says no more, or has said nothing for too long; answers its last word.
+/// Waits until the activator closes the pipe or has been silent for too long. Returns the last value that it sent.
 fn last_word(said: &Receiver<Option<Duration>>) -> Option<Duration> {
     let mut until: Option<Duration> = None;
     loop {
@@ -133,8 +133,7 @@ fn last_word(said: &Receiver<Option<Duration>>) -> Option<Duration> {
     }
 }
 
-/// Kills every process that the journal knows of, with everything it has started; answers how many there
-/// were.
+/// Kills every process that the journal knows of, with everything it has started; returns how many there were.
 fn end_handlers(
     state: &Path,
     activator: Option<&Process>,
@@ -190,6 +189,6 @@ fn processes(replay: Replay) -> Vec<(LaunchId, Process)> {
 }
 
 fn tell(text: &str) {
-    // Nobody may be there to read it.
+    // There may be no reader on stderr.
     let _ = writeln!(io::stderr(), "ssbroker {SUBCOMMAND}: {text}");
 }

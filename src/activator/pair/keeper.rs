@@ -65,7 +65,7 @@ impl Keeper {
         }
     }
 
-    /// Waits until the lease is taken; answers when the request for it was sent.
+    /// Waits until the lease is taken. Returns the time at which the request for it was sent.
     async fn stand_by(&mut self) -> Duration {
         let mut standby = Standby::default();
         loop {
@@ -144,7 +144,7 @@ impl Keeper {
         Ok(taken?.then_some(sent))
     }
 
-    /// One request, which may take so long.
+    /// Runs one request with a time limit.
     async fn within<T>(
         &self,
         patience: Duration,
@@ -157,7 +157,7 @@ impl Keeper {
         answered.unwrap_or_else(late)
     }
 
-    /// One line for each change, as a listener does; answers the pause before the next attempt.
+    /// Logs one line for each change, as a listener does. Returns the delay before the next attempt.
     fn tell(&mut self, error: &Error) -> Duration {
         let reason = errors::chain(error);
         if self.health.fails(error) {

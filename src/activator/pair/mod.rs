@@ -50,8 +50,8 @@ pub(crate) struct Pair {
 }
 
 impl Pair {
-    /// Begins to stand by, if there is a pair. `program` offers the subcommand of the guard. To be called
-    /// within a runtime.
+    /// Starts as the standby, if a pair is configured. `program` provides the guard's subcommand. Must be called within
+    /// a runtime.
     pub(crate) fn join(config: &Config, program: PathBuf, reaper: Reaper, board: Board) -> Option<Self> {
         let PairSettings { lease, takeover, .. } = config.pair.clone()?;
         let service = service(config, &lease)?;

@@ -42,7 +42,7 @@ impl Terms {
     }
 }
 
-/// What the one that stands by does next.
+/// The standby's next step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Next {
     /// It takes the lease, if that has still this beat.
@@ -51,7 +51,7 @@ pub(super) enum Next {
     Wait(Duration),
 }
 
-/// What the one that stands by knows.
+/// The standby's state.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Standby {
     /// The beat that was seen last, and when it was seen first.

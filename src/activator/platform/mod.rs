@@ -53,7 +53,7 @@ use std::path::PathBuf;
 /// The pipe that standard output is.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OutputPipe {
-    /// Bytes that were written and that nobody has read yet.
+    /// Bytes that have been written but not yet read.
     pub(crate) unread: u64,
     /// Whether anybody could still read them.
     pub(crate) has_reader: bool,

@@ -23,7 +23,7 @@ pub(crate) struct Identity {
 /// Why an application cannot have the account it asks for.
 #[derive(Debug)]
 pub enum AccountError {
-    /// There is no user of this name or number, and a group that would do without is not given.
+    /// No user has this name or number, and no group is given that would make the lookup unnecessary.
     NoUser(Account),
     /// There is no group of this name.
     NoGroup(String),

@@ -111,7 +111,7 @@ impl Children {
         }
     }
 
-    /// Tells the feed of a process, if it has one, that the process is about to be stopped because it hangs.
+    /// Notifies the feed of a process, if it has one, that the process is about to be stopped because it hangs.
     pub(crate) fn note_hang(&self, launch: LaunchId, reason: &str) {
         if let Some(control) = self.processes.get(&launch).and_then(|child| child.feed.as_ref()) {
             control.signals.hang.get_or_init(|| reason.to_owned());
@@ -133,7 +133,7 @@ impl Children {
         });
     }
 
-    /// Tells `gone` when every process there is now has ended, with all that it has left running.
+    /// Signals `gone` when all current processes have ended, along with everything that they left running.
     pub(crate) fn tell_when_gone(&mut self, gone: oneshot::Sender<()>) {
         let processes: Vec<(LaunchId, Process)> =
             self.processes.iter().map(|(launch, known)| (*launch, known.process.clone())).collect();
@@ -290,9 +290,9 @@ impl Watcher {
         self.board.keep_tail(app, self.launch, last_lines.to_owned());
     }
 
-    /// What a handler leaves running in its session ends with it, as it does under a service manager:
-    /// otherwise nobody counts it, and nobody bounds what it writes. A program that is to go on has to leave
-    /// the session.
+    /// Ends the processes that a handler leaves running in its session, as a service manager does. Otherwise they would
+    /// not be counted, and their output would not be limited. A program that needs to keep running has to leave the
+    /// session.
     async fn end_leftovers(&self, pids: &[u32]) {
         let (app, launch) = (&self.app, tracing::field::display(self.launch));
         tracing::warn!(

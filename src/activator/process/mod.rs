@@ -1,4 +1,4 @@
-//! Handler processes on this machine: how they are started, what they write, how they end.
+//! Handler processes on this machine: how they are started, their output, and how they end.
 //!
 //! The supervisor orders each launch and termination. This module accesses no server, and only passes queue names on
 //! to handlers.

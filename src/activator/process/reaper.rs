@@ -27,7 +27,7 @@ struct RegisteredChildren {
 }
 
 impl Reaper {
-    /// Starts a child with `spawn`, which answers its process id.
+    /// Starts a child with `spawn`, which returns its process id.
     pub(crate) fn start(&self, spawn: impl FnOnce() -> io::Result<u32>) -> io::Result<u32> {
         self.lock().starting += 1;
         let started = spawn();

@@ -1,4 +1,4 @@
-//! Answers KEDA: each request about a ScaledObject becomes a question about its queue.
+//! Serves KEDA's requests. Each request about a ScaledObject becomes a query about its queue.
 
 use super::metadata::{self, Wanted};
 use super::protocol::external_scaler_server::ExternalScaler;

@@ -236,7 +236,7 @@ impl Watcher {
         Ok(Seen { messages: watched.messages.subscribe(), depth })
     }
 
-    /// One request for all: which queues have messages that nobody works on?
+    /// Finds the queues that have messages which no reader is working on, with one request for all queues.
     async fn sweep(&mut self, broker: &Broker) -> client::Result<()> {
         self.queues.retain(|_, one| one.messages.receiver_count() > 0 || one.asked_at.elapsed() < KEEP);
         let queues: Vec<QueueLocation> = self.queues.values().map(|one| one.queue.clone()).collect();
@@ -271,7 +271,7 @@ impl Watcher {
                     let reason = errors::chain(&error);
                     tracing::warn!(target: "scaler", "{queue} is no longer polled: {reason}");
                 }
-                // Nobody has asked.
+                // No client has asked.
                 Ok(_) => {
                     if let (Some(watched), Some(asked_at)) = (self.queues.get_mut(&key), asked_at) {
                         watched.asked_at = asked_at;

@@ -1,4 +1,4 @@
-//! The journal as the daemon's loop uses it: lines are written at once, and forced to disk beside the loop.
+//! The journal as the daemon's loop uses it: lines are written immediately, and synced to disk in the background.
 //!
 //! A written line survives this process, which is enough for the daemon's own next steps. A commit on the server must
 //! also survive a crash of the machine, so a receipt waits until every earlier line is on disk. One sync serves all

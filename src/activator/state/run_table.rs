@@ -72,7 +72,7 @@ impl RunTable {
     }
 }
 
-/// Writes runs until nobody can hand in any more.
+/// Writes runs until the channel is closed.
 async fn write(service: String, links: Links, mut runs: mpsc::Receiver<HandlerRun>) {
     let (mut health, mut forget_at) = (Health::default(), Instant::now());
     while let Some(run) = runs.recv().await {

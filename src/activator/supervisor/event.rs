@@ -21,7 +21,7 @@ pub enum Event {
         /// What it says.
         notice: Notice,
     },
-    /// A message was received that is no event notification.
+    /// A message was received that is not an event notification.
     Unreadable {
         /// Who received it.
         listener: usize,

@@ -11,7 +11,7 @@ use super::{Stage, Supervisor};
 use crate::activator::launch::{LaunchId, Source, Target};
 use std::time::Instant;
 
-/// An event about feed-mode handlers. These are no variants of [`Event`], because programs match that exhaustively.
+/// An event about feed-mode handlers. These are not variants of [`Event`], because programs match that exhaustively.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum FeedEvent {
     /// A handler has read its first message, and the result is committed.

@@ -69,8 +69,8 @@ impl Supervisor {
         permits
     }
 
-    /// Judges a process that has ended. The notification it was launched for counts as not acted on when it
-    /// failed, and when nobody knows how it ended.
+    /// Judges a process that has ended. The notification it was launched for counts as not acted on if the process
+    /// failed or its outcome is unknown.
     pub(super) fn judge_exit(&mut self, ended: &Ended, now: Instant, out: &mut Vec<Action>) {
         let state = &mut self.apps[ended.app];
         let has_failed = has_failed(ended.ending, ended.outcome, state.app.kind == Kind::Resident);

@@ -41,7 +41,7 @@ fn is_option(argument: &str) -> bool {
     name.starts_with('-') || name.strip_prefix('/').is_some_and(|name| !name.contains('/'))
 }
 
-/// Whether a name, which may stand at the end of other text, is that of a secret.
+/// Whether a name, which may appear at the end of other text, is that of a secret.
 fn is_secret(before: &str) -> bool {
     let before =
         before.trim_end_matches(|letter: char| letter.is_whitespace() || matches!(letter, '"' | '\''));

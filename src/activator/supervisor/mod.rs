@@ -75,8 +75,8 @@ impl fmt::Debug for Supervisor {
 }
 
 impl Supervisor {
-    /// A supervisor of `config` with nothing running; one of a pair stands by. `ids` must never give the same
-    /// id twice.
+    /// A supervisor of `config` with nothing running; in a pair, it starts as the standby. `ids` must never give the
+    /// same id twice.
     pub fn new(config: Arc<Config>, ids: impl FnMut() -> LaunchId + Send + 'static) -> Self {
         let apps = config.applications.iter().map(|app| AppState::new(Arc::clone(app))).collect();
         Self {

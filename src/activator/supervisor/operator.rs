@@ -10,7 +10,7 @@ use crate::activator::launch::{Source, Target};
 use std::fmt;
 use std::time::Instant;
 
-/// What a person asked for, as the log tells it.
+/// An operator's request, as it appears in the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum OperatorRecord {
     /// Processes were asked for without a notification.

@@ -68,7 +68,7 @@ impl Supervisor {
                 self.renew(&app);
                 self.hand_over_to_http(&app, out);
             }
-            // What looks at the queues takes it over by itself.
+            // The tasks that poll the queues pick these changes up by themselves.
             Change::AppReenabling { .. } | Change::AppHang { .. } | Change::NeedsRestart { .. } => {}
         }
         if let Some(index) = outdated {
@@ -151,7 +151,8 @@ impl Supervisor {
         }
     }
 
-    /// Asks a process of an application to end that is configured no more, which is no fault of the process.
+    /// Asks a process to exit because its application is no longer configured. That does not count as a failure of the
+    /// process.
     pub(super) fn end_retired(&mut self, id: LaunchId, now: Instant, out: &mut Vec<Action>) {
         if let Some(launch) = self.launches.get_mut(&id) {
             launch.ending.get_or_insert(EndReason::Asked);

@@ -76,7 +76,7 @@ pub enum Record {
         /// What it names.
         target: Target,
     },
-    /// A message that is no event notification was consumed.
+    /// A message that is not an event notification was consumed.
     Unreadable {
         /// The notification service.
         service: String,

@@ -29,8 +29,8 @@ impl Slots {
         Self { min: min.min(max), max, occupied: 0, pending: false }
     }
 
-    /// Answers a notification, and with it a pending one, with the permits they give. What finds no free slot
-    /// is pending afterwards.
+    /// Returns the launch permits for a notification, and for a pending one if there is one. If there are not enough
+    /// free slots, a notification is pending afterwards.
     pub fn notified(&mut self) -> Vec<LaunchPermit> {
         let free = self.max.saturating_sub(self.occupied);
         let for_this = if self.occupied == 0 { self.min.max(1) } else { 1 };

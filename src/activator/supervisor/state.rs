@@ -104,7 +104,7 @@ impl AppState {
         self.is_active() && self.app.kind.http().is_none()
     }
 
-    /// Goes on as `app`, which begins with a clean record.
+    /// Switches to the configuration `app`, starting with a clean record.
     pub(super) fn reconfigure(&mut self, app: Arc<Application>) {
         self.slots.resize(app.min, app.max);
         self.policy.renew(app.backoff.clone(), app.rate);

@@ -69,7 +69,7 @@ impl Supervisor {
         self.stop_if_done(out);
     }
 
-    /// The times at which the stop goes on by itself.
+    /// The times at which the shutdown advances without an event.
     pub(super) fn stop_deadlines(&self) -> impl Iterator<Item = Instant> + '_ {
         self.launches.values().filter_map(|launch| match (launch.phase, self.stage) {
             (Phase::Terminating { kill_at, .. }, _) => Some(kill_at),

@@ -10,8 +10,8 @@ use crate::activator::launch::{LaunchId, Source};
 use std::time::Instant;
 
 impl Supervisor {
-    /// A process that still runs is counted again; one that nobody can serve any more is asked to end, and
-    /// counts until then.
+    /// Counts an adopted process that is still running. A process that can no longer be served is asked to exit, and
+    /// counts until it does.
     pub(super) fn adopted(
         &mut self,
         launch: LaunchId,

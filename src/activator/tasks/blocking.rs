@@ -1,10 +1,9 @@
 //! Runs blocking work on a separate thread.
 
-/// Runs `work` and answers what it answers; a panic in it goes on here.
+/// Runs `work` and returns its result. A panic in it is propagated to the caller.
 ///
-/// A runtime that is shutting down does no more such work. Its tasks are about to be dropped, so nothing goes
-/// on from here then: to fail would put a stack backtrace under the last words of a program that ends in good
-/// order.
+/// A runtime that is shutting down no longer runs blocking work. Its tasks are about to be dropped, so this function
+/// then never returns. Failing instead would print a stack backtrace at the end of a clean shutdown.
 pub(crate) async fn blocking<T: Send + 'static>(work: impl FnOnce() -> T + Send + 'static) -> T {
     match tokio::task::spawn_blocking(work).await {
         Ok(answer) => answer,

@@ -26,7 +26,7 @@ pub(crate) async fn run_again<T>(
     }
 }
 
-/// Runs a task to its end; answers its panic as an error.
+/// Runs a task to its end; returns its panic as an error.
 pub(crate) async fn run_once(task: impl Future<Output = ()> + Send + 'static) -> Result<(), JoinError> {
     // A set ends its tasks when it is dropped, which a handle does not.
     let mut tasks = JoinSet::new();

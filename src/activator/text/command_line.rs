@@ -2,9 +2,9 @@
 
 /// Splits a command line as Windows programs do (the rules of `CommandLineToArgvW` for all but the first word).
 ///
-/// Space, tab and line breaks separate; a quote opens or closes a part in which they do not; backslashes count only before
-/// a quote, where two stand for one and an odd one makes the quote literal; two quotes inside a quoted part
-/// give one literal quote and close it.
+/// Space, tab and line breaks separate arguments, except within quotes. Backslashes are special only before a quote,
+/// where two give one backslash and an odd one makes the quote literal. Two quotes inside a quoted part give one
+/// literal quote and close the part.
 #[must_use]
 pub fn split_command_line(line: &str) -> Vec<String> {
     let mut words = Vec::new();

@@ -19,9 +19,9 @@ const WINDOW: Duration = Duration::from_secs(1);
 pub(crate) enum Piece {
     /// A line without its end, with control characters shown as escapes.
     Line(String),
-    /// So much was left out since the last line.
+    /// The amount of output that was omitted since the last line.
     LeftOut {
-        /// Lines, counting the one that goes on.
+        /// The number of lines, including the unfinished one.
         lines: u64,
         /// Bytes.
         bytes: u64,
@@ -32,7 +32,7 @@ pub(crate) enum Piece {
 #[derive(Debug)]
 pub(crate) struct Lines {
     partial: Vec<u8>,
-    /// The line that goes on is too long already, and has been handed out.
+    /// The unfinished line is already too long, and has been returned.
     is_cut: bool,
     window: Instant,
     lines: usize,
@@ -141,8 +141,8 @@ impl Lines {
     }
 }
 
-/// One line as text: what is no UTF-8 is replaced, and what would move a terminal's cursor or begin another
-/// line is shown as an escape.
+/// One line as text. Invalid UTF-8 is replaced, and characters that would move a terminal's cursor or begin another
+/// line are escaped.
 pub(crate) fn readable(line: &[u8]) -> String {
     let text = String::from_utf8_lossy(line.strip_suffix(b"\r").unwrap_or(line));
     let mut readable = String::with_capacity(text.len());

@@ -77,7 +77,7 @@ fn every_key_of_the_native_format_survives_being_written_again() {
     );
 }
 
-/// A line of the reference without the mark of a key that stands there with no default.
+/// A line of the reference file, without the `#` that comments out a key with no default.
 fn unmarked(line: &str) -> &str {
     match line.strip_prefix('#') {
         Some(rest) if !rest.starts_with(' ') => rest,

@@ -57,7 +57,7 @@ pub struct Application {
     pub hang: Hang,
     /// Pauses after processes that failed.
     pub backoff: BackoffSettings,
-    /// Most launches within a time; `None` (the default) is no limit. What exceeds it waits and is not lost.
+    /// The maximum launch rate; `None` (the default) means no limit. Launches over the limit wait and are not lost.
     pub rate: Option<Rate>,
     /// What one process may use.
     pub limits: Limits,

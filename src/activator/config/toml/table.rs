@@ -217,7 +217,7 @@ impl<'t> Table<'t> {
         tables
     }
 
-    /// Reports every key that nobody asked for.
+    /// Reports every key that was not consumed.
     pub(super) fn finish(&self, report: &mut Report) {
         for key in self.content.keys() {
             let name = key.get_ref().as_ref();

@@ -132,7 +132,7 @@ impl Judge<'_> {
         self.place(place::program(&written.value, self.folder), written.line)
     }
 
-    /// A library of .NET, which is started by the program `dotnet`. Nobody looks for one on `PATH`.
+    /// A .NET library, which the program `dotnet` starts. Libraries are not looked up on `PATH`.
     fn library(&self, command: &Path) -> Option<String> {
         let is_library = command.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("dll"));
         let path = self.folder.join(command);

@@ -21,7 +21,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-/// Below, a busy machine would be taken for a dead one; above, nobody needs a pair.
+/// With a shorter time, a busy machine would be mistaken for a dead one. With a longer time, a pair would be pointless.
 const TAKEOVER: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(600);
 
 /// Judges `raw`; relative paths are taken from `folder`, the folder of the configuration file.

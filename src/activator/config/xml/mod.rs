@@ -28,7 +28,7 @@ pub(crate) const NAMESPACE: &str =
 /// anywhere, so a file that holds it is as valid as before.
 const LENIENT: [&str; 2] = ["ssbroker", "lenient"];
 
-/// Reads a whole file. `None` if it is no XML or its root is another element; the report says so then.
+/// Reads a whole file. `None` if it is not XML or has a different root element; the error is then added to the report.
 pub(crate) fn read(source: &Decoded, reading: Reading, report: &mut Report) -> Option<RawConfig> {
     let document = match xml_tree::parse(&source.text) {
         Ok(document) => document,

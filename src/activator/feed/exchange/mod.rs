@@ -106,7 +106,7 @@ impl Exchange {
         }
     }
 
-    /// Nobody waits for a decision about the message in flight any more.
+    /// Stops waiting for a decision about the message in flight.
     pub(super) fn take_back(&mut self) {
         self.in_flight = None;
     }

@@ -1,6 +1,6 @@
 //! The requests and responses of the control socket, version 1.
 //!
-//! Plain values. A request is `{"v":1,"op":"kick","app":"orders"}`; an answer `{"v":1,"done":"..."}`,
+//! Plain values. A request is `{"v":1,"op":"kick","app":"orders"}`; a response is `{"v":1,"done":"..."}`,
 //! `{"v":1,"status":{..}}`, `{"v":1,"history":[..]}` or `{"v":1,"error":"..."}`.
 
 use crate::activator::monitoring::status::Status;

@@ -28,7 +28,7 @@ const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
 /// Clients at one time.
 const CLIENTS: usize = 32;
 
-/// Answers on the control socket.
+/// Serves the control socket.
 #[derive(Debug, Clone)]
 pub(crate) struct ControlServer {
     pub(crate) board: Board,
@@ -39,7 +39,8 @@ pub(crate) struct ControlServer {
 }
 
 impl ControlServer {
-    /// Answers until dropped. A socket that cannot be made costs the commands, not the daemon.
+    /// Serves requests until dropped. If the socket cannot be created, the commands are unavailable but the daemon
+    /// keeps running.
     pub(crate) async fn run(self, state_dir: PathBuf) {
         let path = socket_path(&state_dir);
         match ControlChannel::open(&path) {

@@ -1,7 +1,7 @@
 //! The Unix part of the trampoline: sets up the process and executes the handler's program.
 //!
-//! User and groups are set with system calls that concern one thread. They concern the whole process only
-//! because it has no other thread, which is true of this subcommand and has to stay so.
+//! User and groups are set with system calls that affect one thread. They affect the whole process only because it has
+//! no other thread, which is true of this subcommand and has to stay so.
 
 use super::image::foreign;
 use super::system;
@@ -16,7 +16,7 @@ use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
-/// Seconds of processor time between the signal that tells a process of its limit (SIGXCPU) and the kill.
+/// Seconds of processor time between the signal that warns a process about its limit (SIGXCPU) and the kill.
 const CPU_GRACE: u64 = 5;
 
 /// Replaces this process with the handler. Returns only on failure, after reporting it to the daemon.
@@ -59,14 +59,13 @@ fn become_handler(
         let doing = format!("start {}", Path::new(program).display());
         return failed(doing)(io::Error::other(reason));
     }
-    // A daemon that is gone is no reason to stop: the intent is journalled and a successor adopts the
-    // handler.
+    // Continue even if the daemon is gone: the intent is journalled, and a successor adopts the handler.
     let _ = status.write_all(BEFORE_EXEC.as_bytes());
     let source = Command::new(program).args(arguments).stderr(errors).exec();
     failed(format!("start {}{}", Path::new(program).display(), hint(program, &source)))(source)
 }
 
-/// Everything but the program itself; answers the file for its standard error.
+/// Sets up everything except the program itself. Returns the file for its standard error.
 ///
 /// Privileged steps come before the change of user. The working directory comes after it, because the handler must be
 /// able to enter it with its own permissions.

@@ -27,7 +27,7 @@ pub(crate) async fn call(path: &Path) -> io::Result<UnixStream> {
 }
 
 impl ControlChannel {
-    /// The state folder is locked by this daemon, so a socket that is there belongs to nobody any more.
+    /// The state folder is locked by this daemon, so an existing socket is stale.
     pub(crate) fn open(path: &Path) -> io::Result<Self> {
         match fs::remove_file(path) {
             Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),

@@ -17,12 +17,12 @@ pub(crate) const STATE_FOLDER: &str = "/var/lib/ssbroker";
 /// Whether paths may begin with a drive or a share.
 pub(crate) const HAS_DRIVES: bool = false;
 
-/// For files that are made: nobody else can read or write them.
+/// Makes newly created files readable and writable only by this user.
 pub(crate) fn for_own_user(options: &mut OpenOptions) -> &mut OpenOptions {
     options.mode(PRIVATE_FILE)
 }
 
-/// Takes a file that is there from everybody else.
+/// Removes all other users' access to an existing file.
 pub(crate) fn make_private(file: &File) -> io::Result<()> {
     file.set_permissions(Permissions::from_mode(PRIVATE_FILE))
 }

@@ -59,8 +59,8 @@ pub(super) fn set_mask(mask: u32) {
     rustix::process::umask(Mode::from_raw_mode(mask));
 }
 
-/// Waits until a process has ended. Answers at once, with `false`, where the kernel has no pidfds (before 5.3)
-/// or a sandbox forbids them.
+/// Waits until a process has ended. Returns `false` immediately if the kernel has no pidfds (before 5.3) or a sandbox
+/// forbids them.
 pub(super) async fn waited_for(process: &Process) -> bool {
     let opened = raw(process.pid).and_then(|pid| Ok(pidfd_open(pid, PidfdFlags::empty())?));
     // Looked at after the descriptor is open: from here on the id cannot pass to another process unnoticed.

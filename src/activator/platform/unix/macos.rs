@@ -98,7 +98,7 @@ pub(super) fn stat(pid: u32) -> io::Result<Stat> {
     })
 }
 
-/// The start of a process counts from 1970 here, which tells boots apart as well.
+/// Process start times count from 1970 here, so they also distinguish boots.
 pub(super) fn boot_id() -> io::Result<&'static str> {
     Ok("")
 }

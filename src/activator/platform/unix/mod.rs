@@ -68,7 +68,7 @@ use crate::activator::launch::LaunchId;
 use crate::activator::platform::trampoline::Surroundings;
 use crate::activator::platform::{Program, Streams};
 
-/// Starts a program and answers its process id. What its surroundings have to be, a helper process has set up.
+/// Starts a program and returns its process id. A helper process has set up its surroundings.
 pub(crate) fn spawn(
     program: &Program,
     _launch: LaunchId,

@@ -34,7 +34,7 @@ pub(crate) fn unbuffered_output() -> io::Result<impl io::Write> {
     io::stdout().as_fd().try_clone_to_owned().map(File::from)
 }
 
-/// How many bytes in the standard input of a child process it has not read; `None` if the system does not tell.
+/// The number of unread bytes in a child process's standard input; `None` if the system does not report it.
 pub(crate) fn unread_input(input: &tokio::process::ChildStdin) -> Option<u64> {
     rustix::io::ioctl_fionread(input).ok()
 }

@@ -102,7 +102,7 @@ pub(crate) fn end_child(pid: u32) {
     let _ = waitpid(Some(pid), WaitOptions::empty());
 }
 
-/// Reaps a child that has ended. `None` if it still runs, or is no child of this process.
+/// Reaps a child that has ended. `None` if it still runs, or is not a child of this process.
 pub(crate) fn reap(process: &Process) -> Option<Outcome> {
     // Of one that was reaped elsewhere the id may be that of another child by now.
     stat(process.pid).ok().filter(|stat| stat.start_time == process.start_time)?;
@@ -111,7 +111,7 @@ pub(crate) fn reap(process: &Process) -> Option<Outcome> {
     Some(code.or(status.terminating_signal().map(Outcome::Signal)).unwrap_or(Outcome::Unknown))
 }
 
-/// Reaps those children that have ended and that `is_stranger` says nobody else waits for; answers how many.
+/// Reaps the children that have ended and that, according to `is_stranger`, no other task waits for. Returns how many.
 pub(crate) fn reap_children(is_stranger: impl Fn(u32) -> bool) -> usize {
     let own = std::process::id();
     let has_ended = |pid: &u32| stat(*pid).is_ok_and(|stat| stat.parent == own && stat.has_ended());

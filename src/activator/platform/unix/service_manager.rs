@@ -1,7 +1,6 @@
 //! Notifies systemd. Without systemd, this does nothing.
 //!
-//! The variables by which systemd names its socket are read by the crate that speaks its protocol, and only
-//! there.
+//! Only the crate that implements systemd's protocol reads the variables that name its socket.
 
 use crate::activator::platform::ServiceState;
 use sd_notify::NotifyState;

@@ -19,11 +19,11 @@ pub(crate) fn own_environment() -> impl Iterator<Item = (OsString, OsString)> {
     std::env::vars_os()
 }
 
-/// Starts `program` and answers its process id. It is a child of this process, to be waited for with
+/// Starts `program` and returns its process id. It is a child of this process, to be waited for with
 /// [`reap`](super::reap).
 ///
 /// # Errors
-/// The system's reason, also where the program itself cannot be run: there is no process then.
+/// The operating system's error, also if the program itself cannot be executed. No process exists in that case.
 pub(crate) fn spawn(program: &Program, streams: &Streams) -> io::Result<u32> {
     let path = c_string(program.path.as_os_str())?;
     let arguments = program.arguments.iter().map(|one| c_string(one)).collect::<io::Result<Vec<_>>>()?;
@@ -38,8 +38,9 @@ pub(crate) fn spawn(program: &Program, streams: &Streams) -> io::Result<u32> {
     Ok(pid.as_raw().unsigned_abs())
 }
 
-/// Starts a process that watches over this one, in a session of its own, so that no signal to the group of this
-/// one reaches it. Answers its process id and the pipe to its input, whose end it takes for ours.
+/// Starts a process that watches over this one, in a session of its own, so that no signal to the group of this one
+/// reaches it. Returns its process id and the pipe to its stdin. When that pipe closes, the guard assumes that this
+/// process has ended.
 pub(crate) fn spawn_guard(program: &Path, arguments: &[OsString]) -> io::Result<(u32, File)> {
     let name = [program.as_os_str().to_owned()];
     let guard = Program {

@@ -31,7 +31,7 @@ pub(crate) fn make_pipe(path: &Path) -> bool {
     true
 }
 
-/// Makes a socket with a name, whose end nobody listens at any more.
+/// Creates a named socket that no process listens on any more.
 pub(crate) fn make_socket(path: &Path) -> bool {
     UnixListener::bind(path).unwrap();
     true

@@ -21,7 +21,7 @@ pub(crate) fn unsafe_reason(path: &Path, file: &Metadata) -> io::Result<Option<S
     let real = path.canonicalize()?;
     let folder = real.parent().unwrap_or(Path::new("/"));
     let folder_metadata = std::fs::metadata(folder)?;
-    // Mounted configuration maps have open modes, but nobody can write there.
+    // Mounted configuration maps have open modes, but they are read-only.
     let is_read_only = |at: &Path| {
         let filesystem = rustix::fs::statvfs(at);
         filesystem.is_ok_and(|it| it.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY))
@@ -110,7 +110,7 @@ impl AccessRules {
     }
 }
 
-/// Everybody, with the mode, if everybody can read a file.
+/// If every user can read the file, returns a text that says so and gives the mode.
 pub(crate) fn doubtful_readers(path: &Path) -> Option<String> {
     let mode = std::fs::metadata(path).ok()?.mode();
     (mode & READABLE_BY_OTHERS != 0).then(|| format!("everybody ({})", shown(mode)))

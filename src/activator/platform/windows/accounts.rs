@@ -1,4 +1,4 @@
-//! Every handler runs as the account of the activator, as those of the old service did.
+//! Every handler runs as the account of the activator, as the handlers of the old service did.
 
 use std::io;
 

@@ -89,7 +89,7 @@ pub(crate) fn unsafe_reason(path: &Path, _file: &Metadata) -> io::Result<Option<
     Ok(None)
 }
 
-/// Everybody, if everybody can read a file.
+/// If every user can read the file, returns a text that says so.
 pub(crate) fn doubtful_readers(path: &Path) -> Option<String> {
     system_calls::others_who_read(path).ok()?.map(|who| who.to_string())
 }

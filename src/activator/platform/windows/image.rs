@@ -7,8 +7,8 @@ use std::io::Read;
 use std::os::windows::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// The program's file as it is now. `None` if there is none, or for a bare name that is looked up on the
-/// `PATH`. Its size stands for the number that files have elsewhere.
+/// The program's file as it is now. `None` if there is none, or for a bare name that is looked up on the `PATH`. The
+/// file size takes the place of the inode number.
 pub(crate) fn image_stamp(program: &Path) -> Option<ImageStamp> {
     let metadata = program.is_absolute().then(|| fs::metadata(program).ok())??;
     let changed = (metadata.last_write_time().cast_signed(), metadata.creation_time().cast_signed());

@@ -43,8 +43,8 @@ pub(crate) fn own_program() -> io::Result<PathBuf> {
     std::env::current_exe()
 }
 
-/// The environment of this process, for those it starts. Windows tells names apart without regard to case, so
-/// all are in capitals.
+/// The environment of this process, for the processes that it starts. Variable names are case-insensitive on Windows,
+/// so all are in upper case.
 pub(crate) fn own_environment() -> impl Iterator<Item = (OsString, OsString)> {
     std::env::vars_os().map(|(name, value)| (name.to_ascii_uppercase(), value))
 }
@@ -54,7 +54,7 @@ pub(crate) fn host_name() -> String {
     system_calls::host_name()
 }
 
-/// Starts `program` in a job of its own and answers its process id.
+/// Starts `program` in a job of its own and returns its process id.
 ///
 /// # Errors
 /// The system's reason; also for surroundings that Windows does not have.
@@ -118,8 +118,7 @@ fn with_job<T>(launch: LaunchId, act: impl FnOnce(&Job) -> T) -> Option<T> {
     Job::open(&job_name(launch)).as_ref().map(act)
 }
 
-/// The identity of the process that has `pid` now. The time of its start counts from 1601 and so tells boots
-/// apart as well.
+/// The identity of the process that has `pid` now. Its start time counts from 1601, so it also distinguishes boots.
 pub(crate) fn identify(pid: u32) -> io::Result<Process> {
     let process = system_calls::open_process(pid)?;
     Ok(Process { pid, start_time: system_calls::start_time(&process)?, boot_id: String::new() })
@@ -195,8 +194,8 @@ pub(crate) fn wait_for_child(pid: u32) {
     let _ = system_calls::open_process(pid).map(|handle| system_calls::wait(&handle));
 }
 
-/// Starts a process that watches over this one, without a console whose end would be its own. Answers its process
-/// id and the pipe to its input, whose end it takes for ours.
+/// Starts a process that watches over this one. It has no console, because closing that would end it. Returns its
+/// process id and the pipe to its stdin. When that pipe closes, the guard assumes that this process has ended.
 pub(crate) fn spawn_guard(program: &Path, arguments: &[OsString]) -> io::Result<(u32, File)> {
     let mut guard = Command::new(program);
     guard.args(arguments).stdin(Stdio::piped()).stdout(Stdio::null());
@@ -215,12 +214,12 @@ pub(crate) fn leftovers(process: &Process, launch: LaunchId) -> Vec<u32> {
     left
 }
 
-/// Nobody has to reap anything here.
+/// Windows needs no reaping.
 pub(crate) fn inherits_orphans() -> bool {
     false
 }
 
-/// Nobody has to reap anything here.
+/// Windows needs no reaping.
 pub(crate) fn reap_children(_is_stranger: impl Fn(u32) -> bool) -> usize {
     0
 }
@@ -239,7 +238,7 @@ pub(crate) fn end_child(pid: u32) {
     }
 }
 
-/// How a child has ended. `None` if it still runs, or is no child of this process.
+/// How a child has ended. `None` if it still runs, or is not a child of this process.
 pub(crate) fn reap(process: &Process) -> Option<Outcome> {
     let mut children = children();
     let child = children.values_mut().find(|child| child.pid == process.pid && child.process.is_some())?;

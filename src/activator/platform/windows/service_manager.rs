@@ -75,7 +75,7 @@ fn serve(_arguments: Vec<OsString>) {
         let _ = ended.send(Event::Ended(code));
     });
     follow(&events, |told| {
-        // There is nobody to whom an error would be of use.
+        // There is nowhere useful to report an error.
         let _ = status.set_service_status(told);
     });
 }

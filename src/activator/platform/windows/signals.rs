@@ -26,7 +26,7 @@ pub(crate) struct StopSignals {
 #[derive(Debug)]
 pub(crate) struct ReloadSignals;
 
-/// Nobody has to wait for the end of a child here.
+/// Windows needs no signal for the exit of a child.
 #[derive(Debug)]
 pub(crate) struct ChildSignals;
 

@@ -15,7 +15,7 @@ pub(crate) fn set_mode(_path: &Path, _mode: u32) -> bool {
     false
 }
 
-/// No: links take a right that few have.
+/// Creates nothing, because links require a privilege that few accounts have.
 pub(crate) fn link(_target: impl AsRef<Path>, _path: &Path) -> bool {
     false
 }
@@ -59,5 +59,5 @@ pub(crate) fn is_root() -> bool {
     false
 }
 
-/// Nothing, and nobody asks for it who is not root.
+/// Does nothing. Only tests that run as root call it.
 pub(crate) fn give(_path: &Path, _user: u32) {}

@@ -110,7 +110,7 @@ impl Launcher {
         }
     }
 
-    /// From the next launch on, tells handlers of the notification services of `config`.
+    /// From the next launch on, passes the notification services of `config` to handlers.
     pub(crate) fn rebind(&mut self, config: &Config, links: &[Link]) {
         self.endpoints = plan::endpoints(config, links);
         self.secret_variables.extend(config.secret_variables.iter().cloned());

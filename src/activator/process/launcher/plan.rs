@@ -1,7 +1,7 @@
 //! The plan of a launch: the handler's program, environment, set-up and input.
 //!
 //! The environment is the daemon's own without the variables that connection strings are taken from, plus the
-//! application's variables, plus those that tell the handler what it was launched for. Pure; starts nothing.
+//! application's variables, plus variables that tell the handler what it was launched for. Pure; starts nothing.
 
 use crate::activator::config::{Config, ConnectionString, NotificationService};
 use crate::activator::connections::Link;
@@ -87,7 +87,7 @@ impl Plan {
         })
     }
 
-    /// The trampoline of `own_program`, which sets up what is needed and goes on as the handler.
+    /// The trampoline of `own_program`, which does the set-up and then becomes the handler.
     pub(super) fn trampoline(
         &self,
         own_program: &Path,
@@ -171,8 +171,7 @@ impl Plan {
     }
 }
 
-/// The first folder of `PATH` that has a program. What is no bare name and no path from the root is left
-/// alone.
+/// Finds a program in the first `PATH` folder that has it. Only bare names are looked up, and only in absolute folders.
 fn look_up(name: &Path, environment: &Environment, is_there: impl Fn(&Path) -> bool) -> Option<PathBuf> {
     let folders = environment.get("PATH")?;
     let is_bare = name.components().count() == 1;

@@ -75,7 +75,7 @@ impl Started {
         outcome.unwrap_or(Outcome::Unknown)
     }
 
-    /// Ends a process that nobody waits for any more. Blocks until it has ended.
+    /// Ends a process that no task waits for any more. Blocks until it has ended.
     pub(super) fn put_away(self) {
         platform::end_child(self.process.pid);
         self.reaper.forget(self.process.pid);

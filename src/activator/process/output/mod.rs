@@ -1,9 +1,9 @@
 //! Where handlers write: two files for each launch, `runs/LAUNCH_ID.out` and `.err` below the state folder.
 //!
-//! They are for the handler's own user only, since handlers print what they like; empty ones are removed when
-//! the handler ends, and of the rest the newest are kept. While a handler runs its files are followed
-//! ([`Tail`]). A handler writes through named pipes ([`pipes`]), so its files never exceed their limit. Where
-//! there are no named pipes it writes to the files directly, and [`Tail`] cuts them when it polls.
+//! Only the handler's own user can access them, since a handler may print anything. Empty files are removed when the
+//! handler ends, and the newest of the others are kept. While a handler runs its files are followed ([`Tail`]). A
+//! handler writes through named pipes ([`pipes`]), so its files never exceed their limit. Where there are no named
+//! pipes it writes to the files directly, and [`Tail`] cuts them when it polls.
 //!
 //! Creating a file can take longer than starting a process, especially after many files were removed. So the files of
 //! the next few launches are created in advance, and those launches take their ids from the file names.
@@ -141,7 +141,7 @@ impl Runs {
         self.live().insert(launch);
     }
 
-    /// Nobody writes to the files of a launch any more; they stay until they are pruned.
+    /// Marks the files of a launch as no longer written to. They stay until they are pruned.
     pub(crate) fn release(&self, launch: LaunchId) {
         self.live().remove(&launch);
     }
@@ -311,7 +311,7 @@ mod tests {
         assert!(runs.path(LaunchId::from_u128(1), "out").exists() && runs.dir.join("notes.out").exists());
     }
 
-    /// Looking after ended launches goes on beside new ones.
+    /// The clean-up of ended launches runs concurrently with new launches.
     #[test]
     fn the_files_of_a_new_launch_are_never_taken_for_those_of_an_ended_one() {
         let folder = tempfile::tempdir().unwrap();

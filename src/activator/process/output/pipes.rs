@@ -146,7 +146,7 @@ fn existing(state_dir: &Path) -> impl Iterator<Item = (PathBuf, Drain)> + use<> 
     })
 }
 
-/// Drains on a thread of its own, which goes on when an embedding program drops the activator.
+/// Drains on a thread of its own, which keeps running when an embedding program drops the activator.
 fn drain_and_remove(pipe: PathBuf, drain: Arc<Drain>) {
     let report = |error| tracing::warn!(target: "activator", "cannot copy the output of a handler: {error}");
     let run = move || match drain.run() {

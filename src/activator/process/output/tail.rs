@@ -1,5 +1,4 @@
-//! Follows the two output files of one launch: new lines go to the log, and a file that grows too large
-//! begins anew.
+//! Follows the two output files of one launch: new lines go to the log, and a file that grows too large is truncated.
 //!
 //! A file that is filled from a pipe is shortened by its [`Drain`]. Any other file is shared with a handler that
 //! keeps appending to it, and is cut here; what the handler writes between the last poll and the cut is lost.
@@ -94,8 +93,8 @@ impl Tail {
         beat::after(now, SILENCE)
     }
 
-    /// Writes what is new to the log; answers whether there was anything, and when to look again. Blocks for
-    /// the time of a few reads.
+    /// Writes new output to the log. Returns whether there was any, and when to poll again. Blocks for the duration of
+    /// a few reads.
     pub(crate) fn look(&mut self) -> (bool, Duration) {
         let mut read = 0;
         for index in 0..self.streams.len() {

@@ -207,7 +207,7 @@ fn lock(dir: &Path) -> Result<FolderLock, JournalError> {
     }
 }
 
-/// Writes `state` and nothing else to the temporary file; answers it, open for appending, and its length.
+/// Writes `state` and nothing else to the temporary file. Returns the file, open for appending, and its length.
 fn write_temporary(dir: &Path, state: &State) -> Result<(File, u64), JournalError> {
     let path = dir.join(TEMPORARY_NAME);
     let text: String = state.entries().iter().map(Entry::to_line).collect();

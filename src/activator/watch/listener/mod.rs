@@ -30,7 +30,7 @@ use uuid::Uuid;
 const UNREACHABLE: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
 /// The backoff for errors that an operator must fix.
 const REFUSED: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
-/// A receive that has not failed for so long is believed to work.
+/// A receive that has not failed for this long is assumed to work.
 const SETTLED: Duration = Duration::from_secs(1);
 /// Most notifications in one transaction.
 const BATCH: u32 = 32;
@@ -185,8 +185,8 @@ impl Listener {
                     }
                 }
             }
-            // An Error overtakes the notifications of its conversation. The transaction goes on until they
-            // are read too, so that no ended conversation has to be remembered beyond it.
+            // An Error overtakes the notifications of its conversation. The transaction stays open until they are read
+            // too, so that no ended conversation has to be remembered beyond it.
             ended = end_finished(&mut batch, ended).await?;
             if outcomes.len() >= IN_ONE_TRANSACTION && ended.is_empty() {
                 break;

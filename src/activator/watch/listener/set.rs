@@ -18,7 +18,7 @@ use tokio_util::sync::CancellationToken;
 /// How long the listeners may take to commit what is in their hands when everything else has stopped.
 const PATIENCE: Duration = Duration::from_secs(2);
 
-/// The tasks that listen. Dropped, none goes on: what they had in their hands comes again.
+/// The listener tasks. Dropping this stops them all, and their in-flight messages are delivered again.
 pub(crate) struct Listeners {
     tasks: JoinSet<()>,
     /// By position of the service in the configuration.

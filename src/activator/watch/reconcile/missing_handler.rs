@@ -1,6 +1,6 @@
 //! When a handler is started without a notification.
 //!
-//! Pure: what was seen, how many processes there are, and the time come in; the next step goes out.
+//! Pure: it takes the observations, the number of processes and the time, and returns the next step.
 //!
 //! SQL Server notifies once, and not again until a RECEIVE runs. So a lost notification, or a handler that exits
 //! without receiving, strands messages. This module starts a handler when messages have waited longer than a
@@ -136,7 +136,7 @@ impl MissingHandler {
 }
 
 impl Look {
-    /// Whether messages wait. Where nobody may look, a monitor that has notified says so.
+    /// Whether messages are waiting. If the login cannot read the queue, a monitor in the NOTIFIED state counts as yes.
     fn waits(&self) -> bool {
         match self.ready {
             Some(ready) => ready,

@@ -7,7 +7,7 @@
 //!   [`missing_handler`].
 //! - *full poll*, at start, once a minute, after an outage, and for each status request: the settings, permissions,
 //!   depth, age, monitor and event notifications of each queue. The pure [`findings`] turn them into warnings.
-//! - the tables of dead letters and retries, every five seconds and with each full look ([`stored`]).
+//! - the tables of dead letters and retries, every five seconds and with each full poll ([`stored`]).
 //! - the depth and age of all queues, every five seconds ([`depths`]).
 //! - the backlog of a busy feed, and of a busy queue without a working event notification, every second ([`scaling`]).
 //! - the end of a process wakes it at once.
@@ -162,7 +162,7 @@ impl Reconciler {
         let _ = request.send(());
     }
 
-    /// One round; answers when the next is due.
+    /// Runs one round and returns when the next is due.
     async fn round(&mut self) -> Instant {
         match self.look().await {
             Ok(next) => {
@@ -209,7 +209,7 @@ impl Reconciler {
         }
     }
 
-    /// Looks at everything there is to see.
+    /// Runs a full poll of everything that the login can see.
     async fn full_look(&mut self, broker: &Broker) -> client::Result<()> {
         let Some(here) = broker.inspect_database(None).await? else { return Ok(()) };
         self.looked_at = Instant::now();
@@ -262,7 +262,7 @@ impl Reconciler {
             Ok(ready) => ready,
             Err(error) if error.kind() == ErrorKind::Failover => self.poll_each(broker, &readable).await?,
             Err(error) => {
-                // Something has changed: a queue is gone, or a right. The full look finds out which.
+                // Something has changed: a queue is gone, or a permission was revoked. The full poll finds out which.
                 self.full_look_at = Instant::now() + RETRY;
                 return Err(error);
             }
@@ -344,7 +344,7 @@ pub(crate) fn concerns_only(database: &str, own_database: Option<&str>, error: &
         && (!error.is_connection_lost() || (error.kind() == ErrorKind::Failover && !is_own))
 }
 
-/// What is shown of a queue nobody has looked at.
+/// The status of a queue that has not been polled yet.
 fn nothing() -> QueueStatus {
     QueueStatus::default()
 }

@@ -7,7 +7,7 @@ use crate::activator::config::QueueAddress;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::client::{DatabaseState, QueueState, Right};
 
-/// One warning for each right that is missing.
+/// One warning for each missing permission.
 pub(super) fn missing(on: &QueueAddress, state: &QueueState) -> Vec<Found> {
     let mut missing = vec![state.details.missing(), state.ready.missing(), state.depth.missing()];
     missing.extend([state.monitor.missing(), state.notifications.missing()]);

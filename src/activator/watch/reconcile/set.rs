@@ -12,7 +12,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-/// The tasks that look. Dropped, none goes on.
+/// The polling tasks. Dropping this stops them all.
 #[derive(Debug)]
 pub(crate) struct Reconcilers {
     tasks: JoinSet<()>,

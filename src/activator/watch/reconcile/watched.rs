@@ -46,7 +46,7 @@ pub(super) struct Watched {
 }
 
 impl Watched {
-    /// A queue nobody has looked at; `None` if its names are none.
+    /// A queue that has not been polled yet; `None` if its names are not valid.
     pub(super) fn new(app: &Arc<Application>, launches: u64, has_taken_over: bool) -> Option<Self> {
         let name = QueueName::in_schema(&app.on.schema, &app.on.queue).ok()?;
         Some(Self {
@@ -95,8 +95,7 @@ impl Watched {
         Ok(look)
     }
 
-    /// Looks at everything, and writes it on the board. Answers when to look again, where that is sooner than
-    /// usual.
+    /// Runs a full poll and writes the result to the board. Returns when to poll again, if that is sooner than usual.
     pub(super) async fn look(
         &mut self,
         broker: &Broker,

@@ -33,7 +33,8 @@ pub(super) struct AppBoard {
     /// Why a launch would fail, according to the latest check of its files.
     missing_program: Option<String>,
     has_given_up: bool,
-    /// Failures in a row, until when they stand, and when it is launched again if that waits for a pause.
+    /// The number of consecutive failures, when they expire, and the time of the next launch if it is waiting for a
+    /// backoff.
     failures: u32,
     failures_until: Option<Instant>,
     next_launch: Option<SystemTime>,
@@ -243,7 +244,7 @@ impl AppBoard {
         self.last_exit = Some(LastExit { outcome, at: rfc3339(now), stderr_tail });
     }
 
-    /// A launch is no process of this application any more.
+    /// Removes a launch from the processes of this application.
     pub(super) fn forget(&mut self, launch: LaunchId) {
         self.children.retain(|child| child.launch_id != launch);
         self.wrote.remove(&launch);

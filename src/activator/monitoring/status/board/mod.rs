@@ -93,7 +93,7 @@ impl Board {
         let (mut state, now, at) = (self.lock(), SystemTime::now(), Instant::now());
         let mut changed = false;
         for (place, count) in supervisor.counts().enumerate() {
-            // Both have the order of the configuration, and this stands before every launch.
+            // Both lists are in configuration order, which avoids a search. This code runs before every launch.
             let is_in_place = state.apps.get(place).is_some_and(|board| board.app.name == count.app);
             let app = if is_in_place { state.apps.get_mut(place) } else { state.app(count.app) };
             let Some(app) = app else { continue };
@@ -502,7 +502,7 @@ impl State {
         }
     }
 
-    /// Numbers that nobody can read any more would look current.
+    /// Clears the numbers that can no longer be read, because they would look current.
     fn lose_sight(&mut self, index: usize) {
         for place in self.apps.iter_mut().filter_map(|app| app.places.get_mut(&index)) {
             (place.queue, place.dead_letters, place.stored_retries) = (QueueStatus::default(), None, None);

@@ -1,4 +1,4 @@
-//! The event log of Windows, to write to.
+//! Writes to the Windows event log.
 
 use super::wide;
 use crate::activator::platform::Severity;

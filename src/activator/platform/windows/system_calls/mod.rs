@@ -1,6 +1,6 @@
-//! Safe functions around the calls of Windows that no crate wraps.
+//! Safe functions around the Windows calls that no crate wraps.
 //!
-//! All unsafe code of the activator is here. It rests on this:
+//! All unsafe code of the activator is here. It relies on these rules:
 //!
 //! - Every handle is owned by one value, which closes it when it is dropped; a borrowed one outlives the call.
 //! - Texts are passed as UTF-16 with a zero at their end, and live until the call returns.
@@ -43,7 +43,7 @@ fn wide(text: impl AsRef<OsStr>) -> Vec<u16> {
     text.as_ref().encode_wide().chain([0]).collect()
 }
 
-/// The outcome of a call that answers zero when it has failed.
+/// The outcome of a call that returns zero when it has failed.
 fn check(answer: i32) -> io::Result<()> {
     if answer == 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
@@ -53,7 +53,7 @@ fn own(handle: HANDLE) -> io::Result<OwnedHandle> {
     if handle.is_null() || handle == INVALID_HANDLE_VALUE {
         return Err(io::Error::last_os_error());
     }
-    // SAFETY: the call has just made it for us, and nobody else has it.
+    // SAFETY: the call has just created the handle for us, and it has no other owner.
     Ok(unsafe { OwnedHandle::from_raw_handle(handle) })
 }
 
@@ -61,7 +61,7 @@ fn u32_size<T>() -> u32 {
     u32::try_from(size_of::<T>()).expect("structures of the system are small")
 }
 
-/// Locks a file until it is closed; answers whether nobody else has done so.
+/// Locks a file until it is closed. Returns false if it is already locked elsewhere.
 pub(super) fn lock(file: &File) -> io::Result<bool> {
     // SAFETY: the handle is open, and without overlapped operations the call returns with its outcome.
     let answer = unsafe {

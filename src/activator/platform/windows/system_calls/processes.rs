@@ -80,7 +80,7 @@ impl Job {
         Ok(job)
     }
 
-    /// `None` if nobody has it open.
+    /// `None` if no process has it open.
     pub(in super::super) fn open(name: &str) -> Option<Self> {
         // SAFETY: the name is a text with its zero.
         own(unsafe { OpenJobObjectW(JOB_ALL_ACCESS, 0, wide(name).as_ptr()) }).ok().map(Self)
@@ -129,8 +129,8 @@ pub(in super::super) struct NewProcess<'a> {
     pub(in super::super) streams: [&'a OwnedHandle; 3],
 }
 
-/// Starts a process in `job`, which it keeps open; answers its id. It inherits its three streams and nothing
-/// else, has a console of its own without a window, and leads a process group.
+/// Starts a process in `job`, which it keeps open, and returns its id. The process inherits its three streams and
+/// nothing else, has a console of its own without a window, and leads a process group.
 ///
 /// It is in the job from its first moment, and runs no instruction before it has the job open. Whenever this
 /// process dies meanwhile, the system ends it.
@@ -240,7 +240,7 @@ struct Attributes {
 impl Attributes {
     fn new(count: u32) -> io::Result<Self> {
         let mut size = 0;
-        // SAFETY: without a list it only answers the size, and counts as failed.
+        // SAFETY: without a list it only returns the size, and reports failure.
         unsafe { InitializeProcThreadAttributeList(null_mut(), count, 0, &raw mut size) };
         let mut memory = vec![0; size.div_ceil(size_of::<usize>())];
         // SAFETY: the memory is as large as was asked for.
@@ -347,7 +347,7 @@ pub(in super::super) fn terminate(process: &OwnedHandle, code: u32) -> io::Resul
 pub(in super::super) async fn ended(process: OwnedHandle) {
     let (told, hears) = oneshot::channel::<()>();
     let Some(_wait) = RegisteredWait::new(process, told) else { return };
-    // An error would mean that nobody tells any more, and the caller looks itself then.
+    // An error would mean that the sender is gone. The caller then checks the process itself.
     let _ = hears.await;
 }
 
@@ -358,7 +358,7 @@ struct RegisteredWait {
     _process: OwnedHandle,
 }
 
-// SAFETY: both pointers are used by `drop` only, once nobody else uses them any more.
+// SAFETY: both pointers are used by `drop` only, once nothing else uses them.
 unsafe impl Send for RegisteredWait {}
 
 impl RegisteredWait {
@@ -377,7 +377,7 @@ impl RegisteredWait {
             )
         };
         if answer == 0 {
-            // SAFETY: nobody else has got it.
+            // SAFETY: nothing else has the pointer.
             drop(unsafe { Box::from_raw(sender) });
             return None;
         }

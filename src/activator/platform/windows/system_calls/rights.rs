@@ -154,7 +154,7 @@ fn others_with(path: &Path, rights: u32) -> io::Result<Option<Others>> {
     // The descriptor holds the list, and is freed at the end.
     let _descriptor = SecurityDescriptor(descriptor);
     if list.is_null() {
-        // Without a list everybody may do everything.
+        // Without an access control list, every user has full access.
         return Ok(Some(Others::Everybody));
     }
     for others in Others::ALL {
@@ -192,7 +192,7 @@ fn effective_rights(list: *const ACL, others: Others) -> io::Result<u32> {
     let count = u32::from(unsafe { (*list).AceCount });
     for index in 0..count {
         let mut entry = null_mut();
-        // SAFETY: the list has so many entries, and the place lives until the call returns.
+        // SAFETY: the list has that many entries, and the output variable lives until the call returns.
         check(unsafe { GetAce(list, index, &raw mut entry) })?;
         // SAFETY: every entry begins with a header. Those of the two types that are looked at have the layout of
         // the first: a mask and a security id.
@@ -218,6 +218,6 @@ fn effective_rights(list: *const ACL, others: Others) -> io::Result<u32> {
 pub(in super::super) fn is_administrator() -> bool {
     let Ok(administrators) = Sid::new("S-1-5-32-544") else { return false };
     let mut is_member = 0;
-    // SAFETY: without a token it looks at this thread; the place lives until the call returns.
+    // SAFETY: without a token it checks this thread; the output variable lives until the call returns.
     unsafe { CheckTokenMembership(null_mut(), administrators.0, &raw mut is_member) != 0 && is_member != 0 }
 }
