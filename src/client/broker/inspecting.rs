@@ -1,4 +1,4 @@
-//! The methods of [`Broker`] that look at databases, queues and conversations, and the one that enables a queue.
+//! The methods of [`Broker`] that inspect databases, queues and conversations, and the one that enables a queue.
 
 use super::Broker;
 use crate::client::error::{Error, Result};

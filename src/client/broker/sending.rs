@@ -97,8 +97,8 @@ impl Broker {
     ///
     /// # Errors
     /// Server errors, for the first conversation that cannot be sent on;
-    /// [`CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the response was lost; `Config` for
-    /// more than 2,000 conversations. No conversations at all is no error and sends nothing.
+    /// [`CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the response was lost; `Config` for more than
+    /// 2,000 conversations. An empty list of conversations is not an error and sends nothing.
     ///
     /// Dropping the future leaves it unknown whether the message was sent.
     pub async fn send_on<M>(

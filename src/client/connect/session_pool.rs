@@ -1,8 +1,7 @@
 //! The pool of connections for short work, and dedicated connections for receivers.
 //!
-//! A session that is not clean, has a transaction open, or may have had its settings
-//! changed is discarded when it comes back. After a failover all older sessions are discarded. Nothing here
-//! knows what the sessions are used for.
+//! A session that is not clean, has a transaction open, or may have had its settings changed is discarded when it comes
+//! back. After a failover all older sessions are discarded. The pool is independent of what the sessions are used for.
 
 use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -274,7 +273,8 @@ impl SessionPool {
         }
     }
 
-    /// Nobody failed to connect: either every connection is in use, or the one being made takes too long.
+    /// The error for a wait in which no connection attempt failed: either every connection is in use, or connecting
+    /// takes too long.
     fn kept_waiting(&self, limit: Duration, open: u32) -> Error {
         let most = self.0.manager.options.max_pool_size;
         if open < most {

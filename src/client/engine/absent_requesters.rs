@@ -1,8 +1,8 @@
 //! When another consumer may take over the replies of a requester that has no connection. Pure: the time is passed in.
 //!
-//! A requester whose commit was cut off concludes from the queue whether the commit happened. That is right only if
-//! nobody else has received its replies in the meantime. So they stay in the queue until the requester has been seen
-//! without a connection for a while. Time in which the observer could not look, as during an outage of the server,
+//! A requester whose commit was cut off concludes from the queue whether the commit happened. That is correct only if
+//! no other consumer has received its replies in the meantime. So they stay in the queue until the requester has been
+//! seen without a connection for a while. Time in which the observer could not poll, as during an outage of the server,
 //! hardly counts.
 
 use std::time::Duration;
@@ -72,7 +72,8 @@ mod tests {
 
     use super::*;
 
-    /// Looks at these milliseconds, each time with one waiting conversation. Returns when it may be taken.
+    /// Polls at these milliseconds, each time with one waiting conversation. Returns the times at which it may be
+    /// taken.
     fn taken_at(looks: impl IntoIterator<Item = (u64, u128)>) -> Vec<u64> {
         let (start, mut absences) = (Instant::now(), AbsentRequesters::default());
         let may_take = |(at, conversation): &(u64, u128)| {

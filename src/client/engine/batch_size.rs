@@ -24,7 +24,7 @@ const MAX_GROUPS: u32 = 256;
 const SMALL_GROUP: usize = 64;
 /// How long the handlers of a batch with several groups should take at most.
 const GROUPS_TIME: Duration = Duration::from_millis(50);
-/// After so many batches in a row with a single group, a reader that waits stops looking for further groups.
+/// After this many batches in a row with a single group, a reader that waits stops looking for further groups.
 const SINGLE_GROUPS: u32 = 4;
 /// The factor by which the size grows after a full batch.
 const GROWTH: u32 = 8;

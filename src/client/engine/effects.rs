@@ -83,7 +83,7 @@ struct Recorded {
     ends_with_error: bool,
     forwarded: Forwarded,
     isolation: Isolation,
-    /// The actions that ran while the isolation was pending, each after so many deferred replies.
+    /// The actions that ran while the isolation was pending, each with the number of deferred replies before it.
     applied_early: Vec<(usize, Arc<Action>)>,
     runs_statements: bool,
     /// Whether the last action has failed with a transient error.

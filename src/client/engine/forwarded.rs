@@ -16,7 +16,7 @@ pub(super) struct Forwarded {
     /// The first send that failed. Its handler's work must not commit, even if the handler ignored the error.
     failure: Option<(usize, Error)>,
     bytes: usize,
-    /// The dialogs that were sent on. `None` stands for one that is not known.
+    /// The dialogs that were sent on. `None` means an unknown dialog.
     dialogs: Vec<Option<ConversationHandle>>,
 }
 

@@ -62,7 +62,7 @@ pub(super) enum Phase {
         pause: Duration,
         reopens: bool,
     },
-    /// `None` stands for the last error.
+    /// `None` means the last error.
     Closing(Option<Exit>),
 }
 

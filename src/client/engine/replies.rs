@@ -35,7 +35,7 @@ pub(super) struct Undelivered {
 #[derive(Debug, Default)]
 pub(super) struct AcceptedReplies(Mutex<Vec<ReplyKind>>);
 
-/// The type of the received message stands for the side of the dialog, which decides what may be sent.
+/// The type of the received message identifies the side of the dialog, which decides what may be sent.
 #[derive(Debug)]
 struct ReplyKind {
     service: String,

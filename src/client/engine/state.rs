@@ -23,7 +23,7 @@ const SPARE_CANDIDATES: usize = 31;
 
 #[derive(Debug, Default)]
 pub(super) struct State {
-    /// Whether the readers only store messages. That calls no handler, so it goes on during an outage.
+    /// Whether the readers only store messages. That calls no handler, so it continues during an outage.
     pub(super) stores_messages: bool,
     pub(super) parallelism: Parallelism,
     /// The first message of each conversation in a batch. The later ones cannot come again without it.
@@ -65,7 +65,7 @@ impl State {
         }
     }
 
-    /// The groups or conversations to try for a batch that takes so many of them.
+    /// The groups or conversations to try for a batch that takes this many of them.
     pub(super) fn candidates(&mut self, groups: u32, now: Instant) -> Vec<Candidate> {
         let ended: Vec<_> = std::iter::from_fn(|| self.deferrals.take_ended(now)).collect();
         ended.into_iter().rev().for_each(|unit| self.listing.push_front(unit));

@@ -112,7 +112,7 @@ pub(crate) fn count(counter: &AtomicU64) {
     counter.fetch_add(1, Ordering::Relaxed);
 }
 
-/// Counts so many more.
+/// Adds `many` to a counter.
 pub(crate) fn count_many(counter: &AtomicU64, many: u64) {
     counter.fetch_add(many, Ordering::Relaxed);
 }

@@ -271,7 +271,7 @@ impl fmt::Debug for Error {
     }
 }
 
-/// Lets a ready-made name stand where a text is also accepted.
+/// Lets an already validated name be passed where a string is also accepted.
 impl From<Infallible> for Error {
     fn from(never: Infallible) -> Self {
         match never {}

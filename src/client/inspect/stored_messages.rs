@@ -71,8 +71,7 @@ impl StoredMessages {
     }
 }
 
-/// Summarises the tables of a database in one request. A table that is missing or not permitted is no
-/// error.
+/// Summarises the tables of a database in one request. A table that is missing or not permitted is not an error.
 pub(crate) async fn read(sessions: &SessionPool, database: &str) -> Result<StoredMessages> {
     let mut session = sessions.get().await?;
     let mut stored = StoredMessages::default();

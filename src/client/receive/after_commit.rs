@@ -8,7 +8,7 @@ use std::fmt;
 #[derive(Default)]
 pub(super) struct Afterwards {
     work: Vec<Box<dyn FnOnce() + Send + Sync>>,
-    /// So much of it belongs to what a roll back to the savepoint keeps.
+    /// The number of actions that a rollback to the savepoint keeps.
     kept: usize,
 }
 

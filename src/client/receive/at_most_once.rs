@@ -1,4 +1,5 @@
-//! Receiving without a transaction of the caller's, for messages that only announce what can be looked up.
+//! Receiving without a transaction of the caller's, for messages that only announce data that can be looked up
+//! elsewhere.
 
 use std::time::Duration;
 

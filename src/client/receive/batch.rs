@@ -362,8 +362,7 @@ impl Batch {
         self.transaction.state().is_over()
     }
 
-    /// Whether it is over because a statement took longer than it may, which is nobody's fault but the
-    /// statement's.
+    /// Whether the transaction has ended because a statement timed out. Only that statement is to blame.
     pub(crate) fn has_timed_out(&self) -> bool {
         self.transaction.state().has_timed_out()
     }

@@ -1,8 +1,7 @@
 //! Receiving: the builder, and the receiver that hands out one batch after another.
 //!
-//! A receiver is the handle of a task (`task.rs`) that owns one connection of its own. The caller's future
-//! only waits for a channel, so dropping it never touches the wire: the wait goes on, and its batch goes to
-//! the next caller.
+//! A receiver is the handle of a task (`task.rs`) that owns one connection of its own. The caller's future only waits
+//! for a channel, so dropping it never touches the wire: the wait continues, and its batch goes to the next caller.
 
 use std::time::Duration;
 
@@ -41,7 +40,7 @@ pub struct Receive {
 pub(super) struct Times {
     /// Longest single WAITFOR; the wait is renewed until messages come.
     pub(super) wait: Duration,
-    /// How long a batch nobody asks for is kept before it returns to the queue.
+    /// How long an unclaimed batch is kept before it returns to the queue.
     pub(super) hold: Duration,
     /// How long a statement in a batch may take, if not as long as a wait and its slack.
     pub(super) statement: Option<Duration>,

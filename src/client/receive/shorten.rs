@@ -52,7 +52,8 @@ impl Shortener {
     }
 }
 
-/// Returns all messages to the queue and receives the first ones of these groups again, so many of each.
+/// Returns all messages to the queue and receives the first ones of these groups again, the given number for each
+/// group.
 pub(super) async fn receive_again(
     session: &mut Session,
     spec: &ReceiveSpec,

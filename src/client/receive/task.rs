@@ -100,7 +100,7 @@ impl ReceiverTask {
         let _ = tokio::time::timeout(CANCELLING, session.cancel_and_run(statements::GIVE_BACK)).await;
     }
 
-    /// The next caller. Messages that nobody asks for go back after the hold time.
+    /// The next caller. Messages that no caller asks for return to the queue after the hold time.
     async fn next_ask(&mut self, asks: &mut mpsc::Receiver<Ask>, held: &mut Option<Held>) -> Option<Ask> {
         if held.is_none() {
             return asks.recv().await;
@@ -196,7 +196,7 @@ impl ReceiverTask {
         }
     }
 
-    /// Gives the batch to its caller and serves it; answers the messages of a batch whose caller has gone.
+    /// Gives the batch to its caller and serves it; returns the messages of a batch whose caller has gone.
     async fn hand_out(&mut self, received: Received, ask: Ask) -> Option<Held> {
         let mut spec = ask.spec;
         telemetry::received(self.connection.queue(), received.messages.len());
@@ -411,14 +411,13 @@ enum Served {
     CommitAndNext { next: NextBatch, spent: Vec<Message>, answer: oneshot::Sender<Result<Option<Batch>>> },
 }
 
-/// Answers a caller with an error; gives it back if the caller has gone and asking again would not bring it
-/// up.
+/// Sends an error to a caller. Returns the error if the caller has gone and a later request would not raise it again.
 fn answer(ask: Ask, error: Error) -> Option<Error> {
     let untaken = ask.answer.send(Err(error)).err()?.err()?;
     (untaken.kind() == ErrorKind::BrokerChanged).then_some(untaken)
 }
 
-/// What an answer that nobody took holds.
+/// The messages in a response that no caller took.
 fn held(spec: ReceiveSpec, unwanted: Result<Option<Batch>>) -> Option<Held> {
     let batch = unwanted.ok().flatten()?;
     Some(Held { spec, received: batch.into_received() })

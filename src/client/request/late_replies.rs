@@ -1,4 +1,4 @@
-//! The library's own recovery handlers, for replies that nobody waits for.
+//! The library's own recovery handlers, for replies that no caller waits for.
 
 use crate::client::connect::SessionPool;
 use crate::client::engine::{DeadLetterCause, DeliveryRef, HandlerError};

@@ -1,10 +1,10 @@
 //! Request and reply: many callers wait for replies on one reply queue, each on a dialog of its own.
 //!
 //! A request subscribes (`subscription.rs`) and is then sent (`send_request.rs`, `transmit.rs`) in the requester's own
-//! conversation group. One task reads that group (`reply_reader.rs`) through the delivery engine, `dispatch.rs`
-//! finds out who waits for each message (`waiters.rs`), and the caller gets it (`pending_reply.rs`). A message
-//! that nobody waits for goes to a recovery handler, in the receiving transaction. Requests that are remembered
-//! in a table (`remembered.rs`) survive a restart.
+//! conversation group. One task reads that group (`reply_reader.rs`) through the delivery engine, `dispatch.rs` finds
+//! the caller that waits for each message (`waiters.rs`), and the caller gets it (`pending_reply.rs`). A message that
+//! no caller waits for goes to a recovery handler, in the receiving transaction. Requests that are remembered in a
+//! table (`remembered.rs`) survive a restart.
 
 mod dispatch;
 mod from_sender;

@@ -147,7 +147,7 @@ pub(super) async fn store_unattended(delivery: &DeliveryRef<'_>) -> Result<bool>
     count(&delivery.scope.store(statement).await?, "stored")
 }
 
-/// Whether a statement that answers its row count concerned a row.
+/// Whether a statement that returns its row count affected a row.
 pub(super) fn count(results: &Results, column: &str) -> Result<bool> {
     let row = results
         .first_row()

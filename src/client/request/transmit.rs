@@ -1,7 +1,7 @@
-//! Sending requests to the server. Those that come while one is being sent share the next round trip.
+//! Sending requests to the server. Requests that arrive while one is being sent share the next round trip.
 //!
-//! They could not be sent at the same time anyway, because each locks the requester's conversation group. A task
-//! does the sending, so a caller whose future is not being polled holds up nobody.
+//! They could not be sent at the same time anyway, because each locks the requester's conversation group. A task does
+//! the sending, so a caller whose future is not being polled does not block other callers.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

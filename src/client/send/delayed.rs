@@ -320,7 +320,7 @@ async fn send_claimed(
     Ok(Attempt::Done(done))
 }
 
-/// Notes what is due and cannot be sent, and deletes it; answers how many there were.
+/// Records the messages that are due but cannot be sent as unsent, and deletes their rows. Returns how many there were.
 async fn move_to_unsent(
     session: &mut Session,
     spec: &DialogSpec,

@@ -130,7 +130,7 @@ pub(super) async fn send_chunks(
     Ok(attempt)
 }
 
-/// Error number 0 stands for a message that was sent before.
+/// Error number 0 marks a message that was sent before.
 fn read(outcome: outcome::SendOutcome) -> SendOnce {
     match outcome.into_result() {
         Ok(()) => SendOnce::Sent,

@@ -209,7 +209,8 @@ pub(crate) fn forget_attempts_between(first: &Message, last: &Message) -> Statem
     .bind("@last", "bigint", Argument::Value(SqlValue::I64(last.sequence_number)))
 }
 
-/// Removes a bounded number of old rows: their messages were handled where nobody knew of earlier attempts.
+/// Removes a bounded number of old rows: their messages were handled by a consumer that did not know of earlier
+/// attempts.
 pub(crate) fn prune_attempts(limit: u32, older_than: Duration) -> Statement<'static> {
     Statement::new(
         "DELETE TOP (@limit) FROM [ssbroker].[attempts] WHERE last_attempt < DATEADD(second, -@age, \

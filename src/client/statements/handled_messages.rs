@@ -1,5 +1,5 @@
-//! Messages that were handled (`sql/12-handled-messages.sql`): noted in the transaction that handles them,
-//! forgotten by age.
+//! Messages that were handled (`sql/12-handled-messages.sql`): recorded in the transaction that handles them, and
+//! pruned by age.
 
 use std::time::Duration;
 

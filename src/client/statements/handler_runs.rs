@@ -1,4 +1,4 @@
-//! Runs of handlers (`sql/13-runs.sql`): kept once each, forgotten by age.
+//! Runs of handlers (`sql/13-runs.sql`): each is stored once, and pruned by age.
 
 use std::time::Duration;
 

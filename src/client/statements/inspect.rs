@@ -77,7 +77,7 @@ pub(crate) fn queues_of(prefix: &str) -> Statement<'static> {
     ))
 }
 
-/// One row if a message can be received that nobody has locked, else none.
+/// One row if an unlocked message can be received, otherwise none.
 pub(crate) fn ready(location: &QueueLocation) -> Statement<'static> {
     let queue = location.quoted();
     Statement::look(format!(
@@ -106,8 +106,8 @@ pub(crate) fn ready_queues<'a>(
     Statement::look(text)
 }
 
-/// The next ready messages of a queue that nobody has locked, with their bodies and `queuing_order`: those
-/// of the highest priority first, then by age. `conversation` narrows it to one.
+/// The next ready, unlocked messages of a queue, with their bodies and `queuing_order`: those of the highest priority
+/// first, then by age. `conversation` narrows it to one.
 pub(crate) fn peek(
     location: &QueueLocation,
     conversation: Option<ConversationHandle>,

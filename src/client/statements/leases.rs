@@ -5,7 +5,7 @@ use uuid::Uuid;
 use super::{Argument, Statement};
 use crate::client::values::{NewHolder, SqlValue};
 
-/// Reads a lease, and makes one that nobody holds where there is none.
+/// Reads a lease. If it does not exist, creates it without a holder.
 pub(crate) fn see_lease(name: &str) -> Statement<'_> {
     Statement::new(
         "SET NOCOUNT ON; INSERT INTO [ssbroker].[leases] (name, holder, host, beat, milliseconds, since) \
@@ -16,7 +16,7 @@ pub(crate) fn see_lease(name: &str) -> Statement<'_> {
     .bind("@name", "nvarchar(256)", Argument::Text(name))
 }
 
-/// Takes a lease if nobody has renewed or taken it since it was seen.
+/// Takes a lease if it has not been renewed or taken since it was seen.
 pub(crate) fn take_lease<'a>(name: &'a str, seen_beat: i64, new: &'a NewHolder) -> Statement<'a> {
     let milliseconds = i32::try_from(new.lasts.as_millis()).unwrap_or(i32::MAX);
     Statement::new(

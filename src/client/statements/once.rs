@@ -12,9 +12,9 @@ use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 /// connection that is not ours ([`Scope::Guest`]) it looks first whether anything may be sent, and an error
 /// dooms nothing, whatever the connection's settings: an identifier that was sent before must not.
 ///
-/// Parameters: `@handle`; `@count`; `@i0`, `@t0`, `@b0`, ...: identifier, type and body of each. Answers one
-/// row for each message that was not sent now (`position`, `error_number`, `error_message`), number 0 when it
-/// was sent before, and one row (`rolled_back`, `conversation_handle`) in the end.
+/// Parameters: `@handle`; `@count`; `@i0`, `@t0`, `@b0`, ...: identifier, type and body of each. Returns one row for
+/// each message that was not sent now (`position`, `error_number`, `error_message`), number 0 when it was sent before,
+/// and one row (`rolled_back`, `conversation_handle`) in the end.
 pub(crate) fn send_once<'a>(
     scope: Scope,
     handle: ConversationHandle,

@@ -36,9 +36,9 @@ impl Statement<'_> {
         self.bind_binary("@handles", handles.flat_map(|handle| handle.as_uuid().to_bytes_le()).collect())
     }
 
-    /// Adds `@count` and `@data`, which has the messages in runs with the same handle and type. A run is its
-    /// handle, the position after its last message, its type and its bodies. The type, in UTF-16, and each body
-    /// follow their length. An empty type stands for that of the run before.
+    /// Adds `@count` and `@data`, which has the messages in runs with the same handle and type. A run is its handle,
+    /// the position after its last message, its type and its bodies. The type, in UTF-16, and each body follow their
+    /// length. An empty type means the type of the previous run.
     pub(super) fn bind_sends(self, sends: &[(ConversationHandle, &OutgoingMessage)]) -> Self {
         let bodies: usize = sends.iter().map(|(_, message)| message.body.len() + 4).sum();
         let (mut data, mut run_end, mut last_type) = (Vec::with_capacity(bodies + 1_024), 0, None);

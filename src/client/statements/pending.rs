@@ -11,7 +11,7 @@ use crate::client::values::{ConversationHandle, OutgoingMessage, QueueName, SqlV
 /// How many pending messages are read at once.
 pub(crate) const PENDING_PAGE: usize = 100;
 
-/// How many messages one RECEIVE looks at to learn why a dialog is over.
+/// How many messages one RECEIVE reads to learn why a dialog is over.
 pub(crate) const CAUSE_MESSAGES: u32 = 10;
 
 const SELECT_STATUS: &str = "SELECT (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE \

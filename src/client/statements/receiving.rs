@@ -65,9 +65,9 @@ pub(crate) struct ReceiveSpec {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Bodies {
     All,
-    /// Those of at most so many bytes; in the place of a longer one comes its length.
+    /// Bodies of at most this many bytes. A longer body is replaced by its length.
     UpTo(u32),
-    /// All of them, in batches of at most so many bytes. A single message may be larger.
+    /// All bodies, in batches of at most this many bytes. A single message may be larger.
     Within(u32),
     /// They stay on the server, because the caller has them already.
     Omitted,
@@ -281,7 +281,7 @@ impl ReceiveSpec {
             _ => (RETRIES, "due", ", deleted.attempts, deleted.retries"),
         };
         let columns = deleted_columns_of(table);
-        // A dead letter has lost its enqueue time, which tells it from a scheduled retry.
+        // A dead letter has lost its enqueue time, which distinguishes it from a scheduled retry.
         let is_requeued =
             if table == REQUEUED { "cause = N'requeued'" } else { "message_enqueue_time IS NULL" };
         let (rows, name) = (self.waiting_rows(table, "READPAST, READCOMMITTEDLOCK"), table.0);
@@ -447,9 +447,9 @@ fn commit_and(spec: &ReceiveSpec, take: &str) -> String {
     )
 }
 
-/// Returns all messages to the queue and takes the first ones of these groups again, so many of each, in the same
-/// transaction. If that transaction cannot go on, nothing is received, and the server says why it cannot roll back
-/// to the savepoint.
+/// Returns all messages to the queue and takes the first ones of these groups again, the given number for each group,
+/// in the same transaction. If that transaction cannot continue, nothing is received, and the server says why it cannot
+/// roll back to the savepoint.
 pub(crate) fn receive_fewer(spec: &ReceiveSpec, groups: &[(ConversationGroup, u32)]) -> Statement<'static> {
     let total = groups.iter().fold(0, |total: u32, (_, count)| total.saturating_add(*count));
     let spec = ReceiveSpec { max_messages: total, ..spec.clone() };

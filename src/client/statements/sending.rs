@@ -98,7 +98,7 @@ pub(super) fn bind_dialog<'a>(mut statement: Statement<'a>, spec: &'a DialogSpec
     statement
 }
 
-/// Begins a dialog and answers one row: `conversation_handle`.
+/// Begins a dialog and returns one row: `conversation_handle`.
 pub(crate) fn begin_dialog(spec: &DialogSpec) -> Statement<'_> {
     let text = format!(
         "SET NOCOUNT ON; DECLARE @handle uniqueidentifier; {} SELECT @handle AS conversation_handle;",
@@ -154,7 +154,7 @@ pub(crate) enum Scope {
     Guest,
 }
 
-/// What a [`Scope::Guest`] request answers instead of sending, as `refused`: no transaction is open.
+/// The `refused` value that a [`Scope::Guest`] request returns instead of sending when no transaction is open.
 const NO_TRANSACTION: i32 = 1;
 /// As `NO_TRANSACTION`: the dialog is over.
 pub(crate) const DIALOG_OVER: i32 = 2;
@@ -192,10 +192,10 @@ impl LockWait {
 /// Sends up to 100 messages in one request, each in its own TRY, so that one failure does not hide the
 /// others.
 ///
-/// Parameters: those of the opening; `@count`: how many messages; `@t0`, `@b0`, ...: type and body of each,
-/// where a body that is NULL means none; messages that are alike have `@type` instead of `@t0`, .... Answers one row (`position`, `error_number`, `error_message`,
-/// `transaction_state`) for each message that failed, and in the end one row (`rolled_back`,
-/// `conversation_handle`).
+/// Parameters: those of the opening; `@count`: how many messages; `@t0`, `@b0`, ...: type and body of each, where a
+/// body that is NULL means none; messages that are alike have `@type` instead of `@t0`, .... Returns one row
+/// (`position`, `error_number`, `error_message`, `transaction_state`) for each message that failed, and in the end one
+/// row (`rolled_back`, `conversation_handle`).
 ///
 /// If `wait` runs out, the request fails with error 1222, or its only message does.
 pub(crate) fn send_batch<'a>(
@@ -246,7 +246,7 @@ pub(crate) fn send_batch<'a>(
     }
 }
 
-/// Sends each message on its own conversation, and answers as [`send_batch`] does.
+/// Sends each message on its own conversation, and returns the same rows as [`send_batch`] does.
 ///
 /// In a transaction of its own it serves unrelated callers, so it waits only 20 ms for a lock and volunteers as
 /// the victim of a deadlock. After a lock timeout it skips the following messages for that conversation, which
@@ -272,7 +272,7 @@ pub(crate) fn send_each(
 }
 
 /// The most frequent batch: one message with a body, on a dialog that exists, in a transaction of its own. Four
-/// statements when all goes well. It answers as any batch does, without the column `transaction_state`.
+/// statements when all goes well. It returns the same rows as any batch, without the column `transaction_state`.
 const SEND_ALONE: &str = "BEGIN TRY BEGIN TRANSACTION; SEND ON CONVERSATION @handle MESSAGE TYPE @type (@body); \
      END TRY BEGIN CATCH SELECT 0 AS position, ERROR_NUMBER() AS error_number, ERROR_MESSAGE() AS \
      error_message; IF XACT_STATE() <> 1 BEGIN IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION; SELECT 1 AS \

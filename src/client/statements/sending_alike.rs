@@ -24,7 +24,7 @@ pub(super) fn are_alike(messages: &[&OutgoingMessage]) -> bool {
     !messages.is_empty() && messages.iter().all(|message| is_first(message) && !message.body.is_empty())
 }
 
-/// `@position` is declared before. Answers a row for each message that failed, as `send_batch` says.
+/// `@position` must already be declared. Returns a row for each message that failed, as `send_batch` says.
 pub(super) fn push_slots(text: &mut String, slots: usize) {
     match SEND_SIZES.iter().position(|size| *size == slots) {
         Some(index) => text.push_str(&TEXTS[index]),

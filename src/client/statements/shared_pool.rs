@@ -45,7 +45,7 @@ pub(crate) fn claim_place(key: &PlaceKey, place: i32) -> Statement<'_> {
     bind_key(Statement::new(text), key).bind_int("@place", place)
 }
 
-/// Claims the first place that nobody holds. One row, or none.
+/// Claims the first unlocked slot. One row, or none.
 pub(crate) fn claim_free_place(key: &PlaceKey, width: usize) -> Statement<'_> {
     let text = format!(
         "SELECT TOP (1) {PLACE_COLUMNS} FROM [ssbroker].[pool_dialogs] WITH (UPDLOCK, ROWLOCK, READPAST, \

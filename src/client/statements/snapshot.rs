@@ -1,9 +1,9 @@
 //! The texts that a snapshot of a whole broker is taken with.
 //!
-//! Each names its columns as the fields of the snapshot are called. They read catalog views WITH (NOLOCK), so
-//! none waits for a transaction, and of what grows with traffic (conversations, messages) no more than the
-//! first rows: the cost does not depend on how many there are. Only columns documented for SQL Server 2016
-//! and later; no message body.
+//! Their columns are named after the fields of the snapshot. They read catalog views WITH (NOLOCK), so none waits for a
+//! transaction. They read only the first rows of data that grows with traffic (conversations, messages), so the cost
+//! does not depend on its size. They use only columns documented for SQL Server 2016 and later, and read no message
+//! body.
 
 use super::guard::IS_USER_MESSAGE;
 use super::{Argument, Statement};
@@ -172,7 +172,7 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
         "SELECT e.name AS name, e.state_desc AS state, e.is_message_forwarding_enabled AS forwards FROM \
          sys.service_broker_endpoints AS e WITH (NOLOCK);",
     ),
-    // A conversation that lives as long as can be tells when it was begun.
+    // If a conversation has the maximum lifetime, that lifetime shows when it was begun.
     (
         "conversations",
         "SELECT c.service_id AS service, c.service_contract_id AS contract, CAST(c.is_initiator AS bit) AS \

@@ -281,7 +281,7 @@ impl Message {
     }
 }
 
-/// Lets an envelope stand wherever a body is sent.
+/// Lets an envelope be passed wherever a body is sent.
 impl From<Envelope> for Body {
     fn from(envelope: Envelope) -> Self {
         let head: usize = envelope.headers.iter().map(|(name, value)| 6 + name.len() + value.len()).sum();

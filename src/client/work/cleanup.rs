@@ -1,4 +1,4 @@
-//! Removes rows of the library's tables that nobody will ask for again, a bounded number at a time.
+//! Removes rows of the library's tables that are no longer needed, a bounded number at a time.
 //!
 //! A row of attempts outlives its message when another process handled that one and did not know of earlier
 //! attempts.

@@ -211,7 +211,7 @@ impl<H: Handler> Worker<H> {
         self.readers(count)
     }
 
-    /// Lets up to so many messages share a transaction, even if their handlers run statements.
+    /// Lets up to this many messages share a transaction, even if their handlers run statements.
     ///
     /// By default a handler that runs a statement has its transaction to itself. Other messages share one, up to
     /// 1,024, and with several readers only within one conversation group. Sharing saves requests, but the locks of

@@ -1,4 +1,4 @@
-//! Runs the Azure CLI so that it ends when nobody waits for it any more.
+//! Runs the Azure CLI so that it ends when no caller waits for it any more.
 //!
 //! `az` is a script that starts Python, and the library starts it through a shell. Killing only the child would
 //! leave the rest running.

@@ -51,7 +51,7 @@ impl Failure {
         Self { cause, text: text.into(), retry_after: None }
     }
 
-    /// The failure that an HTTP error stands for. Of the body only the explanation is kept, without `secrets`.
+    /// The failure that an HTTP error represents. Only the explanation is kept from the body, without `secrets`.
     pub(super) fn of_response(
         status: u16,
         body: &[u8],

@@ -1,8 +1,8 @@
 //! Access tokens from Microsoft Entra ID, for `Authentication=Active Directory ..`.
 //!
-//! `plan` decides where a token comes from, `request` gets it through `azure_identity` and `http`, and `cache`
-//! says when to renew and to retry. This file runs them, with one request at a time for all connections of
-//! an identity to a server. Nothing here knows the protocol of SQL Server.
+//! `plan` decides where a token comes from, `request` gets it through `azure_identity` and `http`, and `cache` says
+//! when to renew and to retry. This file runs them, with one request at a time for all connections of an identity to a
+//! server. This module is independent of SQL Server's protocol.
 
 mod cache;
 mod child_process;
@@ -46,7 +46,7 @@ struct State {
 
 impl EntraLogin {
     /// Returns the equal login that is already in use, so that its token is shared, or a new one. Reads Azure's
-    /// environment variables, and contacts nobody.
+    /// environment variables, and makes no network request.
     pub(crate) fn shared(identity: Identity, server: &str) -> Arc<Self> {
         static IN_USE: Mutex<Vec<Weak<EntraLogin>>> = Mutex::new(Vec::new());
         let variables = Variables::of_this_process();

@@ -24,7 +24,7 @@ use super::http::{Endpoint, root_cause};
 use super::plan::{Plan, Proof, Source};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-/// Outside Azure nobody answers at the address of the metadata service.
+/// Outside Azure, nothing responds at the address of the metadata service.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A request that takes longer is repeated.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);

@@ -1,5 +1,5 @@
-//! Splits a connection string into keywords and values. Knows the quoting rules of ADO.NET, which OLE DB
-//! shares, and of ODBC, which JDBC shares.
+//! Splits a connection string into keywords and values. Implements the quoting rules of ADO.NET, which OLE DB shares,
+//! and of ODBC, which JDBC shares.
 
 use std::fmt;
 
@@ -42,12 +42,11 @@ fn name(keyword: &str, position: usize) -> String {
 
 /// Splits the text at semicolons outside quotes.
 ///
-/// A value may be in single or double quotes, where the same quote doubled stands for one; `==` in a keyword
-/// stands for an equals sign; blanks around keyword and value do not count. Errors repeat nothing of the text
-/// but known keywords.
+/// A value may be in single or double quotes, where the same quote doubled means one quote; `==` in a keyword means an
+/// equals sign; blanks around keyword and value are ignored. Errors repeat nothing of the text but known keywords.
 ///
-/// A string that names an ODBC driver follows the rules of ODBC: a value may be in braces, where `}}` stands
-/// for one, and quotes are characters like others.
+/// A string that names an ODBC driver follows the rules of ODBC: a value may be in braces, where `}}` means one brace,
+/// and quotes are ordinary characters.
 pub(super) fn split(text: &str) -> Result<Vec<Pair>> {
     split_with(text, Quoting::of(text))
 }

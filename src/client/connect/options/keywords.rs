@@ -70,7 +70,7 @@ pub(super) fn read(text: &str) -> Result<BrokerOptions> {
     }
     options.login = login.login(&options.host)?;
     if !names_largest {
-        // The default of ADO.NET is larger than ours, so the smallest size alone is no contradiction.
+        // The default of ADO.NET is larger than ours, so the smallest size alone is not a contradiction.
         options.max_pool_size = options.max_pool_size.max(options.min_pool_size);
     }
     options.check()

@@ -1,6 +1,6 @@
-//! Who logs in: a SQL login, a Windows account, or the bearer of an access token.
+//! The identity that logs in: a SQL login, a Windows account, or the bearer of an access token.
 //!
-//! Secrets never print. Nothing here asks for a token; `session` does, for each connection.
+//! Secrets are never printed. This module does not request tokens; `session` does, for each connection.
 
 use std::fmt;
 use std::future::Future;
@@ -100,7 +100,7 @@ impl LoginWords {
     /// The login they mean, for the server of that name.
     ///
     /// # Errors
-    /// `Config` when they contradict each other or name nobody.
+    /// `Config` when they contradict each other or name no identity.
     pub(super) fn login(self, server: &str) -> Result<Login> {
         let token_keyword = match (self.authentication, &self.token) {
             (Authentication::SqlPassword, None) => return self.without_token(),

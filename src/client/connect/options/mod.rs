@@ -1,7 +1,7 @@
 //! How to reach a broker: server, login, encryption, timeouts, pool size.
 //!
-//! Made from a connection string, a URL or field by field; checked here, used by `session` and
-//! `session_pool`. The password never prints. Nothing here connects.
+//! Made from a connection string, a URL or field by field; checked here, used by `session` and `session_pool`. The
+//! password is never printed. This module opens no connection.
 
 mod authentication;
 mod connection_string;
@@ -48,7 +48,7 @@ const BROWSER_PORT: u16 = 1434;
 
 /// The largest packet of the protocol.
 const LARGEST_PACKET: u32 = 32_767;
-/// A time-out that nobody lives to see; clocks can still be set by it.
+/// A timeout that never expires in practice, but is small enough to add to a clock time.
 const FOR_EVER: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 60);
 
 /// Which addresses of a host name are tried first.

@@ -1,4 +1,4 @@
-//! Connection strings as people write them, and what must not print.
+//! Connection strings as people write them, and the secrets that must not be printed.
 
 use super::*;
 use crate::client::error::ErrorKind;

@@ -18,12 +18,12 @@ pub(super) fn scheme(text: &str) -> Option<(String, &str)> {
     is_scheme.then(|| (scheme.to_ascii_lowercase(), rest))
 }
 
-/// Whether the text after `://` goes on with properties that semicolons separate.
+/// Whether the text after `://` continues with semicolon-separated properties.
 pub(super) fn has_properties(rest: &str) -> bool {
     rest.find([';', '?']).is_some_and(|at| rest[at..].starts_with(';'))
 }
 
-/// The settings that a URL stands for.
+/// The settings that a URL represents.
 pub(super) fn read(scheme: &str, rest: &str) -> Result<Vec<Pair>> {
     let is_jdbc = scheme == "jdbc:sqlserver";
     // SQLAlchemy names its driver after a plus sign.
@@ -155,7 +155,7 @@ fn with_usual_value(mut pair: Pair) -> Pair {
     pair
 }
 
-/// Resolves percent-encoding. A `%` without two hexadecimal digits stands for itself, as in Python.
+/// Resolves percent-encoding. A `%` without two hexadecimal digits is kept as it is, as in Python.
 fn decode(text: &str) -> Result<String> {
     let mut parts = text.split('%');
     let mut bytes = parts.next().unwrap_or_default().as_bytes().to_vec();

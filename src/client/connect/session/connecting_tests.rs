@@ -149,7 +149,7 @@ fn noise(random: &mut Rng, limit: usize) -> Vec<u8> {
     (0..random.usize(..limit)).map(|_| random.u8(..)).collect()
 }
 
-/// The answers of one hostile connection: a right PRELOGIN or nonsense, then tokens damaged somewhere.
+/// The responses of one hostile connection: a valid PRELOGIN or nonsense, then tokens damaged somewhere.
 fn hostile_answers(random: &mut Rng) -> [Vec<u8>; 2] {
     let prelogin = vec![0, 0, 11, 0, 6, 1, 0, 17, 0, 1, 0xff, 16, 0, 0, 0, 0, 0, 2];
     let first = if random.u8(..4) == 0 { noise(random, 64) } else { prelogin };

@@ -1,4 +1,4 @@
-//! Translates the driver's errors into ours. Knows no session and no statement.
+//! Translates the driver's errors into ours. Independent of sessions and statements.
 
 use std::io;
 

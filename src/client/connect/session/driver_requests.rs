@@ -1,6 +1,6 @@
 //! Sends requests through the driver, reads every response to its end, and translates values both ways.
 //!
-//! Nothing here knows the state of a session.
+//! This module is independent of a session's state.
 
 use std::borrow::Cow;
 use std::future::Future;
@@ -67,7 +67,7 @@ where
     }
 }
 
-/// Awaits a request that answers nothing but success or an error.
+/// Awaits a request that returns only success or an error.
 pub(super) async fn acknowledged(request: impl Future<Output = tiberius::Result<()>>) -> Result<Response> {
     match request.await {
         Ok(()) => Ok(ResponseBuilder::default().into_response(None)),
@@ -88,8 +88,8 @@ fn call<'a>(statement: &'a Statement<'_>) -> Command<'a> {
     command
 }
 
-/// A request that failed before any result: the server's own refusal was read to its end, everything else was
-/// not.
+/// Handles a request that failed before any result. If the server rejected it, the response was read to its end; after
+/// any other error it was not.
 fn refused(error: tiberius::error::Error) -> Result<Response> {
     ResponseBuilder::default().end_with(error)
 }

@@ -163,7 +163,7 @@ fn driver_config(options: &BrokerOptions, host: &str, port: u16) -> Config {
     if let Some(workstation) = &options.workstation {
         config.client_name(workstation);
     }
-    // TLS lies below the driver.
+    // TLS is handled below the driver.
     config.encryption(tiberius::EncryptionLevel::NotSupported);
     config
 }

@@ -1,5 +1,4 @@
-//! Opens the socket to a server: its name, its addresses, a named instance's port, keep-alive. Knows nothing
-//! of logins.
+//! Opens the socket to a server: its name, its addresses, a named instance's port, keep-alive. Independent of logins.
 
 use std::net::SocketAddr;
 use std::time::Duration;

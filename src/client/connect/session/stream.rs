@@ -18,9 +18,9 @@ const OVERHEARD: usize = 32;
 
 /// A connection to a server; clones are the same connection, used in turn.
 ///
-/// Where a login or request was made without the driver, it can still be given the server's answers: it asks
-/// for something, and what it says until it has read them all is dropped. After that nothing stands between
-/// the two.
+/// If a login or request was made without the driver, the server's responses can still be replayed to it. The driver
+/// makes a request, and whatever it writes is discarded until it has read all the responses. After that it talks to the
+/// server directly.
 #[derive(Clone)]
 pub(super) struct Stream(Arc<Mutex<StreamState>>);
 
@@ -30,7 +30,7 @@ struct StreamState {
     answers: VecDeque<Bytes>,
     /// The beginning of what was dropped.
     overheard: Vec<u8>,
-    /// How many more bytes the server may send; `None` is no limit.
+    /// How many more bytes the server may send; `None` means no limit.
     allowance: Option<usize>,
 }
 
@@ -63,7 +63,7 @@ impl Stream {
         Self(Arc::new(Mutex::new(shared)))
     }
 
-    /// Makes reads fail once the server has sent more than so many further bytes; `None` ends the limit.
+    /// Makes reads fail once the server has sent more than this many further bytes; `None` removes the limit.
     pub(super) fn allow(&self, bytes: Option<usize>) {
         self.shared().allowance = bytes;
     }

@@ -1,6 +1,6 @@
 //! Logs in with an access token whose tenant the server names during the login, which the driver cannot do.
 //!
-//! Nothing here knows a session, or where a token comes from.
+//! This module is independent of sessions and of where a token comes from.
 
 use tiberius::{AuthMethod, Config};
 

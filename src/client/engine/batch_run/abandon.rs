@@ -53,7 +53,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.count_rollback().await
     }
 
-    /// Nobody knows which of these messages is at fault, so none is counted and each is handled alone next.
+    /// It is unknown which of these messages caused the failure, so none is counted and each is handled alone next.
     async fn handle_alone(&mut self, count: usize, error: &Error) -> Result<()> {
         tracing::warn!(queue = &*self.engine.queue, %error, "the work of the handlers cannot be committed");
         {

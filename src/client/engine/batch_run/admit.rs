@@ -48,7 +48,7 @@ impl Engine {
     }
 }
 
-/// Whether messages of this selection lie in the queue rather than in a table.
+/// Whether messages of this selection are in the queue rather than in a table.
 pub(in super::super) fn is_from_queue(selection: Selection) -> bool {
     !matches!(
         selection,

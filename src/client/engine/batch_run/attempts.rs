@@ -13,7 +13,7 @@ use crate::client::runtime::Instant;
 use crate::client::statements::{self, Selection, Statement};
 use crate::client::values::{Message, Results};
 
-/// How long another replica may take to count a rollback: at least this time, and at least so many round trips.
+/// How long another replica may take to count a rollback: at least this time, and at least this many round trips.
 const COUNTING_TIME: Duration = Duration::from_millis(100);
 const COUNTING_ROUND_TRIPS: u32 = 8;
 const LONGEST_COUNTING_TIME: Duration = Duration::from_secs(2);
@@ -67,7 +67,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         Ok(has_learned)
     }
 
-    /// The number of this attempt, or the failure that stands for a message that has had all its attempts.
+    /// The number of this attempt, or the failure to report for a message that has used all its attempts.
     pub(super) fn next_attempt(&self, message: &Message) -> Result<u32, FailedAttempt> {
         let tries = self.engine.state().failed.get(message.key()).cloned().unwrap_or_default();
         let attempts = tries.attempts.max(self.consumer.recorded_failures(message));

@@ -293,7 +293,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         engine.note_undelivered(&self.effects.take_undelivered());
     }
 
-    /// Nothing of the transaction holds, or nobody knows.
+    /// The transaction was not committed, or its outcome is unknown.
     fn not_committed(&mut self) {
         self.forget_endings();
         (self.held, self.handled, self.failure, self.blocked) = (0, 0, None, None);

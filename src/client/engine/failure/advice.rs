@@ -1,8 +1,9 @@
-//! What a paused consumer says about its state. The worker's log, the activator's status and `doctor` share the words.
+//! The description of a paused consumer's state. The worker's log, the activator's status and `doctor` share this text.
 
 use crate::client::values::counted;
 
-/// What is known when failed messages are at the head of so many conversations. With 0, their number is unknown.
+/// Describes a pause in which failed messages are at the head of `blocked` conversations. With 0, their number is
+/// unknown.
 pub(crate) fn describe_pause(blocked: usize) -> String {
     let cause = "either a dependency has failed or these messages are bad";
     match blocked {

@@ -39,7 +39,7 @@ impl From<HandlerError> for anyhow::Error {
     }
 }
 
-/// The error that a cause stands for, if it came from a [`HandlerError`] with a request.
+/// The error that a cause represents, if it came from a [`HandlerError`] with a request.
 pub(super) fn requested<'a>(cause: &'a (dyn StdError + 'static)) -> Option<&'a HandlerError> {
     cause.downcast_ref::<Requested>().map(|requested| &requested.0)
 }

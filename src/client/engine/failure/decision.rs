@@ -31,7 +31,7 @@ pub(crate) enum FailureKind {
     Refused,
     /// The handler was cancelled because it took too long.
     TimedOut,
-    /// The handler was not called: the circuit breaker of the message's type stays open for so long.
+    /// The handler was not called: the circuit breaker of the message's type stays open for this long.
     BreakerOpen(Duration),
     /// The handler was not called, because the message has had all its attempts.
     Exhausted(DeadLetterCause),
@@ -262,7 +262,7 @@ impl PoisonPolicy {
 }
 
 impl Facts {
-    /// Whether this is the first failure of the message that suggests an outage. Its retries are no new evidence.
+    /// Whether this is the first failure of the message that suggests an outage. Its retries are not new evidence.
     ///
     /// Failures that only another process has seen and not counted do not matter, because each process needs evidence
     /// of its own to pause.

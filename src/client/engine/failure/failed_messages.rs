@@ -11,7 +11,7 @@ use crate::client::values::{ConversationHandle, MessageKey};
 /// The most messages remembered. The oldest is forgotten first: another process has most likely handled it.
 pub(crate) const MAX_REMEMBERED: usize = 10_000;
 
-/// The server disables a queue after so many rollbacks in a row, so no more need to be remembered.
+/// The server disables a queue after this many rollbacks in a row, so no more need to be remembered.
 const DISABLING_ROLLBACKS: usize = 5;
 
 /// A failed message that has not been seen for this long is no longer reported, because another reader has taken it.

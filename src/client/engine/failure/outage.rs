@@ -215,8 +215,8 @@ impl Outage {
         self.waiting_since = self.waiting_since.map(|_| now);
     }
 
-    /// Keeps a pause from expiring before a failed message is due again. Its retry is no new evidence, so it would
-    /// not pause the consumer again, and would count as an attempt.
+    /// Keeps a pause from expiring before a failed message is due again. Its retry is not new evidence, so it would not
+    /// pause the consumer again, and would count as an attempt.
     pub(crate) fn expect_retry(&mut self, delay: Duration, now: Instant) {
         if self.is_paused() {
             self.quiet_from = self.quiet_from.max(Some(now + delay.min(LONGEST_DEFERRAL)));

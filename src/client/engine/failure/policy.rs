@@ -55,7 +55,7 @@ impl RetrySchedule {
         self.most
     }
 
-    /// The pause before the next later attempt, after so many of them. `jitter` is a random number from 0 to
+    /// The delay before the next scheduled retry, after `retries` earlier ones. `jitter` is a random number from 0 to
     /// 1.
     pub(super) fn pause(&self, retries: u32, jitter: f64) -> Duration {
         self.pauses.delay(retries, jitter)

@@ -214,7 +214,8 @@ impl<N> Board<N> {
         self.errors
     }
 
-    /// The error for a reader that began to wait after so many errors. One that no reader has seen goes to any.
+    /// The error for a reader that began to wait when the error count was `errors`. An error that no reader has seen
+    /// yet is returned to any reader.
     pub(super) fn error_since(&mut self, errors: u64) -> Option<Error> {
         let is_new = !std::mem::replace(&mut self.is_error_seen, true) || self.errors != errors;
         self.error.clone().filter(|_| is_new)
@@ -344,7 +345,7 @@ impl<N> Board<N> {
 
     fn want(&mut self, count: usize, now: Instant) -> Wanted {
         let has_rows = self.rows_due.take_if(|due| *due <= now).is_some();
-        // Each poll of the table looks at the queue too, in case the wait for it has missed something.
+        // Each poll of the table checks the queue too, in case the wait for it has missed something.
         let has_messages = self.messages_due.take_if(|due| has_rows || *due <= now).is_some() || has_rows;
         self.is_turn_of_rows ^= has_rows;
         let count = u32::try_from(count).unwrap_or(u32::MAX);

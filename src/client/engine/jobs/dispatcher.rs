@@ -89,7 +89,7 @@ async fn run(mut exchanges: Exchanges, sessions: SessionPool, connections: Arc<C
     );
 }
 
-/// Tells the board when the queue has a message. After an error it does so too, and the next take reports the cause.
+/// Notifies the board when the queue has a message. After an error it does so too, and the next take reports the cause.
 async fn watch_queue(engine: &Engine, leases: &Leases, sessions: &SessionPool) {
     let (mut connection, mut failures) = (None, 0);
     loop {

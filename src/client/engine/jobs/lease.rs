@@ -47,7 +47,7 @@ pub(crate) struct Job {
     pub(crate) lease: Lease,
 }
 
-/// The right to work on a row. Dropping it frees the row without counting an attempt.
+/// A claim on a row. Dropping it frees the row without counting an attempt.
 pub(crate) struct Lease {
     leases: Arc<Leases>,
     /// `None` once it has ended.

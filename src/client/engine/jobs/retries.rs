@@ -19,7 +19,7 @@ pub(super) const SHORTEST_DELAY: Duration = Duration::from_millis(10);
 /// How often a job may lose its lease while it is the only suspect in its process.
 const MAX_CRASHES: u32 = 3;
 
-/// The failure that stands for a job which is not run again, because its process has died with it too often.
+/// The failure to report for a job that is not run again, because its process has died with it too often.
 pub(super) fn kills_its_process(row: &LeasedRow) -> Option<FailedAttempt> {
     let reason = || format!("its process died or stopped answering in {} attempts", row.lost_leases);
     (row.lost_leases >= SUSPECT_AFTER + MAX_CRASHES).then(|| FailedAttempt::interrupted(Some(&reason())))

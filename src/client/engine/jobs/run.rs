@@ -111,7 +111,7 @@ impl<C: Consumer> Attempt<'_, C> {
             let handled = tokio::select! {
                 biased;
                 handled = self.consumer.handle(&mut delivery) => handled,
-                // Serving goes on for as long as `open` exists.
+                // Serving continues for as long as `open` exists.
                 () = &mut serving => return None,
                 () = lease.lost() => return None,
             };

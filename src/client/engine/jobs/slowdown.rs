@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::client::runtime::Instant;
 
-/// After so many failures in a row, each handler starts one job in this time until one succeeds.
+/// After this many failures in a row, each handler starts one job in this time until one succeeds.
 const FAILURES_IN_A_ROW: u32 = 1_000;
 pub(super) const PACE: Duration = Duration::from_secs(1);
 /// Without a further failure the slowdown ends by itself. That is longer than any default delay of a retry.

@@ -17,7 +17,7 @@ use crate::client::values::Backoff;
 pub(super) const POLLING: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
 /// A listing is repeated after this time even if it is not used up, so that new groups get their turn.
 const MAX_AGE: Duration = Duration::from_secs(1);
-/// The pause after a listing is at least so many times as long as the listing took.
+/// The pause after a listing is at least this many times as long as the listing took.
 const PAUSE_FACTOR: u32 = 10;
 /// The longest such pause. A listing can also be slow because the network has stalled.
 const LONGEST_PAUSE: Duration = Duration::from_secs(10);

@@ -1,8 +1,8 @@
 //! A snapshot of one database's broker, as plain data.
 //!
 //! It takes few requests, and can be saved as JSON and evaluated elsewhere (`crate::diagnosis`). It holds names,
-//! settings and counts: no message body, no secret, nothing a connection string says. What the login does not see is
-//! missing from it, and [`Server`] says with which permissions it was taken.
+//! settings and counts: no message body, no secret, nothing a connection string says. It omits everything that the
+//! login cannot see, and [`Server`] says with which permissions it was taken.
 
 #[cfg(feature = "activator")]
 pub(crate) mod of_queue;

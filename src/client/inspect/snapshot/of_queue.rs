@@ -148,7 +148,7 @@ impl Snapshot {
         }
     }
 
-    /// One row stands for the notification's open conversations, and one for its undelivered messages.
+    /// One row represents the notification's open conversations, and one for its undelivered messages.
     fn add_notification(&mut self, queue: i32, it: &EventNotification) {
         self.notifications.push(Notification {
             name: it.name.clone(),

@@ -1,4 +1,4 @@
-//! The parts of a snapshot, named as the columns they are read from. What is NULL at the server has its
+//! The parts of a snapshot, named after the columns they are read from. A value that is NULL on the server has its
 //! default here. Times are ages in the unit their name says, so that a snapshot means the same later.
 
 use serde::{Deserialize, Serialize};
@@ -169,7 +169,7 @@ parts! {
         max_readers: i32,
         procedure: Option<String>,
         procedure_id: Option<i32>,
-        /// -2 stands for the owner of the queue.
+        /// -2 means the owner of the queue.
         execute_as: Option<i32>,
         is_activation_enabled: bool,
         is_receive_enabled: bool,

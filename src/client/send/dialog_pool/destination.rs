@@ -28,7 +28,7 @@ pub(super) struct Route {
     broker_instance: Option<String>,
 }
 
-/// Every send looks its route up several times, and the services alone tell most routes apart.
+/// Every send looks its route up several times, and the services alone distinguish most routes.
 impl Hash for Route {
     fn hash<H: Hasher>(&self, state: &mut H) {
         state.write(self.from.as_str().as_bytes());

@@ -48,7 +48,7 @@ impl PoolState {
         }
     }
 
-    /// Retires the dialogs that nobody would find again. Returns whether nothing is pending on the others.
+    /// Retires the dialogs that no process would find again. Returns whether nothing is pending on the others.
     async fn check_delivery(&self, session: &mut Session, unused: &[Unused]) -> Result<bool> {
         let mut dialogs = Vec::new();
         for each in unused {

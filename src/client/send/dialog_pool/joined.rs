@@ -73,9 +73,9 @@ impl TransactionSession for PooledSession {
 pub(crate) struct LockOrder {
     /// The hash of the names. Processes of all versions sort by this, then by the options and the slot.
     route: i64,
-    /// Tells pools with different options apart.
+    /// Distinguishes pools with different options.
     options: u32,
-    /// `None` stands for any slot.
+    /// `None` means any slot.
     slot: Option<usize>,
     pool: usize,
     names: [String; 4],
@@ -248,8 +248,8 @@ impl DialogPool {
         Err(try_again("each new dialog has ended or failed at once").into())
     }
 
-    /// A dialog for the destination that the transaction has locked, so that nobody can send the end-of-stream
-    /// message on it.
+    /// A dialog for the destination that the transaction has locked, so that no other session can send the
+    /// end-of-stream message on it.
     fn locked_dialog(
         &self,
         destination: &Destination,
@@ -281,7 +281,7 @@ impl DialogPool {
         };
         let borrowed = match may_hold_lock {
             false => borrowing.await,
-            // The task goes on after the time is up, and finishes once this transaction has released its locks.
+            // The task keeps running after the time is up, and finishes once this transaction has released its locks.
             true => match tokio::time::timeout(SLOT_TIMEOUT, tokio::spawn(borrowing)).await {
                 Ok(Ok(borrowed)) => borrowed,
                 _ => Err(try_again("the pool may be waiting for a dialog that this transaction has locked")),

@@ -211,7 +211,7 @@ impl KnownDialogs {
         self.others.push_back(conversation);
     }
 
-    /// A begin was interrupted: a dialog may exist that nobody knows.
+    /// A begin was interrupted, so an untracked dialog may exist.
     pub(super) fn begin_lost(&mut self) {
         self.lost_begins += 1;
     }

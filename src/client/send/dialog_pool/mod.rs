@@ -216,7 +216,7 @@ impl DialogPool {
     /// Notifies the pool that an EndDialog or Error message came in on a conversation. Returns whether it was
     /// one of the pool's; then the caller has only to end our side, as for any other conversation.
     ///
-    /// This sends no request, so any pending messages of the conversation are lost when our side ends. That is right
+    /// This sends no request, so any pending messages of the conversation are lost when our side ends. That is correct
     /// for a retired dialog, which the target ended after its last message; for others use
     /// [`on_error`](Self::on_error).
     pub fn on_end_dialog(&self, conversation: ConversationHandle) -> bool {
@@ -296,11 +296,10 @@ impl DialogPool {
     /// target ends first. Otherwise it ends our side once the dialog's messages are delivered, and a reply that
     /// the target sends later cannot be delivered.
     ///
-    /// It repairs failed dialogs as [`send`](Self::send) does, and waits up to [`PoolOptions::close_timeout`]
-    /// (default 5 seconds) for messages in the transmission queue. A dialog with pending messages or unread
-    /// replies stays open, and so does every dialog if this login cannot see pending messages; unread replies are no error.
-    /// Dialogs to the same destinations that a stopped
-    /// program left open are closed too.
+    /// It repairs failed dialogs as [`send`](Self::send) does, and waits up to [`PoolOptions::close_timeout`] (default
+    /// 5 seconds) for messages in the transmission queue. A dialog with pending messages or unread replies stays open,
+    /// and so does every dialog if this login cannot see pending messages; unread replies are not an error. Dialogs to
+    /// the same destinations that a stopped program left open are closed too.
     ///
     /// The pool may be used afterwards. Dialogs stay open while another running pool sends to their destination,
     /// and so do those of a [shared](PoolOptions::shared) pool. Messages on the next dialog can overtake those that
@@ -368,7 +367,7 @@ impl fmt::Debug for DialogPool {
 }
 
 impl PoolState {
-    /// Waits until so many messages may be sent.
+    /// Waits until this many messages may be sent.
     async fn keep_pace(&self, messages: usize) {
         let Some(bucket) = &self.bucket else { return };
         let wait = held(bucket).take(messages, Instant::now());

@@ -51,8 +51,8 @@ impl DialogPool {
     /// its dialog or stores them as unsent, and ends our side. A new dialog replaces the old one once the batch is
     /// committed.
     ///
-    /// It takes any dialog that this database began, also one that another process or an earlier run began
-    /// and left. A conversation that our side has already ended is no error.
+    /// It takes any dialog that this database began, also one that another process or an earlier run began and left. A
+    /// conversation that our side has already ended is not an error.
     ///
     /// An Error message is received before the earlier replies of its dialog. So call this after the whole
     /// batch is handled. While it returns [`Repair::LeftOpen`], call it again with the same message after each

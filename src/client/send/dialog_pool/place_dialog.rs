@@ -154,7 +154,7 @@ impl PlaceInUse<'_> {
         Ok(())
     }
 
-    /// The dialog is over and stays open, so the slot goes on without it.
+    /// The dialog is over and stays open, so the slot continues without it.
     fn leave_behind(&mut self) {
         self.slot.clear();
         self.skips_finished = true;

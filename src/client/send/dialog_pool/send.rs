@@ -294,7 +294,7 @@ fn what_to_repeat(answer: &SendAnswer) -> Vec<usize> {
     answer.outcomes.iter().filter(|outcome| is_over(outcome)).map(SendOutcome::index).collect()
 }
 
-/// Puts the outcomes of one attempt where the messages stood in the call.
+/// Stores the outcomes of one attempt at the positions that their messages had in the call.
 fn record(outcomes: &mut Vec<SendOutcome>, pending: &[usize], attempt: Vec<SendOutcome>) {
     if outcomes.is_empty() {
         outcomes.extend(attempt);

@@ -111,8 +111,8 @@ impl Slot {
         }
     }
 
-    /// Decides before sending. `is_open` tells whether a conversation is still known as open: the peer
-    /// may have ended it since.
+    /// Decides before sending. `is_open` returns whether a conversation is still known as open: the peer may have ended
+    /// it since.
     pub(super) fn decide(
         &self,
         limits: &UseLimits,

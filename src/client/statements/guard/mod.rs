@@ -183,8 +183,8 @@ fn unless_waiting(table: Option<&'static str>) -> String {
 }
 
 /// The declarations and the statements that skip the next statement for a shared dialog. A plain end may go ahead once
-/// the dialog is over, because nobody can send on it then. An end with an error would still take the unread messages
-/// of other senders.
+/// the dialog is over, because nothing can be sent on it then. An end with an error would still take the unread
+/// messages of other senders.
 fn unless_shared(rule: &EndRule) -> (String, String) {
     let is_active = match rule {
         EndRule::Requested => " AND ISNULL(@own_state, 'CO') NOT IN ('DI', 'ER')",

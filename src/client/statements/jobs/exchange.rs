@@ -13,7 +13,7 @@ use super::super::{RECEIVE_COLUMNS, Statement};
 use super::{LeaseKey, millis, waits_for_conversation};
 use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, QueueName};
 
-/// A job that has lost so many leases may be what kills its process.
+/// A job that has lost this many leases may be killing its process.
 pub(crate) const SUSPECT_AFTER: u32 = 2;
 
 /// What happens to a row that this process has leased.
@@ -120,8 +120,8 @@ fn bind_take(statement: Statement<'static>, take: &Take) -> Statement<'static> {
         .bind_handles(groups.iter().map(|group| ConversationHandle::from_uuid(group.as_uuid())))
 }
 
-/// Each change is its id, its lease and its kind. A release goes on with its delay, its attempts and its reason, which
-/// is UTF-16 after its length.
+/// Each change is its id, its lease and its kind. A release is followed by its delay, its attempts and its reason,
+/// which is UTF-16 after its length.
 fn pack(changes: &[(LeaseKey, Change)]) -> Vec<u8> {
     let mut data = Vec::with_capacity(25 * changes.len());
     for ((id, lease), change) in changes {

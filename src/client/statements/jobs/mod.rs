@@ -1,8 +1,8 @@
 //! The statements about rows of `ssbroker.work_items` (`sql/11-work-items.sql`), for jobs and the long worker.
 //!
-//! A lease is a random identifier with an end. Whatever its holder does names it, so a holder whose lease was taken
-//! over changes nothing any more. The row of a job has a value in `lost_leases`, and is due when its lease ends. The
-//! statements of a long worker use none of the columns that were added for jobs.
+//! A lease is a random identifier with an expiry time. Every statement of its holder names it, so a holder whose lease
+//! was taken over can no longer change anything. The row of a job has a value in `lost_leases`, and is due when its
+//! lease ends. The statements of a long worker use none of the columns that were added for jobs.
 
 mod completion;
 mod exchange;

@@ -7,7 +7,7 @@ use super::super::{Argument, Statement};
 use crate::client::values::SqlValue;
 use crate::client::values::quote;
 
-/// A job counts as failing once it has failed again and its first failure is so many seconds old.
+/// A job counts as failing once it has failed again and its first failure is this many seconds old.
 const FAILING_AFTER_SECONDS: i64 = 3_600;
 
 /// Runs a query only if the table has the columns for jobs. It would not compile otherwise.

@@ -55,7 +55,7 @@ const READ_DESTINATION: &str = "SELECT @own_service = service_id, @own_contract 
 const SAME_DESTINATION: &str = "far_service = @to AND service_id = @own_service AND service_contract_id = \
      @own_contract AND (@far_instance IS NULL OR UPPER(far_broker_instance) = @far_instance)";
 
-/// Sets `@owner` to the part of a slot's group id that stands for this database.
+/// Sets `@owner` to the part of a slot's group id that identifies this database.
 pub(super) const READ_OWNER: &str = "DECLARE @owner nchar(8) = (SELECT LEFT(CONVERT(nchar(36), service_broker_guid), 8) FROM \
      sys.databases WITH (NOLOCK) WHERE database_id = DB_ID());";
 

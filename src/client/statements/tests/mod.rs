@@ -1,4 +1,4 @@
-//! The shapes of the texts, and Microsoft's parser as the judge of all of them.
+//! Tests the shapes of the statements, and checks all of them with Microsoft's parser.
 
 mod texts;
 
@@ -181,7 +181,7 @@ fn what_skips_locked_rows_says_that_it_reads_by_locks() {
     }
 }
 
-/// Assumption 7 of the client: nobody has seen how a server marks the conversations of event notifications.
+/// Assumption 7 of the client: how a server marks the conversations of event notifications has not been observed.
 #[test]
 fn no_text_relies_on_is_system() {
     for text in every_text() {

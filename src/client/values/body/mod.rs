@@ -1,8 +1,8 @@
 //! The body of a message: bytes, and the encodings Service Broker programs agree on.
 //!
-//! The broker itself carries bytes and knows no encoding; `nvarchar` bodies are UTF-16LE, `varchar` bodies
-//! bytes of a code page. `charset.rs` converts between text and bytes, and `detect` is the only place that works
-//! out an encoding that nobody has named. `text.rs`, `json.rs` and `xml.rs` have the methods of [`Body`].
+//! The broker itself carries bytes without an encoding; `nvarchar` bodies are UTF-16LE, `varchar` bodies bytes of a
+//! code page. `charset.rs` converts between text and bytes, and `detect` is the only place that infers an encoding that
+//! was not specified. `text.rs`, `json.rs` and `xml.rs` have the methods of [`Body`].
 
 mod charset;
 mod declaration;

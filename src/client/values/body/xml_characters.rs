@@ -11,7 +11,7 @@ pub(super) struct Forbidden {
     code: u32,
     /// Whether it is written as a reference.
     is_reference: bool,
-    /// Where it stands, in characters from 0.
+    /// Its position, in characters from 0.
     at: usize,
 }
 

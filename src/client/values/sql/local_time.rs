@@ -25,7 +25,7 @@ impl LocalTime {
         Ok(local)
     }
 
-    /// The day and the time of day, moved by so many seconds.
+    /// The day and the time of day, moved by this many seconds.
     fn shifted(days: i32, nanoseconds: u128, seconds: i32) -> (i32, u64) {
         let nanoseconds = nanoseconds as i128 + i128::from(seconds) * 1_000_000_000;
         let days = days.saturating_add(nanoseconds.div_euclid(NANOSECONDS_PER_DAY) as i32);

@@ -25,7 +25,7 @@ enum Kind {
     Binary,
 }
 
-/// How a value tells where it ends.
+/// How the length of a value is encoded.
 #[derive(Clone, Copy)]
 enum Length {
     Fixed(usize),

@@ -8,13 +8,13 @@ use super::super::handshake::packets::{ANSWER, HEADER, LAST};
 pub(super) enum Progress {
     /// Its last packet ends with the last byte.
     Ended,
-    /// So many bytes are whole packets.
+    /// The response continues. This many bytes form complete packets.
     GoesOn { whole_packets: usize },
     /// These are not the packets of one answer.
     Odd,
 }
 
-/// Looks at the headers of the packets that have arrived.
+/// Inspects the headers of the packets that have arrived.
 pub(super) fn progress(arrived: &[u8]) -> Progress {
     let mut rest = arrived;
     while let [kind, status, high, low, ..] = *rest {

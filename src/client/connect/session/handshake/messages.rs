@@ -97,7 +97,7 @@ pub(in super::super) fn with_token(mut login: Vec<u8>, token: &[u8]) -> Result<V
     }
     login[SECOND_FLAGS] |= INTEGRATED_SECURITY;
     login[TOKEN_PLACE..TOKEN_LENGTH].copy_from_slice(&place.to_le_bytes());
-    // An account in many groups has a long ticket, whose length stands in a field of its own.
+    // An account in many groups has a long ticket, whose length is in a separate field.
     let short = u16::try_from(token.len()).unwrap_or(u16::MAX);
     login[TOKEN_LENGTH..TOKEN_LENGTH + 2].copy_from_slice(&short.to_le_bytes());
     if short == u16::MAX {

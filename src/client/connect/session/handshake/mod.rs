@@ -97,7 +97,7 @@ async fn rehearse(config: Config) -> io::Result<(Vec<u8>, Vec<u8>)> {
     let (driver, mut server) = tokio::io::duplex(REHEARSAL);
     server.write_all(&packets(ANSWER, &PRELOGIN_WITHOUT_ENCRYPTION).concat()).await?;
     server.shutdown().await?;
-    // It fails, since nobody answers its login.
+    // It fails, since its login gets no response.
     let _ = Client::connect(config, driver.compat_write()).with_subscriber(SILENT.clone()).await;
     let (_, prelogin) = read_message(&mut server).await?;
     let (_, login) = read_message(&mut server).await?;

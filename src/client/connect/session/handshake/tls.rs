@@ -39,7 +39,7 @@ pub(super) async fn encrypt(socket: Socket, wish: &Wish<'_>) -> Result<TlsStream
     let connector = TlsConnector::from(Arc::new(config(wish)?));
     let name = match ServerName::try_from(wish.host.to_owned()) {
         Ok(name) => name,
-        // The name of the host is asked of nobody then, so any will do.
+        // The host name is not verified in this case, so any name will do.
         Err(_) if wish.trusts_anybody => ServerName::try_from("placeholder.invalid").map_err(refused)?,
         Err(error) => return Err(refused(error)),
     };

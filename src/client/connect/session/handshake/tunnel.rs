@@ -1,4 +1,4 @@
-//! Carries a TLS handshake inside PRELOGIN packets, and then gets out of the way (MS-TDS 3.2.5.2).
+//! Carries a TLS handshake inside PRELOGIN packets, and then passes bytes through unchanged (MS-TDS 3.2.5.2).
 
 use std::io;
 use std::pin::Pin;
@@ -15,7 +15,7 @@ const HEADER: usize = 8;
 #[derive(Debug)]
 pub(in super::super) struct Tunnel<S> {
     stream: S,
-    /// Whether the handshake goes on, whose bytes travel in packets.
+    /// Whether the handshake is still in progress. Its bytes travel in packets.
     in_packets: bool,
     /// The header being read, and how much of it is there.
     header: [u8; HEADER],

@@ -86,7 +86,7 @@ pub(super) fn not_the_server(failure: Failure) -> Error {
     Error::new(ErrorKind::LoginFailed, text).with_cause(failure)
 }
 
-/// Adds to the server's refusal what it means for a Windows account.
+/// Adds an explanation for Windows accounts to the server's login error.
 pub(in super::super) fn refused_by_server(error: Error) -> Error {
     match error.server_number() {
         Some(LOGIN_UNTRUSTED) => error.during(

@@ -50,7 +50,7 @@ async fn in_background<T: Send + 'static>(
 ) -> Result<Result<T, Failure>> {
     let (sender, receiver) = oneshot::channel();
     let working = move || {
-        // Nobody may wait for it any more.
+        // The caller may have stopped waiting.
         let _ = sender.send(work());
     };
     std::thread::Builder::new().name("kerberos".to_owned()).spawn(working).map_err(|error| {
@@ -59,9 +59,8 @@ async fn in_background<T: Send + 'static>(
     receiver.await.map_err(|_| Error::new(ErrorKind::Connect, "Kerberos' library has failed"))
 }
 
-/// Reads the server's answers until the login is decided, and returns the last one. The server's token is
-/// checked, by which it proves that it is the one asked for; as with other clients, a server that sends none
-/// is not turned away.
+/// Reads the server's responses until the login is decided, and returns the last one. Checks the token with which the
+/// server proves its identity. As with other clients, a server that sends none is not rejected.
 async fn negotiate(carrier: &mut Carrier, mut client: Initiator) -> Result<Vec<u8>> {
     for _ in 0..FURTHER_TOKENS {
         let (_, message) = read_message(carrier).await.map_err(broken)?;

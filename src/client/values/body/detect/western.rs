@@ -113,8 +113,8 @@ fn is_usual_word(word: &str, clues: Clues) -> bool {
     is_one_language && longest_run <= Some(most) && word.char_indices().all(is_in_place)
 }
 
-/// Whether a letter has usual neighbours. A space stands for the edge of the word. The comments give the letter
-/// that the same byte means in the Central European, Turkish or Baltic code page.
+/// Whether a letter has usual neighbours. A space represents the edge of the word. The comments give the letter that
+/// the same byte means in the Central European, Turkish or Baltic code page.
 fn is_usual_place(before: char, letter: char, rest: &str, clues: Clues) -> bool {
     let is_vowel = |letter| "aeiouyáéíóúýàâãêôäöü".contains(letter);
     let after = rest.chars().next().unwrap_or(' ');

@@ -58,8 +58,8 @@ fn texts(language: &Language, all: &[Language], random: &mut Random) -> Vec<Stri
     texts
 }
 
-/// Whether nobody can tell from the bytes what was sent, although the text is not ASCII: the bytes are nothing but
-/// ASCII letters and digits, as an identifier is, or there are so few that they are any `smallint`.
+/// Whether the bytes are ambiguous although the text is not ASCII: they consist only of ASCII letters and digits, like
+/// an identifier, or they are so few that they could be any `smallint`.
 fn is_truly_ambiguous(text: &str, bytes: &[u8]) -> bool {
     !text.is_ascii() && (bytes.len() <= 2 || bytes.iter().all(u8::is_ascii_alphanumeric))
 }
