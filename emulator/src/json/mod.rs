@@ -2,7 +2,7 @@
 //!
 //! | file | holds |
 //! |---|---|
-//! | `read` | values and where they stand in the text |
+//! | `read` | values and their positions in the text |
 //! | `path` | `lax $.a[1]."b c"` |
 //! | `find` | a path followed through a text |
 //! | `change` | a value put into a text or taken out of it |

@@ -2,10 +2,10 @@
 //!
 //! | file | holds |
 //! |---|---|
-//! | `encoding` | which characters bytes mean, and declarations that contradict them |
-//! | `read` | text to tree, with the server's error numbers and places |
+//! | `encoding` | bytes to characters, and checks of the declared encoding |
+//! | `read` | text to tree, with the server's error numbers and positions |
 //! | `document` | the tree |
-//! | `schemas` | XML schemas, and what is valid by them |
+//! | `schemas` | XML schemas, and validation against them |
 //! | `write` | tree to text, with the namespaces that each piece needs |
 //!
 //! This module has no side effects and is independent of T-SQL, values of other types and XQuery.

@@ -4,9 +4,9 @@
 //! |---|---|
 //! | `ast` | the tree of an expression |
 //! | `cursor`, `parse` | text to tree |
-//! | `shape`, `check` | what is known of an expression without a document, and what it is refused for |
-//! | `atomic`, `number` | values that are no nodes |
-//! | `evaluate`, `steps`, `functions`, `construct` | the tree run over a document |
+//! | `shape`, `check` | static types, and the checks that reject an expression without a document |
+//! | `atomic`, `number` | atomic values |
+//! | `evaluate`, `steps`, `functions`, `construct` | evaluation of the tree against a document |
 //! | `edit` | insert, delete, replace value of |
 //!
 //! No existing crate fits: the dialect follows a 2004 draft, and rejects some expressions by their shape alone.
