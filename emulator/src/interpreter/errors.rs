@@ -1,8 +1,8 @@
-//! Errors the interpreter raises itself: control of flow, procedures, messages. One function per number, own
-//! wording.
+//! Errors that the interpreter itself raises, for control flow, procedures and messages. There is one function per
+//! error number, and the wording is the emulator's own.
 //!
-//! Errors of names, rows and conversations belong to the engine, those of expressions to `relational`; they
-//! must not be repeated here.
+//! Errors about names, rows and conversations belong to the engine, and errors about expressions belong to
+//! `relational`. Do not repeat them here.
 
 use crate::engine::errors::no_procedure;
 use crate::error::SqlError;
@@ -10,7 +10,7 @@ use crate::relational::type_name;
 use crate::tsql::ParseError;
 use crate::value::SqlType;
 
-/// What is wrong with a text that does not parse.
+/// Converts a parse error into a SQL error.
 pub(super) fn syntax(error: ParseError) -> SqlError {
     SqlError::with_severity(error.number, 15, error.message).state(error.state).at_line(error.line)
 }
@@ -27,7 +27,7 @@ pub(super) fn variable_not_declared(name: &str) -> SqlError {
     SqlError::with_severity(137, 15, format!("Must declare the scalar variable \"{name}\"."))
 }
 
-/// 2714: one program that makes a temporary table of one name twice.
+/// 2714: a program creates two temporary tables with the same name.
 pub(super) fn temporary_table_twice(name: &str) -> SqlError {
     let text = format!(
         "There is already an object named '{name}' in the database: a batch or procedure can make it once \
@@ -41,13 +41,13 @@ pub(super) fn table_variable_not_declared(name: &str) -> SqlError {
     SqlError::with_severity(1087, 15, format!("Must declare the table variable \"{name}\"."))
 }
 
-/// 15625: a word that an option of a system procedure does not know; a notice.
+/// 15625 (informational): an invalid value for an option of a system procedure.
 pub(super) fn unknown_option_value(value: &str, parameter: &str) -> SqlError {
     let text = format!("Option '{value}' not recognized for '{parameter}' parameter.");
     SqlError::with_severity(15625, 0, text)
 }
 
-/// 15600: an argument that a system procedure cannot use; a notice.
+/// 15600 (informational): an invalid argument to a system procedure.
 pub(super) fn invalid_parameter(procedure: &str) -> SqlError {
     let text = format!("An invalid parameter or option was specified for procedure '{procedure}'.");
     SqlError::with_severity(15600, 0, text)
@@ -68,13 +68,13 @@ pub(super) fn property_too_large() -> SqlError {
     SqlError::new(15097, "the value of an extended property cannot be larger than 7,500 bytes")
 }
 
-/// 15626: a lock that a transaction should own, without one; a notice.
+/// 15626 (informational): a transaction-owned lock is requested outside a transaction.
 pub(super) fn application_lock_without_transaction() -> SqlError {
     let text = "a lock owned by the transaction was asked for, and no transaction is active";
     SqlError::with_severity(15626, 0, text)
 }
 
-/// 1223: an application lock given up that is not held.
+/// 1223: the application lock to release is not held.
 pub(super) fn application_lock_not_held(resource: &str) -> SqlError {
     SqlError::new(
         1223,
@@ -82,7 +82,7 @@ pub(super) fn application_lock_not_held(resource: &str) -> SqlError {
     )
 }
 
-/// 1934: a change of a table that is watched, by a session with other settings than that needs.
+/// 1934: a session with incorrect SET options changes a table that query notifications watch.
 pub(super) fn wrong_settings(statement: &str, settings: &[&str]) -> SqlError {
     let text = format!(
         "{statement} failed because the following SET options have incorrect settings: '{}'; query \
@@ -92,7 +92,7 @@ pub(super) fn wrong_settings(statement: &str, settings: &[&str]) -> SqlError {
     SqlError::new(1934, text)
 }
 
-/// 9609: prefixes before a name that takes none.
+/// 9609: a name that must have a single part has a prefix.
 pub(super) fn too_many_prefixes(kind: &str, name: &str) -> SqlError {
     SqlError::new(9609, format!("{kind} name '{name}' has more prefixes than the 0 allowed"))
 }
@@ -146,7 +146,7 @@ pub(super) fn throw_number(number: i64) -> SqlError {
     SqlError::new(35100, text).state(10)
 }
 
-/// 2732: RAISERROR with a number that is not a user's.
+/// 2732: RAISERROR with a number outside the user range.
 pub(super) fn raiserror_number(number: i64) -> SqlError {
     let text =
         format!("RAISERROR got the number {number}; it must be from 13000 to 2147483647 and not 50000");
@@ -156,7 +156,7 @@ pub(super) fn raiserror_number(number: i64) -> SqlError {
 /// Number of [`no_such_message`].
 pub(super) const NO_SUCH_MESSAGE: i32 = 18054;
 
-/// 18054: RAISERROR with a number no message is kept for.
+/// 18054: RAISERROR with a number that has no stored message.
 pub(super) fn no_such_message(number: i64, severity: i64, state: i64) -> SqlError {
     let text = format!(
         "error {number}, severity {severity}, state {state} was raised, but sys.messages holds no text of \
@@ -186,7 +186,7 @@ pub(super) fn nested_too_deeply() -> SqlError {
     SqlError::new(217, "procedures, functions, triggers and dynamic batches nest at most 32 levels deep")
 }
 
-/// 266: a procedure left another transaction count than it found.
+/// 266: the transaction count differs before and after a procedure.
 pub(super) fn transaction_count_differs(before: i32, now: i32) -> SqlError {
     let text = format!(
         "the transaction count after EXECUTE differs: a BEGIN or COMMIT is missing (before {before}, now \
@@ -195,13 +195,13 @@ pub(super) fn transaction_count_differs(before: i32, now: i32) -> SqlError {
     SqlError::new(266, text).state(2)
 }
 
-/// 1088: an object that a statement about triggers names.
+/// 1088: the object named in a trigger statement is not found.
 pub(super) fn object_not_found(name: &str) -> SqlError {
     let text = format!("cannot find the object '{name}': it does not exist, or you do not have permission");
     SqlError::new(1088, text).state(119)
 }
 
-/// 8105: SET IDENTITY_INSERT for what is no table.
+/// 8105: SET IDENTITY_INSERT on an object that is not a user table.
 pub(super) fn identity_insert_target(name: &str) -> SqlError {
     SqlError::new(8105, format!("'{name}' is no user table, so SET IDENTITY_INSERT cannot be for it"))
 }
@@ -211,7 +211,7 @@ pub(super) fn no_identity(name: &str) -> SqlError {
     SqlError::new(8106, format!("the table '{name}' has no identity column for SET IDENTITY_INSERT"))
 }
 
-/// 4413: what follows the error of a view's own query.
+/// 4413: follows an error in a view's own query.
 pub(super) fn view_not_usable(view: &str) -> SqlError {
     SqlError::new(4413, format!("the view '{view}' cannot be used; see the error before"))
 }
@@ -221,7 +221,7 @@ pub(super) fn ended_in_trigger() -> SqlError {
     SqlError::new(3609, "the transaction ended in the trigger, so the batch ends too")
 }
 
-/// 3616: a trigger caught an error, which does not save the transaction.
+/// 3616: an error was raised in a trigger. The transaction is rolled back even though the trigger caught it.
 pub(super) fn failed_in_trigger() -> SqlError {
     let text = "an error was raised in a trigger: the batch ends and its transaction is rolled back";
     SqlError::new(3616, text)
@@ -242,7 +242,7 @@ pub(super) fn mark_needs_name() -> SqlError {
     SqlError::new(3901, "a transaction WITH MARK needs a name")
 }
 
-/// 8199: EXEC of a variable that holds no text.
+/// 8199: EXEC of a variable that does not have a text type.
 pub(super) fn procedure_name_type() -> SqlError {
     SqlError::with_severity(
         8199,
@@ -251,22 +251,22 @@ pub(super) fn procedure_name_type() -> SqlError {
     )
 }
 
-/// 1750: what follows the error of a constraint.
+/// 1750: follows an error in creating a constraint.
 pub(super) fn constraint_not_created() -> SqlError {
     SqlError::new(1750, "the constraint or index could not be created; see the error before").state(0)
 }
 
-/// 3727: what follows the error of a constraint to drop.
+/// 3727: follows an error in dropping a constraint.
 pub(super) fn constraint_not_dropped() -> SqlError {
     SqlError::new(3727, "the constraint could not be dropped; see the error before").state(0)
 }
 
-/// 5069: what follows the error that says why a database was not altered.
+/// 5069: follows the error that says why ALTER DATABASE failed.
 pub(super) fn alter_database_failed() -> SqlError {
     SqlError::new(5069, "ALTER DATABASE failed; see the error before")
 }
 
-/// 4922: what follows the error of an object that needs the column to drop or alter.
+/// 4922: follows the error about an object that depends on the column being dropped or altered.
 pub(super) fn column_not_changed(verb: &str, column: &str) -> SqlError {
     let text =
         format!("ALTER TABLE {verb} COLUMN {column} failed because one or more objects access this column.");
@@ -278,13 +278,13 @@ pub(super) fn procedure_not_found(name: &str) -> SqlError {
     no_procedure(name).state(62)
 }
 
-/// 15477, a notice: what sp_rename says each time.
+/// 15477 (informational): the caution that `sp_rename` always prints.
 pub(super) fn renaming_breaks_scripts() -> SqlError {
     let text = "Caution: Changing any part of an object name could break scripts and stored procedures.";
     SqlError::with_severity(15477, 10, text)
 }
 
-/// 1921: storage is asked for in a filegroup that the database lacks.
+/// 1921: the filegroup does not exist in the database.
 pub(super) fn no_filegroup(name: &str) -> SqlError {
     SqlError::new(1921, format!("the filegroup '{name}' does not exist in this database")).state(11)
 }
@@ -324,7 +324,7 @@ pub(super) fn parameter_twice(name: &str) -> SqlError {
     SqlError::new(8143, format!("the parameter '{name}' was supplied more than once"))
 }
 
-/// 8162: OUTPUT asked of a parameter that is not declared so.
+/// 8162: an argument is passed as OUTPUT, but the parameter is not declared as OUTPUT.
 pub(super) fn not_an_output_parameter(name: &str) -> SqlError {
     let text = format!("the parameter '{name}' is asked for as OUTPUT but is not declared as OUTPUT");
     SqlError::new(8162, text).state(2)
@@ -341,7 +341,7 @@ pub(super) fn session_context_read_only(key: &str) -> SqlError {
     SqlError::new(15664, format!("the key '{key}' of the session context was set as read-only"))
 }
 
-/// 15665: more in the session context than it holds.
+/// 15665: the session context would exceed its size limit.
 pub(super) fn session_context_full(key: &str) -> SqlError {
     let text = format!("the key '{key}' was not set: the session context holds 1 MB of keys and values");
     SqlError::new(15665, text)
@@ -352,7 +352,7 @@ pub(super) fn procedure_expects(parameter: &str, ty: &str) -> SqlError {
     SqlError::new(214, format!("the procedure expects the parameter '{parameter}' of type '{ty}'")).state(2)
 }
 
-/// 102: a text that should be the call escape of ODBC.
+/// 102: the text is not a valid ODBC call escape.
 pub(super) fn no_call_escape(text: &str) -> SqlError {
     SqlError::with_severity(102, 15, format!("'{text}' is no call of the form {{CALL procedure(?)}}"))
 }
@@ -387,12 +387,12 @@ pub(super) fn handle_missing() -> SqlError {
     SqlError::new(8418, "the conversation handle is missing; a value that is not NULL is needed")
 }
 
-/// 3621, a notice: the statement ended with the error before.
+/// 3621 (informational): the preceding error terminated the statement.
 pub(super) fn statement_terminated(line: u32) -> SqlError {
     SqlError::with_severity(3621, 0, "The statement has been terminated.").at_line(line)
 }
 
-/// 8153, a notice: an aggregate has skipped a NULL.
+/// 8153 (informational): an aggregate skipped a NULL.
 pub(super) fn null_eliminated() -> SqlError {
     SqlError::with_severity(
         8153,
@@ -422,12 +422,12 @@ pub(super) fn service_name_missing() -> SqlError {
     SqlError::new(8421, "the name of the service is missing; a value that is not NULL is needed")
 }
 
-/// 8447: RECEIVE that assigns and retrieves.
+/// 8447: a RECEIVE both assigns variables and returns columns.
 pub(super) fn receive_mixes() -> SqlError {
     SqlError::with_severity(8447, 15, "a RECEIVE that assigns values to variables cannot return columns too")
 }
 
-/// 8450: RECEIVE that assigns and stores.
+/// 8450: a RECEIVE both assigns variables and has an INTO clause.
 pub(super) fn receive_assigns_into() -> SqlError {
     SqlError::new(8450, "a RECEIVE that assigns values to variables cannot store rows with INTO too")
 }
@@ -466,7 +466,7 @@ pub(super) fn permission_does_not_apply(permission: &str) -> SqlError {
     )
 }
 
-/// 15151: the securable of GRANT does not exist, or the principal may not know of it.
+/// 15151: the securable in a GRANT does not exist or is not visible to the principal.
 pub(super) fn securable_not_found(class: &str, name: &str) -> SqlError {
     let text =
         format!("cannot find the {class} '{name}', because it does not exist or you do not have permission");
@@ -478,12 +478,12 @@ pub(super) fn cursor_already_open() -> SqlError {
     SqlError::new(16905, "the cursor is already open")
 }
 
-/// 16911: FETCH other than NEXT from a cursor that goes forward only.
+/// 16911: a FETCH other than NEXT on a forward-only cursor.
 pub(super) fn cursor_forward_only() -> SqlError {
     SqlError::new(16911, "this cursor goes forward only; FETCH NEXT is the one direction it has")
 }
 
-/// 15146: BACKUP CERTIFICATE with a private key that nothing would protect.
+/// 15146: BACKUP CERTIFICATE would write the private key without a password.
 pub(super) fn key_password_missing() -> SqlError {
     SqlError::new(15146, "the private key needs ENCRYPTION BY PASSWORD to be written to a file")
 }
@@ -525,12 +525,12 @@ pub(super) fn no_cursor(name: &str) -> SqlError {
     SqlError::new(16916, format!("there is no cursor named '{name}'"))
 }
 
-/// 16949: a cursor variable where a value belongs.
+/// 16949: a cursor variable is used where a value is expected.
 pub(super) fn cursor_variable_as_value(name: &str) -> SqlError {
     SqlError::new(16949, format!("the variable '{name}' is a cursor variable, and a value belongs here"))
 }
 
-/// 16948: a variable that is no cursor variable.
+/// 16948: the variable is not a cursor variable.
 pub(super) fn no_cursor_variable(name: &str) -> SqlError {
     SqlError::new(16948, format!("the variable '{name}' is no cursor variable"))
 }
@@ -540,37 +540,37 @@ pub(super) fn cursor_not_open() -> SqlError {
     SqlError::new(16917, "the cursor is not open")
 }
 
-/// 16924: FETCH INTO with another number of variables than the cursor has columns.
+/// 16924: the number of variables in FETCH INTO differs from the cursor's number of columns.
 pub(super) fn fetch_into_count() -> SqlError {
     SqlError::new(16924, "FETCH INTO needs as many variables as the cursor has columns")
 }
 
-/// 11700: a sequence that does not move.
+/// 11700: the increment of a sequence is 0.
 pub(crate) fn sequence_without_increment() -> SqlError {
     SqlError::new(11700, "the increment of a sequence may not be 0")
 }
 
-/// 11702: a type that is no whole number.
+/// 11702: the type of a sequence is not an integer type.
 pub(crate) fn sequence_type() -> SqlError {
     SqlError::new(11702, "a sequence needs a type of whole numbers")
 }
 
-/// 11703: a start outside of the limits.
+/// 11703: the start value of a sequence is outside its minimum and maximum.
 pub(crate) fn sequence_start() -> SqlError {
     SqlError::new(11703, "the start of a sequence must lie between its minimum and its maximum")
 }
 
-/// 11705: limits that leave nothing between them.
+/// 11705: the minimum of a sequence is not less than its maximum.
 pub(crate) fn sequence_limits() -> SqlError {
     SqlError::new(11705, "the minimum of a sequence must be less than its maximum")
 }
 
-/// 16929: a cursor through which nothing may be changed.
+/// 16929: the cursor is read-only.
 pub(crate) fn cursor_read_only() -> SqlError {
     SqlError::new(16929, "the cursor is read only")
 }
 
-/// 16931: a cursor that stands at no row.
+/// 16931: the cursor is not positioned on a row.
 pub(crate) fn cursor_at_no_row() -> SqlError {
     SqlError::new(16931, "the cursor is not on a row; FETCH one first")
 }

@@ -1,19 +1,19 @@
-//! Runs T-SQL: control of flow, variables, errors, settings, procedures, and the statements that change the
-//! engine.
+//! Runs T-SQL: control flow, variables, errors, settings, procedures, and the statements that change engine state.
 //!
-//! A request becomes a flat `program`, which `run` goes through step by step. Each statement is one function in
-//! `statements`, found by one table. What a statement does to the engine it does in one operation (`run::operation`),
-//! which waits and runs again when the engine says so. Expressions and queries are evaluated by `relational` in the
-//! environment of `run::scope`. This module is independent of TDS, and holds no lock across a wait.
+//! A request is turned into a flat `program`, which `run` executes step by step. Each statement is one function in
+//! `statements`, selected by a single dispatch table. A statement does its work on the engine in one operation
+//! (`run::operation`), which waits and retries when the engine asks it to. `relational` evaluates expressions and
+//! queries in the environment that `run::scope` provides. This module is independent of TDS, and holds no lock across a
+//! wait.
 //!
 //! | module | holds |
 //! |---|---|
-//! | `program` | batches laid out flat and kept by their text; what is wrong or not supported in them |
-//! | `session` | what a session keeps: state, settings, cursors; its requests from beginning to end |
-//! | `run` | the loop over the steps: variables, engine calls and waits, what errors and planned faults do |
+//! | `program` | flattened batches, cached by text; checks for errors and unsupported constructs |
+//! | `session` | session state, settings and cursors; the life cycle of a request |
+//! | `run` | the step loop: variables, engine calls and waits, the effects of errors and planned faults |
 //! | `statements` | the statements, one file for each kind |
-//! | `procedures` | calls of procedures, those of the server among them |
-//! | `names`, `errors` | names as the engine takes them; the errors the interpreter raises itself |
+//! | `procedures` | procedure calls, including system procedures |
+//! | `names`, `errors` | conversion to the engine's names; the errors the interpreter raises itself |
 
 mod errors;
 mod names;

@@ -1,6 +1,6 @@
-//! Names as written, turned into the engine's names of objects.
+//! Converts names from the syntax tree into the engine's object names.
 //!
-//! Whether anything by such a name exists is the engine's to say.
+//! The engine decides whether an object with such a name exists.
 
 use crate::engine::{self, FoldedName, Securable, Tx};
 use crate::error::SqlError;
@@ -13,7 +13,7 @@ use crate::tsql::ast::security::Securable as Written;
 /// A schema object's name of up to three parts.
 ///
 /// # Errors
-/// 40510 for a name of four parts, which lies on another server.
+/// 40510 for a four-part name, which refers to another server.
 pub(super) fn object_name(name: &ObjectName) -> Result<engine::ObjectName, SqlError> {
     if name.server().is_some() {
         return Err(SqlError::unsupported("linked servers"));
@@ -25,10 +25,10 @@ pub(super) fn object_name(name: &ObjectName) -> Result<engine::ObjectName, SqlEr
     })
 }
 
-/// A schema object's name as a client or a variable spells it: `dbo.p`, `[db].[dbo].[p]`.
+/// Parses a schema object's name from text given by a client or a variable: `dbo.p`, `[db].[dbo].[p]`.
 ///
 /// # Errors
-/// 2812 for a text that is no name, 40510 for one of four parts.
+/// 2812 if the text is not a valid name, 40510 for a four-part name.
 pub(super) fn object_name_of_text(text: &str) -> Result<engine::ObjectName, SqlError> {
     let parts = split_name(text).ok_or_else(|| errors::procedure_not_found(text))?;
     let part = |from_end: usize| {
@@ -41,7 +41,7 @@ pub(super) fn object_name_of_text(text: &str) -> Result<engine::ObjectName, SqlE
     Ok(engine::ObjectName { database: part(3), schema: part(2), name: part(1).unwrap_or_default() })
 }
 
-/// Refuses storage in a filegroup that is not there. Every database has one, which is the default one too.
+/// Rejects a filegroup that does not exist. Every database has exactly one filegroup, which is also its default.
 ///
 /// # Errors
 /// 1921
@@ -63,10 +63,10 @@ pub(super) fn spelled(ident: &Ident) -> String {
     ident.as_str().to_owned()
 }
 
-/// The securable that ON of GRANT names.
+/// Resolves the securable in the ON clause of GRANT.
 ///
 /// # Errors
-/// 15151 when there is none of that name, 40510 for classes the emulator does not keep.
+/// 15151 if no securable has that name, 40510 for classes that the emulator does not support.
 pub(super) fn securable(written: &Written, tx: &Tx<'_>) -> Result<Securable, SqlError> {
     let (class, name) = (written.class.as_deref().unwrap_or("OBJECT"), written.name.name().as_str());
     let found = match class {

@@ -1,6 +1,6 @@
 //! `sp_getapplock` and `sp_releaseapplock`.
 //!
-//! What goes wrong is told by the return code, not by an error, unless the call itself is wrong.
+//! Failures are reported through the return code. An error is raised only if the call itself is invalid.
 
 use std::time::Duration;
 
@@ -21,9 +21,9 @@ const TIMED_OUT: i32 = -1;
 const DEADLOCK_VICTIM: i32 = -3;
 const CALL_ERROR: i32 = -999;
 
-/// `sp_getapplock @Resource, @LockMode, @LockOwner, @LockTimeout, @DbPrincipal`. The status says how it went:
-/// 0 at once, 1 after waiting, -1 timed out, -3 deadlock victim, -999 wrong call. A client that cancels hears
-/// nothing, as of any request.
+/// `sp_getapplock @Resource, @LockMode, @LockOwner, @LockTimeout, @DbPrincipal`. The return status is 0 (granted
+/// immediately), 1 (granted after waiting), -1 (timed out), -3 (deadlock victim) or -999 (invalid call). As with any
+/// request, a client that cancels gets no result.
 pub(super) async fn get(execution: &mut Execution<'_>, arguments: &[Argument]) -> Result<Returned, Stop> {
     let timeout = Parameter { ty: SqlType::Int.into(), ..text("@LockTimeout", 0, None) };
     let parameters = vec![resource(), text("@LockMode", 32, None), owner(), timeout, principal()];
@@ -66,7 +66,7 @@ pub(super) async fn release(execution: &mut Execution<'_>, arguments: &[Argument
     Ok(Returned::with_status(CALL_ERROR))
 }
 
-/// Waits for the lock under a time-out of its own.
+/// Waits for the lock, using `timeout` instead of the session's lock timeout if it is given.
 async fn wait_for(
     execution: &mut Execution<'_>,
     lock: &ApplicationLock,
@@ -101,13 +101,13 @@ fn set_timeout(execution: &mut Execution<'_>, timeout: Option<Duration>) {
     execution.state.instance.call(|core| core.set_lock_timeout(session, timeout));
 }
 
-/// Tells what is wrong with a call, which is no error, and answers -999.
+/// Reports an invalid call with an informational message, not an error, and returns -999.
 fn refused(execution: &mut Execution<'_>, notice: SqlError) -> Returned {
     execution.emit(Event::Info(notice.at_line(1)));
     Returned::with_status(CALL_ERROR)
 }
 
-/// The lock that a call is about, or the notice of what is wrong with it.
+/// Returns the lock that a call refers to, or an informational message that says why the call is invalid.
 fn lock_of(
     procedure: &str,
     resource: &Value,
@@ -142,7 +142,7 @@ fn principal() -> Parameter {
     text("@DbPrincipal", 128, Some("public"))
 }
 
-/// A parameter that may be left out; without a default it is NULL then.
+/// An optional parameter. If it is omitted and has no default, it is NULL.
 fn text(name: &str, length: u16, default: Option<&str>) -> Parameter {
     Parameter {
         name: name.into(),

@@ -1,4 +1,4 @@
-//! Arguments matched with declared parameters, by position and by name.
+//! Matches arguments to declared parameters, by position and by name.
 //!
 //! Pure.
 
@@ -21,16 +21,16 @@ pub(in crate::interpreter) struct Parameter {
     pub(in crate::interpreter) name: Arc<str>,
     /// Its type.
     pub(in crate::interpreter) ty: Declared,
-    /// Whether it gives its value back.
+    /// Whether it is an OUTPUT parameter.
     pub(in crate::interpreter) output: bool,
-    /// What it is without an argument.
+    /// The value to use if no argument is given.
     pub(in crate::interpreter) default: Option<Value>,
 }
 
-/// What is called, for errors.
+/// The target of a call, for error messages.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Callee<'c> {
-    /// A text with parameters, by their declarations.
+    /// A parameterised query, identified by its parameter declarations.
     Query(&'c str),
     /// A procedure, by its name.
     Procedure(&'c str),
@@ -68,11 +68,11 @@ pub(super) struct Bound<'c> {
     pub(super) value: Value,
     /// The table that is passed instead.
     pub(super) table: Option<&'c TableArgument>,
-    /// Position of the argument that wants the value back.
+    /// Position of the OUTPUT argument that receives the value.
     pub(super) wanted_by: Option<usize>,
 }
 
-/// The values that arguments from `first` on want back, once `frame` has run.
+/// Collects the values of the OUTPUT arguments after `frame` has run. Their positions are offset by `first`.
 pub(super) fn outputs(frame: &Frame, bound: &[Bound<'_>], first: usize) -> Vec<Output> {
     let wanted = bound.iter().filter_map(|bound| Some((bound, bound.wanted_by?)));
     wanted
@@ -112,7 +112,7 @@ pub(super) fn bind<'c>(
     Ok(bound)
 }
 
-/// For every parameter the position of its argument.
+/// Returns the position of each parameter's argument.
 fn positions(
     parameters: &[Parameter],
     arguments: &[Argument],
@@ -140,7 +140,8 @@ fn positions(
     Ok(assigned)
 }
 
-/// The error of a name that no parameter has: a procedure that misses a required one says that first.
+/// The error for an argument name that matches no parameter. For a procedure, a missing required parameter is reported
+/// instead.
 fn unknown_name(
     name: &str,
     parameters: &[Parameter],

@@ -5,10 +5,10 @@
 use crate::error::SqlError;
 use crate::interpreter::errors;
 
-/// Name of the procedure that an escape calls with a parameter for each of its marks.
+/// Returns the name of the procedure that an escape calls. The call has one parameter for each `?` marker.
 ///
 /// # Errors
-/// 102 for what is no call escape; 40510 for values written into it.
+/// 102 if the text is not a call escape; 40510 if it contains values instead of `?` markers.
 pub(super) fn procedure_of(escape: &str) -> Result<&str, SqlError> {
     let inside = escape.trim().strip_prefix('{').and_then(|rest| rest.strip_suffix('}'));
     let call = inside.map(without_return_mark).and_then(after_call);
@@ -26,14 +26,14 @@ pub(super) fn procedure_of(escape: &str) -> Result<&str, SqlError> {
     Ok(name)
 }
 
-/// What follows `? =`, which asks for the return status; it is sent in any case.
+/// Strips a leading `? =`, which requests the return status. The status is sent either way.
 fn without_return_mark(call: &str) -> &str {
     let call = call.trim();
     let marked = call.strip_prefix('?').and_then(|rest| rest.trim_start().strip_prefix('='));
     marked.map_or(call, str::trim_start)
 }
 
-/// What follows the word CALL.
+/// Returns the text after the keyword CALL.
 fn after_call(call: &str) -> Option<&str> {
     let (word, rest) = call.split_once(char::is_whitespace)?;
     word.eq_ignore_ascii_case("CALL").then(|| rest.trim())

@@ -19,7 +19,7 @@ struct TypeInfo {
     name: &'static str,
     data_type: i16,
     precision: i32,
-    /// What stands before and after a literal, and what is written in parentheses behind the type's name.
+    /// The prefix and suffix of a literal, and the parameters written in parentheses after the type name.
     prefix: Option<&'static str>,
     suffix: Option<&'static str>,
     parameters: Option<&'static str>,
@@ -281,7 +281,7 @@ fn positional(arguments: &[Argument]) -> Option<&Argument> {
     arguments.first().filter(|argument| argument.name.is_none())
 }
 
-/// The types of an ODBC number. 11 is what ODBC 2 calls 93, and is left out of the list of all types.
+/// Returns the types with an ODBC type number. 11 is the ODBC 2 number for 93, and is omitted when listing all types.
 fn types(asked: i64) -> impl Iterator<Item = &'static TypeInfo> {
     TYPES.iter().filter(move |info| match asked {
         ALL_TYPES => info.data_type != 11,

@@ -9,7 +9,7 @@ use crate::interpreter::run::operands::to_text;
 use crate::output::Command;
 use crate::value::{Column, SqlType, Value};
 
-/// The number of the log, the product that has written it, and the two texts.
+/// The log number, the product that wrote the log, and the two search strings.
 const PARAMETERS: [(&str, SqlType); 4] = [
     ("@p1", SqlType::Int),
     ("@p2", SqlType::Int),

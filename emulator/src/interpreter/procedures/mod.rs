@@ -1,4 +1,4 @@
-//! Calls of procedures: those built into the server, by name or number, from EXECUTE and from remote calls.
+//! Procedure calls, from EXECUTE and from remote procedure calls. Built-in procedures are called by name or number.
 //!
 //! | module | holds |
 //! |---|---|
@@ -6,13 +6,13 @@
 //! | `session_context` | `sp_set_session_context` |
 //! | `sequence_range` | `sp_sequence_get_range` |
 //! | `binding` | arguments matched with declared parameters |
-//! | `passing` | what the parameters of a called program begin with, tables among them |
-//! | `parameterised` | `sp_executesql`, `sp_prepare` and its kin |
+//! | `passing` | initial values of a called program's parameters, including table-valued parameters |
+//! | `parameterised` | `sp_executesql`, `sp_prepare` and related procedures |
 //! | `call_escape` | `{CALL procedure(?)}` |
-//! | `properties` | `sp_addextendedproperty` and its kin |
+//! | `properties` | `sp_addextendedproperty` and related procedures |
 //! | `test_control` | `sp_emulator_reset`, `sp_emulator_save`, `sp_emulator_fault` |
 //! | `rename` | `sp_rename` |
-//! | `stored` | procedures that users made |
+//! | `stored` | user-defined procedures |
 //! | `system` | procedures of the server that are written in T-SQL |
 //! | `nested` | programs run inside another: levels, settings, the transaction count |
 //! | `trigger_order` | `sp_settriggerorder` |
@@ -63,37 +63,37 @@ use crate::value::{SqlType, Value};
 /// An argument of a call.
 #[derive(Debug, Clone)]
 pub(super) struct Argument {
-    /// Name of the parameter it is for; `None` when it counts by position.
+    /// The parameter name, or `None` for a positional argument.
     pub(super) name: Option<String>,
     /// Type of the value as the caller has it.
     pub(super) ty: SqlType,
     /// The value; `None` asks for the parameter's default.
     pub(super) value: Option<Value>,
-    /// Whether the caller wants the value back.
+    /// Whether the argument is passed as OUTPUT.
     pub(super) output: bool,
     /// The table that is passed instead of a value.
     pub(super) table: Option<Arc<TableArgument>>,
 }
 
-/// What a call gave back.
+/// The result of a call.
 #[derive(Debug, Default)]
 pub(super) struct Returned {
     /// Return status; `None` when an error ended the procedure before it could return.
     pub(super) status: Option<i32>,
     /// Values of the arguments passed as OUTPUT.
     pub(super) outputs: Vec<Output>,
-    /// 266, when the procedure left another transaction count than it found. It counts after the outputs do.
+    /// Error 266, if the procedure changed the transaction count. It takes effect after the outputs are applied.
     pub(super) mismatch: Option<SqlError>,
 }
 
 impl Returned {
-    /// A call that came to its end with that status and has nothing else to give.
+    /// The result of a call that completed with this status and has no outputs.
     pub(super) fn with_status(status: i32) -> Returned {
         Returned { status: Some(status), ..Returned::default() }
     }
 }
 
-/// The value of one OUTPUT argument, of the parameter's type: who called converts it to its own.
+/// The value of one OUTPUT argument, in the parameter's type. The caller converts it to the type it needs.
 #[derive(Debug)]
 pub(super) struct Output {
     /// Which argument of the call, 0-based.
@@ -105,7 +105,7 @@ pub(super) struct Output {
 }
 
 impl Output {
-    /// The value in the type of whoever takes it.
+    /// Converts the value to the type of its destination.
     ///
     /// # Errors
     /// 8114
@@ -114,10 +114,10 @@ impl Output {
     }
 }
 
-/// A value on its way into a procedure or out of it.
+/// Converts a value that is passed into or out of a procedure.
 ///
 /// # Errors
-/// 8114 for a value that the type cannot hold; 206 and 257 for types that do not go together.
+/// 8114 for a value that the type cannot hold; 206 and 257 for incompatible types.
 fn argument_value(value: Value, from: SqlType, to: SqlType) -> Result<Value, SqlError> {
     convert(value, to, None, false).map_err(|error| match error.number {
         206 | 257 => error,
@@ -226,13 +226,13 @@ impl BuiltIn {
     }
 }
 
-/// A call on its way. On the heap, so that nested procedures need little stack.
+/// The future of a call. It is boxed so that nested procedures use little stack.
 pub(super) type Calling<'r> = Pin<Box<dyn Future<Output = Result<Returned, Stop>> + Send + 'r>>;
 
 /// Calls the procedure of that name, built in or stored.
 ///
 /// # Errors
-/// 2812 when there is none, otherwise what the procedure raises.
+/// 2812 if the procedure does not exist, and any error that the procedure raises.
 pub(super) fn call_by_name<'r>(
     execution: &'r mut Execution<'_>,
     name: &'r str,

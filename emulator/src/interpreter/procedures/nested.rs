@@ -1,6 +1,6 @@
-//! A program run inside another: nesting level, what ends with it, and the transaction count on leaving.
+//! Runs a program nested in another: tracks the nesting level, cleans up on exit and checks the transaction count.
 //!
-//! Settings, current database and impersonation made inside are undone on leaving.
+//! Changes that the nested program makes to settings, the current database and impersonation are undone on exit.
 
 use std::future::poll_fn;
 
@@ -26,7 +26,7 @@ pub(in crate::interpreter) struct ModuleCaller {
     pub(in crate::interpreter) depth: usize,
 }
 
-/// What a session is like before a nested program runs.
+/// The session state saved before a nested program runs.
 struct Before {
     options: Options,
     database: String,
@@ -43,8 +43,7 @@ impl Execution<'_> {
     /// Runs a frame inside the running one. The result is 266 when the transaction count differs afterwards.
     ///
     /// # Errors
-    /// 217 when nested too deeply, what is found when it is compiled, and what the program raises or does not
-    /// tell itself.
+    /// 217 if nested too deeply, compile errors, and errors that the program raises without reporting them itself.
     pub(in crate::interpreter) async fn run_nested(
         &mut self,
         frame: &mut Frame,
@@ -71,8 +70,8 @@ impl Execution<'_> {
         Ok((now != trancount && !is_implicit).then(|| errors::transaction_count_differs(trancount, now)))
     }
 
-    /// Runs a frame as another principal, whose database becomes current without a word to the client.
-    /// `fixed` means that the principal is that of EXECUTE AS; without it only the database counts.
+    /// Runs a frame as another principal, switching to its database without notifying the client. `fixed` means that
+    /// the principal comes from EXECUTE AS; otherwise only its database is used.
     pub(in crate::interpreter) async fn run_nested_as(
         &mut self,
         frame: &mut Frame,
@@ -122,7 +121,7 @@ impl Execution<'_> {
             first_own_temporary: std::mem::replace(&mut self.state.first_own_temporary, next_temporary),
         };
         self.state.nest_level += 1;
-        // In triggers it is on until they say otherwise.
+        // `XACT_ABORT` is on in a trigger unless the trigger turns it off.
         self.state.options.xact_abort |= frame.kind == FrameKind::Trigger;
         self.in_procedure |= frame.kind != FrameKind::Dynamic;
         before

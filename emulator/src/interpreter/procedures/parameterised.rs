@@ -1,7 +1,8 @@
-//! Texts with parameters, and calls kept by a handle: `sp_executesql`, `sp_prepare`, `sp_execute`,
-//! `sp_prepexec`, `sp_prepexecrpc`, `sp_unprepare`.
+//! Parameterised queries and prepared handles: `sp_executesql`, `sp_prepare`, `sp_execute`, `sp_prepexec`,
+//! `sp_prepexecrpc`, `sp_unprepare`.
 //!
-//! Their own first parameters count by position, whatever clients call them. What is prepared belongs to its session.
+//! The leading parameters of these procedures are matched by position, whatever names the client uses. A prepared
+//! handle belongs to its session.
 
 use std::sync::Arc;
 
@@ -21,7 +22,7 @@ use crate::relational::{Types, constant, convert};
 use crate::tsql::parse_parameter_declarations;
 use crate::value::{SqlType, Value};
 
-/// What a handle stands for.
+/// The target of a prepared handle.
 #[derive(Debug, Clone)]
 pub(crate) enum Prepared {
     /// A text and the declarations of its parameters.
@@ -35,12 +36,11 @@ pub(crate) enum Prepared {
     Procedure(Arc<str>),
 }
 
-/// Why a call gives nothing back.
+/// Why a call returned no result.
 enum Failure {
-    /// The call or its text is wrong as a whole, so that nothing of it has run: the last error and those
-    /// before it.
+    /// The call or its text was rejected before anything ran. Holds the last error and the errors before it.
     Refused(SqlError, Vec<SqlError>),
-    /// What it ran has stopped.
+    /// The program started and then stopped.
     Stopped(Stop),
 }
 
@@ -64,7 +64,7 @@ impl From<Stop> for Failure {
 /// Calls one of the procedures of this file.
 ///
 /// # Errors
-/// What the text that it runs raises.
+/// Any error that the executed text raises.
 pub(super) async fn call(
     execution: &mut Execution<'_>,
     built_in: BuiltIn,
@@ -101,8 +101,8 @@ fn prepare(execution: &mut Execution<'_>, arguments: &[Argument]) -> Result<Retu
     Ok(Returned { outputs: vec![handle], ..Returned::with_status(0) })
 }
 
-/// `sp_prepexec @handle OUTPUT, @declarations, @statement [, arguments..]`. A text that ends its batch is not
-/// kept.
+/// `sp_prepexec @handle OUTPUT, @declarations, @statement [, arguments..]`. If the text aborts the batch, no handle is
+/// stored.
 async fn prepare_and_execute(
     execution: &mut Execution<'_>,
     arguments: &[Argument],
@@ -180,9 +180,9 @@ async fn run_procedure(
     Ok(returned)
 }
 
-/// What is wrong with a call as a whole: told here, and the error's number is what the call returns, as for
-/// any other error inside; OUTPUT arguments stay as they are. A TRY block or XACT_ABORT around the call gets
-/// the error instead.
+/// Handles a call that was rejected before it ran. The error is reported here and its number becomes the return status,
+/// as for any other error inside the call. OUTPUT arguments are unchanged. If the call is inside a TRY block or
+/// `XACT_ABORT` is on, the error is propagated instead.
 fn refused(
     execution: &mut Execution<'_>,
     error: SqlError,
@@ -203,7 +203,7 @@ fn refused(
     Ok(Returned { outputs: unchanged(arguments), ..Returned::with_status(status) })
 }
 
-/// The one error whose number is not what the call returns (measured).
+/// The only error whose number is not used as the return status (measured).
 const MISSING_ARGUMENT: i32 = 8178;
 
 /// OUTPUT arguments as they were given.
@@ -243,7 +243,7 @@ pub(in crate::interpreter) fn declared(
     Ok(parameters)
 }
 
-/// Finds mistakes of a text when it is prepared, not when it first runs.
+/// Compiles a text so that its errors are found when it is prepared, not when it first runs.
 fn check(execution: &mut Execution<'_>, text: &str, declarations: &str) -> Result<(), Failure> {
     let quoted = execution.state.options.quoted_identifier;
     let program = execution.state.instance.programs().batch(text, quoted)?;
@@ -261,7 +261,7 @@ fn statement_of(arguments: &[Argument]) -> Result<(Arc<str>, Arc<str>), SqlError
     Ok((text, declarations))
 }
 
-/// Keeps something prepared; its handle as the value of the first argument.
+/// Stores a prepared statement or call, and returns its handle as the output value of the first argument.
 fn keep(execution: &mut Execution<'_>, prepared: Prepared) -> Output {
     execution.state.last_handle += 1;
     let handle = execution.state.last_handle;
@@ -274,10 +274,10 @@ fn handle_argument(arguments: &[Argument]) -> Result<i64, SqlError> {
     Ok(to_integer(value)?.unwrap_or(0))
 }
 
-/// The types that texts come in.
+/// The types that a text argument may have.
 const UNICODE: &str = "ntext/nchar/nvarchar";
 
-/// A text among the arguments; `None` for NULL and for one that is not given.
+/// Returns the text argument at `position`, or `None` if it is NULL or missing.
 ///
 /// # Errors
 /// 214 for a text that is not Unicode.

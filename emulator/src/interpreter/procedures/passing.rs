@@ -1,4 +1,4 @@
-//! What the parameters of a called program begin with: values, and the tables of table-valued parameters.
+//! The initial contents of a called program's parameters: scalar values, and tables for table-valued parameters.
 
 use std::sync::Arc;
 
@@ -26,8 +26,8 @@ pub(in crate::interpreter) enum TableArgument {
 /// Takes the values out of the bound parameters.
 ///
 /// # Errors
-/// 206 for a table of another type, 229 without EXECUTE on that of a client's table, and what is wrong with
-/// its rows.
+/// 206 for a table of the wrong type, 229 without EXECUTE permission on the type of a table sent by the client, and
+/// errors for invalid rows.
 pub(super) async fn pass(
     execution: &mut Execution<'_>,
     bound: &mut [Bound<'_>],

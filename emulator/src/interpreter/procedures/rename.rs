@@ -1,4 +1,4 @@
-//! `sp_rename`: another name for an object, column, index, constraint or database.
+//! `sp_rename`: renames an object, column, index, constraint or database.
 
 use super::binding::{Callee, Parameter, bind};
 use super::{Argument, Returned};
@@ -11,7 +11,7 @@ use crate::interpreter::run::operands::to_text;
 use crate::relational;
 use crate::value::{Length, SqlType, Value};
 
-/// `sp_rename @objname, @newname, @objtype`. The status is 0; an error of it ends the call.
+/// `sp_rename @objname, @newname, @objtype`. Returns status 0; an error ends the call.
 pub(super) async fn run(execution: &mut Execution<'_>, arguments: &[Argument]) -> Result<Returned, Stop> {
     let parameters = vec![
         parameter("@objname", 1035, None),

@@ -11,7 +11,7 @@ use crate::interpreter::run::operands::to_text;
 use crate::relational::ContextValue;
 use crate::value::{SqlType, Value};
 
-/// What keys and values may take together, in bytes.
+/// The maximum total size of keys and values, in bytes.
 const MOST: usize = 1024 * 1024;
 
 /// `sp_set_session_context @key, @value [, @read_only]`
@@ -45,7 +45,7 @@ pub(super) fn set(execution: &mut Execution<'_>, arguments: &[Argument]) -> Resu
     Ok(Returned::with_status(0))
 }
 
-/// Bytes that a key and its value take, about.
+/// The approximate size of a key and its value, in bytes.
 fn size(key: &str, value: &Value) -> Result<usize, SqlError> {
     Ok(2 * (key.len() + to_text(value.clone())?.map_or(0, |text| text.len())))
 }

@@ -1,7 +1,6 @@
 //! Stored procedures: CREATE and ALTER PROCEDURE, and calling them.
 //!
-//! A procedure is kept as its text; what that text means is worked out when it is called. Names in it are looked up
-//! when its statements run.
+//! A procedure is stored as text and parsed when it is called. Names in it are resolved when its statements run.
 
 use std::sync::Arc;
 
@@ -27,7 +26,7 @@ use crate::tsql::{ParseOptions, parse_batch};
 use crate::unbuilt::{self, BuiltIn};
 use crate::value::Value;
 
-/// The text of a procedure or trigger, understood.
+/// A parsed procedure or trigger.
 #[derive(Debug)]
 pub(crate) struct Procedure {
     parameters: Vec<ddl::Parameter>,
@@ -35,7 +34,7 @@ pub(crate) struct Procedure {
 }
 
 impl Procedure {
-    /// What it does.
+    /// The program of its body.
     pub(in crate::interpreter) fn body(&self) -> Arc<Program> {
         Arc::clone(&self.body)
     }
@@ -43,7 +42,7 @@ impl Procedure {
     /// Reads a text that creates or alters a procedure or trigger.
     ///
     /// # Errors
-    /// What is wrong with the text as a whole.
+    /// Errors that reject the whole text, such as syntax errors.
     pub(crate) fn parse(text: &str, quoted_identifier: bool) -> Result<Procedure, SqlError> {
         let batch = parse_batch(text, ParseOptions { quoted_identifier }).map_err(errors::syntax)?;
         let definition = batch.statements.into_iter().find_map(|statement| match statement.kind {
@@ -100,7 +99,7 @@ pub(in crate::interpreter) async fn define(
     Ok(Done::PLAIN)
 }
 
-/// What the catalog keeps of a module's parameters.
+/// Returns the catalog entries for a module's parameters.
 ///
 /// # Errors
 /// As [`Types::of_parameter`].
@@ -114,7 +113,7 @@ pub(in crate::interpreter) fn module_parameters(
         .collect()
 }
 
-/// What the catalog keeps of a parameter or of a function's value.
+/// Returns the catalog entry for a parameter or for a function's return value.
 pub(in crate::interpreter) fn module_parameter(name: &str, ty: &Declared, output: bool) -> ModuleParameter {
     ModuleParameter { name: name.into(), ty: ty.scalar().ok(), reference: ty.reference(), output }
 }
@@ -128,11 +127,10 @@ fn body_frame(execution: &Execution<'_>, procedure: &Procedure) -> Result<Frame,
     Frame::new(Arc::clone(&procedure.body), FrameKind::Procedure, parameters, None, execution)
 }
 
-/// Compiles the body of a module that is about to be made; what it asks for that is not supported is
-/// returned.
+/// Compiles the body of a module that is about to be created. Returns the errors for its unsupported statements.
 ///
 /// # Errors
-/// What the whole module is refused for.
+/// Compile errors, which reject the whole module.
 pub(in crate::interpreter) fn compile_body(
     execution: &mut Execution<'_>,
     body: &mut Frame,
@@ -145,7 +143,7 @@ pub(in crate::interpreter) fn compile_body(
     }
 }
 
-/// What is told of a statement that is not supported when its module is made.
+/// The warning that is sent for an unsupported statement when its module is created.
 pub(in crate::interpreter) fn warning(error: &SqlError) -> SqlError {
     let text = format!(
         "line {}: {}; a request that reaches this statement ends there and is rolled back",
@@ -154,10 +152,11 @@ pub(in crate::interpreter) fn warning(error: &SqlError) -> SqlError {
     SqlError::with_severity(error.number, 10, text).at_line(error.line)
 }
 
-/// Calls the stored procedure of that name. Its settings, database and security context end with it.
+/// Calls the stored procedure with this name. Settings, database and security context are restored when it returns.
 ///
 /// # Errors
-/// 2812 when there is none, 229 without EXECUTE, those of binding arguments, and what the procedure raises.
+/// 2812 if it does not exist, 229 without EXECUTE permission, argument binding errors, and any error that the procedure
+/// raises.
 pub(super) async fn call(
     execution: &mut Execution<'_>,
     name: &str,
@@ -182,14 +181,14 @@ pub(super) async fn call(
 
 /// A procedure that is called.
 struct Found {
-    /// Its key; none for one of the server.
+    /// Its key, or `None` for a system procedure.
     key: Option<ObjectKey>,
     /// Its name as the call spells it, for errors.
     name: String,
     text: Arc<str>,
     quoted_identifier: bool,
-    /// As whom it runs, and whether that is the principal of its EXECUTE AS; else the caller's, in its
-    /// database.
+    /// The principal it runs as, and whether that principal comes from its EXECUTE AS clause. If not, it is the
+    /// caller's principal in the procedure's database.
     context: (Principal, bool),
 }
 
@@ -217,7 +216,7 @@ fn find(name: &str, tx: &mut Tx<'_>) -> Op<Found> {
     })
 }
 
-/// A procedure that every database has.
+/// Looks up a system procedure, which exists in every database.
 fn of_server(name: &ObjectName, tx: &Tx<'_>) -> Option<Found> {
     let text = system::text(name.schema.as_deref(), &name.name)?;
     let named = name.database.as_ref().and_then(|database| tx.state().database_by_name(database));
@@ -231,8 +230,8 @@ fn of_server(name: &ObjectName, tx: &Tx<'_>) -> Option<Found> {
     })
 }
 
-/// As whom a module runs, and whether that is the principal of its EXECUTE AS; else the caller's, in its
-/// database.
+/// Returns the principal that a module runs as, and whether it comes from the module's EXECUTE AS clause. If not, it is
+/// the caller's principal in the module's database.
 pub(in crate::interpreter) fn context_of(
     module: &ModuleDef,
     key: ObjectKey,
@@ -269,7 +268,7 @@ async fn constant(execution: &mut Execution<'_>, bare: &mut Frame, value: &Expr)
     Ok(value)
 }
 
-/// The user that WITH EXECUTE AS fixes when a module is made in that schema; `None` for the caller.
+/// Resolves the user of WITH EXECUTE AS for a module created in `schema`. Returns `None` if it runs as the caller.
 pub(in crate::interpreter) fn execute_as(
     options: &ModuleOptions,
     schema: Option<&Ident>,

@@ -1,12 +1,12 @@
 //! Procedures of the server that are written in T-SQL: `system.sql` and `reflection.sql`.
 //!
-//! They run like those of users, with the rights of whoever calls them.
+//! They run like user-defined procedures, with the caller's permissions.
 
 use std::sync::{Arc, LazyLock};
 
 use crate::engine::same_name;
 
-/// What the text of each begins with.
+/// The prefix of every procedure's text.
 const BEGINNING: &str = "CREATE PROCEDURE sys.";
 
 static ALL: LazyLock<Vec<(&'static str, Arc<str>)>> = LazyLock::new(|| {
@@ -21,7 +21,7 @@ static ALL: LazyLock<Vec<(&'static str, Arc<str>)>> = LazyLock::new(|| {
     texts.filter_map(named).collect()
 });
 
-/// The text of the procedure of that name. `sp_columns_100` and its like are those of later versions.
+/// Returns the text of the procedure with this name. Names such as `sp_columns_100` are the variants of later versions.
 pub(super) fn text(schema: Option<&str>, name: &str) -> Option<&'static Arc<str>> {
     if !schema.is_none_or(|schema| same_name(schema, "sys") || same_name(schema, "dbo")) {
         return None;

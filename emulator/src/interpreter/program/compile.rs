@@ -1,8 +1,8 @@
-//! Compiling: what is wrong with a program, or not supported, found before anything of it runs.
+//! Compilation: finds errors and unsupported constructs in a program before any of it runs.
 //!
-//! Every statement is bound against the catalog as it is now, those in branches that never run too. A statement about a
-//! table that is not there is left until it runs, when it is bound again in any case. Nothing is locked, and a program
-//! that was found right is not looked at again until the catalog changes.
+//! Every statement is bound against the current catalog, including statements in branches that never run. A statement
+//! that refers to a missing table is deferred until it runs, when every statement is bound again anyway. Compilation
+//! takes no locks. A program that compiled cleanly is not checked again until the catalog changes.
 
 use std::hash::{BuildHasher, Hash, Hasher};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -20,29 +20,29 @@ use crate::relational::check_condition;
 use crate::tsql::ast::StatementKind;
 use crate::tsql::ast::security::SecurityStatement;
 
-/// How many catalogs a program is remembered for.
+/// The maximum number of catalogs for which a program's successful compilation is cached.
 const REMEMBERED: usize = 4;
 
-/// What compiling a program found.
+/// The results of compiling a program.
 #[derive(Debug, Default)]
 pub(in crate::interpreter) struct Findings {
-    /// What a server refuses the whole program for: at most one error for each statement.
+    /// Errors for which SQL Server rejects the whole program, at most one per statement.
     pub(in crate::interpreter) errors: Vec<SqlError>,
-    /// What is not supported: one error 40510 for each such statement.
+    /// One error 40510 for each unsupported statement.
     pub(in crate::interpreter) unsupported: Vec<SqlError>,
 }
 
-/// For which catalogs a program was found right.
+/// The catalogs against which a program compiled cleanly.
 #[derive(Debug, Default)]
 pub(in crate::interpreter) struct Compiled(Mutex<Vec<Catalog>>);
 
-/// What the names in a program mean.
+/// The context that determines how the names in a program resolve.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 struct Catalog {
     version: u64,
     database: DatabaseId,
     user: PrincipalId,
-    /// For a text about temporary tables, which each session has for itself.
+    /// Set if the text may use temporary tables, which are private to a session.
     session: Option<SessionId>,
     /// Names and types of the parameters.
     parameters: u64,
@@ -65,8 +65,8 @@ impl Execution<'_> {
     /// Compiles the program of a frame that is about to run.
     ///
     /// # Errors
-    /// What the whole program is refused for. A procedure is not refused for what is not supported: that ends
-    /// the request which reaches it.
+    /// The errors that reject the whole program. A procedure is not rejected for an unsupported statement; that
+    /// statement ends the request that reaches it.
     pub(in crate::interpreter) fn compile(&mut self, frame: &mut Frame) -> Result<(), Vec<SqlError>> {
         let Findings { errors, mut unsupported } = self.findings(frame);
         if !frame.kind.is_module() && !unsupported.is_empty() {
@@ -76,7 +76,7 @@ impl Execution<'_> {
         if errors.is_empty() { Ok(()) } else { Err(errors) }
     }
 
-    /// Everything that is wrong with the program of a frame.
+    /// Returns all compile errors and unsupported statements in a frame's program.
     pub(in crate::interpreter) fn findings(&mut self, frame: &mut Frame) -> Findings {
         let program = Arc::clone(&frame.program);
         let instance = Arc::clone(&self.state.instance);
@@ -103,8 +103,8 @@ impl Execution<'_> {
     }
 }
 
-/// The stop for a program inside another that does not compile: its errors are those of the statement that
-/// runs it. Whoever catches them gets the last.
+/// Builds the `Stop` for a nested program that does not compile. Its errors count as errors of the calling statement. A
+/// CATCH block receives the last error.
 pub(in crate::interpreter) fn refuse_nested(mut errors: Vec<SqlError>, procedure: &str) -> Stop {
     for error in &mut errors {
         procedure.clone_into(&mut error.procedure);
@@ -128,7 +128,7 @@ fn catalog_of(core: &Core, session: SessionId, frame: &Frame) -> Catalog {
 
 fn look_through(program: &Program, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Findings {
     let mut findings = Findings::default();
-    // Behind EXECUTE AS, or USE of a database that cannot be entered yet, names may mean something else.
+    // After EXECUTE AS, or USE of a database that cannot be entered yet, names may resolve differently.
     let mut elsewhere = false;
     for (at, step) in program.steps.iter().enumerate() {
         scope.move_to(at);
@@ -158,8 +158,8 @@ fn check(step: &Step, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> crate::engine::
     }
 }
 
-/// The errors of names, types and numbers of columns that a server finds when it compiles. All others depend
-/// on the session or on rows, and come when the statement runs.
+/// Whether SQL Server finds this error at compile time, as it does for names, types and column counts. All other errors
+/// depend on the session or on rows, and are raised when the statement runs.
 fn is_found_early(number: i32) -> bool {
     matches!(
         number,

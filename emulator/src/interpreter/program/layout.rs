@@ -1,4 +1,4 @@
-//! Laying out: nested blocks become steps in the order of the text, with jumps between them.
+//! Flattens nested blocks into steps in source order, with jumps between them.
 
 use super::{Action, DeclaredContent, DeclaredVariable, Step};
 use crate::error::SqlError;
@@ -9,7 +9,7 @@ use crate::tsql::ast::name::{Ident, Span, VariableName};
 use crate::tsql::ast::query::QueryBody;
 use crate::tsql::ast::statement::{Declaration, If, Statement, StatementKind, TryCatch, While};
 
-/// The blocks around a place in the text, outermost first: each TRY and each CATCH has a number of its own.
+/// The blocks that enclose a position in the text, outermost first. Each TRY and each CATCH has its own number.
 type Blocks = Vec<usize>;
 
 /// The program under construction.
@@ -22,25 +22,25 @@ pub(super) struct Layout {
     pub(super) loops: Vec<Loop>,
     pub(super) blocks: Blocks,
     pub(super) blocks_so_far: usize,
-    /// Steps of the TRY blocks around here that still await the step their CATCH begins at.
+    /// For each enclosing TRY block, the steps that still need the index of the first step of its CATCH block.
     pub(super) guarded: Vec<Vec<usize>>,
     pub(super) catch_depth: usize,
-    /// The statement that is laid out.
+    /// The span of the statement being laid out.
     pub(super) span: Span,
-    /// Temporary tables that the statements so far make.
+    /// The temporary tables created by the statements so far.
     pub(super) temporary_tables: Vec<Ident>,
-    /// What the last USE so far names.
+    /// The database named by the most recent USE.
     pub(super) database: Option<Ident>,
 }
 
-/// A WHILE around a place.
+/// An enclosing WHILE loop.
 pub(super) struct Loop {
     begin: usize,
     /// Jumps that leave it.
     breaks: Vec<usize>,
 }
 
-/// Stands in jumps whose target is not known yet.
+/// Placeholder for a jump target that is not known yet.
 const UNRESOLVED: usize = usize::MAX;
 
 impl Layout {
@@ -79,7 +79,8 @@ impl Layout {
         }
     }
 
-    /// Lays out a statement that contains no other; one that is not supported stays there by its name only.
+    /// Lays out a statement that has no nested statements. For an unsupported statement, only the construct's name is
+    /// kept.
     fn push_statement(&mut self, line: u32, kind: StatementKind) {
         let kind = match super::unsupported::construct(&kind) {
             Some(construct) => StatementKind::Unsupported { construct },
@@ -88,8 +89,8 @@ impl Layout {
         self.push(line, Action::Run(kind));
     }
 
-    /// One program makes a temporary table of one name once, in whatever branches and whatever is dropped
-    /// between.
+    /// Checks that the program creates each temporary table name only once. This applies across branches, and even if
+    /// the table is dropped in between.
     fn note_temporary_table(&mut self, statement: &StatementKind) -> Result<(), SqlError> {
         let Some(table) = made_by(statement).map(ObjectName::name) else { return Ok(()) };
         if !table.as_str().starts_with('#') || table.as_str().starts_with("##") {
@@ -228,7 +229,7 @@ impl Layout {
         Ok(())
     }
 
-    /// Lets the jump or branch at `step` lead to the step that comes next.
+    /// Points the jump or branch at `step` to the next step to be added.
     fn aim_here(&mut self, step: usize) {
         let here = self.steps.len();
         match &mut self.steps[step].action {

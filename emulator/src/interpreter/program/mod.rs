@@ -1,7 +1,8 @@
-//! A batch made ready to run: its statements laid out flat, with jumps for the flow of control.
+//! A batch that is ready to run: a flat list of statements, with jumps for control flow.
 //!
-//! Nested blocks become steps in the order of the text. Each step knows the CATCH block that guards it and how many
-//! CATCH blocks it stands in, so BREAK, GOTO, RETURN and errors leave blocks by merely going elsewhere. Pure.
+//! Nested blocks become steps in source order. Each step records the CATCH block that handles its errors and how many
+//! CATCH blocks enclose it, so BREAK, GOTO, RETURN and errors can leave a block with a simple jump. This module is
+//! pure.
 
 pub(super) mod compile;
 mod layout;
@@ -30,15 +31,15 @@ pub(crate) struct Program {
     pub(in crate::interpreter) text: Arc<str>,
     /// The steps; running off their end ends the program.
     pub(in crate::interpreter) steps: Vec<Step>,
-    /// Every variable the text declares, wherever.
+    /// Every variable declared anywhere in the text.
     pub(in crate::interpreter) variables: Vec<DeclaredVariable>,
-    /// Variables it uses without a declaration before; each must be a parameter.
+    /// Variables that are used without an earlier declaration. Each must be a parameter.
     undeclared: Vec<UndeclaredVariable>,
-    /// Whether it may be about temporary tables.
+    /// Whether it may refer to temporary tables.
     pub(in crate::interpreter) names_temporary_tables: bool,
-    /// For which catalogs it is known to be right.
+    /// The catalogs against which it compiled cleanly.
     pub(in crate::interpreter) compiled: Compiled,
-    /// What its RECEIVE statements ask for.
+    /// The cached column lists of its RECEIVE statements.
     pub(in crate::interpreter) receives: Receives,
 }
 
@@ -47,14 +48,14 @@ pub(crate) struct Program {
 pub(in crate::interpreter) struct Step {
     /// Line of the statement it comes from, 1-based.
     pub(in crate::interpreter) line: u32,
-    /// Where that statement stands in the text.
+    /// The position of that statement in the text.
     pub(in crate::interpreter) span: Span,
-    /// Where an error caught here goes on: the first step of the CATCH block.
+    /// The first step of the CATCH block that handles errors in this step.
     pub(in crate::interpreter) handler: Option<usize>,
-    /// How many CATCH blocks that CATCH block stands in; errors caught further inside are over when it
-    /// begins.
+    /// The number of CATCH blocks that enclose the handler's CATCH block. Errors caught at a deeper level are discarded
+    /// when the handler begins.
     pub(in crate::interpreter) handler_depth: usize,
-    /// How many CATCH blocks it stands in.
+    /// The number of CATCH blocks that enclose this step.
     pub(in crate::interpreter) catch_depth: usize,
     /// What it does.
     pub(in crate::interpreter) action: Action,
@@ -63,16 +64,16 @@ pub(in crate::interpreter) struct Step {
 /// What a step does.
 #[derive(Debug)]
 pub(in crate::interpreter) enum Action {
-    /// Runs a statement that contains no other.
+    /// Runs a statement that has no nested statements.
     Run(StatementKind),
-    /// Goes on when the condition is true, else at `otherwise`.
+    /// Continues with the next step if the condition is true, and at `otherwise` if not.
     Branch {
-        /// What decides.
+        /// The condition to test.
         condition: Condition,
         /// Where to go when it is false or unknown.
         otherwise: usize,
     },
-    /// Goes on there.
+    /// Continues at the given step.
     Jump(usize),
 }
 
@@ -85,7 +86,7 @@ pub(in crate::interpreter) struct DeclaredVariable {
     pub(in crate::interpreter) content: DeclaredContent,
     /// The step that declares it; before that step the name is unknown (137).
     pub(in crate::interpreter) step: usize,
-    /// What the last USE before it names.
+    /// The database named by the last USE before the declaration.
     pub(in crate::interpreter) database: Option<Ident>,
     /// Line of the declaration.
     pub(in crate::interpreter) line: u32,
@@ -106,7 +107,7 @@ impl Program {
     /// Parses a text and lays it out.
     ///
     /// # Errors
-    /// What is wrong with the text as a whole, so that nothing of it runs.
+    /// Errors that reject the whole text, so that none of it runs.
     pub(crate) fn parse(text: &str, quoted_identifier: bool) -> Result<Program, SqlError> {
         let batch = parse_batch(text, ParseOptions { quoted_identifier }).map_err(errors::syntax)?;
         let program = Program { undeclared: batch.undeclared, ..Program::new(text, batch.statements)? };
@@ -117,7 +118,7 @@ impl Program {
         }
     }
 
-    /// What the text makes of PARSEONLY, which counts as soon as it is read.
+    /// The last value that the text sets for `PARSEONLY`, if any. This option takes effect at parse time.
     pub(in crate::interpreter) fn parse_only(&self) -> Option<bool> {
         let switched = |option: &SetOption| match option {
             SetOption::Switch { name, on } if name == "PARSEONLY" => Some(*on),
@@ -129,7 +130,7 @@ impl Program {
         })
     }
 
-    /// Checks that nothing in it is known by its text to be unsupported.
+    /// Checks that no statement is unsupported, as far as the text alone shows.
     ///
     /// # Errors
     /// 40510 for the first such statement, with its line.
@@ -145,7 +146,7 @@ impl Program {
     /// Checks that every variable is declared, or one of the parameters.
     ///
     /// # Errors
-    /// 137, or 1087 where a table is asked for: nothing of the program may run then.
+    /// 137, or 1087 where a table is expected. In that case none of the program may run.
     pub(in crate::interpreter) fn check_variables(
         &self,
         is_parameter: impl Fn(&str) -> bool,
@@ -163,7 +164,7 @@ impl Program {
     /// Lays out the statements of a text: a batch's, or those of a procedure's body.
     ///
     /// # Errors
-    /// What is wrong with the whole text, so that nothing of it runs: 132 to 136 and 1026.
+    /// 132 to 136 and 1026. These reject the whole text, so that none of it runs.
     pub(in crate::interpreter) fn new(text: &str, statements: Vec<Statement>) -> Result<Program, SqlError> {
         let mut layout = Layout::default();
         layout.statements(statements)?;

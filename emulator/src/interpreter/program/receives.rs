@@ -1,20 +1,20 @@
-//! The columns that the RECEIVE statements of a program ask for, found once: workers run the same one for ever.
+//! Caches the column lists of a program's RECEIVE statements, because workers run the same statement repeatedly.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use crate::relational::Picked;
 
-/// Lists of columns by the step that asks for them.
+/// Column lists, keyed by step.
 #[derive(Debug, Default)]
 pub(in crate::interpreter) struct Receives(Mutex<Vec<(usize, Arc<Picked>)>>);
 
 impl Receives {
-    /// The list of a step, if it is kept.
+    /// Returns the cached list for a step, if any.
     pub(in crate::interpreter) fn get(&self, step: usize) -> Option<Arc<Picked>> {
         self.lists().iter().find(|(of, _)| *of == step).map(|(_, list)| Arc::clone(list))
     }
 
-    /// Keeps the list of a step that has none.
+    /// Caches the list for a step that does not have one yet.
     pub(in crate::interpreter) fn keep(&self, step: usize, list: &Arc<Picked>) {
         self.lists().push((step, Arc::clone(list)));
     }

@@ -1,4 +1,4 @@
-//! The programs that the sessions of an instance share: what was parsed for one is ready for the others.
+//! The program cache that all sessions of an instance share, so that one session can reuse a text parsed for another.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -40,7 +40,7 @@ impl Programs {
     /// The batch of that text, parsed and laid out.
     ///
     /// # Errors
-    /// What is wrong with the text as a whole.
+    /// Errors that reject the whole text.
     pub(crate) fn batch(&self, text: &str, quoted_identifier: bool) -> Result<Arc<Program>, SqlError> {
         self.check_size(text)?;
         kept_or_made(&self.batches, text, quoted_identifier, Program::parse)
@@ -49,7 +49,7 @@ impl Programs {
     /// The procedure that a CREATE or ALTER PROCEDURE text defines.
     ///
     /// # Errors
-    /// What is wrong with the text.
+    /// Errors in the text, such as syntax errors.
     pub(crate) fn procedure(&self, text: &str, quoted_identifier: bool) -> Result<Arc<Procedure>, SqlError> {
         kept_or_made(&self.procedures, text, quoted_identifier, Procedure::parse)
     }
@@ -57,7 +57,7 @@ impl Programs {
     /// The parameters that `@a int, @b int OUTPUT` declares.
     ///
     /// # Errors
-    /// What is wrong with the text, and 2715 for an unknown type.
+    /// Errors in the text, and 2715 for an unknown type.
     pub(in crate::interpreter) fn parameters(
         &self,
         text: &str,
@@ -68,7 +68,7 @@ impl Programs {
         }
         self.check_size(text)?;
         let made = Arc::new(declared(text, types)?);
-        // Any other name means another type in another database, or tomorrow.
+        // Cache only system types. Any other type name may resolve differently in another database or at a later time.
         if made.iter().all(|it| matches!(it.ty, Declared::System(_))) {
             lock(&self.declarations).insert(text, true, Arc::clone(&made));
         }

@@ -6,8 +6,8 @@ fn number(text: &str) -> i32 {
     Program::parse(text, true).unwrap_err().number
 }
 
-/// The steps in short: `r` runs, `j5` jumps, `b5` branches; `!` with the step of the handler, `^` per CATCH
-/// around.
+/// Summarises the steps: `r` runs, `j5` jumps, `b5` branches. `!` precedes the handler's step, and there is one `^` per
+/// enclosing CATCH block.
 fn shape(text: &str) -> String {
     let steps = Program::parse(text, true).unwrap().steps;
     let shown = steps.iter().map(|step| {

@@ -1,6 +1,6 @@
-//! What was made of a text, by that text, so that a batch or procedure used again is not parsed again.
+//! A cache of parse results keyed by source text, so that a reused batch or procedure is not parsed again.
 //!
-//! Bounded by number and by the size of a text; the oldest goes first.
+//! The number of entries and the size of each text are limited. The oldest entry is evicted first.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -27,12 +27,12 @@ impl<T> Default for TextCache<T> {
 }
 
 impl<T> TextCache<T> {
-    /// What was made of that text.
+    /// Returns the cached result for this text.
     pub(crate) fn get(&self, text: &str, quoted_identifier: bool) -> Option<Arc<T>> {
         self.entries[usize::from(quoted_identifier)].get(text).cloned()
     }
 
-    /// Keeps what was made of a text, unless the text is very long.
+    /// Caches the result for a text, unless the text is very long.
     pub(crate) fn insert(&mut self, text: &str, quoted_identifier: bool, made: Arc<T>) {
         if text.len() > LONGEST {
             return;

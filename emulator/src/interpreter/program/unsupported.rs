@@ -1,7 +1,7 @@
-//! Statements that the text alone shows to be beyond the embedded broker, however well they parse.
+//! Detects statements that parse but that the emulator does not support, as far as the text alone shows.
 //!
-//! What names and types show beyond that, binding finds. A construct that comes to be supported loses its line here.
-//! Pure.
+//! Binding finds the unsupported constructs that depend on names and types. When a construct becomes supported, remove
+//! its line here. This module is pure.
 
 use crate::interpreter::session::options::{Options, refuses_value};
 use crate::tsql::ast::cursor::{CursorDefinition, CursorModel, CursorStatement};
@@ -66,7 +66,7 @@ fn execute(statement: &Execute) -> Option<String> {
     }
 }
 
-/// A setting with a value written out that is not obeyed.
+/// Detects a SET option with a literal value that the emulator does not support.
 fn option(option: &SetOption) -> Option<String> {
     match option {
         SetOption::Switch { name, on } if Options::refuses_switch(name, *on) => {

@@ -1,8 +1,7 @@
-//! What an error does beyond being told: ends the statement, the scope, the batch, the transaction or the
-//! connection.
+//! The effects of an error besides being reported: it ends the statement, scope, batch, transaction or connection.
 //!
-//! Pure; one table. Sources: answers captured from a server (`.ci/truth` replays them), `SET XACT_ABORT` and
-//! `TRY...CATCH` in the T-SQL reference.
+//! This module is a pure lookup table. Sources: responses captured from a server (`.ci/truth` replays them), and
+//! `SET XACT_ABORT` and `TRY...CATCH` in the T-SQL reference.
 
 use crate::error::SqlError;
 use crate::interpreter::session::options::Options;
@@ -12,15 +11,15 @@ use crate::interpreter::session::options::Options;
 pub(in crate::interpreter) enum Origin {
     /// A statement that failed.
     Statement,
-    /// RAISERROR, which XACT_ABORT does not concern.
+    /// RAISERROR, which is not affected by `XACT_ABORT`.
     Raiserror,
     /// THROW, which ends the batch.
     Throw,
-    /// A trigger, which takes batch and transaction with it whatever has ended it.
+    /// A trigger. Any error that ends it also ends the batch and the transaction.
     Trigger,
-    /// A table or index that is made or altered: whatever goes wrong ends the batch and the transaction.
+    /// Creating or altering a table or index. An error ends the batch and the transaction.
     Definition,
-    /// The compiling of a text or procedure that a statement runs: only that statement fails.
+    /// Compiling a text or procedure that a statement runs. Only that statement fails.
     Compiling,
     /// A statement whose errors end the batch whatever their number: DROP EVENT NOTIFICATION (M128).
     EndsBatch,
@@ -35,7 +34,7 @@ pub(in crate::interpreter) enum Reach {
     Scope,
     /// Everything up to the client's request ends.
     Batch,
-    /// The same, and no TRY block catches it.
+    /// Like `Batch`, but no TRY block catches the error.
     Request,
     /// The connection is closed.
     Connection,
@@ -65,7 +64,7 @@ pub(in crate::interpreter) fn of(error: &SqlError, origin: Origin, options: &Opt
         return uncaught(Reach::Request);
     }
     let reach = match origin {
-        // XACT_ABORT concerns it only when it is caught.
+        // `XACT_ABORT` affects RAISERROR only when the error is caught.
         Origin::Raiserror => {
             let reach = Reach::Statement;
             return Effect { reach, ends_transaction: false, dooms: xact_abort, caught_in_scope: true };
@@ -112,18 +111,18 @@ fn reach_of(error: &SqlError) -> Reach {
         137 | 206 | 207 | 208 | 209 | 243 | 257 | 1087 | 2715 | 4104 | 4413 => Reach::Scope,
         // Conversions of values.
         241 | 242 | 244 | 245 | 248 | 295 | 8114 | 8169 => Reach::Batch,
-        // Parts that make no date, and an identity column that is full.
+        // Date parts that do not form a valid date, and overflow of an identity column.
         289 => Reach::Batch,
         8115 if error.state == 1 => Reach::Batch,
         // SELECT INTO a name that is taken.
         2714 => Reach::Batch,
-        // XML that does not parse, or would not after a change; a change of NULL.
+        // XML that does not parse or would be malformed after a modification; modifying NULL.
         9400..=9499 | 5302 | 6307 | 6308 | 6320 | 6325 | 6335 => Reach::Batch,
         // XML that is not valid by its schemas.
         6901..=6965 => Reach::Batch,
         // JSON that does not parse, and strict paths to something that is not there.
         13606..=13611 | 13623..=13625 => Reach::Batch,
-        // An event notification that may not be created, or leads nowhere (M127).
+        // An event notification that is not allowed or has no valid target (M127).
         2102 | 2104 | 2116 => Reach::Batch,
         // Deadlock, nesting, and writing in a doomed transaction.
         217 | 596 | 1205 | 3930 => Reach::Batch,
@@ -131,12 +130,12 @@ fn reach_of(error: &SqlError) -> Reach {
     }
 }
 
-/// Whether 3621 follows the error: measured for a RECEIVE whose WHERE names nothing (M054).
+/// Whether 3621 follows the error. Measured for a RECEIVE whose WHERE identifies no conversation or group (M054).
 pub(in crate::interpreter) fn ends_with_a_notice(error: &SqlError) -> bool {
     matches!((error.number, error.state), (8418 | 8420, 20))
 }
 
-/// Errors that only report: the statement they follow has taken effect already.
+/// Errors that are only reported, because the statement they follow has already taken effect.
 fn survives_xact_abort(number: i32) -> bool {
     matches!(number, 266 | 3902 | 3903)
 }

@@ -1,4 +1,4 @@
-//! The running of one request: session state, sink and cancellation, and what every statement needs of them.
+//! The execution of one request: its session state, result sink and cancellation, and the helpers that statements use.
 
 use std::sync::Arc;
 
@@ -18,13 +18,13 @@ use crate::value::{Column, Value};
 pub(crate) struct Execution<'a> {
     /// The session.
     pub(in crate::interpreter) state: &'a mut SessionState,
-    /// Takes what the request yields.
+    /// Receives the request's output.
     pub(in crate::interpreter) sink: &'a mut (dyn ResultSink + 'a),
     /// Asks the request to stop.
     pub(in crate::interpreter) cancel: &'a CancellationToken,
     /// Whether a TRY block of a caller catches what the running frame does not.
     pub(in crate::interpreter) guarded: bool,
-    /// The module whose own text is running; what its owner owns it may use.
+    /// The module whose own text is running. It may use objects that have the same owner (ownership chaining).
     pub(in crate::interpreter) module: Option<ObjectKey>,
     /// Who called the innermost procedure or trigger; `None` outside of one.
     pub(in crate::interpreter) caller: Option<ModuleCaller>,
@@ -34,35 +34,35 @@ pub(crate) struct Execution<'a> {
     pub(in crate::interpreter) is_in_result: bool,
     /// Whether the rows it returns are inserted by INSERT .. EXEC, which does not nest.
     pub(in crate::interpreter) returns_rows_to_insert: bool,
-    /// What the running statement defines, for those who watch definitions.
+    /// The running DDL statement, for subscribers to DDL events.
     pub(in crate::interpreter) definition: Option<Definition>,
-    /// Steps run since other tasks last had their turn.
+    /// Steps run since this task last yielded.
     pub(in crate::interpreter) steps: u32,
 }
 
 /// Why a statement or program stopped.
 #[derive(Debug)]
 pub(in crate::interpreter) enum Stop {
-    /// An error that has not been told to the client yet.
+    /// An error that has not been reported to the client yet.
     Error(Raised),
     /// The client cancelled the request, or is gone.
     Cancelled,
-    /// The request ends; its error has been told.
+    /// The request ends. Its error has already been reported.
     Abort,
 }
 
-/// An error on its way to whoever catches or tells it.
+/// An error that is propagating until it is caught or reported.
 #[derive(Debug)]
 pub(in crate::interpreter) struct Raised {
     /// The error.
     pub(in crate::interpreter) error: SqlError,
     /// Where it came from.
     pub(in crate::interpreter) origin: Origin,
-    /// Whether it left a procedure or dynamic batch; the caller's TRY block catches it in any case then.
+    /// Whether it propagated out of a procedure or dynamic batch. If so, the caller's TRY block always catches it.
     pub(in crate::interpreter) from_callee: bool,
-    /// The number that RAISERROR asked for, which `@@ERROR` shows, when no message has it.
+    /// The number passed to RAISERROR, if no message has that number. `@@ERROR` shows it.
     pub(in crate::interpreter) asked_for: Option<i32>,
-    /// Errors that are told before it, unless something catches it.
+    /// Errors that are reported before this one, unless it is caught.
     pub(in crate::interpreter) preceding: Vec<SqlError>,
 }
 
@@ -72,7 +72,7 @@ impl Stop {
         Stop::Error(Raised { error, origin, from_callee: false, asked_for: None, preceding: Vec::new() })
     }
 
-    /// The same stop as one of a definition.
+    /// Marks an error as coming from a definition (`Origin::Definition`). Other stops are unchanged.
     pub(in crate::interpreter) fn of_definition(self) -> Stop {
         match self {
             Stop::Error(raised) => Stop::Error(Raised { origin: Origin::Definition, ..raised }),
@@ -80,12 +80,12 @@ impl Stop {
         }
     }
 
-    /// An error of compiling a text that a statement runs; a TRY block around that statement catches it.
+    /// A compile error in a text that a statement runs. A TRY block around that statement catches it.
     pub(in crate::interpreter) fn from_callee(error: SqlError) -> Stop {
         Stop::from_callee_after(Vec::new(), error)
     }
 
-    /// The same with the errors before the last.
+    /// Like `from_callee`, with the errors that precede the last one.
     pub(in crate::interpreter) fn from_callee_after(preceding: Vec<SqlError>, error: SqlError) -> Stop {
         let origin = Origin::Compiling;
         Stop::Error(Raised { error, origin, from_callee: true, asked_for: None, preceding })
@@ -98,18 +98,18 @@ impl From<SqlError> for Stop {
     }
 }
 
-/// A statement that went well.
+/// The result of a successful statement.
 #[derive(Debug, Clone, Copy)]
 pub(in crate::interpreter) struct Done {
     /// Its kind, for the client.
     pub(in crate::interpreter) command: Command,
     /// Rows it returned or changed, for the client.
     pub(in crate::interpreter) count: Option<u64>,
-    /// What `@@ROWCOUNT` becomes; `None` leaves it.
+    /// The new value of `@@ROWCOUNT`; `None` leaves it unchanged.
     pub(in crate::interpreter) row_count: Option<i64>,
     /// What `@@ERROR` becomes: 0, except after RAISERROR WITH SETERROR.
     pub(in crate::interpreter) error_number: i32,
-    /// Whether the client is told at all.
+    /// Whether the statement's completion is reported to the client.
     pub(in crate::interpreter) told: bool,
 }
 
@@ -121,7 +121,7 @@ impl Done {
     /// An assignment, which counts as a SELECT of one row.
     pub(in crate::interpreter) const ASSIGNED: Done = Done::rows(Command::Select, 1);
 
-    /// A statement the client hears nothing of and that leaves `@@ROWCOUNT`.
+    /// A statement that is not reported to the client and leaves `@@ROWCOUNT` unchanged.
     pub(in crate::interpreter) const SILENT: Done = Done { row_count: None, told: false, ..Done::PLAIN };
 
     /// A statement that returned or changed that many rows.
@@ -131,7 +131,7 @@ impl Done {
 }
 
 impl<'a> Execution<'a> {
-    /// A request at its beginning.
+    /// Creates the execution for a new request.
     pub(crate) fn new(
         state: &'a mut SessionState,
         sink: &'a mut (dyn ResultSink + 'a),
@@ -152,22 +152,22 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// Tells the client of one event.
+    /// Sends one event to the client.
     pub(in crate::interpreter) fn emit(&mut self, event: Event) {
         self.sink.emit(event);
     }
 
-    /// Lets kept output leave when there is much of it. A reader that is gone cancels the request.
+    /// Flushes buffered output if the sink is full. If the reader is gone, the request is cancelled.
     pub(in crate::interpreter) async fn drain(&mut self) -> Result<(), Stop> {
         if self.sink.is_full() { self.flush().await } else { Ok(()) }
     }
 
-    /// Lets kept output leave, as far as it fills packets.
+    /// Flushes as much buffered output as fills whole packets.
     pub(in crate::interpreter) async fn flush(&mut self) -> Result<(), Stop> {
         self.sink.flush().await.map_err(|_| Stop::Cancelled)
     }
 
-    /// Lets all kept output leave now.
+    /// Flushes all buffered output.
     pub(in crate::interpreter) async fn flush_all(&mut self) -> Result<(), Stop> {
         self.sink.flush_all().await.map_err(|_| Stop::Cancelled)
     }
@@ -187,8 +187,8 @@ impl<'a> Execution<'a> {
         Ok(())
     }
 
-    /// Sends the rows that a statement returned before it failed. Where a TRY block takes the error their
-    /// result ends here, with a count of 0 (measured); anywhere else the error ends it.
+    /// Sends the rows that a statement returned before it failed. If a TRY block catches the error, the result set ends
+    /// here with a count of 0 (measured). Otherwise the error ends the result set.
     pub(in crate::interpreter) async fn send_rows_before_failure(
         &mut self,
         command: Command,
@@ -203,7 +203,7 @@ impl<'a> Execution<'a> {
         Ok(())
     }
 
-    /// Books a statement that went well and tells the client.
+    /// Records a successful statement in the session state and reports it to the client.
     pub(in crate::interpreter) async fn finish(&mut self, done: Done) -> Result<(), Stop> {
         self.state.last_error = done.error_number;
         if let Some(count) = done.row_count {
@@ -216,13 +216,13 @@ impl<'a> Execution<'a> {
         self.drain().await
     }
 
-    /// Tells the client of an error and of the statement that failed by it.
+    /// Reports an error, and the failure of its statement, to the client.
     pub(in crate::interpreter) fn tell(&mut self, error: SqlError) {
         self.tell_and_roll_back(error, false);
     }
 
-    /// The same, rolling back if the error ends the transaction. The client hears of that before the statement's
-    /// end, where some drivers stop reading.
+    /// Like `tell`, but also rolls back if the error ends the transaction. The rollback is reported before the end of
+    /// the statement, because some drivers stop reading there.
     pub(in crate::interpreter) fn tell_and_roll_back(&mut self, error: SqlError, ends_transaction: bool) {
         let notice =
             error_effects::ends_with_a_notice(&error).then(|| errors::statement_terminated(error.line));
@@ -236,20 +236,20 @@ impl<'a> Execution<'a> {
         self.statement_done(Command::Other, None, true);
     }
 
-    /// Tells the client of the errors before one that nothing catches.
+    /// Reports the errors that precede an uncaught error.
     pub(in crate::interpreter) fn tell_preceding(&mut self, raised: &mut Raised, line: u32) {
         for error in std::mem::take(&mut raised.preceding) {
             self.emit(Event::Error(error.at_line(line)));
         }
     }
 
-    /// Tells the client that a transaction began.
+    /// Notifies the client that a transaction began.
     pub(in crate::interpreter) fn transaction_began(&mut self, descriptor: u64) {
         self.state.transaction = Some(descriptor);
         self.emit(Event::Change(Change::TransactionBegun(descriptor)));
     }
 
-    /// Tells the client that its transaction committed, if it knows of it.
+    /// Notifies the client that its transaction committed, if it was notified that the transaction began.
     pub(in crate::interpreter) fn transaction_committed(&mut self, descriptor: u64) {
         if self.state.transaction.take().is_none() {
             return;
@@ -257,8 +257,8 @@ impl<'a> Execution<'a> {
         self.emit(Event::Change(Change::TransactionCommitted(descriptor)));
     }
 
-    /// Tells the client that its transaction was rolled back. Of one that a statement had for itself and its
-    /// triggers it has never heard.
+    /// Notifies the client that its transaction was rolled back. The client is never notified about a transaction that
+    /// only covers one statement and its triggers.
     pub(in crate::interpreter) fn transaction_rolled_back(&mut self, descriptor: u64) {
         if self.state.transaction.take().is_none() {
             return;
@@ -266,7 +266,7 @@ impl<'a> Execution<'a> {
         self.emit(Event::Change(Change::TransactionRolledBack(descriptor)));
     }
 
-    /// Tells the client of a transaction that the engine rolled back by itself (deadlock, KILL).
+    /// Notifies the client if the engine rolled back its transaction (deadlock, KILL).
     pub(in crate::interpreter) fn notice_lost_transaction(&mut self) {
         let open = self.trancount() > 0;
         if let Some(descriptor) = self.state.transaction.filter(|_| !open) {
@@ -274,7 +274,7 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// Rolls back whatever is open, telling the client.
+    /// Rolls back any open transaction and notifies the client.
     pub(in crate::interpreter) fn roll_back_all(&mut self) {
         if self.trancount() == 0 {
             return;
@@ -286,7 +286,7 @@ impl<'a> Execution<'a> {
         }
     }
 
-    /// The next operation is about the name of that number in the statement's list.
+    /// Restricts the next operation's DDL event to the name at index `change` in the statement's list.
     pub(in crate::interpreter) fn make_only(&mut self, change: usize) {
         if let Some(definition) = &mut self.definition {
             definition.make_only(change);

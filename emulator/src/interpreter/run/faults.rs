@@ -1,4 +1,4 @@
-//! Faults of the plan as they strike a session: before something is done, and after it.
+//! Injects planned faults into a session, before or after an action.
 
 use std::time::Duration;
 
@@ -10,22 +10,22 @@ use crate::tsql::ast::StatementKind;
 use crate::tsql::ast::dml::DmlTarget;
 use crate::tsql::ast::statement::WaitFor;
 
-/// What is left to go wrong after something has been done.
+/// A fault to inject after the action has completed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::interpreter) enum FaultAfter {
     /// The connection is cut.
     Cut,
-    /// The answer never comes.
+    /// The response is never sent.
     Silence,
-    /// What follows comes so much later.
+    /// The response is delayed by this duration.
     Delay(Duration),
 }
 
 impl Execution<'_> {
-    /// Lets a planned fault strike before something is done. What strikes only afterwards is returned.
+    /// Injects a planned fault before an action. A fault that applies after the action is returned instead.
     ///
     /// # Errors
-    /// The error that takes its place, or the end of the request when the connection is cut.
+    /// The injected error, or `Stop::Cancelled` if the connection is cut.
     pub(in crate::interpreter) async fn strike(
         &mut self,
         point: Point,
@@ -54,10 +54,10 @@ impl Execution<'_> {
         }
     }
 
-    /// Lets what is left of a fault strike after something has been done.
+    /// Injects the fault, if any, that applies after an action has completed.
     ///
     /// # Errors
-    /// The end of the request.
+    /// A `Stop` if the request ends.
     pub(in crate::interpreter) async fn follow_up(
         &mut self,
         fault_after: Option<FaultAfter>,
@@ -89,7 +89,7 @@ impl Execution<'_> {
             .into())
     }
 
-    /// Whether any fault is planned, so that occasions need be described.
+    /// Whether any fault is planned. If none is, there is no need to build an `Occasion`.
     pub(in crate::interpreter) fn expects_faults(&self) -> bool {
         !self.state.instance.faults().is_empty()
     }

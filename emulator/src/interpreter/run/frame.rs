@@ -1,5 +1,4 @@
-//! One running program: where it stands, its variables, and what it is (a batch, a dynamic batch, a
-//! procedure).
+//! One running program: its current step, its variables, and its kind (batch, dynamic batch or procedure).
 //!
 //! This file must not run statements.
 
@@ -18,7 +17,7 @@ use crate::value::SqlType;
 
 /// A running program.
 pub(in crate::interpreter) struct Frame {
-    /// What runs.
+    /// The program being run.
     pub(in crate::interpreter) program: Arc<Program>,
     /// The step that runs now.
     pub(in crate::interpreter) at: usize,
@@ -26,25 +25,25 @@ pub(in crate::interpreter) struct Frame {
     pub(in crate::interpreter) variables: Variables,
     /// Its LOCAL cursors.
     pub(in crate::interpreter) cursors: Cursors,
-    /// Names of the temporary tables it made; they end with a nested frame.
+    /// Names of the temporary tables it created. They are dropped when a nested frame ends.
     pub(in crate::interpreter) temporary_tables: Vec<String>,
     /// Name of the procedure, empty outside of one; goes into errors.
     pub(in crate::interpreter) procedure: String,
-    /// The module it is the text of; dynamic SQL within one is none.
+    /// The module whose text this is. `None` for dynamic SQL, even inside a module.
     pub(in crate::interpreter) module: Option<ObjectKey>,
-    /// What has fired it, for a trigger.
+    /// For a trigger, the change that fired it.
     pub(in crate::interpreter) firing: Option<Firing>,
-    /// What it is.
+    /// The kind of frame.
     pub(in crate::interpreter) kind: FrameKind,
     /// How many caught errors there were when it began; those belong to its callers.
     pub(in crate::interpreter) caught_before: usize,
-    /// What RETURN said; without it, 10 less the severity of the worst error that nothing caught.
+    /// The value given to RETURN. Without one, it is 10 minus the severity of the most severe uncaught error.
     pub(in crate::interpreter) return_status: i32,
-    /// Whether an error ended it before its end.
+    /// Whether an error ended it early.
     pub(in crate::interpreter) cut_short: bool,
 }
 
-/// What a frame is.
+/// The kind of a frame.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::interpreter) enum FrameKind {
     /// The client's batch.
@@ -60,7 +59,7 @@ pub(in crate::interpreter) enum FrameKind {
 }
 
 impl FrameKind {
-    /// Whether it was defined before and is kept by its text.
+    /// Whether it is a module, which was defined earlier and is stored as text.
     pub(in crate::interpreter) fn is_module(self) -> bool {
         matches!(self, FrameKind::Procedure | FrameKind::Trigger)
     }
@@ -71,17 +70,17 @@ impl FrameKind {
 pub(in crate::interpreter) struct Firing {
     /// The columns it names.
     pub(in crate::interpreter) columns: ChangedColumns,
-    /// The transaction it belongs to. Its rows are gone with that.
+    /// The transaction it belongs to. The changed rows are discarded when that transaction ends.
     pub(in crate::interpreter) transaction: Option<u64>,
     /// Whether the trigger runs instead of the change.
     pub(in crate::interpreter) instead_of: bool,
 }
 
-/// The tables that a trigger sees beside all others.
+/// The extra tables that are visible in a trigger.
 const TRIGGER_TABLES: [&str; 2] = ["inserted", "deleted"];
 
 impl Frame {
-    /// A frame of no program, to evaluate constants in.
+    /// A frame with an empty program, for evaluating constants.
     pub(in crate::interpreter) fn bare() -> Frame {
         Frame {
             program: Arc::new(Program::default()),
@@ -102,9 +101,9 @@ impl Frame {
     /// A frame at the beginning of `program`, which may be the text of a module.
     ///
     /// # Errors
-    /// 40510 when anything but a procedure asks for what is not supported, 137 and 1087 when it uses a
-    /// variable that neither it nor its caller declares, 134 when the program declares a parameter's name
-    /// again, 2715 for an unknown type, and what is wrong with a table variable's definition.
+    /// 40510 if a program that is not a module uses an unsupported construct, 137 and 1087 if it uses a variable that
+    /// neither it nor its caller declares, 134 if it redeclares a parameter's name, 2715 for an unknown type, and
+    /// errors in a table variable's definition.
     pub(in crate::interpreter) fn new(
         program: Arc<Program>,
         kind: FrameKind,
@@ -158,12 +157,12 @@ impl Frame {
         self.variables.empty_first(TRIGGER_TABLES.len());
     }
 
-    /// Line of the step it stands at.
+    /// The line of the current step.
     pub(in crate::interpreter) fn line(&self) -> u32 {
         self.program.steps.get(self.at).map_or(1, |step| step.line)
     }
 
-    /// Whether the step it stands at changes rows of a table.
+    /// Whether the current step changes rows of a table.
     pub(in crate::interpreter) fn changes_rows(&self) -> bool {
         let Some(Step { action: Action::Run(statement), .. }) = self.program.steps.get(self.at) else {
             return false;

@@ -6,7 +6,7 @@ use crate::interpreter::session::state::SessionState;
 use crate::relational::SessionFacts;
 use crate::value::{Length, SqlType, Value};
 
-/// What `@@VERSION` says. Clients look for the product's name in front, people for what it really is.
+/// The value of `@@VERSION`. It starts with the product name that clients look for, then names the emulator for people.
 const VERSION: &str = concat!(
     "Microsoft SQL Server 2019 (compatible; ssbroker emulator ",
     env!("CARGO_PKG_VERSION"),

@@ -1,4 +1,4 @@
-//! The loop that runs a program step by step, and what becomes of errors.
+//! The loop that runs a program step by step and handles its errors.
 //!
 //! RETURN is the only statement that it handles itself.
 
@@ -43,8 +43,8 @@ const DEADLOCK: i32 = 1205;
 /// First number of errors that users raise.
 const FIRST_USER_ERROR: i32 = 50_000;
 
-/// Runs a frame from where it stands to its end. `Err(Stop::Error(..))` is an error that a caller's TRY block
-/// catches; it comes only when there is one.
+/// Runs a frame from its current step to its end. Returns `Err(Stop::Error(..))` only if a caller has a TRY block that
+/// will catch the error.
 pub(in crate::interpreter) fn run<'r>(
     execution: &'r mut Execution<'_>,
     frame: &'r mut Frame,
@@ -85,10 +85,10 @@ fn sets_no_exec(step: &Step) -> bool {
     options.iter().any(|option| matches!(option, SetOption::Switch { name, .. } if name == "NOEXEC"))
 }
 
-/// A step on its way: on the heap, so that programs nested 32 levels deep fit on a worker's stack.
+/// The future of a step. It is boxed so that programs nested 32 levels deep fit on a worker's stack.
 type Performing<'r> = Pin<Box<dyn Future<Output = Result<usize, Stop>> + Send + 'r>>;
 
-/// Runs one step; the step that comes next.
+/// Runs one step and returns the index of the next.
 fn perform<'r>(execution: &'r mut Execution<'_>, frame: &'r mut Frame, step: &'r Step) -> Performing<'r> {
     match &step.action {
         Action::Jump(target) => Box::pin(ready(Ok(*target))),
@@ -145,7 +145,7 @@ async fn run_statement(
     Ok(frame.at + 1)
 }
 
-/// Runs a statement unless a planned fault strikes first.
+/// Runs a statement unless a planned fault is injected first.
 async fn run_struck(
     execution: &mut Execution<'_>,
     frame: &mut Frame,
@@ -176,7 +176,7 @@ impl Execution<'_> {
         Ok(())
     }
 
-    /// What becomes of an error: caught here, by a caller, or told. The step that comes next.
+    /// Handles an error: catches it here, passes it to a caller, or reports it. Returns the index of the next step.
     fn recover(&mut self, frame: &mut Frame, step: &Step, raised: Raised) -> Result<usize, Stop> {
         let mut raised = Raised { error: located(raised.error, frame, step.line), ..raised };
         self.state.last_error = raised.asked_for.unwrap_or(raised.error.number);
@@ -221,8 +221,8 @@ impl Execution<'_> {
         }
     }
 
-    /// Keeps the transaction of a deadlock victim open, doomed, when a TRY block catches the error: whether
-    /// it did.
+    /// Keeps a deadlock victim's transaction open but doomed if a TRY block catches the error. Returns whether it did
+    /// so.
     fn survives_deadlock(&mut self, error: &SqlError, step: &Step) -> bool {
         let caught = step.handler.is_some() || self.guarded;
         let Some(descriptor) = self.state.transaction.filter(|_| caught && error.number == DEADLOCK) else {
@@ -242,8 +242,8 @@ impl Execution<'_> {
         }
     }
 
-    /// Tells a fatal error; the server closes the connection when it sees the severity. One that the user
-    /// raised is followed by 2745.
+    /// Reports a fatal error. The server closes the connection when it sees the severity. A user-raised error is
+    /// followed by 2745.
     fn close_connection(&mut self, error: SqlError) -> Stop {
         self.roll_back_all();
         if error.number < FIRST_USER_ERROR {
@@ -256,7 +256,7 @@ impl Execution<'_> {
         Stop::Abort
     }
 
-    /// Tells a notice of the statement that `frame` stands at.
+    /// Sends an informational message for the current statement of `frame`.
     pub(in crate::interpreter) fn inform(&mut self, frame: &Frame, notice: SqlError) {
         self.emit(Event::Info(located(notice, frame, frame.line())));
     }
