@@ -1,5 +1,4 @@
-//! Operands of statements: what their expressions, names and variables come to, in the type the statement
-//! wants.
+//! Evaluates the operands of statements (expressions, names and variables) to the type that the statement needs.
 //!
 //! All are evaluated inside the operation that uses them.
 
@@ -36,7 +35,7 @@ pub(in crate::interpreter) fn text(
     Ok(to_text(value)?)
 }
 
-/// The value of an expression as a uniqueidentifier; `None` for NULL, 8169 for a text that is none.
+/// The value of an expression as a `uniqueidentifier`; `None` for NULL, 8169 for text that is not a valid UUID.
 pub(in crate::interpreter) fn uuid(
     expression: &Expr,
     scope: &mut Scope<'_>,
@@ -90,7 +89,7 @@ pub(in crate::interpreter) fn assign(
     scope.set_variable(variable, value)
 }
 
-/// Declared type of a variable; 137 when there is none of that name.
+/// The declared type of a variable; 137 if it is not declared.
 pub(in crate::interpreter) fn declared_type(scope: &Scope<'_>, variable: &str) -> Result<SqlType, SqlError> {
     let known = scope.variable(variable).map(|(ty, _)| *ty);
     known.ok_or_else(|| scope.unknown_variable(variable))

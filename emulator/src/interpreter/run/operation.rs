@@ -1,7 +1,7 @@
-//! Leaf operations: one synchronous engine call, run again after every wait until it is done.
+//! Leaf operations: one synchronous engine call, retried after every wait until it completes.
 //!
-//! A blocked operation has been undone by the engine, and nothing of it has left: its assignments are dropped and its
-//! rows were never sent.
+//! When an operation blocks, the engine undoes it and it has no visible effect: its assignments are discarded and its
+//! rows are never sent.
 
 use std::future::pending;
 
@@ -16,11 +16,11 @@ use crate::value::Timestamp;
 
 /// What ended a wait.
 enum Woken {
-    /// The engine: what the operation waited for may be there.
+    /// The engine signalled that the awaited resource may be available.
     Engine,
-    /// Time: the moment the wait was limited to.
+    /// The wait's deadline passed.
     Deadline,
-    /// The client.
+    /// The client cancelled the request.
     Cancelled,
 }
 
@@ -35,7 +35,7 @@ impl Execution<'_> {
         done.ok_or_else(|| lock_timeout().into())
     }
 
-    /// Runs an operation to its end, or until `limit` passes while it waits: `None` then.
+    /// Runs an operation to completion. Returns `None` if `limit` passes while it is waiting.
     pub(in crate::interpreter) async fn operate_until<T>(
         &mut self,
         frame: &mut Frame,
@@ -69,7 +69,7 @@ impl Execution<'_> {
         }
     }
 
-    /// Runs an engine call that is no statement of a transaction.
+    /// Runs an engine call that is not a statement within a transaction.
     pub(in crate::interpreter) fn engine<T>(
         &mut self,
         call: impl FnOnce(&mut Core, &Call) -> Result<T, SqlError>,

@@ -1,6 +1,6 @@
-//! Steps that only compute with variables: they need no transaction, so they need not go through the engine.
+//! A fast path for steps that only use variables. They need no transaction, so they bypass the engine.
 //!
-//! What is not as plain, or fails, is left to the operation that does the same in a transaction.
+//! Any other step, and any step that fails here, falls back to the equivalent operation in a transaction.
 
 use super::execution::Execution;
 use super::frame::Frame;
@@ -12,16 +12,16 @@ use crate::tsql::ast::name::VariableName;
 use crate::tsql::ast::statement::{SetVariable, VariableChange};
 use crate::tsql::ast::{Condition, Expr, StatementKind};
 
-/// A step that was as plain as that.
+/// The result of a step that ran on the fast path.
 pub(super) enum Plain {
-    /// It led there, and no statement is to be told of.
+    /// A jump or branch to the given step. There is no statement to report to the client.
     Led(usize),
     /// It was a SET, and is done.
     Assigned,
 }
 
 impl Execution<'_> {
-    /// Runs a step if variables are all it takes.
+    /// Runs a step on the fast path if it only needs variables.
     pub(super) fn run_plainly(&mut self, frame: &mut Frame, step: &Step) -> Option<Plain> {
         match &step.action {
             Action::Jump(target) => Some(Plain::Led(*target)),
@@ -50,8 +50,8 @@ impl Execution<'_> {
         self.may_go_on().then_some(holds)
     }
 
-    /// Gives a variable the value of a number, another variable or a sum; whether it did. Where faults are planned,
-    /// each statement is an occasion for one.
+    /// Assigns a number, another variable or a sum to a variable, and returns whether it did. It does not if faults are
+    /// planned, because any statement may then trigger a fault.
     fn set_plainly(&self, frame: &mut Frame, variable: &VariableName, op: AssignOp, value: &Expr) -> bool {
         let find = |name: &str| frame.variables.known(name, frame.at);
         let plain = match op {
@@ -74,7 +74,7 @@ impl Execution<'_> {
         true
     }
 
-    /// Whether nothing was decided about the session that its next statement has to answer.
+    /// Whether the session has no pending abort that its next statement must handle.
     fn may_go_on(&self) -> bool {
         let session = self.state.id;
         self.state.instance.look(|core| !core.has_pending_abort(session))

@@ -1,8 +1,7 @@
-//! What one operation sees of its session: the [`Environment`] that expressions and statements are evaluated
-//! in.
+//! An operation's view of its session: the [`Environment`] in which expressions and statements are evaluated.
 //!
-//! Assignments are kept apart until the operation is done, since a blocked one runs again from its beginning; table
-//! variables are put back then.
+//! Assignments are buffered until the operation completes, because a blocked operation restarts from the beginning.
+//! Table variables are restored before such a restart.
 
 use std::sync::Arc;
 
@@ -37,11 +36,11 @@ pub(in crate::interpreter) struct Scope<'s> {
     trancount: i32,
     assigned: Vec<(usize, Value)>,
     tables_before: Vec<(usize, TableVariable)>,
-    /// What an INSERT has made of the last identity value.
+    /// The new last identity value, if an INSERT has set it.
     identity: Option<Option<i64>>,
     /// Whether statements are only being compiled.
     compiling: bool,
-    /// Whether the statement being compiled is about a table that is not there.
+    /// Whether the statement being compiled refers to a missing table.
     missing_table: bool,
     /// Whether a statement has named a table, a queue or a view.
     has_table: bool,
@@ -54,7 +53,7 @@ pub(in crate::interpreter) struct Scope<'s> {
 }
 
 impl<'s> Scope<'s> {
-    /// The environment for the step that `frame` stands at.
+    /// The environment for the current step of `frame`.
     pub(in crate::interpreter) fn new(
         state: &'s mut SessionState,
         frame: &'s mut Frame,
@@ -106,12 +105,12 @@ impl<'s> Scope<'s> {
         self.missing_table = false;
     }
 
-    /// Whether the statement being compiled is about a table that is not there.
+    /// Whether the statement being compiled refers to a missing table.
     pub(in crate::interpreter) fn has_missing_table(&self) -> bool {
         self.missing_table
     }
 
-    /// Ends the attempt: makes its assignments when the operation is done, else puts table variables back.
+    /// Ends the attempt. Applies its assignments if the operation completed, and restores table variables if not.
     pub(in crate::interpreter) fn close(self, done: bool) {
         self.state.facts = Some(self.facts);
         if !done {
@@ -137,7 +136,7 @@ impl<'s> Scope<'s> {
         self.has_table
     }
 
-    /// Lets variables have the values that a cursor has captured.
+    /// Makes variables resolve to the values that a cursor captured.
     pub(in crate::interpreter) fn with_variables(&mut self, captured: &Captured) -> &mut Scope<'s> {
         self.captured = Some(Arc::clone(captured));
         self

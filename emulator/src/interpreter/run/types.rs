@@ -13,19 +13,19 @@ use crate::value::NamedCollation;
 pub(in crate::interpreter) struct SessionTypes<'s> {
     state: &'s SessionState,
     module: Option<ObjectKey>,
-    /// The database that a USE will have led to.
+    /// The database that a preceding USE will have switched to.
     database: Option<&'s Ident>,
 }
 
 impl Execution<'_> {
-    /// The types that the text of a module sees, or a batch.
+    /// The types visible to a module, or to a batch if `module` is `None`.
     pub(in crate::interpreter) fn types(&self, module: Option<ObjectKey>) -> SessionTypes<'_> {
         SessionTypes { state: self.state, module, database: None }
     }
 }
 
 impl<'s> SessionTypes<'s> {
-    /// Those seen behind a USE.
+    /// The types visible after a USE.
     pub(super) fn after_use(self, database: Option<&'s Ident>) -> SessionTypes<'s> {
         SessionTypes { database, ..self }
     }

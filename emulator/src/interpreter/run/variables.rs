@@ -1,6 +1,6 @@
 //! The variables of a running program, found by their names.
 //!
-//! Requests bring hundreds of parameters, so a name is looked up by a hash that ignores case.
+//! A request can have hundreds of parameters, so names are looked up by a case-insensitive hash.
 
 use std::sync::Arc;
 
@@ -20,7 +20,7 @@ use crate::value::{SqlType, Value};
 pub(in crate::interpreter) struct ParameterValue {
     /// Its name with the `@`.
     pub(in crate::interpreter) name: Arc<str>,
-    /// What it begins with.
+    /// Its initial content.
     pub(in crate::interpreter) content: Content,
 }
 
@@ -28,7 +28,7 @@ pub(in crate::interpreter) struct ParameterValue {
 #[derive(Default)]
 pub(in crate::interpreter) struct Variables {
     slots: Vec<Slot>,
-    /// Places of the slots by the hash of their names; of two names with one hash only the first is here.
+    /// Slot indexes by name hash. If two names have the same hash, only the first is stored here.
     places: HashMap<u64, usize>,
 }
 
@@ -43,16 +43,16 @@ struct Slot {
 /// What a variable holds.
 #[derive(Debug, Clone)]
 pub(in crate::interpreter) enum Content {
-    /// A value, and for typed xml what it has to be valid by.
+    /// A value and, for typed xml, the schemas that it must conform to.
     Scalar(SqlType, Value, Option<TypedXml>),
     Table(Box<TableVariable>),
     Cursor,
-    /// A value of a type that is not supported: using it is refused.
+    /// A variable of an unsupported type. Using it raises this error.
     Refused(Box<SqlError>),
 }
 
 impl Variables {
-    /// Adds the parameters. All of them are there afterwards, but for names that came before.
+    /// Adds the parameters. Even on error, all of them are added except duplicates of an earlier name.
     ///
     /// # Errors
     /// 134 for the first name that is declared twice.
@@ -70,7 +70,7 @@ impl Variables {
     /// Adds what a program declares.
     ///
     /// # Errors
-    /// 134 for the name of a parameter, 2715 for an unknown type, and what is wrong with a table variable's
+    /// 134 if a variable has the name of a parameter, 2715 for an unknown type, and errors in a table variable's
     /// definition.
     pub(super) fn add_declared(
         &mut self,
@@ -85,7 +85,7 @@ impl Variables {
         Ok(())
     }
 
-    /// Puts tables before all others.
+    /// Inserts table variables before all other variables.
     pub(super) fn put_first<const N: usize>(&mut self, tables: [(&str, TableVariable); N]) {
         let first = tables.map(|(name, table)| Slot {
             name: name.into(),
@@ -99,7 +99,7 @@ impl Variables {
         self.slots.splice(0..0, first);
     }
 
-    /// Takes the rows out of the first tables.
+    /// Empties the first `count` table variables.
     pub(super) fn empty_first(&mut self, count: usize) {
         for slot in self.slots.iter_mut().take(count) {
             if let Content::Table(table) = &mut slot.content {
@@ -163,7 +163,7 @@ impl Variables {
         self.find(name, at).is_some_and(|slot| matches!(self.slots[slot].content, Content::Cursor))
     }
 
-    /// What is wrong with a variable that step `at` takes for a scalar one.
+    /// The error for a name that step `at` wrongly uses as a scalar variable.
     pub(in crate::interpreter) fn misuse(&self, name: &str, at: usize) -> SqlError {
         match self.find(name, at).map(|slot| &self.slots[slot].content) {
             Some(Content::Cursor) => errors::cursor_variable_as_value(name),
@@ -225,7 +225,7 @@ fn content(declared: &DeclaredContent, types: &dyn Types) -> Result<Content, Sql
     }
 }
 
-/// A hash that is equal for names that are equal without case.
+/// A case-insensitive hash of a name.
 fn folded_hash(name: &str) -> u64 {
     if name.is_ascii() {
         return hash_without_case(name.as_bytes());
@@ -234,7 +234,7 @@ fn folded_hash(name: &str) -> u64 {
     hash_without_case(folded.as_bytes())
 }
 
-/// Eight bytes at a time, each with the bit set by which upper and lower case differ.
+/// Hashes eight bytes at a time, setting in each byte the bit that distinguishes lower case from upper case.
 fn hash_without_case(name: &[u8]) -> u64 {
     const LOWER_CASE: u64 = 0x2020_2020_2020_2020;
     let mix = |hash: u64, bytes: [u8; 8]| {

@@ -1,8 +1,8 @@
-//! Cursors: a query, and once opened its rows with a place among them.
+//! Cursors: a query and, once it is opened, its rows and the current position.
 //!
-//! A cursor over one table follows changes unless it is STATIC or FAST_FORWARD: as a dynamic cursor where an index
-//! gives its order, otherwise as a keyset cursor. Any other cursor is a copy of its rows. One over a join fails when
-//! its copy is out of date. Pure.
+//! Unless it is `STATIC` or `FAST_FORWARD`, a cursor over one table sees changes. It acts as a dynamic cursor if an
+//! index provides its order, and as a keyset cursor otherwise. Any other cursor holds a copy of its rows. A cursor over
+//! a join fails when its copy is out of date. This module is pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -21,7 +21,7 @@ pub(in crate::interpreter) type Captured = Arc<[(Arc<str>, SqlType, Value)]>;
 /// A declared cursor.
 #[derive(Debug)]
 pub(in crate::interpreter) struct Cursor {
-    /// What OPEN runs.
+    /// The query that OPEN runs.
     pub(in crate::interpreter) query: Arc<SelectStatement>,
     /// The variables as they were when it was declared.
     pub(in crate::interpreter) variables: Captured,
@@ -33,7 +33,7 @@ pub(in crate::interpreter) struct Cursor {
     pub(in crate::interpreter) scrolls: bool,
     /// Whether it is DYNAMIC, for `@@CURSOR_ROWS`.
     pub(in crate::interpreter) dynamic: bool,
-    /// Whether rows may be changed through it, and which columns; none means all.
+    /// The columns that may be updated through it. `None` means read-only; an empty list means all columns.
     pub(in crate::interpreter) changes: Option<Vec<Ident>>,
     /// Its rows while it is open.
     pub(in crate::interpreter) rows: Option<CursorRows>,
@@ -54,9 +54,9 @@ pub(in crate::interpreter) struct CursorRows {
     dropped: usize,
     /// The rows of a keyset that have been deleted.
     missing: BTreeSet<RowId>,
-    /// Whether the row fetched last has gone, so that the cursor stands between `at` and the row after it.
+    /// Whether the last fetched row is gone, so that the cursor is positioned between `at` and the next row.
     between: bool,
-    /// 1-based place of the row fetched last; 0 before the first, one past the end after the last.
+    /// The 1-based position of the last fetched row: 0 before the first row, one past the end after the last row.
     at: i64,
 }
 
@@ -101,26 +101,26 @@ impl Cursors {
         self.named.iter_mut().find(|(known, _)| eq_ignore_case(known, name)).map(|(_, cursor)| cursor)
     }
 
-    /// The same to look at only.
+    /// Like `find`, but returns a shared reference.
     pub(in crate::interpreter) fn get(&self, name: &str) -> Option<&Cursor> {
         self.named.iter().find(|(known, _)| eq_ignore_case(known, name)).map(|(_, cursor)| cursor)
     }
 
-    /// Forgets a cursor; whether there was one of that name.
+    /// Removes a cursor and returns whether it existed.
     pub(in crate::interpreter) fn remove(&mut self, name: &str) -> bool {
         let before = self.named.len();
         self.named.retain(|(known, _)| !eq_ignore_case(known, name));
         self.named.len() < before
     }
 
-    /// Forgets all.
+    /// Removes all cursors.
     pub(in crate::interpreter) fn clear(&mut self) {
         self.named.clear();
     }
 }
 
 impl Cursor {
-    /// What CURSOR_STATUS says: 1 with rows, 0 without, -1 when it is closed.
+    /// The value of `CURSOR_STATUS`: 1 with rows, 0 without, -1 if the cursor is closed.
     pub(in crate::interpreter) fn status(&self, closings: u64) -> i16 {
         self.rows
             .as_ref()
@@ -128,7 +128,7 @@ impl Cursor {
             .map_or(-1, |rows| i16::from(rows.count() > 0))
     }
 
-    /// The row of its table that it stands at.
+    /// The table row that the cursor is positioned on.
     ///
     /// # Errors
     /// 16917, 16929, 16931.
@@ -143,7 +143,7 @@ impl Cursor {
 }
 
 impl CursorRows {
-    /// Rows with the place before the first.
+    /// Creates the rows, positioned before the first row.
     pub(in crate::interpreter) fn new(columns: Arc<[Column]>, rows: Vec<Vec<Value>>) -> CursorRows {
         CursorRows {
             columns,
@@ -157,7 +157,7 @@ impl CursorRows {
         }
     }
 
-    /// The same for rows through which their table may be changed.
+    /// Like `new`, for rows through which their table may be updated.
     pub(in crate::interpreter) fn of_table(shown: TableRowsShown) -> CursorRows {
         let columns = Arc::clone(&shown.columns);
         CursorRows { table: Some(shown), ..CursorRows::new(columns, Vec::new()) }
@@ -171,18 +171,18 @@ impl CursorRows {
         self.all().get(usize::try_from(self.at).ok()?.checked_sub(1)?).filter(|_| !self.between)
     }
 
-    /// The id of the table's row that it stands at.
+    /// The id of the table row that the cursor is positioned on.
     pub(in crate::interpreter) fn current_id(&self) -> Option<RowId> {
         Some(self.table.as_ref()?.id(self.current()?))
     }
 
-    /// Whether it stands at a row of a keyset that has been deleted.
+    /// Whether the cursor is positioned on a keyset row that has been deleted.
     pub(in crate::interpreter) fn is_missing(&self) -> bool {
         self.current_id().is_some_and(|id| self.missing.contains(&id))
     }
 
-    /// Takes the rows as they are now. A dynamic cursor keeps its place in their order. A keyset cursor keeps its
-    /// rows and takes their new values; `exists` tells whether the table still has a row.
+    /// Refreshes the rows from `now`. A dynamic cursor keeps its position in the sort order. A keyset cursor keeps its
+    /// rows and takes their new values; `exists` returns whether a row is still in the table.
     pub(in crate::interpreter) fn refresh(
         &mut self,
         mut now: TableRowsShown,
@@ -219,7 +219,7 @@ impl CursorRows {
         is_current
     }
 
-    /// How many there are.
+    /// The number of rows.
     pub(in crate::interpreter) fn count(&self) -> usize {
         self.all().len()
     }

@@ -1,4 +1,4 @@
-//! What a session keeps between its requests, and its requests from beginning to end.
+//! The state that a session keeps between requests, and the life cycle of a request.
 //!
 //! It is independent of any particular statement.
 

@@ -1,7 +1,7 @@
-//! The settings of a session that SET changes, and which of them the emulator obeys.
+//! The session settings that SET changes, and which of them the emulator supports.
 //!
-//! Pure. Every option that drivers send is known; one that would change results in a way the emulator does not imitate
-//! is refused with 40510 instead of being stored without effect.
+//! This module is pure. It recognises every option that drivers send. An option that would change results in a way the
+//! emulator does not implement is rejected with 40510 instead of being stored without effect.
 
 use std::time::Duration;
 
@@ -21,7 +21,7 @@ pub(crate) struct Options {
     pub(crate) implicit_transactions: bool,
     /// QUOTED_IDENTIFIER: `"x"` is a name.
     pub(crate) quoted_identifier: bool,
-    /// LOCK_TIMEOUT; `None` waits without end.
+    /// `LOCK_TIMEOUT`; `None` waits indefinitely.
     pub(crate) lock_timeout: Option<Duration>,
     /// TRANSACTION ISOLATION LEVEL.
     pub(crate) isolation: IsolationLevel,
@@ -33,9 +33,9 @@ pub(crate) struct Options {
     pub(crate) deadlock_priority: i8,
     /// DATEFORMAT.
     pub(crate) date_format: &'static str,
-    /// PARSEONLY: texts are read and not run.
+    /// `PARSEONLY`: texts are parsed but not run.
     pub(crate) parse_only: bool,
-    /// NOEXEC: statements are skipped, except the one that ends this.
+    /// `NOEXEC`: statements are skipped, except a `SET NOEXEC` statement.
     pub(crate) no_exec: bool,
     /// The switches of [`STORED`] that are on.
     stored: u32,
@@ -87,7 +87,7 @@ const STORED: [(&str, i32); 13] = [
     ("FORCEPLAN", 0),
 ];
 
-/// Switches whose ON asks for something the emulator does not do.
+/// Switches that the emulator does not support setting to ON.
 const REFUSED_ON: [&str; 8] = [
     "FMTONLY",
     "NO_BROWSETABLE",
@@ -102,7 +102,7 @@ const REFUSED_ON: [&str; 8] = [
 /// Switches whose OFF would change results.
 const REFUSED_OFF: [&str; 2] = ["ANSI_NULLS", "CONCAT_NULL_YIELDS_NULL"];
 
-/// What ANSI_DEFAULTS stands for.
+/// The switches that `ANSI_DEFAULTS` sets.
 const ANSI_DEFAULTS: [&str; 6] = [
     "ANSI_NULLS",
     "ANSI_NULL_DFLT_ON",
@@ -116,7 +116,7 @@ impl Options {
     /// Sets a switch by its name in upper case.
     ///
     /// # Errors
-    /// 195 for an unknown name, 40510 for a setting that is not obeyed.
+    /// 195 for an unknown name, 40510 for an unsupported setting.
     pub(crate) fn switch(&mut self, name: &str, on: bool) -> Result<(), SqlError> {
         if Options::refuses_switch(name, on) {
             return Err(SqlError::unsupported(format_args!("SET {name} {}", if on { "ON" } else { "OFF" })));
@@ -143,7 +143,7 @@ impl Options {
         self.is_on("ARITHABORT") && !self.is_on("ANSI_WARNINGS")
     }
 
-    /// The switches that are not as they must be where queries are watched. ANSI_WARNINGS implies ARITHABORT.
+    /// The switches whose values are incorrect for query notifications. `ANSI_WARNINGS` implies `ARITHABORT`.
     pub(crate) fn wrong_for_watched_queries(&self) -> Vec<&'static str> {
         let on = ["ANSI_NULLS", "ANSI_PADDING", "ANSI_WARNINGS", "CONCAT_NULL_YIELDS_NULL"];
         let mut wrong: Vec<&str> = on.into_iter().filter(|name| !self.is_on(name)).collect();
@@ -157,7 +157,7 @@ impl Options {
         self.is_on("CURSOR_CLOSE_ON_COMMIT")
     }
 
-    /// Whether a switch asks for something that is not done.
+    /// Whether the emulator rejects this value of a switch as unsupported.
     pub(crate) fn refuses_switch(name: &str, on: bool) -> bool {
         if on { REFUSED_ON.contains(&name) } else { REFUSED_OFF.contains(&name) }
     }
@@ -202,7 +202,7 @@ impl Options {
         }
     }
 
-    /// Sets LOCK_TIMEOUT in milliseconds; negative means without end.
+    /// Sets `LOCK_TIMEOUT` in milliseconds; a negative value means no timeout.
     pub(crate) fn set_lock_timeout(&mut self, milliseconds: i64) {
         self.lock_timeout = u64::try_from(milliseconds).ok().map(Duration::from_millis);
     }
@@ -226,7 +226,7 @@ impl Options {
     }
 
     fn store(&mut self, name: &str, on: bool) -> Result<(), SqlError> {
-        // One of the two ends the other.
+        // Turning either of these on turns the other off.
         let other = match name {
             "ANSI_NULL_DFLT_ON" if on => stored_bit("ANSI_NULL_DFLT_OFF"),
             "ANSI_NULL_DFLT_OFF" if on => stored_bit("ANSI_NULL_DFLT_ON"),
@@ -249,7 +249,7 @@ impl Options {
     }
 }
 
-/// Whether a setting with that value, given as text, asks for something that is not done.
+/// Whether the emulator rejects this value of a setting, given as text, as unsupported.
 pub(crate) fn refuses_value(name: &str, value: &str) -> bool {
     let accepted: &[&str] = match name {
         "LANGUAGE" => &["us_english", "english"],
@@ -262,7 +262,7 @@ pub(crate) fn refuses_value(name: &str, value: &str) -> bool {
     !accepted.iter().any(|accepted| accepted.eq_ignore_ascii_case(value))
 }
 
-/// The number that a value of DEADLOCK_PRIORITY stands for.
+/// Converts a `DEADLOCK_PRIORITY` value to its number.
 pub(crate) fn deadlock_priority(value: &str) -> Option<i8> {
     let word =
         [("low", -5), ("normal", 0), ("high", 5)].into_iter().find(|it| it.0.eq_ignore_ascii_case(value));

@@ -48,7 +48,7 @@ impl Execution<'_> {
         }
     }
 
-    /// Answers a transaction request.
+    /// Handles a transaction request.
     pub(crate) async fn transaction(&mut self, request: TransactionRequest) {
         let outcome = match self.strike(Point::Request, verb(&request)).await {
             Ok(fault_after) => {
@@ -71,7 +71,7 @@ impl Execution<'_> {
         }
     }
 
-    /// Resets the session because the next request asks for it; an error is told before that request runs.
+    /// Resets the session because the next request asks for it. An error is reported before that request runs.
     pub(crate) fn reset_request(&mut self, keep_transaction: bool) {
         let outcome = self.reset(keep_transaction);
         if let Err(stop) = outcome {
@@ -165,7 +165,7 @@ impl Execution<'_> {
         }
     }
 
-    /// Ends a request whichever way it went.
+    /// Ends a request, whatever its outcome.
     fn end(&mut self, outcome: Result<(), Stop>) {
         match outcome {
             Ok(()) | Err(Stop::Abort) => self.end_request(),
@@ -177,20 +177,20 @@ impl Execution<'_> {
         }
     }
 
-    /// Tells what is wrong with a batch as a whole. Nothing of it ran, so no transaction is touched.
+    /// Reports an error that rejects a whole batch. None of the batch ran, so the transaction is unaffected.
     fn refuse(&mut self, error: SqlError) {
         self.state.last_error = error.number;
         self.state.row_count = 0;
         self.tell(error.at_line(1));
     }
 
-    /// Tells an error that no frame has dealt with: one of a call itself.
+    /// Reports an error that no frame handled, which is an error in the call itself.
     fn tell_uncaught(&mut self, mut raised: Raised) {
         self.notice_lost_transaction();
         self.tell_preceding(&mut raised, 1);
         let effect =
             crate::interpreter::run::error_effects::of(&raised.error, raised.origin, &self.state.options);
-        // Of a call that is not supported nothing has run.
+        // No part of an unsupported call has run.
         let untouched = raised.error.is_unsupported();
         self.state.last_error = raised.error.number;
         self.state.row_count = 0;
@@ -224,8 +224,8 @@ fn verb(request: &TransactionRequest) -> &'static str {
     }
 }
 
-/// A parameter of a remote call as an argument. Its name may come without the `@`; xml comes as the client
-/// wrote it.
+/// Converts a parameter of a remote call to an argument. Its name may lack the `@`, and xml arrives as the client wrote
+/// it.
 fn argument(parameter: &CallParameter) -> Result<Argument, SqlError> {
     let name = match parameter.name.as_str() {
         "" => None,

@@ -1,5 +1,5 @@
-//! What resets a session and what ends a request: options and database as they were at login, no doomed
-//! transaction left.
+//! Resets a session and ends a request. A reset restores the options and database from login. Ending a request rolls
+//! back a doomed transaction.
 
 use std::sync::Arc;
 
@@ -10,11 +10,11 @@ use crate::interpreter::statements::database_context;
 use crate::output::{Change, Event};
 
 impl Execution<'_> {
-    /// Resets the session for its next user: rolls back unless the transaction is kept, restores options and
-    /// database, forgets prepared statements. The client hears of a changed database.
+    /// Resets the session for its next user: rolls back unless the transaction is kept, restores options and database,
+    /// and discards prepared statements. The client is notified if the database changes.
     ///
     /// # Errors
-    /// Those of entering the first database again.
+    /// Errors from switching back to the initial database.
     pub(in crate::interpreter) fn reset(&mut self, keep_transaction: bool) -> Result<(), Stop> {
         let old = self.database_name();
         let home = self.state.home;
@@ -39,8 +39,7 @@ impl Execution<'_> {
         Ok(())
     }
 
-    /// Ends a request: errors caught in it are forgotten, and a transaction that can only be rolled back is
-    /// (3998).
+    /// Ends a request: clears its caught errors, and rolls back an uncommittable transaction (3998).
     pub(in crate::interpreter) fn end_request(&mut self) {
         self.state.caught.clear();
         let call = self.state.call();
@@ -51,14 +50,12 @@ impl Execution<'_> {
         }
     }
 
-    /// Ends a request that was cancelled: nothing more is said; with XACT_ABORT its transaction is rolled
-    /// back.
+    /// Ends a cancelled request without sending anything more. With `XACT_ABORT`, its transaction is rolled back.
     pub(in crate::interpreter) fn end_cancelled(&mut self) {
         self.state.caught.clear();
         if self.state.options.xact_abort && self.trancount() > 0 {
             let call = self.state.call();
-            // A deadlock or KILL has rolled back already; there is nothing else to do about it
-            // here.
+            // An error here means that a deadlock or KILL has already rolled back, so it can be ignored.
             let _ = self.state.instance.call(|core| core.rollback(&call));
             self.state.transaction = None;
         }

@@ -25,19 +25,19 @@ pub(crate) struct SessionState {
     pub(crate) instance: Arc<Instance>,
     /// Its key in the engine.
     pub(crate) id: SessionId,
-    /// Told when a wait of the session may be over.
+    /// Notified when the session's wait may be over.
     pub(crate) wake: Arc<Notify>,
-    /// Where it notes what it does.
+    /// Records the session's current activity.
     pub(crate) activity: Arc<Activity>,
-    /// Whether it runs an activated procedure, in which `@@TRANCOUNT` reads one more than there are (M113).
+    /// Whether it runs an activated procedure, where `@@TRANCOUNT` is one higher than the actual count (M113).
     pub(crate) activated: bool,
-    /// The server that its client has reached; `None` inside the server, which is always the primary.
+    /// The replica that its client is connected to. `None` for an internal session, which is always on the primary.
     pub(crate) replica: Option<Replica>,
-    /// What the running request wants to be notified of.
+    /// The query notification that the running request asks for.
     pub(crate) notification: Option<Arc<NotificationRequest>>,
     /// `@@SERVERNAME`
     pub(in crate::interpreter) server_name: Arc<str>,
-    /// What SET changed.
+    /// The options that SET changes.
     pub(crate) options: Options,
     /// The database a reset returns to.
     pub(in crate::interpreter) home: DatabaseId,
@@ -55,7 +55,7 @@ pub(crate) struct SessionState {
     pub(in crate::interpreter) identity_insert: Option<TableKey>,
     /// Temporary tables with lower ids belong to the callers of the running program.
     pub(in crate::interpreter) first_own_temporary: ObjectId,
-    /// Descriptor of the open transaction that the client was told of.
+    /// The descriptor of the open transaction that was reported to the client.
     pub(in crate::interpreter) transaction: Option<u64>,
     /// Its name, which ROLLBACK may mention.
     pub(in crate::interpreter) transaction_name: Option<String>,
@@ -71,7 +71,7 @@ pub(crate) struct SessionState {
     pub(in crate::interpreter) fetch_status: i32,
     /// `@@CURSOR_ROWS`
     pub(in crate::interpreter) cursor_rows: i32,
-    /// Statements prepared by `sp_prepare` and its kin, by handle.
+    /// Statements prepared by `sp_prepare` and related procedures, by handle.
     pub(in crate::interpreter) prepared: HashMap<i32, Prepared>,
     /// The handle given out last.
     pub(in crate::interpreter) last_handle: i32,
@@ -79,7 +79,7 @@ pub(crate) struct SessionState {
     pub(in crate::interpreter) triggers: Arc<[ObjectKey]>,
     /// What `sp_set_session_context` set.
     pub(in crate::interpreter) context: Arc<SessionContext>,
-    /// What the last statement knew of the session.
+    /// Session facts cached from the last statement.
     pub(in crate::interpreter) facts: Option<Box<KnownFacts>>,
     /// What SET CONTEXT_INFO set.
     pub(in crate::interpreter) context_info: Option<Bytes>,
@@ -126,7 +126,7 @@ impl SessionState {
         }
     }
 
-    /// Who calls the engine, and when.
+    /// The session and current time, for an engine call.
     pub(crate) fn call(&self) -> Call {
         Call { session: self.id, now: self.instance.clock().now() }
     }

@@ -1,7 +1,7 @@
 //! CREATE, ALTER and DROP of broker objects: message types, contracts, queues, services, routes, bindings,
 //! priorities, event notifications.
 //!
-//! Turns what was written into the engine's options.
+//! Converts the syntax tree into the engine's options.
 
 use crate::engine::errors::not_found_or_not_allowed;
 use crate::engine::{
@@ -24,7 +24,7 @@ use crate::tsql::ast::broker::{PriorityOptions as WrittenPriority, RouteOptions 
 use crate::tsql::ast::name::Ident;
 use crate::tsql::ast::security::ExecuteAs;
 
-/// Runs a definition statement. A notice that the engine answers with goes to the client.
+/// Runs a broker DDL statement. If the engine returns an informational message, it is sent to the client.
 pub(super) async fn run(
     execution: &mut Execution<'_>,
     frame: &mut Frame,

@@ -1,6 +1,6 @@
 //! CREATE, ALTER, DROP and BACKUP CERTIFICATE.
 //!
-//! Turns what was written into the engine's certificates.
+//! Converts the syntax tree into the engine's certificates.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::tsql::ast::security::{CertificateSource, CertificateStatement, Privat
 use crate::value::{SqlType, Timestamp, Value};
 use crate::x509;
 
-/// How long a certificate is valid that does not say so.
+/// The validity period of a certificate that has no explicit expiry date.
 const YEAR: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
 /// Runs a statement about a certificate. A notice about its dates goes to the client.
@@ -58,7 +58,7 @@ fn change(statement: &CertificateStatement, tx: &mut Tx<'_>) -> Op<Option<SqlErr
     Ok(None)
 }
 
-/// File, new and present password of a private key that is backed up.
+/// Returns the file, new password and current password for backing up a private key.
 fn key_to_write(options: &PrivateKeyOptions) -> Result<(&str, &str, Option<&str>), SqlError> {
     match (options.file.as_deref().unwrap_or_default(), &options.encryption) {
         (file, Some(password)) => Ok((file, password, options.decryption.as_deref())),
@@ -122,7 +122,7 @@ fn date(text: &str) -> Result<Timestamp, SqlError> {
     }
 }
 
-/// What the server says about dates that make a certificate useless now.
+/// The warning for dates that make a certificate invalid at the current time.
 fn dates_notice(x509: &X509, now: Timestamp) -> Option<SqlError> {
     if x509.expires < x509.starts {
         return Some(errors::certificate_dates_crossed());

@@ -1,6 +1,6 @@
-//! Statements looked at without being run: names and types bound, definitions read.
+//! Checks statements without running them: binds names and types, and reads definitions.
 //!
-//! One line for each kind of statement that [`super::run`] knows.
+//! There is one match arm for each kind of statement that [`super::run`] handles.
 
 use super::{receive, variables};
 use crate::engine::{Interrupt, Op, Tx};
@@ -19,10 +19,10 @@ use crate::tsql::ast::dml::InsertSource;
 use crate::tsql::ast::statement::{Execute, ExecuteTarget, SetOption, WaitFor};
 use crate::tsql::ast::{Expr, StatementKind};
 
-/// Binds what a statement says, as far as that can be known before it runs.
+/// Binds a statement as far as is possible before it runs.
 ///
 /// # Errors
-/// What is wrong with names, types and numbers of columns; 40510 for what is not supported.
+/// Errors in names, types and column counts; 40510 for unsupported constructs.
 pub(in crate::interpreter) fn check(
     statement: &StatementKind,
     scope: &mut Scope<'_>,
@@ -90,7 +90,7 @@ fn execute(statement: &Execute, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Op<()
         }
         ExecuteTarget::Procedure(_) | ExecuteTarget::ProcedureVariable(_) => {}
     }
-    // What an argument may be is the procedure's to say.
+    // The procedure decides which arguments are valid.
     let given = statement.arguments.iter().filter_map(|argument| argument.value.as_ref());
     let scalars: Vec<&Expr> = given.filter(|value| scope.table_in(value).is_none()).collect();
     values(scalars, scope, tx)
@@ -129,7 +129,7 @@ fn conversation(statement: &BrokerStatement, scope: &mut Scope<'_>, tx: &mut Tx<
     }
 }
 
-/// Definitions are right or wrong when they run; only what is not supported is told before.
+/// DDL statements are validated when they run. Only unsupported constructs are reported earlier.
 fn definition(statement: &DdlStatement, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Op<()> {
     let read = match statement {
         DdlStatement::CreateTable(it) => {

@@ -1,4 +1,4 @@
-//! What `sys.dm_exec_requests` calls the running statement.
+//! The command name that `sys.dm_exec_requests` shows for the running statement.
 
 use crate::tsql::ast::StatementKind;
 use crate::tsql::ast::broker::BrokerStatement;

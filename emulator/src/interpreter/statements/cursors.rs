@@ -65,7 +65,7 @@ fn declare(
     Ok(Done { row_count: None, ..Done::PLAIN })
 }
 
-/// `SET @c = CURSOR .. FOR ..`: the cursor is a local one of the variable's name, which no other can have.
+/// `SET @c = CURSOR .. FOR ..`: declares a local cursor with the variable's name, which no other cursor can have.
 pub(super) fn set_variable(
     execution: &mut Execution<'_>,
     frame: &mut Frame,
@@ -99,7 +99,8 @@ fn defined(definition: &CursorDefinition, frame: &Frame) -> Cursor {
     }
 }
 
-/// Whether rows may be changed through a cursor by what is written of it, and which columns; none means all.
+/// The columns that a cursor's definition allows to be updated. `None` means read-only; an empty list means all
+/// columns.
 fn changes(definition: &CursorDefinition) -> Option<Vec<Ident>> {
     let is_copy = matches!(definition.model, Some(CursorModel::Static | CursorModel::FastForward));
     let read_only = definition.concurrency == Some(CursorConcurrency::ReadOnly);
@@ -111,7 +112,7 @@ fn changes(definition: &CursorDefinition) -> Option<Vec<Ident>> {
     }
 }
 
-/// Whether a query's rows are rows of its tables, one by one; any other makes a cursor a copy.
+/// Whether each result row comes directly from rows of the query's tables. A cursor over any other query is a copy.
 fn reads_row_by_row(query: &SelectStatement) -> bool {
     match &query.query.body {
         QueryBody::Select(select) => {

@@ -1,4 +1,4 @@
-//! CREATE, ALTER and DROP of databases and schemas, and DROP of everything that is no broker object.
+//! CREATE, ALTER and DROP of databases and schemas, and DROP of everything that is not a broker object.
 
 use crate::engine::{self, BrokerOption, ChangeTrackingOption, ModuleKind, Op, Tx, UserAccess};
 use crate::error::SqlError;
@@ -50,7 +50,7 @@ pub(super) async fn alter(
         None => execution.database_name(),
     };
     match execution.operate(frame, |tx, _| change(&name, &statement.action, tx)).await {
-        // Those of change tracking are measured to come with a second error.
+        // Change tracking errors are followed by a second error (measured).
         Err(Stop::Error(raised)) if matches!(raised.error.number, 5088..=5090 | 22115) => {
             let preceding = vec![raised.error];
             Err(Stop::Error(Raised { error: errors::alter_database_failed(), preceding, ..raised }))
@@ -84,7 +84,7 @@ pub(super) async fn transfer_object(
     Ok(Done::PLAIN)
 }
 
-/// `DROP kind [IF EXISTS] a, b`: what exists is dropped in order; a missing one is an error of its own.
+/// `DROP kind [IF EXISTS] a, b`: drops the existing objects in order. Each missing object raises its own error.
 pub(super) async fn drop_objects(
     execution: &mut Execution<'_>,
     frame: &mut Frame,

@@ -162,8 +162,7 @@ fn related(written: Option<&Related>, scope: &mut Scope<'_>, tx: &mut Tx<'_>) ->
     })
 }
 
-/// The bytes of a body as SEND stores them: text and binary as they are, xml as UTF-16LE with its mark
-/// (U-14).
+/// The bytes of a body as SEND stores them: text and binary unchanged, xml as UTF-16LE with a byte order mark (U-14).
 fn body(written: Option<&Expr>, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Op<Body> {
     let Some(written) = written else { return Ok(Body::Absent) };
     let (_, value) = evaluate(written, scope, tx)?;

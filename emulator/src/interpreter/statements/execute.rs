@@ -47,7 +47,7 @@ async fn dynamic(execution: &mut Execution<'_>, frame: &mut Frame, batch: &Expr)
     }
 }
 
-/// The pieces of `EXEC (a + b)` are put together whatever their length, and a NULL among them is left out.
+/// Concatenates the pieces of `EXEC (a + b)` without a length limit, skipping NULLs.
 fn joined(mut pieces: &Expr, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Op<String> {
     let mut texts = Vec::new();
     while let Expr::Binary { op: BinaryOp::Add, left, right } = pieces {
@@ -84,7 +84,7 @@ async fn evaluated(
         .await
 }
 
-/// Stores return status and outputs, tells the client, and raises 266 last.
+/// Stores the return status and outputs, reports to the client, and raises 266 last.
 async fn give_back(
     execution: &mut Execution<'_>,
     frame: &mut Frame,

@@ -1,4 +1,4 @@
-//! Statements that say something: PRINT, RAISERROR, THROW.
+//! Statements that send messages: PRINT, RAISERROR, THROW.
 
 use crate::engine::{Op, Tx};
 use crate::error::SqlError;
@@ -16,7 +16,7 @@ use crate::value::{SqlType, Value};
 /// Numbers below this belong to the server's own messages, which RAISERROR must not use.
 const FIRST_RAISABLE: i64 = 13_000;
 
-/// The number of messages raised by text.
+/// The error number of a message that is raised with a text instead of a number.
 const BY_TEXT: i32 = 50_000;
 
 /// `PRINT value`: a notice of number 0; NULL prints an empty text.
@@ -121,7 +121,7 @@ fn thrown(number: i64, message: String, state: i64) -> Result<SqlError, SqlError
     Ok(SqlError::new(number, message).state(low_byte(state)))
 }
 
-/// What is kept of a state.
+/// Only the low byte of a state is kept.
 fn low_byte(state: i64) -> u8 {
     state.to_le_bytes()[0]
 }

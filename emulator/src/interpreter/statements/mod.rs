@@ -50,10 +50,10 @@ use crate::tsql::ast::security::SecurityStatement;
 use crate::tsql::ast::statement::{TransactionStatement, WaitFor};
 use crate::tsql::ast::{Expr, StatementKind};
 
-/// A statement on its way. On the heap, so that nested programs need little stack.
+/// The future of a statement. It is boxed so that nested programs use little stack.
 pub(super) type Running<'r> = Pin<Box<dyn Future<Output = Result<Done, Stop>> + Send + 'r>>;
 
-/// Runs one statement that contains no other.
+/// Runs one statement that has no nested statements.
 pub(super) async fn run(
     execution: &mut Execution<'_>,
     frame: &mut Frame,
@@ -69,7 +69,7 @@ pub(super) async fn run(
     start(execution, frame, statement).await
 }
 
-/// The table of statements.
+/// The dispatch table for statements.
 fn start<'r>(
     execution: &'r mut Execution<'_>,
     frame: &'r mut Frame,
@@ -214,7 +214,7 @@ async fn begins_implicitly(
         StatementKind::Select(_) | StatementKind::SetVariable(_) | StatementKind::Declare(_) => {
             let reads =
                 execution.operate(frame, |tx, scope| check(statement, scope, tx).map(|()| scope.has_table()));
-            // An error comes again when the statement runs.
+            // Ignore an error here; it is raised again when the statement runs.
             reads.await.unwrap_or(false)
         }
         StatementKind::Cursor(it) => matches!(**it, CursorStatement::Open(_) | CursorStatement::Fetch(_)),

@@ -8,14 +8,14 @@ use crate::interpreter::errors;
 use crate::interpreter::run::execution::Execution;
 use crate::request::{IsolationLevel, NotificationRequest};
 
-/// What the client wants to be notified of, and whether the session is as it must be for that.
+/// The client's query notification request, and whether the session's settings allow it.
 pub(super) struct Wish {
     request: Arc<NotificationRequest>,
     hindrance: Option<NotWatched>,
 }
 
 impl Wish {
-    /// The wish that came with the running request. Statements of triggers have none.
+    /// The notification request that came with the running request. Statements in triggers have none.
     pub(super) fn of(execution: &Execution<'_>) -> Option<Wish> {
         let state = &*execution.state;
         let request = state.notification.as_ref().filter(|_| state.triggers.is_empty())?;
@@ -27,10 +27,10 @@ impl Wish {
         Some(Wish { request: Arc::clone(request), hindrance })
     }
 
-    /// Answers it for a statement that has just run.
+    /// Subscribes for a statement that has just run.
     ///
     /// # Errors
-    /// What is wrong with the request, and a missing right.
+    /// The notification request is invalid, or a permission is missing.
     pub(super) fn answer(
         &self,
         query: Result<WatchedQuery, NotWatched>,
@@ -41,7 +41,7 @@ impl Wish {
     }
 }
 
-/// Fails when a statement has changed a table that is watched, and the session is not as it must be for that.
+/// Fails if a statement has changed a watched table while the session has incorrect SET options.
 ///
 /// # Errors
 /// 1934 (M172)

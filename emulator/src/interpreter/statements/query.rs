@@ -61,7 +61,7 @@ pub(super) async fn select(
     }
 }
 
-/// What is wrong inside a view, which such an error names, is told first; then that the view cannot be used.
+/// For an error that names a view, reports that error first and then returns the error that the view cannot be used.
 fn after_view(execution: &mut Execution<'_>, stop: Stop) -> Stop {
     match stop {
         Stop::Error(raised) if !raised.error.procedure.is_empty() => {
@@ -151,7 +151,7 @@ async fn change(
     Ok(Done::rows(command, outcome.count))
 }
 
-/// `INSERT .. EXEC ..`: the call and the insertion are one transaction, of which the client hears nothing.
+/// `INSERT .. EXEC ..`: the call and the insert run in one transaction, which is not reported to the client.
 async fn insert_from_call(
     execution: &mut Execution<'_>,
     frame: &mut Frame,
@@ -209,7 +209,7 @@ async fn returned_by(
     Ok(captured.rows)
 }
 
-/// Keeps rows and passes on what is no part of a result set.
+/// A sink that collects rows and forwards events that are not part of a result set.
 struct Captured<'c, 's> {
     client: &'c mut (dyn ResultSink + 's),
     rows: Vec<Vec<Value>>,

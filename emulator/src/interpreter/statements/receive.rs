@@ -47,7 +47,7 @@ pub(super) async fn receive(
     deliver(execution, received, taking.shape).await
 }
 
-/// `WAITFOR (RECEIVE ..) [, TIMEOUT n]`: when the time is over, one last RECEIVE that does not wait decides.
+/// `WAITFOR (RECEIVE ..) [, TIMEOUT n]`. After the timeout, a final RECEIVE that does not wait produces the result.
 pub(super) async fn wait_for_receive(
     execution: &mut Execution<'_>,
     frame: &mut Frame,
@@ -95,7 +95,8 @@ pub(super) async fn wait_for_group(
     }
 }
 
-/// When a TIMEOUT in milliseconds is over: never for none and for -1; other negative ones are refused (U-38).
+/// The deadline for a TIMEOUT in milliseconds. There is none without a TIMEOUT or for -1. Other negative values are
+/// rejected (U-38).
 async fn limit_of(
     execution: &mut Execution<'_>,
     frame: &mut Frame,
@@ -113,8 +114,8 @@ async fn limit_of(
     }
 }
 
-/// Tells the client what was received. A statement that failed inside TRY after it was found to be sound
-/// sends its result set first, without rows (M055).
+/// Sends the received rows to the client. A statement that passed its checks and then failed inside TRY first sends an
+/// empty result set (M055).
 async fn deliver(
     execution: &mut Execution<'_>,
     received: Result<Received, Stop>,
@@ -135,7 +136,7 @@ async fn deliver(
     }
 }
 
-/// A RECEIVE while it runs, which it does again after each wait.
+/// A running RECEIVE, which is retried after each wait.
 struct Taking<'s> {
     statement: &'s Receive,
     program: Arc<Program>,
@@ -217,7 +218,7 @@ pub(super) fn check(statement: &Receive, scope: &mut Scope<'_>, tx: &mut Tx<'_>)
     Projection::bind(&specifiers(&statement.items), &queue_columns(), scope, tx).map(drop)
 }
 
-/// Assignments go with neither columns (8447) nor INTO (8450).
+/// Assignments cannot be combined with result columns (8447) or INTO (8450).
 fn check_shape(statement: &Receive) -> Result<(), SqlError> {
     let assigning = statement.items.iter().filter(|item| matches!(item, SelectItem::Assign { .. })).count();
     match assigning {
@@ -228,7 +229,7 @@ fn check_shape(statement: &Receive) -> Result<(), SqlError> {
     }
 }
 
-/// Rows TOP allows; NULL (1060) and negative numbers (127) are refused.
+/// The number of rows that TOP allows. NULL (1060) and negative numbers (127) are rejected.
 fn top(written: Option<&Expr>, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Op<Option<u64>> {
     let Some(written) = written else { return Ok(None) };
     let count = integer(written, scope, tx)?.ok_or_else(errors::top_needs_a_number)?;
@@ -263,8 +264,8 @@ fn specifier(item: &SelectItem) -> SelectItem {
     SelectItem::Value { value, alias: None }
 }
 
-/// `@v = expression` for every message in turn: the last one stays, and without any the variables keep their
-/// values.
+/// Applies `@v = expression` for each message in turn, so the last message wins. If there are no messages, the
+/// variables keep their values.
 fn assign_each(items: &[SelectItem], row: Vec<Value>, scope: &mut Scope<'_>) -> Result<(), SqlError> {
     for (item, value) in items.iter().zip(row) {
         if let SelectItem::Assign { variable, .. } = item {

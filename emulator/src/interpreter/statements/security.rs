@@ -21,7 +21,7 @@ use crate::tsql::ast::security::{
 };
 use crate::tsql::ast::statement::Kill;
 
-/// Permissions that live at the server when no securable is named.
+/// Permissions that apply to the server when no securable is named.
 const SERVER_PERMISSIONS: [Permission; 14] = [
     Permission::AlterAnyDatabase,
     Permission::AlterAnyEndpoint,
@@ -187,7 +187,7 @@ fn master_key(statement: &MasterKeyStatement, tx: &mut Tx<'_>) -> Op<()> {
     tx.alter_master_key(change)
 }
 
-/// `ALTER AUTHORIZATION ON securable TO owner`; no owner is SCHEMA OWNER.
+/// `ALTER AUTHORIZATION ON securable TO owner`. An `owner` of `None` means SCHEMA OWNER.
 fn change_owner(written: &Written, owner: Option<&str>, tx: &mut Tx<'_>) -> Op<()> {
     let name = written.name.name().as_str();
     let unknown = || errors::securable_not_found("owner", "SCHEMA OWNER");
@@ -198,7 +198,7 @@ fn change_owner(written: &Written, owner: Option<&str>, tx: &mut Tx<'_>) -> Op<(
     }
 }
 
-/// What a login cannot be made from.
+/// The unsupported ways to create a login.
 const OTHER_LOGINS: &str = "CREATE LOGIN FROM CERTIFICATE or ASYMMETRIC KEY";
 
 fn create_login(login: &LoginDefinition, tx: &mut Tx<'_>) -> Op<()> {
@@ -321,7 +321,7 @@ fn check_applies(permission: Permission, on: Securable, tx: &Tx<'_>) -> Result<(
     }
 }
 
-/// What the page on GRANT lists for each class of securables.
+/// Whether the GRANT documentation lists the permission for this class of securable.
 fn takes(on: Securable, permission: Permission) -> bool {
     use Permission::{
         Alter, Connect, Control, Delete, Execute, Impersonate, Insert, Receive, References, Select, Send,
@@ -354,7 +354,7 @@ fn takes(on: Securable, permission: Permission) -> bool {
     }
 }
 
-/// What is done with rows belongs to tables, what is run to modules, and RECEIVE to queues.
+/// Row permissions apply to tables, EXECUTE to modules that can be run, and RECEIVE to queues.
 fn object_takes(kind: &ObjectKind, permission: Permission) -> bool {
     let runs = |module: &ModuleDef| matches!(module.kind, ModuleKind::Procedure | ModuleKind::ScalarFunction);
     match (permission, kind) {

@@ -29,7 +29,7 @@ pub(super) async fn define(
     Ok(Done::PLAIN)
 }
 
-/// A new sequence: without a start it begins at the end that it leaves behind.
+/// Builds a new sequence. Without a start value, it starts at its minimum if ascending and its maximum if descending.
 fn created(written: &SequenceDefinition, types: &dyn Types) -> Result<SequenceDef, SqlError> {
     let ty = written.data_type.as_ref().map_or(Ok(SqlType::BigInt), |it| types.declared(it)?.scalar())?;
     let (minimum, maximum) = limits(ty).ok_or_else(errors::sequence_type)?;

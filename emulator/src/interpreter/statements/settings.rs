@@ -38,7 +38,7 @@ pub(super) async fn set_options(
     Ok(Done::PLAIN)
 }
 
-/// `USE database`; refused in procedures (154).
+/// `USE database`; rejected in procedures (154).
 pub(super) fn use_database(
     execution: &mut Execution<'_>,
     frame: &Frame,
@@ -52,7 +52,7 @@ pub(super) fn use_database(
 }
 
 impl Execution<'_> {
-    /// Makes another database current and tells the client, also when it is the same one.
+    /// Changes the current database and notifies the client, even if the database stays the same.
     pub(in crate::interpreter) fn change_database(&mut self, name: &str) -> Result<(), Stop> {
         let old = self.database_name();
         self.engine(|core, call| core.use_database(call, name))?;
@@ -68,7 +68,7 @@ impl Execution<'_> {
         self.state.instance.look(|core| database_name(core, session))
     }
 
-    /// Tells the engine the options it needs.
+    /// Passes to the engine the options that it needs.
     pub(in crate::interpreter) fn apply_options(&mut self) {
         let (session, options) = (self.state.id, &self.state.options);
         let Options { lock_timeout, isolation, deadlock_priority, date_format, date_first, .. } = *options;
@@ -93,7 +93,7 @@ pub(crate) fn database_context(name: &str) -> SqlError {
     SqlError::with_severity(5701, 0, format!("Changed database context to '{name}'.")).state(2)
 }
 
-/// The level of a session that a written level means.
+/// Converts an isolation level in the syntax tree to the session's type.
 fn level_of(level: WrittenLevel) -> IsolationLevel {
     match level {
         WrittenLevel::ReadUncommitted => IsolationLevel::ReadUncommitted,
@@ -162,7 +162,7 @@ async fn set_value(
     }
 }
 
-/// 128 bytes, those that are not written 0.
+/// The value for `CONTEXT_INFO`, padded with zeros to 128 bytes.
 fn context_info(value: &Expr, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Op<Bytes> {
     let (_, value) = evaluate(value, scope, tx)?;
     let Value::Binary(written) = convert(value, SqlType::VarBinary(Length::Limited(128)), None, true)? else {
@@ -173,7 +173,7 @@ fn context_info(value: &Expr, scope: &mut Scope<'_>, tx: &mut Tx<'_>) -> Op<Byte
     Ok(info.into())
 }
 
-/// Options of words: the default is accepted, anything that would change results is refused.
+/// Checks an option whose value is a word. The default is accepted, and a value that would change results is rejected.
 fn word_option(name: &str, value: &str) -> Result<(), SqlError> {
     if refuses_value(name, value) {
         return Err(SqlError::unsupported(format_args!("SET {name} {value}")));

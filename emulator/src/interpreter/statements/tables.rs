@@ -47,8 +47,8 @@ fn is_padded(element: &TableElement) -> bool {
         && ["char", "varchar", "binary", "varbinary"].iter().any(|it| ty.name.name().is(it))
 }
 
-/// What becomes of an error of a definition: it is one of [`Origin::Definition`], and where a server says a
-/// second thing, that follows, which is then what a TRY block catches.
+/// Marks a DDL error as [`Origin::Definition`]. If SQL Server raises a second error after it, adds that error, which is
+/// then the one that a TRY block catches.
 fn defined<T>(altered: Option<&AlterTable>, outcome: Result<T, Stop>) -> Result<T, Stop> {
     let Err(Stop::Error(raised)) = outcome else { return outcome };
     let first = raised.error;
@@ -65,10 +65,10 @@ fn defined<T>(altered: Option<&AlterTable>, outcome: Result<T, Stop>) -> Result<
     Err(Stop::Error(stop))
 }
 
-/// What a server says after the error of a definition.
+/// The second error, if any, that SQL Server raises after a DDL error.
 fn second_error(first: &SqlError, altered: Option<&AlterTable>) -> Option<SqlError> {
     match first.number {
-        // Rows that are in the way are found later than a wrong definition.
+        // Conflicting rows are found later than an invalid definition.
         1505 => Some(errors::constraint_not_created().state(1)),
         1754 | 1761 | 1763 | 1767 | 1769 | 1770 | 1773 | 1776 | 1778 | 1779 | 1781 | 1785 | 8111 | 8139 => {
             Some(errors::constraint_not_created())
@@ -87,7 +87,7 @@ fn second_error(first: &SqlError, altered: Option<&AlterTable>) -> Option<SqlErr
     }
 }
 
-/// Remembers a table that ends with the program that made it.
+/// Records a local temporary table, which is dropped when the program that created it ends.
 pub(super) fn note_temporary(frame: &mut Frame, table: &ObjectName) {
     let name = table.name().as_str();
     if name.starts_with('#') && !name.starts_with("##") {

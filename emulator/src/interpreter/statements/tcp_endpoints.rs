@@ -1,6 +1,6 @@
 //! CREATE, ALTER and DROP ENDPOINT.
 //!
-//! Turns words into the numbers of `sys.service_broker_endpoints`.
+//! Converts keywords into the numeric codes of `sys.service_broker_endpoints`.
 
 use crate::engine::{LoginId, Op, TcpEndpoint, TcpEndpointId, TcpEndpointOptions, Tx};
 use crate::tsql::ast::name::Ident;
@@ -20,7 +20,7 @@ pub(super) fn change(statement: &EndpointStatement, tx: &mut Tx<'_>) -> Op<()> {
     }
 }
 
-/// Stopped, for Windows accounts, encrypted by AES: the documented defaults.
+/// An endpoint with the documented defaults: stopped, Windows authentication, AES encryption.
 fn blank() -> TcpEndpoint {
     TcpEndpoint {
         id: TcpEndpointId(0),
@@ -67,7 +67,7 @@ fn authentication(written: &[EndpointAuthentication]) -> Option<(u8, Option<Stri
     Some((place as u8 + 1, certificate))
 }
 
-/// `encryption_algorithm`: which ciphers, and whether none will do too.
+/// The `encryption_algorithm` code: the allowed ciphers, and whether no encryption is allowed too.
 fn encryption(level: &str, algorithms: &[String]) -> u8 {
     let algorithms: Vec<&str> = algorithms.iter().map(String::as_str).collect();
     match (level, algorithms.as_slice()) {

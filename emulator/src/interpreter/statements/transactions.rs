@@ -45,7 +45,7 @@ fn spelled(frame: &Frame, name: Option<&TransactionName>) -> Result<Option<Strin
 }
 
 impl Execution<'_> {
-    /// Begins a transaction, or counts one level up.
+    /// Begins a transaction, or increments the nesting count.
     pub(in crate::interpreter) fn begin_transaction(&mut self, name: Option<String>) -> Result<(), Stop> {
         if let Some(descriptor) = self.engine(|core, call| core.begin(call))? {
             self.state.transaction_name = name;
@@ -54,7 +54,7 @@ impl Execution<'_> {
         Ok(())
     }
 
-    /// Counts one level down, and commits at the outermost.
+    /// Decrements the nesting count, and commits at the outermost level.
     pub(in crate::interpreter) async fn commit_transaction(&mut self) -> Result<(), Stop> {
         let fault_after =
             if self.trancount() == 1 { self.strike(Point::Commit, "COMMIT").await? } else { None };

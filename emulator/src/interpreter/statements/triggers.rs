@@ -1,7 +1,7 @@
-//! Triggers: CREATE and ALTER TRIGGER, switching them, and running those that a change has fired.
+//! Triggers: CREATE, ALTER, ENABLE and DISABLE TRIGGER, and running the triggers that a change has fired.
 //!
-//! A trigger runs like a procedure that sees two tables more, `inserted` and `deleted`, inside the
-//! transaction of the statement that fired it. Which triggers an action fires is the engine's to say.
+//! A trigger runs like a procedure with two extra tables, `inserted` and `deleted`, inside the transaction of the
+//! statement that fired it. The engine decides which triggers an action fires.
 
 use std::sync::Arc;
 
@@ -63,8 +63,8 @@ pub(in crate::interpreter) async fn define(
     Ok(Done::PLAIN)
 }
 
-/// Compiles a trigger that is about to be made; what it asks for that is not supported is returned. For a
-/// table that is not there nothing is compiled: the definition fails.
+/// Compiles a trigger that is about to be created, and returns the errors for its unsupported statements. If the table
+/// does not exist, nothing is compiled, because creating the trigger will fail.
 async fn compile(
     execution: &mut Execution<'_>,
     definition: &TriggerDefinition,
@@ -114,12 +114,12 @@ pub(in crate::interpreter) async fn switch(
     Ok(Done::PLAIN)
 }
 
-/// Runs the triggers that a statement has fired; it has changed `count` rows. `own` says that the transaction
-/// is the statement's own, which ends with it and of which the client hears nothing.
+/// Runs the triggers fired by a statement that changed `count` rows. `own` means that the transaction belongs to the
+/// statement alone: it ends with the statement and is not reported to the client.
 ///
 /// # Errors
-/// 3609 when a trigger has ended the transaction, 3616 when it has doomed it, and what triggers raise.
-/// Whatever the error is, the transaction cannot commit any more.
+/// 3609 if a trigger ended the transaction, 3616 if it doomed it, and any error that a trigger raises. After any of
+/// these, the transaction can no longer commit.
 pub(in crate::interpreter) async fn fire(
     execution: &mut Execution<'_>,
     changes: Vec<TriggeredChange>,
@@ -181,7 +181,7 @@ async fn run_one(
     execution.state.triggers = outer.iter().copied().chain([trigger]).collect();
     let outcome = execution.run_nested_as(&mut frame, context).await;
     execution.state.triggers = outer;
-    // A transaction that the trigger has begun stays open: unlike a procedure's, it is no mistake.
+    // A transaction that the trigger began stays open. Unlike in a procedure, this is not an error.
     outcome?;
     match execution.state.instance.look(|core| core.xact_state(session)) {
         0 => Err(errors::ended_in_trigger().into()),

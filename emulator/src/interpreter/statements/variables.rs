@@ -14,8 +14,8 @@ use crate::tsql::ast::expr::AssignOp;
 use crate::tsql::ast::name::VariableName;
 use crate::tsql::ast::statement::{Declaration, SetVariable, VariableChange};
 
-/// `DECLARE ..`: the variables exist since the batch began; only initial values are assigned, each time
-/// again.
+/// `DECLARE ..`. The variables exist from the start of the batch, so this only assigns their initial values, every time
+/// it runs.
 pub(super) async fn declare(
     execution: &mut Execution<'_>,
     frame: &mut Frame,
@@ -63,7 +63,7 @@ pub(super) async fn set_variable(
 /// Binds the initial values of a DECLARE.
 ///
 /// # Errors
-/// Those of the expressions, and of types that do not go together.
+/// Errors in the expressions, and incompatible types.
 pub(super) fn check_declarations(
     declarations: &[Declaration],
     scope: &mut Scope<'_>,

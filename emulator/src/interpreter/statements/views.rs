@@ -1,4 +1,4 @@
-//! CREATE and ALTER VIEW, and reading a view's definition anew.
+//! CREATE and ALTER VIEW, and refreshing a view's definition.
 
 use std::sync::Arc;
 
@@ -43,10 +43,10 @@ pub(in crate::interpreter) async fn define(
     Ok(Done::PLAIN)
 }
 
-/// `sp_refreshview`: the view has the columns that its query has by now.
+/// `sp_refreshview`: updates the view's columns to those that its query now returns.
 ///
 /// # Errors
-/// 208 for what is no view; those of its query.
+/// 208 if the name is not a view, and errors in the view's query.
 pub(in crate::interpreter) async fn refresh(execution: &mut Execution<'_>, name: &str) -> Result<(), Stop> {
     execution
         .operate(&mut Frame::bare(), |tx, scope| {

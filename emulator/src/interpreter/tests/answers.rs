@@ -1,9 +1,8 @@
-//! Short programs and what SQL Server 2025 was measured to answer: values, error numbers, and what an error
-//! ends.
+//! Short programs and their results as measured on SQL Server 2025: values, error numbers, and what an error aborts.
 
 use super::support::Server;
 
-/// Batches, run one after the other in one session, and the lines of all their answers.
+/// Batches that run in order in one session, and all their output lines.
 type Program = (&'static [&'static str], &'static [&'static str]);
 
 const VALUES: &[Program] = &[
@@ -76,7 +75,7 @@ const DEFINITIONS: &[Program] = &[
     (&["CREATE TABLE job (id int IDENTITY DEFAULT 5)"], &["ERR 1754", "ERR 1750"]),
 ];
 
-/// Whether a transaction, begun before each, is still there afterwards.
+/// Checks whether a transaction begun before each program is still open afterwards.
 const ENDINGS: &[Program] = &[
     (&["DECLARE @m int = 14; DECLARE @d date = DATEFROMPARTS(2023, @m, 1); PRINT 'on'"], &["ERR 289", "0"]),
     (&["EXEC ('CREATE TABLE there (id int)'); PRINT 'on'"], &["ERR 2714", "0"]),

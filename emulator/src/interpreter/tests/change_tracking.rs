@@ -1,4 +1,4 @@
-//! Change tracking: what CHANGETABLE tells of which changes, and how it is switched on and off.
+//! Change tracking: what CHANGETABLE reports for each change, and how tracking is enabled and disabled.
 
 use std::time::Duration;
 
@@ -136,7 +136,7 @@ async fn changes_are_for_those_who_may_see_them() {
     assert_eq!(client.run(read).await, ["0"]);
 }
 
-/// A trigger tells by Service Broker that there is something to read, and a procedure reads the changes.
+/// A trigger signals through Service Broker that there are changes, and a procedure reads them.
 #[tokio::test]
 async fn a_procedure_reads_the_changes_that_a_trigger_has_told_of() {
     let server = Server::start();

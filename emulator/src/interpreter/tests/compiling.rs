@@ -1,5 +1,5 @@
-//! What is refused before anything runs: unsupported constructs and mistakes that compiling finds.
-//! Expectations are those measured on SQL Server 2025.
+//! Batches that are rejected before they run, for unsupported constructs or compile errors. The expected results were
+//! measured on SQL Server 2025.
 
 use super::support::{Client, Server, line, parameter, run};
 use crate::output::Event;
@@ -15,7 +15,7 @@ async fn client() -> Client {
     client
 }
 
-/// What a batch answers, and how many rows `job` has afterwards.
+/// Returns a batch's output and the number of rows in `job` afterwards.
 async fn leaves(batch: &str) -> (Vec<String>, String) {
     let mut client = client().await;
     let answers = client.run(batch).await;

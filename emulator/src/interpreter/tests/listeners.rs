@@ -1,5 +1,5 @@
-//! Libraries that tell programs of changed rows by a trigger and a queue: scripts made of the constructs that theirs are
-//! made of, from the installation to the removal.
+//! Libraries that notify programs of changed rows through a trigger and a queue. The test scripts use the same
+//! constructs as those libraries, from installation to removal.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ async fn shop() -> (Server, Client) {
     (server, client)
 }
 
-/// Runs a script batch by batch; nothing in it may fail. Gives its rows.
+/// Runs a script batch by batch and returns its rows. No batch may fail.
 async fn install(client: &mut Client, script: &str) -> Vec<String> {
     let (mut rows, mut handle) = (Vec::new(), String::new());
     for batch in script.split("\nGO\n") {
@@ -62,7 +62,7 @@ async fn each_column_of_a_changed_row_is_a_message() {
     ];
     assert_eq!(client.run(receive).await, expected);
 
-    // The listener is gone, and its timer removes what it made.
+    // The listener is gone, and its timer removes the objects it created.
     let timer = "DECLARE @h uniqueidentifier = (SELECT conversation_handle FROM sys.conversation_endpoints WHERE is_initiator = 1);
         BEGIN CONVERSATION TIMER (@h) TIMEOUT = 120";
     assert!(client.run(timer).await.is_empty());

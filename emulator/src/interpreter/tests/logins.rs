@@ -1,4 +1,4 @@
-//! Logging in, and being refused.
+//! Successful and rejected logins.
 
 use super::support::{Server, line};
 use crate::output::Collected;

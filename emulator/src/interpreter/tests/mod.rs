@@ -1,4 +1,4 @@
-//! Sessions without a wire, on a manual clock: what batches, calls and waits yield.
+//! Tests the output of batches, calls and waits, using sessions with no network connection and a manual clock.
 
 mod answers;
 mod change_tracking;

@@ -1,4 +1,4 @@
-//! Query notifications: what is watched, what is told to whom, and when a subscription ends.
+//! Query notifications: what is watched, who receives which notification, and when a subscription ends.
 
 use std::time::Duration;
 

@@ -1,5 +1,5 @@
-//! Programs with true answers that lie beside the repository, when they do: how many are answered as a server
-//! would, and that what is not supported is refused (40510) instead of answered otherwise.
+//! Runs programs with known correct results that are stored next to the repository, if they are present. Checks how
+//! many match SQL Server, and that unsupported constructs are rejected (40510) instead of giving different results.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -8,9 +8,9 @@ use super::support::{Client, Server, line, shown};
 use crate::output::Event;
 use crate::value::{Column, SqlType, Value};
 
-/// Probes that must pass; the others need what is not built yet.
+/// The minimum number of probes that must pass. The others need features that are not implemented yet.
 const LEAST_PASSED: usize = 97;
-/// Measured programs that must be answered as measured; the others may be refused.
+/// The minimum number of measured programs that must match their measured results. The others may be rejected.
 const LEAST_MEASURED: usize = 245;
 
 #[tokio::test]
@@ -46,7 +46,7 @@ fn probe_text(path: PathBuf) -> Option<String> {
     std::fs::read_to_string(path).ok().map(|text| format!("\n{text}"))
 }
 
-/// Its expected lines leave out a notice that the captured answers of a server have.
+/// A program whose expected lines omit an informational message that the captured server responses include.
 const INCOMPLETE: &str = "me-rai-18 ";
 
 #[tokio::test]
@@ -77,7 +77,7 @@ async fn measured_programs_answer_as_measured_or_are_refused() {
     assert!(passed >= LEAST_MEASURED || !wanted.is_empty(), "{passed} as measured");
 }
 
-/// Programs that rest on a page of the documentation each.
+/// Programs that are each based on a page of the documentation.
 const DOCUMENTED: &str = include_str!("documented.txt");
 
 #[tokio::test]
@@ -96,7 +96,8 @@ async fn documented_programs_answer_as_the_documentation_says() {
     assert!(reports.is_empty(), "{} of {count} otherwise:\n{}", reports.len(), reports.join("\n"));
 }
 
-/// The title of a probe that passed, or a report. `notices` tells whether it expects what PRINT and RAISERROR say.
+/// Returns the probe's title if it passed, or a failure report. `notices` says whether the probe expects the output of
+/// PRINT and RAISERROR.
 async fn judge(probe: &str, notices: bool) -> Result<String, String> {
     let (title, rest) = probe.split_once('\n').unwrap_or((probe, ""));
     let (batches, expected) = rest.split_once("\n---").unwrap_or((rest, ""));
@@ -151,7 +152,7 @@ fn typed(value: &Value, ty: SqlType) -> String {
     let whole = text.strip_suffix(".000").filter(|_| ty == SqlType::SmallDateTime);
     whole.map_or_else(|| text.clone(), str::to_owned)
 }
-/// A line as `measured.txt` writes it: of the notices only what PRINT and RAISERROR say.
+/// Formats a line as in `measured.txt`, which keeps informational messages only from PRINT and RAISERROR.
 fn as_measured(line: String) -> Option<String> {
     let said = ["INFO 0 ", "INFO 50000 "].iter().find_map(|start| line.strip_prefix(start));
     if let Some(said) = said {

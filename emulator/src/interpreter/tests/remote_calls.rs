@@ -1,5 +1,4 @@
-//! Procedures called by name from outside: outputs, return status, errors. Answers are those of a server
-//! (captured).
+//! Remote procedure calls by name: outputs, return status and errors. The expected results were captured from a server.
 
 use super::support::{Client, Server, line};
 use crate::output::Event;
@@ -9,7 +8,7 @@ use crate::value::{SqlType, Value};
 const TOTAL: &str =
     "CREATE PROCEDURE total @a int, @b int = 5, @c int OUTPUT AS BEGIN SET @c = @a + @b; RETURN 3 END";
 
-/// What a call answers, its return status included.
+/// Returns a call's output, including its return status.
 async fn call(client: &mut Client, name: &str, parameters: Vec<CallParameter>) -> Vec<String> {
     let events = client.call(ProcedureName::Name(name.to_owned()), parameters).await;
     let told = |event: &Event| match event {

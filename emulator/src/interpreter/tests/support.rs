@@ -1,4 +1,4 @@
-//! A server on a manual clock, and sessions whose answers read like a transcript.
+//! A server on a manual clock, and sessions whose output is formatted as a transcript.
 
 use std::sync::Arc;
 
@@ -17,7 +17,7 @@ use crate::value::{Length, SqlType, Timestamp, Value};
 /// Noon of a day, so that tests may subtract hours.
 const START: Timestamp = Timestamp(739_000 * 864_000_000_000 + 432_000_000_000);
 
-/// A running server and the hands of its clock.
+/// A running server and its manual clock.
 pub(super) struct Server {
     pub(super) instance: Arc<Instance>,
     pub(super) clock: ManualClock,
@@ -29,7 +29,7 @@ pub(super) struct Client {
     pub(super) cancel: CancellationToken,
 }
 
-/// Uuids in the order of their making.
+/// Generates sequential UUIDs.
 struct Counting(u128);
 
 impl IdSource for Counting {
@@ -65,7 +65,7 @@ impl Client {
         sink.events
     }
 
-    /// What a batch answers, a line each: rows as `a|b`, errors as `ERR n`, notices as `INFO n text`.
+    /// Returns a batch's output, one line per item: rows as `a|b`, errors as `ERR n`, notices as `INFO n text`.
     pub(super) async fn run(&mut self, batch: &str) -> Vec<String> {
         self.events(batch).await.iter().filter_map(line).collect()
     }
@@ -103,7 +103,7 @@ pub(super) fn parameter(name: &str, value: Value, output: bool) -> CallParameter
     CallParameter { name: name.to_owned(), output, default: false, ty, value }
 }
 
-/// The line an event reads as, if it is an answer.
+/// Formats an event as a transcript line, if it belongs in the transcript.
 pub(super) fn line(event: &Event) -> Option<String> {
     match event {
         Event::Row(row) => Some(row.iter().map(shown).collect::<Vec<_>>().join("|")),
@@ -133,7 +133,7 @@ pub(super) fn shown(value: &Value) -> String {
         Value::Bit(bit) => u8::from(*bit).to_string(),
         Value::Binary(bytes) => bytes.iter().fold("0x".to_owned(), |text, byte| format!("{text}{byte:02X}")),
         Value::Xml(text) => text.to_string(),
-        // Moments as year, month, day, in all their digits.
+        // Format datetimes as year, month, day, with all digits.
         Value::DateTime(_) => text_of(value, Some(121)),
         other => text_of(other, None),
     }

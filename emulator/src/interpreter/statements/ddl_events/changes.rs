@@ -1,4 +1,4 @@
-//! What a definition statement changes, by its tree alone.
+//! Derives the changes that a DDL statement makes from its syntax tree alone.
 
 use super::{Change, Container, Elements, Verb};
 use crate::engine::EventValue;
@@ -44,7 +44,7 @@ pub(super) fn broker(statement: &BrokerDdl) -> Vec<Change> {
             .collect(),
         BrokerDdl::Drop { kind: BrokerObjectKind::Queue, name } => vec![in_schema(Verb::Drop, "QUEUE", name)],
         BrokerDdl::Drop { kind, name } => plain(Verb::Drop, title(*kind), name.name()),
-        // Refused.
+        // These statements are rejected.
         _ => Vec::new(),
     }
 }
@@ -202,7 +202,7 @@ pub(super) fn security(statement: &SecurityStatement) -> Vec<Change> {
             };
             vec![named(verb, "ENDPOINT", name, Container::Server)]
         }
-        // About the session only, or refused.
+        // These statements only affect the session, or are rejected.
         _ => Vec::new(),
     }
 }

@@ -19,7 +19,7 @@ pub(super) fn without_passwords(text: &str) -> String {
     kept
 }
 
-/// What follows a string whose opening quote is gone.
+/// Returns the text after a string literal whose opening quote has already been removed.
 fn behind_string(text: &str) -> &str {
     let mut rest = text;
     while let Some(at) = rest.find('\'') {

@@ -1,7 +1,6 @@
-//! What definition statements do, told to the event notifications that ask for it (M024, M130).
+//! Reports DDL statements to the event notifications that subscribe to them (M024, M130).
 //!
-//! A statement is described before it runs, while what it drops is still there, and told of by the transaction it is
-//! part of.
+//! A statement is described before it runs, while the objects it drops still exist. Its transaction sends the events.
 
 mod changes;
 mod command_text;
@@ -24,7 +23,7 @@ use command_text::without_passwords;
 #[derive(Debug)]
 pub(in crate::interpreter) struct Definition {
     changes: Vec<Change>,
-    /// The one change that the next operation makes; all of them without one.
+    /// The index of the only change that the next operation makes; `None` means all changes.
     next: Option<usize>,
     text: String,
 }
@@ -33,11 +32,11 @@ pub(in crate::interpreter) struct Definition {
 #[derive(Debug)]
 struct Change {
     verb: Verb,
-    /// ObjectType; `OBJECT` for whatever is there.
+    /// The `ObjectType` element; `OBJECT` means the type of whichever object has the name.
     kind: Cow<'static, str>,
     name: ast::ObjectName,
     place: Container,
-    /// Elements behind ObjectType.
+    /// The elements that follow `ObjectType`.
     more: Elements,
 }
 
@@ -45,10 +44,10 @@ struct Change {
 enum Verb {
     Create,
     Alter,
-    /// By whether it is there.
+    /// ALTER if the object exists, otherwise CREATE.
     CreateOrAlter,
     Drop,
-    /// Only if it is there.
+    /// DROP, but only if the object exists.
     DropIfExists,
     /// An event with a name of its own.
     Named(&'static str),
@@ -57,7 +56,7 @@ enum Verb {
 /// Parts of an event's body.
 type Elements = Vec<(&'static str, EventValue)>;
 
-/// What the thing is part of.
+/// The container of the changed object.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Container {
     /// A schema of a database.
@@ -70,7 +69,7 @@ enum Container {
     Itself,
 }
 
-/// An event that somebody asks for, ready to be told.
+/// An event that has subscribers and is ready to be sent.
 pub(in crate::interpreter) struct Event {
     event: &'static EventType,
     subscribers: Vec<(DatabaseId, ObjectId)>,
@@ -96,12 +95,12 @@ impl Definition {
         (!changes.is_empty()).then(|| Definition { changes, next: None, text: without_passwords(text) })
     }
 
-    /// The next operation makes only the change of that number: lists of names are worked off one by one.
+    /// Restricts the next operation to the change at this index, because lists of names are processed one at a time.
     pub(in crate::interpreter) fn make_only(&mut self, change: usize) {
         self.next = Some(change);
     }
 
-    /// The events that somebody asks for, described as things are before the statement runs.
+    /// The events that have subscribers, described from the state before the statement runs.
     pub(in crate::interpreter) fn events(&self, tx: &Tx<'_>) -> Op<Vec<Event>> {
         let mut events = Vec::new();
         let coming =
@@ -112,7 +111,7 @@ impl Definition {
         Ok(events)
     }
 
-    /// Has the events told when the transaction commits.
+    /// Queues the events to be sent when the transaction commits.
     pub(in crate::interpreter) fn tell(
         &self,
         events: &[Event],
@@ -141,7 +140,7 @@ impl Definition {
 }
 
 impl Change {
-    /// `None` when nobody asks for it. What is temporary raises no events.
+    /// Returns `None` if the event has no subscribers. Temporary objects raise no events.
     fn event(&self, tx: &Tx<'_>) -> Op<Option<Event>> {
         if self.name.name().as_str().starts_with('#') {
             return Ok(None);
@@ -164,7 +163,7 @@ impl Change {
         Ok(Some(Event { event, subscribers, elements, with_user }))
     }
 
-    /// `None` for DROP IF EXISTS of something that does not.
+    /// Returns `None` for DROP IF EXISTS of an object that does not exist.
     fn event_type(&self, name: &ObjectName, tx: &Tx<'_>) -> Op<Option<&'static EventType>> {
         let verb = match self.verb {
             Verb::Named(event) => return Ok(event_types::find(event)),
@@ -205,7 +204,7 @@ impl Change {
             elements.push(("DatabaseName", EventValue::Text(home.clone())));
         }
         if self.place == Container::Schema {
-            // A schema that is missing is the statement's to complain about.
+            // If the schema is missing, the statement itself reports the error.
             let schema = tx.schema_name_of(name).map(|schema| schema.to_string());
             elements.push(("SchemaName", EventValue::Text(schema.unwrap_or_default())));
         }
