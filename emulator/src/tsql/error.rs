@@ -1,11 +1,11 @@
-//! What is wrong with a text that is no T-SQL, in the server's numbers and words.
+//! Parse errors for invalid T-SQL, with SQL Server's error numbers and messages.
 
 use std::error::Error;
 use std::fmt;
 
 /// A text that cannot be parsed. Nothing of its batch may run.
 ///
-/// Numbers, states and texts are those a server answers with, all at severity 15.
+/// Numbers, states and texts match those that SQL Server returns, all at severity 15.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ParseError {
     /// The server's message number, e.g. 102.
@@ -27,23 +27,23 @@ impl fmt::Display for ParseError {
 impl Error for ParseError {}
 
 impl ParseError {
-    /// 102: a token that cannot stand where it does.
+    /// 102: an unexpected token.
     pub(crate) fn near(token: &str, line: u32) -> ParseError {
         ParseError::new(102, 1, line, format!("Incorrect syntax near '{token}'."))
     }
 
-    /// 156: a reserved word that cannot stand where it does.
+    /// 156: an unexpected reserved word.
     pub(crate) fn near_keyword(keyword: &str, line: u32) -> ParseError {
         ParseError::new(156, 1, line, format!("Incorrect syntax near the keyword '{keyword}'."))
     }
 
-    /// 105: a string or delimited name without an end.
+    /// 105: an unterminated string or delimited name.
     pub(crate) fn unclosed_quotation(content: &str, line: u32) -> ParseError {
         let message = format!("Unclosed quotation mark after the character string '{content}'.");
         ParseError::new(105, 1, line, message)
     }
 
-    /// 113: a comment without an end.
+    /// 113: an unterminated comment.
     pub(crate) fn unclosed_comment(line: u32) -> ParseError {
         ParseError::new(113, 1, line, "Missing end comment mark '*/'.".to_owned())
     }
@@ -96,7 +96,7 @@ impl ParseError {
         ParseError::new(132, 1, line, message)
     }
 
-    /// 133: GOTO to a label that is nowhere.
+    /// 133: GOTO to an undeclared label.
     pub(crate) fn unknown_label(label: &str, line: u32) -> ParseError {
         let message =
             format!("A GOTO statement references the label '{label}' but the label has not been declared.");
@@ -109,7 +109,7 @@ impl ParseError {
         ParseError::new(number, 1, line, message)
     }
 
-    /// 179: OUTPUT on an argument that is no variable.
+    /// 179: OUTPUT on an argument that is not a variable.
     pub(crate) fn output_needs_variable(line: u32) -> ParseError {
         let message =
             "Cannot use the OUTPUT option when passing a constant to a stored procedure.".to_owned();
@@ -122,7 +122,7 @@ impl ParseError {
         ParseError::new(140, 1, line, message)
     }
 
-    /// 155: a retention period in days, hours or minutes only.
+    /// 155: a retention unit other than days, hours or minutes.
     pub(crate) fn unknown_retention_unit(unit: &str, line: u32) -> ParseError {
         let message =
             format!("'{unit}' is not a recognized CHANGE_RETENTION option: DAYS, HOURS or MINUTES.");
@@ -134,7 +134,7 @@ impl ParseError {
         ParseError::new(5091, 1, line, format!("The change tracking option '{option}' is given twice."))
     }
 
-    /// 5092: a retention period of nothing.
+    /// 5092: a retention period of less than 1.
     pub(crate) fn retention_out_of_range(line: u32) -> ParseError {
         ParseError::new(5092, 1, line, "CHANGE_RETENTION must be 1 or more.".to_owned())
     }
@@ -151,14 +151,14 @@ impl ParseError {
         ParseError::new(187, 1, line, message)
     }
 
-    /// 191: deeper than the parser follows.
+    /// 191: nesting exceeds the parser's depth limit.
     pub(crate) fn nested_too_deeply(line: u32) -> ParseError {
         let message = "Some part of your SQL statement is nested too deeply. Rewrite the query or break it \
          up into smaller queries.";
         ParseError::new(191, 1, line, message.to_owned())
     }
 
-    /// 195: a set option nobody knows.
+    /// 195: an unknown SET option.
     pub(crate) fn unknown_option(name: &str, kind: &str, line: u32) -> ParseError {
         ParseError::new(195, 5, line, format!("'{name}' is not a recognized {kind}."))
     }
@@ -171,7 +171,7 @@ impl ParseError {
         ParseError::new(319, 1, line, message.to_owned())
     }
 
-    /// 321: a table hint nobody knows.
+    /// 321: an unknown table hint.
     pub(crate) fn unknown_hint(name: &str, line: u32) -> ParseError {
         let message = format!(
             "\"{name}\" is not a recognized table hints option. If it is intended as a parameter to a \
@@ -181,7 +181,7 @@ impl ParseError {
         ParseError::new(321, 1, line, message)
     }
 
-    /// 1034: a trigger for one action twice.
+    /// 1034: a trigger lists the same action twice.
     pub(crate) fn trigger_action_twice(action: &str, line: u32) -> ParseError {
         let message = format!(
             "Syntax error: Duplicate specification of the action \"{action}\" in the trigger declaration."
@@ -189,14 +189,14 @@ impl ParseError {
         ParseError::new(1034, 1, line, message)
     }
 
-    /// 1033: ORDER BY in a query whose order means nothing.
+    /// 1033: ORDER BY in a query where the order has no effect.
     pub(crate) fn order_by_not_allowed(line: u32) -> ParseError {
         let message = "The ORDER BY clause is invalid in views, inline functions, derived tables, \
          subqueries, and common table expressions, unless TOP, OFFSET or FOR XML is also specified.";
         ParseError::new(1033, 1, line, message.to_owned())
     }
 
-    /// 1084: an event notification for something that is no event.
+    /// 1084: an event notification names an unknown event type or group.
     pub(crate) fn unknown_event(name: &str, line: u32) -> ParseError {
         ParseError::new(1084, 1, line, format!("'{name}' is neither an event type nor an event group."))
     }
@@ -211,7 +211,7 @@ impl ParseError {
         )
     }
 
-    /// 1098: an event that cannot happen to what is watched.
+    /// 1098: an event that cannot occur in the event notification's scope.
     pub(crate) fn event_elsewhere(name: &str, line: u32) -> ParseError {
         let message =
             format!("The event '{name}' does not happen to what the event notification is created on.");

@@ -1,4 +1,4 @@
-//! The reserved words of T-SQL, and how a word of the text is found among them.
+//! The reserved words of T-SQL, and their lookup.
 //!
 //! Reserved words are the boundary between statements: none of them is ever taken as an alias. Words that are
 //! not reserved (`SEND`, `RECEIVE`, `OUTPUT`, `THROW`, ..) are compared as text where the grammar asks for
@@ -27,7 +27,7 @@ macro_rules! reserved_words {
 }
 
 impl Keyword {
-    /// The reserved word that `text` is, in any case.
+    /// Looks up `text` as a reserved word, ignoring case.
     pub(crate) fn find(text: &str) -> Option<Keyword> {
         if text.len() > LONGEST || text.len() < SHORTEST {
             return None;

@@ -3,9 +3,8 @@
 //! It turns text into a tree or an error, and is independent of the engine, the catalog, values, sessions and the clock.
 //! Names are resolved when a statement runs.
 //!
-//! A batch is parsed as a whole before any of it runs, so a mistake anywhere stops all of it, as on a
-//! server. [`parse_batch`] is the way in; [`parse_parameter_declarations`] reads the second argument of
-//! `sp_executesql`.
+//! A batch is parsed as a whole before any of it runs, so a syntax error anywhere stops all of it, as in SQL Server.
+//! [`parse_batch`] is the entry point; [`parse_parameter_declarations`] parses the second argument of `sp_executesql`.
 
 pub(crate) mod ast;
 

@@ -205,9 +205,9 @@ pub(crate) enum BrokerDdl {
         /// What to do to it.
         action: AlterQueueAction,
     },
-    /// `CREATE` of an object without schema whose name has prefixes all the same.
+    /// `CREATE` with a multi-part name for a kind of object that has no schema.
     CreatePrefixed {
-        /// What it is.
+        /// The kind of object.
         kind: BrokerObjectKind,
         /// The name as written.
         name: ObjectName,
@@ -245,7 +245,7 @@ pub(crate) enum BrokerDdl {
     AlterRoute {
         /// The route.
         name: Ident,
-        /// WITH; what is absent stays as it was.
+        /// WITH; omitted options keep their values.
         options: RouteOptions,
     },
     /// `CREATE REMOTE SERVICE BINDING`
@@ -277,7 +277,7 @@ pub(crate) enum BrokerDdl {
     AlterBrokerPriority {
         /// The priority.
         name: Ident,
-        /// SET; what is absent stays as it was.
+        /// SET; omitted options keep their values.
         options: PriorityOptions,
     },
     /// `CREATE EVENT NOTIFICATION`
@@ -304,14 +304,14 @@ pub(crate) enum BrokerDdl {
     },
     /// DROP of any other broker object.
     Drop {
-        /// Which family.
+        /// The kind of object.
         kind: BrokerObjectKind,
         /// The object; only a queue's name may have several parts.
         name: ObjectName,
     },
 }
 
-/// A family of broker objects that DROP takes one at a time.
+/// A kind of broker object that is dropped one at a time.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum BrokerObjectKind {
     /// `MESSAGE TYPE`
@@ -330,7 +330,7 @@ pub(crate) enum BrokerObjectKind {
     BrokerPriority,
 }
 
-/// What a message type asks of a body.
+/// The validation that a message type applies to a body.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Validation {
     /// `NONE`
@@ -363,7 +363,7 @@ pub(crate) enum SentBy {
     Any,
 }
 
-/// WITH of CREATE QUEUE and ALTER QUEUE; what is absent was not written.
+/// The WITH clause of CREATE QUEUE and ALTER QUEUE. Omitted options are `None`.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct QueueOptions {
     /// STATUS.
@@ -386,7 +386,7 @@ pub(crate) enum ActivationOptions {
 }
 
 impl ActivationOptions {
-    /// Whether it has all that CREATE QUEUE asks for.
+    /// Whether it has every sub-option that CREATE QUEUE requires.
     pub(crate) fn is_complete(&self) -> bool {
         match self {
             ActivationOptions::Drop => false,
@@ -397,7 +397,7 @@ impl ActivationOptions {
     }
 }
 
-/// The sub-options of ACTIVATION; what is absent was not written.
+/// The sub-options of ACTIVATION. Omitted options are `None`.
 #[derive(Debug, Clone, PartialEq, Default)]
 pub(crate) struct Activation {
     /// STATUS.
@@ -432,7 +432,7 @@ pub(crate) enum ContractChange {
     Drop(Ident),
 }
 
-/// WITH of CREATE ROUTE and ALTER ROUTE; what is absent was not written.
+/// The WITH clause of CREATE ROUTE and ALTER ROUTE. Omitted options are `None`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct RouteOptions {
     /// SERVICE_NAME.
@@ -456,7 +456,7 @@ pub(crate) struct BindingOptions {
     pub(crate) anonymous: Option<bool>,
 }
 
-/// SET of a broker priority; what is absent was not written.
+/// The SET clause of a broker priority. Omitted options are `None`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct PriorityOptions {
     /// CONTRACT_NAME.
@@ -474,7 +474,7 @@ pub(crate) struct PriorityOptions {
 pub(crate) enum AnyOr<T> {
     /// `ANY`
     Any,
-    /// The one named.
+    /// A specific name.
     Name(T),
 }
 

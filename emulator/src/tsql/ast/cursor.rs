@@ -11,7 +11,7 @@ pub(crate) enum CursorStatement {
     Declare {
         /// The cursor's name.
         name: Ident,
-        /// What it is.
+        /// Its options and query.
         definition: CursorDefinition,
     },
     /// `OPEN cursor`
@@ -38,7 +38,7 @@ pub(crate) enum CursorName {
     Variable(VariableName),
 }
 
-/// What a cursor is: its options and its query.
+/// A cursor's options and query.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct CursorDefinition {
     /// LOCAL or GLOBAL, when written.
@@ -59,7 +59,7 @@ pub(crate) struct CursorDefinition {
     pub(crate) purpose: CursorPurpose,
 }
 
-/// Who sees a cursor.
+/// The scope in which a cursor is visible.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum CursorScope {
     /// The batch, procedure or trigger.
@@ -92,7 +92,7 @@ pub(crate) enum CursorConcurrency {
     Optimistic,
 }
 
-/// What stood after the query.
+/// The FOR clause after the query.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum CursorPurpose {
     /// Nothing.

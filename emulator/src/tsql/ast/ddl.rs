@@ -53,7 +53,7 @@ pub(crate) enum DdlStatement {
     CreateSynonym {
         /// The new name.
         name: ObjectName,
-        /// What it is for.
+        /// The object it refers to.
         base: ObjectName,
     },
     /// `CREATE TYPE`
@@ -64,9 +64,9 @@ pub(crate) enum DdlStatement {
     CreateSchema(CreateSchema),
     /// `ALTER SCHEMA schema TRANSFER [class::]object`
     TransferObject {
-        /// Where to.
+        /// The destination schema.
         schema: Ident,
-        /// What.
+        /// The object to transfer.
         object: Securable,
     },
     /// `CREATE DATABASE`
@@ -77,10 +77,10 @@ pub(crate) enum DdlStatement {
     Drop(Drop),
 }
 
-/// DROP of everything that is no broker object.
+/// DROP of anything that is not a broker object.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Drop {
-    /// Which family.
+    /// The kind of object.
     pub(crate) kind: DropKind,
     /// IF EXISTS.
     pub(crate) if_exists: bool,
@@ -88,7 +88,7 @@ pub(crate) struct Drop {
     pub(crate) names: Vec<ObjectName>,
 }
 
-/// A family of objects that DROP knows.
+/// A kind of object that DROP supports.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum DropKind {
     /// `TABLE`
@@ -194,11 +194,11 @@ pub(crate) struct Identity {
 pub(crate) struct TableConstraint {
     /// Its name.
     pub(crate) name: Option<Ident>,
-    /// What it demands.
+    /// Its kind and definition.
     pub(crate) kind: ConstraintKind,
 }
 
-/// What a constraint demands.
+/// The kind and definition of a constraint.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum ConstraintKind {
     /// `PRIMARY KEY` or `UNIQUE`
@@ -207,7 +207,7 @@ pub(crate) enum ConstraintKind {
         primary: bool,
         /// CLUSTERED or NONCLUSTERED, when written.
         clustered: Option<bool>,
-        /// The columns; empty at a column.
+        /// The columns; empty in a column constraint.
         columns: Vec<IndexColumn>,
         /// WITH (ALLOW_PAGE_LOCKS = OFF).
         no_page_locks: bool,
@@ -221,7 +221,7 @@ pub(crate) enum ConstraintKind {
     },
     /// `[FOREIGN KEY (columns)] REFERENCES table [(columns)]`
     ForeignKey {
-        /// The referring columns; empty at a column.
+        /// The referencing columns; empty in a column constraint.
         columns: Vec<Ident>,
         /// The table referred to.
         table: ObjectName,
@@ -272,7 +272,7 @@ pub(crate) struct IndexDefinition {
     pub(crate) name: Ident,
     /// UNIQUE.
     pub(crate) unique: bool,
-    /// The columns; empty at a column.
+    /// The columns; empty if the index is declared on a column.
     pub(crate) columns: Vec<IndexColumn>,
     /// CLUSTERED.
     pub(crate) clustered: bool,
@@ -401,7 +401,7 @@ pub(crate) struct ProcedureDefinition {
     pub(crate) text: Span,
 }
 
-/// CREATE or ALTER SEQUENCE, as far as it is written; `Some(None)` is what stands behind NO.
+/// CREATE or ALTER SEQUENCE. An omitted option is `None`; an option negated with NO is `Some(None)`.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct SequenceDefinition {
     /// CREATE; ALTER otherwise.
@@ -441,7 +441,7 @@ pub(crate) struct FunctionDefinition {
     pub(crate) null_on_null: bool,
     /// The rest of WITH.
     pub(crate) options: ModuleOptions,
-    /// What stands between BEGIN and END; nothing for an inline function.
+    /// The statements between BEGIN and END; empty for an inline function.
     pub(crate) body: Vec<Statement>,
     /// The whole definition, as for procedures.
     pub(crate) text: Span,
@@ -602,7 +602,7 @@ pub(crate) enum AlterDatabaseAction {
     Set {
         /// One or more options.
         options: Vec<DatabaseOption>,
-        /// What becomes of sessions in the way.
+        /// How to handle sessions that block the change.
         termination: Option<Termination>,
     },
     /// `MODIFY NAME = name`
@@ -646,13 +646,13 @@ pub(crate) enum DatabaseOption {
 }
 
 impl DatabaseOption {
-    /// Whether it is about change tracking, which has to stand alone.
+    /// Whether it is a change tracking option, which must be the only option in its statement.
     pub(crate) fn is_change_tracking(&self) -> bool {
         matches!(self, DatabaseOption::ChangeTracking(_) | DatabaseOption::ChangeRetention(_))
     }
 }
 
-/// `(CHANGE_RETENTION = n unit, AUTO_CLEANUP = {ON | OFF})`: what was written.
+/// `(CHANGE_RETENTION = n unit, AUTO_CLEANUP = {ON | OFF})`. Omitted options are `None`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(crate) struct RetentionOptions {
     /// CHANGE_RETENTION.

@@ -1,7 +1,7 @@
 //! Scalar expressions and conditions.
 //!
-//! T-SQL keeps the two apart: a comparison is no value, and a value is no condition. The tree does too, so an evaluator
-//! has one function per kind.
+//! T-SQL keeps the two apart: a comparison is not a value, and a value is not a condition. The tree does too, so an
+//! evaluator has one function per kind.
 
 use super::name::{DataTypeName, Ident, ObjectName, VariableName};
 use super::query::{OrderItem, Query};
@@ -13,7 +13,7 @@ pub(crate) enum Expr {
     Literal(Literal),
     /// `@name`.
     Variable(VariableName),
-    /// `@@NAME`: a function of the server (or, rarely, a variable somebody declared with two signs).
+    /// `@@NAME`: a system function (or, rarely, a user variable declared with two `@` signs).
     SystemVariable(VariableName),
     /// A column with up to three qualifiers; also `$action`, `$identity`, `$rowguid`, and the bare date
     /// part that `DATEADD(minute, ..)` and its relatives take as their first argument.
@@ -52,7 +52,7 @@ pub(crate) enum Expr {
     },
     /// `IIF(condition, then, otherwise)`.
     Iif {
-        /// What decides.
+        /// The condition to test.
         condition: Box<Condition>,
         /// Result when true.
         then: Box<Expr>,
@@ -144,7 +144,7 @@ pub(crate) enum Literal {
     /// `$12.50` without its currency sign: an optional sign, digits and at most one point; may be empty
     /// (`$`).
     Money(String),
-    /// `'..'` or `N'..'` with doubled quotes undone.
+    /// `'..'` or `N'..'`, with doubled quotes unescaped.
     String {
         /// The text.
         text: String,
@@ -214,7 +214,7 @@ pub(crate) struct FunctionCall {
     pub(crate) over: Option<Window>,
 }
 
-/// What stands between a call's parentheses.
+/// The contents of a call's parentheses.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum FunctionArguments {
     /// `COUNT(*)`, `CHECKSUM(*)`.

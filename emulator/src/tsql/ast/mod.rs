@@ -1,7 +1,7 @@
-//! The syntax tree of T-SQL: what a batch says, before anything is looked up.
+//! The syntax tree of T-SQL: a parsed batch, before any name is resolved.
 //!
-//! Nodes hold names and literals as written. They know no catalog, no values of the emulator and no
-//! session; whether a table, variable or service exists is decided when a statement runs.
+//! Nodes hold names and literals as written. They do not depend on the catalog, the emulator's values or a session.
+//! Whether a table, variable or service exists is decided when a statement runs.
 //!
 //! | module | holds |
 //! |---|---|

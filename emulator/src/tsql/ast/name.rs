@@ -1,4 +1,4 @@
-//! Names as they stand in the text: identifiers, multi-part names, variables, data types.
+//! Names as they appear in the text: identifiers, multi-part names, variables, data types.
 
 use std::fmt;
 use std::hash::{Hash, Hasher};
@@ -12,12 +12,13 @@ pub(crate) struct Span {
     pub(crate) end: usize,
 }
 
-/// One identifier without its delimiters; `]]` and `""` are already undone.
+/// One identifier without its delimiters; `]]` and `""` are already unescaped.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
 pub(crate) struct Ident {
     /// The name as spelled.
     pub(crate) text: String,
-    /// Written `[so]` or `"so"`: never a keyword, so `[DEFAULT]` differs from `DEFAULT`.
+    /// Whether it is in brackets or double quotes. Such a name is never a keyword, so `[DEFAULT]` differs from
+    /// `DEFAULT`.
     pub(crate) delimited: bool,
 }
 
@@ -147,7 +148,7 @@ impl fmt::Display for VariableName {
 pub(crate) struct DataTypeName {
     /// The type's name, with its schema if one was written.
     pub(crate) name: ObjectName,
-    /// What stood in parentheses.
+    /// The arguments in parentheses.
     pub(crate) arguments: TypeArguments,
 }
 

@@ -6,7 +6,7 @@ use super::name::{DataTypeName, Ident, ObjectName, VariableName};
 /// SELECT as a statement.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct SelectStatement {
-    /// What stood in WITH before it.
+    /// The WITH clause before it.
     pub(crate) with: With,
     /// The query.
     pub(crate) query: Query,
@@ -19,7 +19,7 @@ pub(crate) struct SelectStatement {
 pub(crate) struct With {
     /// Namespaces for the xml methods and FOR XML of the statement.
     pub(crate) xml_namespaces: Vec<XmlNamespace>,
-    /// `CHANGE_TRACKING_CONTEXT (value)`: what change tracking notes beside the statement's changes.
+    /// `CHANGE_TRACKING_CONTEXT (value)`: the value that change tracking records with the statement's changes.
     pub(crate) change_context: Option<Expr>,
     /// Common table expressions in order; a later one may use an earlier one and itself.
     pub(crate) tables: Vec<CommonTable>,
@@ -102,7 +102,7 @@ pub(crate) struct Select {
     pub(crate) from: Vec<TableSource>,
     /// WHERE.
     pub(crate) filter: Option<Condition>,
-    /// GROUP BY: every expression that is grouped by somewhere.
+    /// GROUP BY: every expression that appears in any grouping set.
     pub(crate) group_by: Vec<Expr>,
     /// GROUPING SETS, ROLLUP and CUBE: which of those expressions each set has. Empty means one set of all.
     pub(crate) grouping_sets: Vec<Vec<usize>>,
@@ -115,7 +115,7 @@ pub(crate) struct Select {
 pub(crate) struct Top {
     /// How many.
     pub(crate) count: Expr,
-    /// Of a hundred.
+    /// PERCENT: the count is a percentage.
     pub(crate) percent: bool,
     /// WITH TIES.
     pub(crate) with_ties: bool,
@@ -126,7 +126,7 @@ pub(crate) struct Top {
 pub(crate) enum SelectItem {
     /// `*` or `t.*`.
     Wildcard {
-        /// What stood before the star.
+        /// The qualifier before the star.
         qualifier: Option<ObjectName>,
     },
     /// An expression with or without a column name.
@@ -314,7 +314,7 @@ pub(crate) struct RowsetColumn {
     pub(crate) name: Ident,
     /// Its type.
     pub(crate) data_type: DataTypeName,
-    /// Where its value stands.
+    /// The path to its value.
     pub(crate) path: Option<String>,
     /// AS JSON.
     pub(crate) as_json: bool,
@@ -379,7 +379,7 @@ pub(crate) enum TableHint {
 pub(crate) enum QueryOption {
     /// `MAXRECURSION n`, the one option that changes results.
     MaxRecursion(u32),
-    /// Any other option, by its words in upper case; about plans only.
+    /// Any other option, as its words in upper case. These only affect query plans.
     Other(String),
 }
 

@@ -50,7 +50,7 @@ pub(crate) enum SecurityStatement {
     ExecuteAs(ExecuteAsStatement),
     /// `REVERT`
     Revert,
-    /// `CREATE MASTER KEY` and the others about that key
+    /// `CREATE MASTER KEY` and the other master key statements
     MasterKey(MasterKeyStatement),
     /// `CREATE`, `DROP`, `OPEN` and `CLOSE SYMMETRIC KEY`
     SymmetricKey(SymmetricKeyStatement),
@@ -83,7 +83,7 @@ pub(crate) enum EndpointStatement {
     Drop(Ident),
 }
 
-/// What CREATE and ALTER ENDPOINT say; what is absent was not written. Words are in upper case.
+/// The options of CREATE and ALTER ENDPOINT. Omitted options are `None` or empty. Words are in upper case.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct EndpointOptions {
     /// STATE.
@@ -122,7 +122,7 @@ pub(crate) enum CertificateStatement {
         owner: Option<Ident>,
         /// Where it comes from.
         source: CertificateSource,
-        /// ACTIVE FOR BEGIN_DIALOG; not written is ON.
+        /// `ACTIVE FOR BEGIN_DIALOG`; ON if omitted.
         active: bool,
     },
     /// `ALTER CERTIFICATE .. REMOVE PRIVATE KEY`
@@ -147,7 +147,7 @@ pub(crate) enum CertificateStatement {
 /// Where a new certificate comes from.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum CertificateSource {
-    /// It is made and signed by itself.
+    /// A new self-signed certificate.
     New {
         /// SUBJECT.
         subject: String,
@@ -164,7 +164,7 @@ pub(crate) enum CertificateSource {
     Binary(Vec<u8>, Option<PrivateKeyOptions>),
 }
 
-/// `WITH PRIVATE KEY (..)`; what is absent was not written.
+/// `WITH PRIVATE KEY (..)`. Omitted options are `None`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub(crate) struct PrivateKeyOptions {
     /// FILE.
@@ -262,7 +262,7 @@ pub(crate) enum KeyProtector {
     Key(Ident),
 }
 
-/// CREATE LOGIN and ALTER LOGIN; what is absent was not written.
+/// CREATE LOGIN and ALTER LOGIN. Omitted options are `None`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct LoginDefinition {
     /// The login.
@@ -296,7 +296,7 @@ pub(crate) enum PrincipalSource {
     WithoutLogin,
 }
 
-/// CREATE USER and ALTER USER; what is absent was not written.
+/// CREATE USER and ALTER USER. Omitted options are `None`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct UserDefinition {
     /// The user.
@@ -388,13 +388,13 @@ pub(crate) enum ExecuteAs {
 /// EXECUTE AS as a statement.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ExecuteAsStatement {
-    /// Whom to become.
+    /// The principal to impersonate.
     pub(crate) principal: ImpersonatedPrincipal,
     /// WITH NO REVERT.
     pub(crate) no_revert: bool,
 }
 
-/// Whom EXECUTE AS becomes.
+/// The principal that EXECUTE AS impersonates.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum ImpersonatedPrincipal {
     /// `CALLER`

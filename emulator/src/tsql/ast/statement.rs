@@ -1,5 +1,4 @@
-//! Batches and the statements around data: control flow, variables, session settings, EXECUTE,
-//! transactions.
+//! Batches and procedural statements: control flow, variables, session settings, EXECUTE, transactions.
 
 use super::broker::{BrokerDdl, BrokerStatement, GetConversationGroup, Receive};
 use super::cursor::{CursorDefinition, CursorStatement};
@@ -17,8 +16,8 @@ pub(crate) struct Batch {
     pub(crate) statements: Vec<Statement>,
     /// Every label of the batch, those in blocks included; each GOTO names one of them.
     pub(crate) labels: Vec<Ident>,
-    /// Variables used where no declaration of the text stands before, in the order of their use. Parameters
-    /// that a caller declares are among them.
+    /// Variables that are used without an earlier declaration in the text, in order of use. This includes parameters
+    /// that a caller declares.
     pub(crate) undeclared: Vec<UndeclaredVariable>,
 }
 
@@ -29,22 +28,22 @@ pub(crate) struct UndeclaredVariable {
     pub(crate) name: VariableName,
     /// Line of the use.
     pub(crate) line: u32,
-    /// Whether a table is asked of it.
+    /// Whether it is used as a table.
     pub(crate) is_table: bool,
 }
 
-/// One statement and where it stands.
+/// One statement and its position in the text.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Statement {
     /// Line of its first word, 1-based within the batch.
     pub(crate) line: u32,
     /// Its text, without a terminating semicolon.
     pub(crate) span: Span,
-    /// What it says.
+    /// Its kind and contents.
     pub(crate) kind: StatementKind,
 }
 
-/// What a statement says.
+/// The kind and contents of a statement.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum StatementKind {
     /// `BEGIN .. END`
@@ -107,7 +106,7 @@ pub(crate) enum StatementKind {
     Ddl(Box<DdlStatement>),
     /// Logins, users, permissions, EXECUTE AS.
     Security(Box<SecurityStatement>),
-    /// T-SQL that the parser recognises and the emulator does not offer; an error when it runs.
+    /// T-SQL that the parser recognises but the emulator does not support. Running it is an error.
     Unsupported {
         /// What to name in the error, e.g. `CREATE CERTIFICATE`.
         construct: String,
@@ -117,7 +116,7 @@ pub(crate) enum StatementKind {
 /// IF.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct If {
-    /// What decides.
+    /// The condition to test.
     pub(crate) condition: Condition,
     /// When true.
     pub(crate) then: Statement,
@@ -317,7 +316,7 @@ pub(crate) enum ExecuteTarget {
     Text {
         /// The batch text.
         text: Expr,
-        /// Whom to run it as.
+        /// The principal to run it as.
         principal: Option<ExecutePrincipal>,
     },
 }

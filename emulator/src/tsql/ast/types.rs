@@ -9,16 +9,16 @@ use super::{Expr, ObjectName};
 pub(crate) struct CreateType {
     /// The new name.
     pub(crate) name: ObjectName,
-    /// What it stands for.
+    /// Its definition.
     pub(crate) content: TypeContent,
 }
 
-/// What a new type stands for.
+/// The definition of a new type.
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) enum TypeContent {
     /// `FROM base [[NOT] NULL]`
     Alias {
-        /// The type of the system.
+        /// The underlying system type.
         base: DataTypeName,
         /// Without NOT NULL.
         nullable: bool,

@@ -1,4 +1,4 @@
-//! The lexer: a batch as tokens with their place in the text.
+//! The lexer: splits a batch into tokens with their positions in the text.
 //!
 //! It is independent of the grammar.
 

@@ -1,7 +1,7 @@
-//! Text to tokens: what each stretch of a batch is, where it starts and on which line.
+//! Scans text into tokens, recording the kind, position and line of each.
 //!
-//! A string or comment without an end becomes an [`TokenKind::Invalid`] token that ends the stream, so that an earlier
-//! mistake of grammar is still reported first, as a server does.
+//! An unterminated string or comment becomes a [`TokenKind::Invalid`] token that ends the stream, so that an earlier
+//! syntax error is still reported first, as in SQL Server.
 
 use super::token::{Token, TokenKind, Tokens};
 use crate::tsql::error::ParseError;
@@ -90,7 +90,7 @@ impl Lexer<'_> {
         }
     }
 
-    /// Comments nest. False, with an error noted, when the text ends first.
+    /// Skips a block comment, which may be nested. Records an error and returns false if the comment is unterminated.
     fn skip_block_comment(&mut self) -> bool {
         let (start, first_line) = (self.position, self.line);
         let mut depth = 0;
@@ -187,7 +187,7 @@ impl Lexer<'_> {
         }
     }
 
-    /// Bytes of a character outside ASCII that may stand in a name; zero when it may not.
+    /// The length in bytes of a non-ASCII character that is allowed in a name, or zero if it is not allowed.
     fn unicode_word_part(&self) -> usize {
         let character = self.character();
         if character.is_whitespace() || character == '\u{feff}' { 0 } else { character.len_utf8() }

@@ -1,14 +1,14 @@
-//! What a token is.
+//! Tokens and their kinds.
 //!
 //! A token holds no text of its own; the parser cuts it out of the batch when it needs it.
 
 use crate::tsql::error::ParseError;
 use crate::tsql::keywords::Keyword;
 
-/// What a token is.
+/// The kind of a token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum TokenKind {
-    /// A regular identifier that is no reserved word, `#temp` and `$action` included.
+    /// A regular identifier that is not a reserved word, including `#temp` and `$action`.
     Word,
     /// A reserved word.
     Keyword(Keyword),
@@ -90,7 +90,7 @@ pub(crate) enum TokenKind {
     Colon,
     /// `::`
     DoubleColon,
-    /// A character that starts no token, or something without its end; the last token but one.
+    /// A character that starts no token, or an unterminated construct. Only `End` follows it.
     Invalid,
     /// After the last token.
     End,
@@ -99,7 +99,7 @@ pub(crate) enum TokenKind {
 /// One token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Token {
-    /// What it is.
+    /// Its kind.
     pub(crate) kind: TokenKind,
     /// Its line, 1-based.
     pub(crate) line: u32,

@@ -85,7 +85,7 @@ impl Parser<'_> {
         Ok(AlterTableAction::LockEscalation(number))
     }
 
-    /// `WITH CHECK`, `WITH NOCHECK`: whether it is NOCHECK.
+    /// Parses an optional `WITH CHECK` or `WITH NOCHECK`. Returns true for NOCHECK.
     fn validation_of_existing_rows(&mut self) -> Parsed<bool> {
         let no_check = self.take_keyword(Keyword::With) && !self.take_keyword(Keyword::Check);
         if no_check {
@@ -125,7 +125,7 @@ impl Parser<'_> {
         if self.take_keyword(Keyword::All) { Ok(Vec::new()) } else { self.comma_separated(Self::ident) }
     }
 
-    /// `COLUMN a, b`, `CONSTRAINT c`, `c`; a name without a word before it is of the kind of the one before.
+    /// `COLUMN a, b`, `CONSTRAINT c`, `c`. A name without a keyword has the same kind as the previous entry.
     fn table_drops(&mut self) -> Parsed<AlterTableAction> {
         let mut column = false;
         let drops = self.comma_separated(|parser| {

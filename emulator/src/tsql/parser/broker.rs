@@ -1,7 +1,7 @@
 //! Conversation statements: BEGIN DIALOG, SEND, RECEIVE and the others.
 //!
-//! SEND, RECEIVE, GET and MOVE are no reserved words; which of them begins a statement is decided where statements
-//! begin.
+//! SEND, RECEIVE, GET and MOVE are not reserved words. The `statements` module decides whether one of them begins a
+//! statement.
 
 use super::stream::{Parsed, Parser};
 use super::variables::VariableRole;

@@ -34,8 +34,8 @@ impl Parser<'_> {
         Ok(Some(broker_ddl(refused.unwrap_or(ddl))))
     }
 
-    /// A name with prefixes, where none are allowed; its last part comes next again. It is an error of the
-    /// statement (9609), not of the syntax.
+    /// Parses a multi-part name where only one part is allowed, then rewinds so that the last part is the next token.
+    /// This is a statement error (9609), not a syntax error.
     fn prefixed_name(&mut self) -> Parsed<Option<ObjectName>> {
         if self.token_ahead(1).kind != TokenKind::Dot {
             return Ok(None);
@@ -197,7 +197,7 @@ impl Parser<'_> {
         Ok(if drop { ContractChange::Drop(contract) } else { ContractChange::Add(contract) })
     }
 
-    /// A route without ADDRESS is refused at WITH (M020).
+    /// A route without ADDRESS is rejected with an error at WITH (M020).
     fn create_route(&mut self) -> Parsed<BrokerDdl> {
         let name = self.ident()?;
         let owner = self.optional_owner()?;
@@ -295,7 +295,7 @@ impl Parser<'_> {
             let level = if self.take_keyword(Keyword::Default) {
                 PriorityLevel::Default
             } else {
-                // A number beyond all integers is out of range as well.
+                // A number that overflows the integer type is also out of range.
                 PriorityLevel::Level(self.digits()?.parse().unwrap_or(i32::MAX))
             };
             options.level = Some(level);
@@ -330,7 +330,7 @@ impl Parser<'_> {
         Ok(Some(broker_ddl(ddl)))
     }
 
-    /// Event types and groups: known ones, each once, that can happen to what is watched (M126).
+    /// Parses event types and groups. Each must be known, listed only once and valid for the watched scope (M126).
     fn watched_events(&mut self, watched: Watched) -> Parsed<Vec<Ident>> {
         let mut before: Vec<&EventType> = Vec::new();
         self.comma_separated(|parser| {

@@ -121,7 +121,7 @@ impl Parser<'_> {
     }
 }
 
-/// A statement about a certificate as an ordinary one.
+/// Wraps a certificate statement in a `StatementKind`.
 pub(super) fn certificate(statement: CertificateStatement) -> StatementKind {
     security(SecurityStatement::Certificate(statement))
 }

@@ -108,7 +108,7 @@ impl Parser<'_> {
             ChangedRows::Since(self.version()?)
         };
         if self.take(TokenKind::Comma) {
-            // About plans only.
+            // This hint only affects query plans.
             self.expect_word("FORCESEEK")?;
         }
         self.expect(TokenKind::CloseParen)?;
@@ -116,7 +116,7 @@ impl Parser<'_> {
         Ok(TableSource::Changes(Box::new(ChangeTable { table, rows, alias })))
     }
 
-    /// NULL, a whole number or a variable; anything else is an error of syntax.
+    /// NULL, a whole number or a variable; anything else is a syntax error.
     fn version(&mut self) -> Parsed<Expr> {
         let position = self.position();
         let version = self.constant_or_variable()?;

@@ -17,7 +17,7 @@ pub(super) struct Labels {
 }
 
 impl Labels {
-    /// The labels, once every GOTO is known to have one.
+    /// Checks that every GOTO has a matching label, and returns the labels.
     pub(super) fn resolve(self) -> Result<Vec<Ident>, ParseError> {
         for (label, line) in &self.wanted {
             if !self.declared.iter().any(|declared| declared.is(label.as_str())) {
@@ -29,7 +29,7 @@ impl Labels {
 }
 
 impl Parser<'_> {
-    /// Whatever BEGIN begins.
+    /// Any statement that starts with BEGIN.
     pub(super) fn begin(&mut self) -> Parsed<StatementKind> {
         match self.token_ahead(1).kind {
             TokenKind::Keyword(Keyword::Tran | Keyword::Transaction | Keyword::Distributed) => {
@@ -76,7 +76,7 @@ impl Parser<'_> {
         Ok(StatementKind::TryCatch(Box::new(TryCatch { try_block, catch_block })))
     }
 
-    /// IF with its branches. When the condition is beyond the emulator, the branches go with it.
+    /// IF with its branches. If the condition is unsupported, the whole statement is unsupported.
     pub(super) fn if_statement(&mut self) -> Parsed<StatementKind> {
         self.advance();
         let condition = self.guarded_condition()?;
@@ -93,7 +93,7 @@ impl Parser<'_> {
         })
     }
 
-    /// WHILE with its body. When the condition is beyond the emulator, the body goes with it.
+    /// WHILE with its body. If the condition is unsupported, the whole statement is unsupported.
     pub(super) fn while_statement(&mut self) -> Parsed<StatementKind> {
         self.advance();
         let condition = self.guarded_condition()?;
@@ -106,7 +106,7 @@ impl Parser<'_> {
         })
     }
 
-    /// A condition, or the name of what is beyond the emulator in it.
+    /// A condition, or the name of the unsupported construct in it.
     fn guarded_condition(&mut self) -> Parsed<Result<Condition, &'static str>> {
         match self.condition() {
             Ok(condition) => Ok(Ok(condition)),

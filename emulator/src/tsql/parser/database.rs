@@ -1,6 +1,6 @@
 //! CREATE DATABASE and ALTER DATABASE.
 //!
-//! Files, sizes and filegroups are read and dropped.
+//! Files, sizes and filegroups are parsed and ignored.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser, fail};

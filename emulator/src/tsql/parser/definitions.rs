@@ -1,4 +1,4 @@
-//! Which CREATE, ALTER or DROP it is.
+//! Dispatches CREATE, ALTER and DROP by the kind of object.
 
 use super::certificates::certificate;
 use super::stream::{Parsed, Parser};
@@ -220,7 +220,7 @@ impl Parser<'_> {
         Ok(ddl(DdlStatement::Drop(Drop { kind, if_exists, names })))
     }
 
-    /// What DROP drops, and how many parts its name may have.
+    /// The kind of object to drop, and how many parts its name may have.
     fn drop_kind(&mut self) -> Option<(DropKind, usize)> {
         if self.take_words(&["SECURITY", "POLICY"]) {
             return Some((DropKind::SecurityPolicy, 2));
@@ -254,12 +254,12 @@ impl Parser<'_> {
     }
 }
 
-/// A definition as an ordinary statement.
+/// Wraps a DDL statement in a `StatementKind`.
 pub(super) fn ddl(statement: DdlStatement) -> StatementKind {
     StatementKind::Ddl(Box::new(statement))
 }
 
-/// A security statement as an ordinary one.
+/// Wraps a security statement in a `StatementKind`.
 pub(super) fn security(statement: SecurityStatement) -> StatementKind {
     StatementKind::Security(Box::new(statement))
 }

@@ -182,7 +182,7 @@ impl Parser<'_> {
         Ok(clauses)
     }
 
-    /// OUTPUT takes no subqueries: no SELECT stands in it.
+    /// OUTPUT does not allow subqueries, so this rejects any SELECT from token `first` on.
     fn refuse_subqueries_since(&self, first: usize) -> Parsed<()> {
         let list = &self.tokens()[first..self.position()];
         match list.iter().find(|token| token.kind == TokenKind::Keyword(Keyword::Select)) {

@@ -1,4 +1,4 @@
-//! Statements about endpoints that other instances come in by.
+//! Statements about the endpoints that other instances connect to.
 
 use super::definitions::security;
 use super::stream::{Parsed, Parser};
@@ -80,7 +80,7 @@ impl Parser<'_> {
         if self.at_string() {
             address = self.string()?;
         }
-        // An address of four numbers is no one token.
+        // An address of four numbers spans several tokens.
         while !self.take(TokenKind::CloseParen) {
             if self.at(TokenKind::End) {
                 return self.unexpected();

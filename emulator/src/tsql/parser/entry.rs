@@ -1,4 +1,4 @@
-//! The two ways into the parser.
+//! The parser's two entry points.
 
 use super::stream::{Failure, Parsed, Parser};
 use crate::tsql::ast::Batch;
@@ -23,8 +23,8 @@ impl Default for ParseOptions {
 ///
 /// # Errors
 ///
-/// The first thing that is no T-SQL, with the number, line and text a server answers with; nothing of the
-/// batch may run then. T-SQL that the emulator does not offer is no error here but a statement that says so.
+/// The first syntax error, with the number, line and text that SQL Server returns. None of the batch may run then.
+/// Valid T-SQL that the emulator does not support is not an error here; it parses as an `Unsupported` statement.
 pub(crate) fn parse_batch(text: &str, options: ParseOptions) -> Result<Batch, ParseError> {
     let mut parser = Parser::new(text, options);
     let statements = parser.batch_statements();

@@ -1,7 +1,8 @@
 //! Values and conditions: operators and their precedence.
 //!
-//! One rule reads both, since only what follows a parenthesis tells `(a) = 1` from `(a = 1)`; the two are
-//! told apart on the way up. From weakest to strongest: OR, AND, NOT, comparisons, `+ - & | ^`, `* / %`.
+//! One rule parses both, because `(a) = 1` and `(a = 1)` cannot be distinguished at the opening parenthesis. They are
+//! distinguished as the recursion returns. From lowest to highest precedence: OR, AND, NOT, comparisons, `+ - & | ^`,
+//! `* / %`.
 
 use super::stream::{Cost, Parsed, Parser, fail};
 use crate::tsql::ast::expr::{AssignOp, BinaryOp, CompareOp};
@@ -10,7 +11,7 @@ use crate::tsql::error::ParseError;
 use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
-/// What an expression turned out to be.
+/// A parsed expression: either a value or a condition.
 #[derive(Debug)]
 pub(super) enum Operand {
     /// A value.
@@ -20,7 +21,7 @@ pub(super) enum Operand {
     Condition(Box<Condition>, usize),
 }
 
-/// How weak an operator an expression may contain, from the weakest on.
+/// Operator precedence levels, from lowest to highest.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Level {
     Or,
@@ -45,12 +46,13 @@ impl Parser<'_> {
         self.condition_of(operand)
     }
 
-    /// Either, with operators of the given level and stronger ones.
+    /// A value or a condition, with operators of the given precedence level or higher.
     pub(super) fn operand(&mut self, level: Level) -> Parsed<Operand> {
         self.nested(Cost::Expression, |parser| parser.climb(level))
     }
 
-    /// Operators as long as they are strong enough; what is stronger still is read as the right operand.
+    /// Precedence climbing: consumes operators of at least `level`. Operators of higher precedence become part of the
+    /// right operand.
     fn climb(&mut self, level: Level) -> Parsed<Operand> {
         let mut left = self.first_operand(level)?;
         let mut height = 0;
@@ -73,7 +75,7 @@ impl Parser<'_> {
         self.primary()
     }
 
-    /// How strong the operator is that comes next.
+    /// The precedence level of the next operator.
     fn operator_level(&self) -> Option<Level> {
         match self.token().kind {
             TokenKind::Equal | TokenKind::Less | TokenKind::Greater | TokenKind::Bang => {
@@ -105,7 +107,7 @@ impl Parser<'_> {
         }
     }
 
-    /// Demands a value.
+    /// Returns the operand as a value, or fails if it is a condition.
     pub(super) fn value_of(&mut self, operand: Operand) -> Parsed<Expr> {
         match operand {
             Operand::Value(value) => Ok(value),
@@ -154,7 +156,7 @@ impl Parser<'_> {
         let left = Box::new(self.value_of(left)?);
         let Some((op, _)) = arithmetic(self.token().kind) else { return self.unexpected() };
         self.advance();
-        // A sign is as weak as addition: `a / -b / c` divides by `-b / c`.
+        // A sign has the precedence of addition: `a / -b / c` divides by `-b / c`.
         let is_signed = self.at(TokenKind::Minus) || self.at(TokenKind::Plus);
         let right = self.operand(if is_signed { Level::Multiplicative } else { below })?;
         let right = Box::new(self.value_of(right)?);
@@ -219,7 +221,7 @@ impl Parser<'_> {
         negatable.iter().any(|keyword| self.is_keyword_ahead(1, *keyword))
     }
 
-    /// A comparison operator; blanks may stand within it (`< >`).
+    /// A comparison operator, which may contain whitespace (`< >`).
     fn comparison_operator(&mut self) -> Parsed<Option<CompareOp>> {
         let first = self.token().kind;
         if !matches!(first, TokenKind::Equal | TokenKind::Less | TokenKind::Greater | TokenKind::Bang) {
@@ -296,7 +298,7 @@ impl Parser<'_> {
     }
 }
 
-/// The assignment operator a token is.
+/// The assignment operator for a token, if any.
 pub(super) fn assignment(kind: TokenKind) -> Option<AssignOp> {
     Some(match kind {
         TokenKind::Equal => AssignOp::Set,
@@ -312,7 +314,7 @@ pub(super) fn assignment(kind: TokenKind) -> Option<AssignOp> {
     })
 }
 
-/// The operator of arithmetic a token is, and how strong it is.
+/// The arithmetic operator for a token, if any, and its precedence level.
 fn arithmetic(kind: TokenKind) -> Option<(BinaryOp, Level)> {
     Some(match kind {
         TokenKind::Plus => (BinaryOp::Add, Level::Additive),

@@ -6,7 +6,7 @@ use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
 impl Parser<'_> {
-    /// FOR of a query, if one comes next; FOR of a cursor stays.
+    /// The FOR clause of a query, if one comes next. A cursor's FOR clause is not consumed.
     pub(super) fn for_clause(&mut self) -> Parsed<Option<ForClause>> {
         if !self.at_keyword(Keyword::For) {
             return Ok(None);

@@ -7,12 +7,12 @@ use crate::tsql::ast::{Expr, Ident, Literal, ObjectName};
 use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
-/// Methods of the xml type. User functions of these names under a schema are taken for them, as the text
-/// alone does not tell.
+/// Methods of the xml type. A schema-qualified user function with one of these names is parsed as a method, because the
+/// text alone cannot distinguish them.
 const XML_METHODS: [&str; 5] = ["value", "query", "exist", "nodes", "modify"];
 
 impl Parser<'_> {
-    /// A column, or a call of a function whose name is no reserved word.
+    /// A column, or a call of a function whose name is not a reserved word.
     pub(super) fn named_value(&mut self) -> Parsed<Expr> {
         let may_be_special = self.at(TokenKind::Word) && self.token_ahead(1).kind != TokenKind::Dot;
         if may_be_special && let Some(value) = self.special_function()? {
@@ -210,7 +210,7 @@ impl Parser<'_> {
         })))
     }
 
-    /// `IGNORE NULLS` or `RESPECT NULLS` before OVER: whether it is the first.
+    /// Parses `IGNORE NULLS` or `RESPECT NULLS` before OVER. Returns true for `IGNORE NULLS`.
     fn null_treatment(&mut self) -> bool {
         let ignores = self.at_word("IGNORE");
         let written = (ignores || self.at_word("RESPECT")) && self.is_word_ahead(1, "NULLS");

@@ -1,20 +1,20 @@
 //! GROUP BY: plain expressions, GROUPING SETS, ROLLUP and CUBE.
 //!
-//! What is grouped by becomes one list of expressions, and sets of places in it.
+//! The clause becomes one list of grouping expressions, plus sets of indexes into that list.
 
 use super::stream::{Parsed, Parser};
 use crate::tsql::ast::Expr;
 use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
-/// Places in the list of expressions that rows are grouped by together.
+/// One grouping set, as indexes into the list of grouping expressions.
 type Set = Vec<usize>;
 
-/// How many sets a server takes in one GROUP BY.
+/// The maximum number of sets that SQL Server allows in one GROUP BY.
 const MOST_SETS: usize = 4096;
 
 impl Parser<'_> {
-    /// The expressions of GROUP BY and its sets; no sets where one of all expressions is meant.
+    /// Returns the expressions and sets of GROUP BY. An empty list of sets means a single set of all expressions.
     pub(super) fn group_by(&mut self) -> Parsed<(Vec<Expr>, Vec<Set>)> {
         if !self.take_keyword(Keyword::Group) {
             return Ok((Vec::new(), Vec::new()));
@@ -38,7 +38,7 @@ impl Parser<'_> {
         }
     }
 
-    /// One entry of GROUP BY, as the sets it stands for.
+    /// One entry of GROUP BY, expanded to its sets.
     fn grouping_item(&mut self, keys: &mut Vec<Expr>) -> Parsed<Vec<Set>> {
         if self.at_word("GROUPING") && self.is_word_ahead(1, "SETS") {
             self.advance();
@@ -95,7 +95,7 @@ impl Parser<'_> {
         }
     }
 
-    /// `WITH ROLLUP` and `WITH CUBE` behind the list.
+    /// `WITH ROLLUP` and `WITH CUBE` after the list.
     fn legacy_sets(&mut self, keys: usize) -> Parsed<Option<Vec<Set>>> {
         let is_cube = self.is_word_ahead(1, "CUBE");
         if !self.at_keyword(Keyword::With) || !(is_cube || self.is_word_ahead(1, "ROLLUP")) {
@@ -107,7 +107,7 @@ impl Parser<'_> {
         if is_cube { self.cube(&parts).map(Some) } else { Ok(Some(rollup(&parts))) }
     }
 
-    /// Every choice of the parts, the largest first.
+    /// Every combination of the parts, the largest first.
     fn cube(&self, parts: &[Set]) -> Parsed<Vec<Set>> {
         if parts.len() > MOST_SETS.ilog2() as usize {
             return self.unsupported("more than 4096 grouping sets");
@@ -119,7 +119,7 @@ impl Parser<'_> {
         Ok((0..1_usize << parts.len()).rev().map(chosen).collect())
     }
 
-    /// Each set of one entry beside each of another.
+    /// The cross product of two entries: each set of one combined with each set of the other.
     fn crossed(&self, left: &[Set], right: &[Set]) -> Parsed<Vec<Set>> {
         if left.len() * right.len() > MOST_SETS {
             return self.unsupported("more than 4096 grouping sets");
@@ -140,7 +140,7 @@ fn rollup(parts: &[Set]) -> Vec<Set> {
     (0..=parts.len()).rev().map(|count| parts[..count].concat()).collect()
 }
 
-/// The place of an expression in the list, to which it is added when it is new.
+/// Returns the index of an expression in the list, adding the expression if it is new.
 fn place(expression: Expr, keys: &mut Vec<Expr>) -> usize {
     keys.iter().position(|key| *key == expression).unwrap_or_else(|| {
         keys.push(expression);

@@ -29,7 +29,7 @@ impl Parser<'_> {
         self.optional_legacy_hints()
     }
 
-    /// Hints without WITH, which may also stand before the alias.
+    /// Hints without WITH, which may also appear before the alias.
     pub(super) fn optional_legacy_hints(&mut self) -> Parsed<Vec<TableHint>> {
         if self.hint_in_parentheses_follows() {
             return self.hint_list();
@@ -37,7 +37,7 @@ impl Parser<'_> {
         if self.take_keyword(Keyword::Holdlock) { Ok(vec![TableHint::HoldLock]) } else { Ok(Vec::new()) }
     }
 
-    /// Whether `(` is followed by the name of a hint, which makes it a hint list and no argument list.
+    /// Whether `(` is followed by the name of a hint, which makes it a hint list and not an argument list.
     pub(super) fn hint_in_parentheses_follows(&self) -> bool {
         if !self.at(TokenKind::OpenParen) {
             return false;

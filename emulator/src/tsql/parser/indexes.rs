@@ -1,4 +1,4 @@
-//! CREATE, ALTER and DROP INDEX. Indexes of other kinds than rows by keys are known by name only.
+//! CREATE, ALTER and DROP INDEX. Indexes other than ordinary rowstore indexes are recognised by name only.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser};
@@ -94,7 +94,7 @@ impl Parser<'_> {
         Ok((index, self.object_name_of(3)?))
     }
 
-    /// `WITH (options)` and `ON filegroup`. Of the options two change results.
+    /// `WITH (options)` and `ON filegroup`. Only `IGNORE_DUP_KEY` and `DROP_EXISTING` affect results.
     fn index_clauses(&mut self, create: &mut CreateIndex) -> Parsed<()> {
         if self.at_keyword(Keyword::With) && self.token_ahead(1).kind == TokenKind::OpenParen {
             self.advance();

@@ -1,4 +1,4 @@
-//! Tokens to tree: the grammar of T-SQL, one file per family of statements.
+//! The parser: turns tokens into a syntax tree, with one file per family of statements.
 //!
 //! Recursive descent with one token of lookahead nearly everywhere. Statement boundaries come from the
 //! reserved words: a semicolon is optional, and no reserved word is ever taken as an alias.
@@ -6,13 +6,13 @@
 //! | module | parses |
 //! |---|---|
 //! | `entry` | whole batches, parameter declarations |
-//! | `stream` | the token stream: looking ahead, taking, refusing |
+//! | `stream` | the token stream: lookahead, consuming and rejecting tokens |
 //! | `names` | identifiers, object names, data types |
 //! | `expressions`, `primaries`, `functions` | values and conditions |
 //! | `query`, `grouping`, `tables`, `pivot`, `for_clause`, `hints` | SELECT |
 //! | `dml`, `merge` | INSERT, UPDATE, DELETE, MERGE |
 //! | `statements` | which statement starts here, and where it ends |
-//! | `control_flow`, `messages`, `variables`, `set_options`, `execute`, `transactions`, `cursors` | statements around data |
+//! | `control_flow`, `messages`, `variables`, `set_options`, `execute`, `transactions`, `cursors` | procedural code |
 //! | `broker`, `broker_ddl`, `queues` | Service Broker |
 //! | `definitions` | which CREATE, ALTER or DROP it is |
 //! | `table_definition`, `alter_table`, `indexes`, `procedure`, `user_function`, `sequence`, `trigger`, `view`, `database` | definitions |

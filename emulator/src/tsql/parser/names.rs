@@ -121,7 +121,7 @@ impl Parser<'_> {
         Ok(self.string_of(token))
     }
 
-    /// The text of a string token with doubled quotes undone.
+    /// The text of a string token, with doubled quotes unescaped.
     pub(super) fn string_of(&self, token: Token) -> String {
         let bare = self.bare_text(token);
         if self.text_of(token).starts_with('"') {

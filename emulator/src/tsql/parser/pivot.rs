@@ -7,7 +7,7 @@ use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
 impl Parser<'_> {
-    /// Puts every PIVOT and UNPIVOT that follows a source around it. In place, since sources nest deeply.
+    /// Wraps a source in every PIVOT and UNPIVOT that follows it. Works in place, because sources nest deeply.
     pub(super) fn turn(&mut self, source: &mut TableSource) -> Parsed<()> {
         let mut height = 0;
         while self.at_keyword(Keyword::Pivot) || self.at_keyword(Keyword::Unpivot) {

@@ -90,7 +90,7 @@ impl Parser<'_> {
     fn case(&mut self) -> Parsed<Expr> {
         self.advance();
         if self.at_keyword(Keyword::When) {
-            // A condition is many rules deep.
+            // Parsing a condition goes through many nested rules.
             let branches = self.nested(Cost::Expression, |parser| parser.case_branches(Self::condition))?;
             let otherwise = self.case_end()?;
             return Ok(Expr::SearchedCase { branches, otherwise });
@@ -212,7 +212,8 @@ impl Parser<'_> {
     }
 }
 
-/// `value AT TIME ZONE zone`. What follows the zone was read with it: `v AT TIME ZONE a AT TIME ZONE b` means b last.
+/// Builds `value AT TIME ZONE zone`. The parsed `zone` includes any further AT TIME ZONE, so this regroups them: in
+/// `v AT TIME ZONE a AT TIME ZONE b`, `b` applies last.
 fn at_time_zone(value: Expr, zone: Expr) -> Expr {
     match zone {
         Expr::AtTimeZone { operand: first, zone } => {

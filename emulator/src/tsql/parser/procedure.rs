@@ -66,7 +66,7 @@ impl Parser<'_> {
         Ok(Parameter { name, data_type, default, output, read_only })
     }
 
-    /// A constant, or a bare word that stands for a string.
+    /// A constant, or a bare word that is treated as a string.
     fn parameter_default(&mut self) -> Parsed<Expr> {
         if self.at_ident() {
             return Ok(Expr::string(self.ident()?.text));

@@ -81,7 +81,7 @@ impl Parser<'_> {
         )
     }
 
-    /// How far ahead the token after the parenthesis is that closes the one at `open`.
+    /// The lookahead distance of the token after the parenthesis that closes the one at `open`.
     pub(super) fn after_closing(&self, open: usize) -> usize {
         let mut distance = open;
         let mut depth = 0;

@@ -9,12 +9,12 @@ use crate::tsql::lexer::TokenKind;
 
 /// The words that options of a queue begin with.
 const QUEUE_OPTIONS: [&str; 4] = ["STATUS", "RETENTION", "ACTIVATION", "POISON_MESSAGE_HANDLING"];
-/// Most readers of a queue.
+/// The upper limit of `MAX_QUEUE_READERS`.
 const MOST_READERS: u16 = 32_767;
 
 impl Parser<'_> {
-    /// CREATE QUEUE, after QUEUE. An ACTIVATION that lacks its procedure, readers or EXECUTE AS is refused at
-    /// the queue's name (M014).
+    /// CREATE QUEUE, after QUEUE. An ACTIVATION that lacks its procedure, readers or EXECUTE AS is rejected with an
+    /// error at the queue's name (M014).
     pub(super) fn create_queue(&mut self) -> Parsed<BrokerDdl> {
         let name = self.object_name_of(3)?;
         let name_token = self.previous_token();
@@ -49,7 +49,7 @@ impl Parser<'_> {
         Ok(BrokerDdl::AlterQueue { name, action })
     }
 
-    /// `WITH (MAXDOP = n)`, `WITH (LOB_COMPACTION = ON)`: about how the work is done only.
+    /// `WITH (MAXDOP = n)`, `WITH (LOB_COMPACTION = ON)`. These only affect how the work is done, so they are skipped.
     fn queue_maintenance_option(&mut self) -> Parsed<()> {
         if self.at_keyword(Keyword::With) && self.token_ahead(1).kind == TokenKind::OpenParen {
             self.advance();

@@ -156,7 +156,7 @@ impl Parser<'_> {
         Ok(())
     }
 
-    /// What follows ALTER ROLE: the role, and what becomes of it.
+    /// The rest of ALTER ROLE: the role and the action.
     pub(super) fn role_change(&mut self) -> Parsed<(Ident, RoleAction)> {
         let name = self.ident()?;
         let action = if self.take_keyword(Keyword::Add) {
@@ -286,7 +286,7 @@ impl Parser<'_> {
         Some(words.join(" "))
     }
 
-    /// A principal; PUBLIC is a reserved word and one too.
+    /// A principal. PUBLIC is accepted although it is a reserved word.
     fn principal(&mut self) -> Parsed<Ident> {
         if self.at_keyword(Keyword::Public) {
             let token = self.advance();

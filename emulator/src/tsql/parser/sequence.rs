@@ -8,7 +8,7 @@ use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
 impl Parser<'_> {
-    /// A sequence, behind SEQUENCE.
+    /// A sequence, after SEQUENCE.
     pub(super) fn sequence(&mut self, create: bool) -> Parsed<StatementKind> {
         let name = self.object_name_of(3)?;
         let mut sequence = SequenceDefinition {

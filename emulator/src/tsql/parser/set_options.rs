@@ -62,8 +62,8 @@ impl Parser<'_> {
         Ok(StatementKind::SetOptions(options))
     }
 
-    /// `RECONFIGURE [WITH OVERRIDE]` and `CHECKPOINT [seconds]`. No setting waits to be installed here, and no page to be
-    /// written: they set nothing.
+    /// `RECONFIGURE [WITH OVERRIDE]` and `CHECKPOINT [seconds]`. The emulator has no pending settings to apply and no
+    /// pages to write, so both parse as an empty list of SET options.
     pub(super) fn without_effect(&mut self) -> Parsed<StatementKind> {
         let is_checkpoint = self.take_keyword(Keyword::Checkpoint);
         if is_checkpoint {
@@ -121,7 +121,7 @@ impl Parser<'_> {
         fail(ParseError::unknown_option(self.text_of(token), "SET option", token.line))
     }
 
-    /// A constant, a variable, or a bare word that stands for a string.
+    /// A constant, a variable, or a bare word that is treated as a string.
     fn option_value(&mut self) -> Parsed<Expr> {
         if self.at_ident() {
             return Ok(Expr::string(self.ident()?.text));

@@ -1,4 +1,4 @@
-//! Which statement starts here, and where it ends.
+//! Statement dispatch and statement boundaries.
 
 use super::stream::{Cost, Failure, Parsed, Parser, fail};
 use crate::tsql::ast::broker::BrokerStatement;
@@ -48,12 +48,12 @@ impl Parser<'_> {
         any
     }
 
-    /// END of a block, which END CONVERSATION is not.
+    /// Whether the next token is the END of a block, as opposed to END CONVERSATION.
     fn at_block_end(&self) -> bool {
         self.at_keyword(Keyword::End) && !self.is_word_ahead(1, "CONVERSATION")
     }
 
-    /// Whether ELSE comes next, semicolons aside; takes those then.
+    /// Whether ELSE comes next after any semicolons. If so, consumes the semicolons.
     pub(super) fn at_else_after_semicolons(&mut self) -> bool {
         let position = self.position();
         self.take_semicolons();
@@ -119,8 +119,8 @@ impl Parser<'_> {
         self.unexpected()
     }
 
-    /// SEND, GET CONVERSATION GROUP or MOVE CONVERSATION: no reserved words, yet no names where their next
-    /// word says so.
+    /// Whether SEND, GET CONVERSATION GROUP or MOVE CONVERSATION comes next. These verbs are not reserved, so the
+    /// following words distinguish them from names.
     pub(super) fn at_conversation_verb(&self) -> bool {
         match self.token_ahead(1).kind {
             TokenKind::Keyword(Keyword::On) => self.at_word("SEND") && self.is_word_ahead(2, "CONVERSATION"),
@@ -207,7 +207,7 @@ impl Parser<'_> {
     }
 }
 
-/// A conversation statement as an ordinary one.
+/// Wraps a conversation statement in a `StatementKind`.
 pub(super) fn broker(statement: BrokerStatement) -> StatementKind {
     StatementKind::Broker(Box::new(statement))
 }

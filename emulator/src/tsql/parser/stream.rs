@@ -1,4 +1,4 @@
-//! The token stream as the grammar sees it: looking ahead, taking tokens, refusing them.
+//! The token stream that the grammar rules use: lookahead, and consuming or rejecting tokens.
 
 use super::control_flow::Labels;
 use super::entry::ParseOptions;
@@ -12,20 +12,20 @@ use crate::tsql::lexer::{Token, TokenKind, Tokens, tokenize};
 /// Why a rule did not yield a node.
 #[derive(Debug)]
 pub(super) enum Failure {
-    /// The text is no T-SQL.
+    /// The text is not valid T-SQL.
     Syntax(Box<ParseError>),
-    /// The text is T-SQL that the emulator does not offer; names the construct.
+    /// The text is T-SQL that the emulator does not support. Holds the name of the construct.
     Unsupported(&'static str),
 }
 
 /// What a rule yields.
 pub(super) type Parsed<T> = Result<T, Failure>;
 
-/// How deep a batch may nest, in levels of statements. A server answers 191 at a depth that depends on its
-/// stack; this one keeps the parser and every walk over the tree within a thread of 2 MiB.
+/// The maximum nesting depth of a batch, in levels of statements. SQL Server raises 191 at a depth that depends on its
+/// stack. This limit keeps the parser and every tree traversal within a thread stack of 2 MiB.
 const MAX_DEPTH: u32 = 500;
 
-/// What one level of nesting takes from [`MAX_DEPTH`]: the more rules lie within it, the more stack it uses.
+/// How much of [`MAX_DEPTH`] one level of nesting uses. The more rules a level goes through, the more stack it needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Cost {
     /// A statement in another, a sign: 500 levels.
@@ -36,7 +36,7 @@ pub(super) enum Cost {
     Query = 3,
 }
 
-/// A batch on its way from tokens to tree.
+/// The state of the parser for one batch.
 pub(super) struct Parser<'t> {
     /// The batch.
     pub(super) text: &'t str,
@@ -51,7 +51,7 @@ pub(super) struct Parser<'t> {
     pub(super) loop_depth: u32,
     /// Whether the body of a trigger is being parsed.
     pub(super) in_trigger: bool,
-    /// What the variables of the text are there for, where it is not their value.
+    /// The roles of variable tokens that are not used for their value.
     pub(super) variables: VariableTokens,
 }
 
@@ -99,7 +99,7 @@ impl<'t> Parser<'t> {
         &self.text[token.start as usize..token.end as usize]
     }
 
-    /// The index of the next token, to say later where something stood.
+    /// The index of the next token, for referring to this position later.
     pub(super) fn position(&self) -> usize {
         self.position
     }
@@ -188,27 +188,27 @@ impl<'t> Parser<'t> {
         found
     }
 
-    /// Takes a token of this kind or refuses what stands there.
+    /// Consumes a token of this kind, or fails at the next token.
     pub(super) fn expect(&mut self, kind: TokenKind) -> Parsed<()> {
         if self.take(kind) { Ok(()) } else { self.unexpected() }
     }
 
-    /// Takes this reserved word or refuses what stands there.
+    /// Consumes this reserved word, or fails at the next token.
     pub(super) fn expect_keyword(&mut self, keyword: Keyword) -> Parsed<()> {
         self.expect(TokenKind::Keyword(keyword))
     }
 
-    /// Takes this word or refuses what stands there.
+    /// Consumes this word, or fails at the next token.
     pub(super) fn expect_word(&mut self, word: &str) -> Parsed<()> {
         if self.take_word(word) { Ok(()) } else { self.unexpected() }
     }
 
-    /// Takes these words or refuses the first that differs.
+    /// Consumes these words, or fails at the first token that differs.
     pub(super) fn expect_words(&mut self, words: &[&str]) -> Parsed<()> {
         words.iter().try_for_each(|word| self.expect_word(word))
     }
 
-    /// Refuses anything but the end of the text.
+    /// Fails unless the parser is at the end of the text.
     pub(super) fn expect_end(&self) -> Parsed<()> {
         if self.at(TokenKind::End) { Ok(()) } else { self.unexpected() }
     }
@@ -266,7 +266,7 @@ impl<'t> Parser<'t> {
         (MAX_DEPTH - self.depth) as usize
     }
 
-    /// Refuses the next token.
+    /// Fails with a syntax error at the next token.
     pub(super) fn unexpected<T>(&self) -> Parsed<T> {
         fail(self.unexpected_error())
     }
@@ -286,7 +286,7 @@ impl<'t> Parser<'t> {
         }
     }
 
-    /// Refuses a token that was taken already.
+    /// Fails with a syntax error at a token that was already consumed.
     pub(super) fn unexpected_at<T>(&mut self, position: usize) -> Parsed<T> {
         self.rewind(position);
         self.unexpected()
@@ -303,7 +303,7 @@ impl<'t> Parser<'t> {
     }
 }
 
-/// A rule's answer to text that is no T-SQL.
+/// Fails a rule with a syntax error.
 pub(super) fn fail<T>(error: ParseError) -> Parsed<T> {
     Err(Failure::Syntax(Box::new(error)))
 }

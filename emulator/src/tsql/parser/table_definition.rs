@@ -1,6 +1,6 @@
 //! CREATE TABLE and every list of columns and constraints.
 //!
-//! Storage clauses (filegroups, compression, fill factors) are read and dropped.
+//! Storage clauses (filegroups, compression, fill factors) are parsed and ignored.
 
 use super::definitions::ddl;
 use super::stream::{Parsed, Parser};
@@ -153,14 +153,14 @@ impl Parser<'_> {
         Ok(true)
     }
 
-    /// `CONSTRAINT name NULL`, whose name the server forgets too.
+    /// Whether `CONSTRAINT name [NOT] NULL` comes next. The name is discarded, as in SQL Server.
     fn at_named_nullability(&self) -> bool {
         let null = self.is_keyword_ahead(2, Keyword::Null);
         let not_null = self.is_keyword_ahead(2, Keyword::Not) && self.is_keyword_ahead(3, Keyword::Null);
         null || not_null
     }
 
-    /// SPARSE and the like; what changes how values are stored or seen is refused.
+    /// SPARSE and similar properties. Properties that change how values are stored or seen are rejected.
     fn column_word_property(&mut self) -> Parsed<bool> {
         if self.take_word("SPARSE") {
             return Ok(true);

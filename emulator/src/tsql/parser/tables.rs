@@ -97,7 +97,7 @@ impl Parser<'_> {
         Ok(Some(JoinKind::Inner))
     }
 
-    /// LOOP, HASH, MERGE, REMOTE: about plans only.
+    /// LOOP, HASH, MERGE, REMOTE. These hints only affect query plans.
     fn join_hint(&mut self) -> bool {
         self.take_word("LOOP")
             || self.take_word("HASH")

@@ -7,7 +7,7 @@ use crate::tsql::ast::{Span, StatementKind};
 use crate::tsql::error::ParseError;
 use crate::tsql::keywords::Keyword;
 
-/// Triggers that are not built, by what they stand ON.
+/// The unsupported kinds of triggers, named by their ON clause.
 const ELSEWHERE: &str = "triggers ON DATABASE or ALL SERVER";
 
 impl Parser<'_> {
@@ -56,7 +56,7 @@ impl Parser<'_> {
         Ok(ddl(DdlStatement::Trigger(Box::new(definition))))
     }
 
-    /// `FOR`, `AFTER` or `INSTEAD OF`: whether it is the last.
+    /// Parses `FOR`, `AFTER` or `INSTEAD OF`. Returns true for `INSTEAD OF`.
     fn trigger_time(&mut self) -> Parsed<bool> {
         if self.take_word("INSTEAD") {
             self.expect_keyword(Keyword::Of)?;

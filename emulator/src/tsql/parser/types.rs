@@ -9,7 +9,7 @@ use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
 impl Parser<'_> {
-    /// CREATE TYPE, behind those words.
+    /// CREATE TYPE, after those words.
     pub(super) fn create_type(&mut self) -> Parsed<StatementKind> {
         let name = self.object_name_of(2)?;
         if self.at_keyword(Keyword::External) {
@@ -24,7 +24,7 @@ impl Parser<'_> {
         self.at_word("XML") && self.is_keyword_ahead(1, Keyword::Schema)
     }
 
-    /// CREATE, ALTER or DROP XML SCHEMA COLLECTION, behind the verb.
+    /// CREATE, ALTER or DROP XML SCHEMA COLLECTION, after the verb.
     pub(super) fn schema_collection(&mut self, verb: Keyword) -> Parsed<StatementKind> {
         self.advance();
         self.advance();

@@ -1,7 +1,7 @@
-//! T-SQL that is recognised by its name only: what it is called, and where it ends.
+//! T-SQL that is recognised by name only. This module finds the name of such a statement and where it ends.
 //!
-//! A statement of this kind is no error of syntax; it says what it is when it runs. Its end is found without
-//! its grammar: at a semicolon or before a word that begins a statement, outside parentheses.
+//! Such a statement is not a syntax error; it is reported by name when it runs. Its end is found without parsing it: at
+//! a semicolon or before a word that begins a statement, outside parentheses.
 
 use super::stream::{Failure, Parsed, Parser, fail};
 use crate::tsql::ast::StatementKind;
@@ -9,7 +9,7 @@ use crate::tsql::error::ParseError;
 use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
-/// Kinds of objects that CREATE, ALTER and DROP know by name, in the words that follow those.
+/// Kinds of objects that are recognised by name only, as the words that follow CREATE, ALTER or DROP.
 const KNOWN_OBJECTS: [&str; 37] = [
     "AGGREGATE",
     "APPLICATION ROLE",
@@ -66,12 +66,12 @@ const KNOWN_STATEMENTS: [(&[Keyword], &str); 11] = [
 ];
 
 impl Parser<'_> {
-    /// A rule's answer to T-SQL that the emulator does not offer.
+    /// Fails a rule because the emulator does not support the construct.
     pub(super) fn unsupported<T>(&self, construct: &'static str) -> Parsed<T> {
         Err(Failure::Unsupported(construct))
     }
 
-    /// The statement that starts here as one that is not offered.
+    /// Skips the statement that starts here and returns it as an unsupported statement.
     pub(super) fn unsupported_statement(&mut self, construct: &str) -> StatementKind {
         self.advance();
         self.skip_to_next_statement();
@@ -98,7 +98,7 @@ impl Parser<'_> {
         Ok(self.unsupported_statement(&construct))
     }
 
-    /// `BACKUP CERTIFICATE`, `RESTORE DATABASE`: the kind belongs to the name.
+    /// The construct's name. For BACKUP and RESTORE it includes the kind: `BACKUP CERTIFICATE`, `RESTORE DATABASE`.
     fn backup_name(&self, name: &str) -> String {
         let next = self.token_ahead(1);
         let kind = matches!(next.kind, TokenKind::Word | TokenKind::Keyword(_));
@@ -133,7 +133,7 @@ impl Parser<'_> {
         })
     }
 
-    /// A module that is not offered; its text runs to the end of the batch.
+    /// An unsupported module. Its text runs to the end of the batch.
     pub(super) fn unsupported_module(&mut self, construct: &str) -> Parsed<StatementKind> {
         while !self.at(TokenKind::End) {
             if self.at(TokenKind::Invalid) {

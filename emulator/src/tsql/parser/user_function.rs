@@ -54,7 +54,7 @@ impl Parser<'_> {
         Ok(FunctionResult::Rows { variable, elements: self.table_elements()? })
     }
 
-    /// WITH of a function: whether NULL among the arguments gives NULL.
+    /// Parses the WITH clause of a function. Returns whether it has `RETURNS NULL ON NULL INPUT`.
     fn function_options(&mut self, options: &mut ModuleOptions) -> Parsed<bool> {
         let mut null_on_null = false;
         if !self.take_keyword(Keyword::With) {
@@ -90,7 +90,7 @@ impl Parser<'_> {
         }
     }
 
-    /// The query of an inline function, in as many parentheses as somebody likes.
+    /// The query of an inline function, in any number of parentheses.
     fn returned_query(&mut self) -> Parsed<(With, Query)> {
         let wrapped = self.at(TokenKind::OpenParen)
             && matches!(

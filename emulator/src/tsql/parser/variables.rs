@@ -1,6 +1,6 @@
 //! DECLARE, and SET of a variable.
 //!
-//! Knows which variables the text declares, not what they hold.
+//! This module tracks which variables the text declares, but not their values.
 
 use std::collections::BTreeMap;
 
@@ -11,23 +11,23 @@ use crate::tsql::ast::{StatementKind, VariableName};
 use crate::tsql::keywords::Keyword;
 use crate::tsql::lexer::TokenKind;
 
-/// What variables of the text are there for, where it is not their value; by the index of their token.
+/// The roles of variables that are not used for their value, by token index.
 #[derive(Debug, Default)]
 pub(super) struct VariableTokens(BTreeMap<usize, VariableRole>);
 
-/// What a variable is there for.
+/// The role of a variable token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum VariableRole {
     /// It is declared here.
     Declared,
     /// It names a parameter of a procedure that is called.
     Parameter,
-    /// It stands for a table.
+    /// It is used as a table.
     Table,
 }
 
 impl Parser<'_> {
-    /// A variable in a role other than that of its value.
+    /// Parses a variable that is not used for its value, and records its role.
     pub(super) fn variable_as(&mut self, role: VariableRole) -> Parsed<VariableName> {
         let position = self.position();
         let name = self.variable()?;
@@ -114,7 +114,7 @@ impl Parser<'_> {
             return Ok(VariableChange::Method { method, arguments: self.call_arguments()? });
         }
         if variable.is_system() {
-            // The server's own functions are not assignable, and nothing tells them from variables here.
+            // System functions are not assignable, and the parser cannot distinguish them from variables here.
             self.rewind(self.position() - 1);
             return self.unexpected();
         }

@@ -1,11 +1,11 @@
-//! Statements taken apart and put together again: whatever comes out parses or is an error.
+//! Fuzzes the parser with mutated statements: every input must either parse or return an error.
 
 use rand::RngExt;
 use rand::rngs::StdRng;
 
 use crate::tsql::{ParseOptions, parse_batch};
 
-/// Pieces that open something, or stand where few expect them.
+/// Fragments that open a construct or appear in unexpected places.
 const PIECES: [&str; 24] = [
     "(",
     ")",

@@ -1,4 +1,4 @@
-//! Nesting: what is allowed fits a thread's stack, what is not is error 191.
+//! Nesting limits: allowed depths fit a thread's stack, and deeper nesting is error 191.
 
 use crate::tsql::parser::{ParseOptions, parse_batch};
 

@@ -25,7 +25,7 @@ fn statements(text: &str) -> Vec<Statement> {
     batch(text).statements
 }
 
-/// What the only statement of a text says.
+/// The kind of the only statement in a text.
 fn only(text: &str) -> StatementKind {
     let mut statements = statements(text);
     assert_eq!(statements.len(), 1, "{text}");

@@ -1,17 +1,17 @@
-//! Scripts with a word too many, too few or in the wrong place: this parser beside Microsoft's.
+//! Compares this parser with Microsoft's on scripts that have an extra, missing or misplaced word.
 //!
-//! The scripts are those of `accepted.txt` and of the documented programs, broken by a generator that always
-//! begins with the same seed. `TSQL_CHECK` names Microsoft's parser, as for the snippets. Statements that are
-//! known by their first words only are refused whatever follows, so only what Microsoft's parser accepts of them
-//! can differ.
+//! The scripts come from `accepted.txt` and the documented programs, mutated by a generator with a fixed seed.
+//! `TSQL_CHECK` names Microsoft's parser, as for the snippets. Statements that are recognised only by their first words
+//! are rejected whatever follows, so for them the parsers can differ only where Microsoft's accepts the text.
 //!
-//! What is judged differently, and why it stays so:
-//! - options of databases, tables and sequences that mean nothing here are read past, whatever their values are;
-//! - permissions are read as words, since the server has hundreds of them, so one word too many is found when they are looked
-//!   up;
-//! - a word at the beginning of a batch names a procedure, and some that Microsoft's parser keeps for itself do, too;
-//! - labels without a GOTO's target, or there twice, are refused here at once, as a server does when it compiles; Microsoft's
-//!   parser leaves that to the server. The same goes for names that begin with a dot, and for lists without a column.
+//! Known differences, and why they remain:
+//! - Options of databases, tables and sequences that have no effect here are skipped, whatever their values.
+//! - Permissions are parsed as plain words, because SQL Server has hundreds of them. An extra word is only found when
+//!   the permission is looked up.
+//! - A word at the start of a batch names a procedure, including some words that Microsoft's parser reserves.
+//! - Missing GOTO targets and duplicate labels are rejected here immediately, as SQL Server does when it compiles;
+//!   Microsoft's parser leaves that to the server. The same applies to names that begin with a dot, and to lists
+//!   without a column.
 
 use std::collections::BTreeSet;
 
@@ -24,9 +24,9 @@ use fastrand::Rng;
 const ACCEPTED: &str = include_str!("accepted.txt");
 const DOCUMENTED: &str = include_str!("../../../interpreter/tests/documented.txt");
 
-/// How many texts are judged.
+/// The number of texts to compare.
 const TEXTS: usize = 2000;
-/// How many of a hundred may be judged differently.
+/// The maximum percentage of texts on which the parsers may disagree.
 const MOST_PERCENT: usize = 2;
 
 #[test]
@@ -53,7 +53,7 @@ fn broken_scripts_are_judged_as_microsofts_parser_does() {
     assert!(differing.len() * 100 <= TEXTS * MOST_PERCENT);
 }
 
-/// Whether a text runs that Microsoft's parser refuses, or the other way round.
+/// Whether the emulator would run a text that Microsoft's parser rejects, or the other way round.
 fn differs(text: &str, accepted: bool) -> bool {
     match parse_batch(text, ParseOptions::default()) {
         Err(_) => accepted,

@@ -1,7 +1,7 @@
-//! Snippets that a server accepts or refuses, one per line of two files.
+//! Snippets that SQL Server accepts or rejects, one per line in two files.
 //!
-//! The files are the ground on which this parser and Microsoft's agree. With the environment variable
-//! `TSQL_CHECK` naming the program `tsql-check`, the files themselves are put to Microsoft's parser.
+//! The files hold the cases on which this parser and Microsoft's agree. If the environment variable `TSQL_CHECK` names
+//! the program `tsql-check`, the files are also checked with Microsoft's parser.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -41,12 +41,12 @@ fn microsofts_parser_agrees_with_both_files() {
     }
 }
 
-/// Whether an answer says that the text is right.
+/// Whether a response says that the text is valid.
 pub(super) fn accepts(answer: &str) -> bool {
     answer.contains("\"errors\": []")
 }
 
-/// Puts texts to Microsoft's parser; one answer for each.
+/// Sends texts to Microsoft's parser and returns one response for each.
 pub(super) fn ask(program: &std::ffi::OsStr, lines: &[&str]) -> Vec<String> {
     let mut child = Command::new(program)
         .arg("--json")
