@@ -309,8 +309,8 @@ impl Parser<'_> {
         self.ident()
     }
 
-    /// Whether an alias without AS comes next: an identifier that is no label, and not RECEIVE where a
-    /// RECEIVE statement follows.
+    /// Whether an alias without AS comes next: an identifier that is neither a label nor the start of a RECEIVE
+    /// statement.
     pub(super) fn at_alias(&self) -> bool {
         self.at_ident() && self.token_ahead(1).kind != TokenKind::Colon && !self.at_receive_statement()
     }

@@ -74,7 +74,7 @@ impl Parser<'_> {
         self.is_keyword_ahead(1, Keyword::Table) || with_as
     }
 
-    /// `@t [AS] TABLE (..)`, which stands alone in its DECLARE.
+    /// `@t [AS] TABLE (..)`, which must be the only declaration in its DECLARE.
     fn declare_table(&mut self) -> Parsed<StatementKind> {
         let name = self.variable_as(VariableRole::Declared)?;
         self.take_keyword(Keyword::As);
