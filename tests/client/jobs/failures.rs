@@ -147,7 +147,7 @@ async fn an_outage_slows_the_handlers_down_and_keeps_the_backlog_in_the_queue() 
 }
 
 #[tokio::test(start_paused = true)]
-#[ignore = "takes about five minutes in a debug build"]
+#[ignore = "takes about 17 minutes in a debug build"]
 async fn an_outage_of_six_hours_dead_letters_none_of_10_000_jobs() {
     outage(10_000, 6 * HOUR).await;
 }

@@ -85,7 +85,7 @@ pub(crate) fn identity_update(column: &str) -> SqlError {
     SqlError::new(8102, format!("Cannot update identity column '{column}'."))
 }
 
-/// 272: UPDATE or INSERT of a `rowversion` column.
+/// 273: UPDATE or INSERT of a `rowversion` column.
 pub(crate) fn rowversion_value() -> SqlError {
     SqlError::new(
         273,

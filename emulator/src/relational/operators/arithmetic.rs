@@ -1,6 +1,6 @@
 //! The operators `+ - * / % & | ^ ~ -x` on values, and the types of their results.
 //!
-//! [`result_type`] decides when an expression is bound; [`compute`] works on values already converted to the operand
+//! `operation` decides when an expression is bound; [`compute`] works on values already converted to the operand
 //! type it names.
 
 use super::arithmetic_types::operator_name;
