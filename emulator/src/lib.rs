@@ -20,8 +20,8 @@
 //! 3. `interpreter` walks the tree. Control flow and variables are its own; every statement that touches data
 //!    becomes one engine call under the instance's mutex, with `relational` evaluating expressions and
 //!    queries inside it and `catalog` showing the engine's state as views.
-//! `engine` performs the operation, or reports that it has to wait. The session then waits outside the mutex and runs
-//! the operation again.
+//! 4. `engine` performs the operation, or reports that it has to wait. The session then waits outside the mutex
+//!    and runs the operation again.
 //! 5. A commit delivers what was sent: routing, validation, queues; waiting receivers are woken, and queue monitors are
 //!    evaluated.
 //! 6. Results leave as [`output`] events, which `tds` encodes as tokens.
