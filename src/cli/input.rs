@@ -1,6 +1,6 @@
 //! Opens the files that commands read, applies `--max-input` and `--code-page`, and words the errors.
 //!
-//! `activator::text::file` decodes the text. This module must not know what the text means.
+//! `activator::text::file` decodes the text.
 
 use std::fs::File;
 use std::io;

@@ -10,6 +10,7 @@
 //! | `plan` | binding of query expressions, and the structure of plans |
 //! | `access` | which index a condition can use |
 //! | `source`, `rows`, `broker_rows`, `join`, `hashed` | the rows of FROM |
+//! | `first_rows` | TOP with ORDER BY, without reading the whole table |
 //! | `group` | grouping |
 //! | `window`, `other_rows`, `percentile` | window functions |
 //! | `run` | running plans |
