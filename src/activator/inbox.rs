@@ -12,11 +12,10 @@ use std::fmt;
 use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{mpsc, oneshot};
 
-/// Events that wait before senders are held up.
+/// How many events can wait in the channel before senders block.
 const CAPACITY: usize = 64;
 
-/// Hands events to a running [`Activator`](crate::activator::Activator), as its own listeners do. Cheap to
-/// clone.
+/// Sends events to a running [`Activator`](crate::activator::Activator), as its own listeners do. Cheap to clone.
 ///
 /// For programs that learn of waiting messages by other means, and for tests.
 #[derive(Debug, Clone)]
@@ -24,7 +23,7 @@ pub struct EventSender {
     inputs: mpsc::Sender<Input>,
 }
 
-/// An event was not acted on, and nothing remembers it: send it again later.
+/// An event was neither acted on nor saved. Send it again later.
 ///
 /// The activator has stopped, or its journal cannot be written.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -58,8 +57,7 @@ impl EventSender {
         self.act(Event::Reconcile { listener, target }).await
     }
 
-    /// Hands in an event. The future that is answered waits for it to be acted on; events are taken in the
-    /// order of sending.
+    /// Sends an event, and returns a future that waits until it is acted on. Events are processed in the order sent.
     pub(crate) async fn send(
         &self,
         event: Event,
@@ -70,15 +68,14 @@ impl EventSender {
         Ok(async move { given.await.map_err(|_refused| NotHandled) })
     }
 
-    /// Hands in an event, and waits until everything that it leads to is done.
+    /// Sends an event, and waits until all work that it causes is done.
     pub(crate) async fn act(&self, event: impl Into<AnyEvent>) -> Result<(), NotHandled> {
         let (receipt, given) = Receipt::new(Until::Done);
         self.report(event, receipt).await;
         given.await.map_err(|_refused| NotHandled)
     }
 
-    /// Whether the loop takes an event and acts on it. Time passing is an event that does no harm at any
-    /// time.
+    /// Whether the loop still processes events. The probe is a tick, which is harmless at any time.
     pub(crate) async fn is_loop_alive(&self) -> bool {
         match self.send(Event::Tick, Until::Safe).await {
             Ok(acted_on) => acted_on.await.is_ok(),
@@ -96,10 +93,9 @@ impl EventSender {
 /// What a sender waits for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Until {
-    /// Nothing of the event depends on this process any more: what it led to is on disk, though processes may
-    /// still be starting.
+    /// The event no longer depends on this process: its effects are on disk, though processes may still be starting.
     Safe,
-    /// Everything it led to is done, or has failed.
+    /// All work that the event caused has finished or failed.
     Done,
 }
 
@@ -133,7 +129,7 @@ impl Inbox {
         self.sender.clone()
     }
 
-    /// The next event. Dropping the future loses none.
+    /// Returns the next event. Cancelling is safe: no event is lost.
     pub(crate) async fn next(&mut self) -> Input {
         self.inputs.recv().await.expect("the inbox holds a sender, so the channel is open")
     }
@@ -141,7 +137,7 @@ impl Inbox {
 
 /// Notifies the sender of an event once it has been processed. All work that the event causes shares it.
 ///
-/// Dropping any part without giving it fails the whole receipt.
+/// Dropping any clone without calling `give` fails the whole receipt.
 #[derive(Debug, Clone)]
 pub(crate) struct Receipt {
     sender: Option<Arc<Mutex<Option<oneshot::Sender<()>>>>>,
@@ -149,7 +145,7 @@ pub(crate) struct Receipt {
 }
 
 impl Receipt {
-    /// A receipt, and what learns of it.
+    /// Creates a receipt and the receiver that it notifies.
     pub(crate) fn new(until: Until) -> (Self, oneshot::Receiver<()>) {
         let (sender, given) = oneshot::channel();
         (Self { sender: Some(Arc::new(Mutex::new(Some(sender)))), until }, given)
@@ -160,7 +156,7 @@ impl Receipt {
         Self { sender: None, until: Until::Safe }
     }
 
-    /// The part for a process whose intent is journalled: it counts for those only who wait for its start.
+    /// The receipt for starting a process whose intent is journalled. Only an `Until::Done` sender waits for it.
     pub(crate) fn of_start(&self) -> Self {
         match self.until {
             Until::Safe => Self::none(),
@@ -170,7 +166,7 @@ impl Receipt {
 
     /// Marks this part as done. The last part notifies the sender.
     pub(crate) fn give(mut self) {
-        // Of several parts that are done at once exactly one gets the value.
+        // If several parts finish at the same time, exactly one of them gets the value.
         let last = self.sender.take().and_then(Arc::into_inner);
         let sender = last.and_then(|shared| shared.into_inner().unwrap_or_else(PoisonError::into_inner));
         if let Some(sender) = sender {

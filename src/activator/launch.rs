@@ -29,16 +29,16 @@ impl LaunchId {
         Self(Uuid::new_v4())
     }
 
-    /// A number from 0 to 1 that belongs to this launch and is as random as its id: what chance decides about
-    /// a launch is decided by its name, so that pure code needs no source of chance.
+    /// A number from 0 to 1 that is derived from the id and is as random as the id. Random decisions about a launch use
+    /// it, so that pure code needs no random number generator.
     #[must_use]
     pub(crate) fn chance(self) -> f64 {
-        // Digits that are random in a random id, and zero in the counted ones of tests.
+        // These bytes are random in a random id, and zero in the sequential ids of tests.
         let bytes = self.0.as_bytes();
         f64::from(u16::from_be_bytes([bytes[12], bytes[13]])) / f64::from(u16::MAX)
     }
 
-    /// The same as a plain identifier.
+    /// The id as a UUID.
     pub(crate) fn as_uuid(self) -> Uuid {
         self.0
     }
@@ -78,16 +78,16 @@ impl From<LaunchId> for String {
     }
 }
 
-/// A program's file at one time: what changes when it is replaced, rewritten or made executable.
+/// Identifies a version of a program file. It changes when the file is replaced, rewritten or made executable.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ImageStamp {
-    /// Number of the file on its device.
+    /// The inode number.
     pub inode: u64,
-    /// Seconds and nanoseconds of its last change, contents or permissions.
+    /// The time of the last change to the contents or permissions, as seconds and nanoseconds.
     pub changed: (i64, i64),
 }
 
-/// The queue a process is launched for, by the names the notification gave.
+/// The queue that a process is launched for, with the names from the notification.
 #[derive(Debug, Clone, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct Target {
     /// The server's own name.
@@ -133,7 +133,7 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    /// For a cell of a table.
+    /// A short form for a table cell.
     pub(crate) fn in_brief(self) -> String {
         match self {
             Self::Code(code) => format!("exit {code}"),

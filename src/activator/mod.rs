@@ -25,13 +25,13 @@
 //! | module | contents |
 //! |---|---|
 //! | `text`, `tasks` | utilities that do not depend on the activator |
-//! | [`launch`] | what names a launch, a process and its end |
-//! | `platform` | all that is asked of the operating system, the same names on each |
-//! | [`config`] | two file formats, one meaning |
-//! | [`notification`], `connections` | the words everybody uses: an event, a server |
-//! | `supervisor` | every decision about processes, without time and IO of its own |
+//! | [`launch`] | the identity of a launch and of a process, and how a process ended |
+//! | `platform` | operating system calls, with the same API on each system |
+//! | [`config`] | reads both file formats into one configuration |
+//! | [`notification`], `connections` | shared types: events and server connections |
+//! | `supervisor` | makes every decision about processes, without a clock or IO of its own |
 //! | `inbox` | how events reach the loop |
-//! | `state` | what outlives the daemon |
+//! | `state` | state that persists across restarts |
 //! | `monitoring` | log, [`status`], [`control`] socket, monitoring |
 //! | `feed` | passing messages to handlers that do not receive by themselves |
 //! | `http_client`, `http` | posting messages to the endpoints of applications of kind `http` |
@@ -39,8 +39,8 @@
 //! | `alerts` | reports warnings to a program or a webhook |
 //! | `pair` | which of two activators is the active one |
 //! | `scaler` | for KEDA, which starts handlers in pods of their own |
-//! | `watch` | what the servers say: notifications, and what looks at them find |
-//! | `daemon` | puts the rest together: the loop, the start, a changed configuration, the stop |
+//! | `watch` | listens for notifications and polls the servers |
+//! | `daemon` | combines the other modules: event loop, startup, reload and shutdown |
 //!
 //! Handlers survive the daemon and are adopted after a restart. The daemon reaches servers only through
 //! [`client`](crate::client), and depends on neither the command line nor the emulator.

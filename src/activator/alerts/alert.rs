@@ -6,9 +6,9 @@ use serde::Serialize;
 /// An alert, as the alert program and the webhook receive it. The field names are fixed.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 pub(super) struct Alert {
-    /// Whether it begins or ends.
+    /// Whether the warning has begun or ended.
     pub(super) event: Event,
-    /// Whose warning it is: an application, a notification service at its server, or `activator`.
+    /// The subject of the warning: an application, a notification service at its server, or `activator`.
     pub(super) subject: String,
     #[serde(flatten)]
     pub(super) warning: Warning,
@@ -36,7 +36,7 @@ impl Alert {
     }
 }
 
-/// The warnings that a status shows; a notification service that is not listened on is one, too.
+/// The active warnings in a status. A notification service that is failing or reconnecting also counts as a warning.
 pub(super) fn standing(status: &Status) -> Vec<Alert> {
     let of = |subject: &str, warning: &Warning| Alert {
         event: Event::Begun,
@@ -67,11 +67,11 @@ fn unheard(listener: &ListenerStatus) -> Option<Warning> {
     })
 }
 
-/// What people know.
+/// Tracks which warnings have already been alerted.
 #[derive(Debug, Default)]
 pub(super) struct Told {
     known: Vec<Alert>,
-    /// What the last look found for the first time.
+    /// Warnings that the last poll found for the first time. They are alerted if the next poll finds them too.
     fresh: Vec<Alert>,
 }
 

@@ -1,6 +1,6 @@
-//! Hands one alert to the program and to the address that the configuration names.
+//! Sends an alert to the configured program and webhook.
 //!
-//! A failed delivery is retried a few times and then logged. The address is never logged.
+//! A failed delivery is retried a few times and then logged. The webhook URL is never logged.
 
 use super::alert::Alert;
 use crate::activator::config::{AlertCommand, AlertSettings, AlertUrl};
@@ -21,7 +21,7 @@ use tokio::process::{Child, Command};
 const PATIENCE: Duration = Duration::from_secs(30);
 /// Pauses between attempts; there is one more attempt than pauses.
 const PAUSES: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(5), Duration::from_secs(15)];
-/// Most of a program's complaint that is logged, in bytes.
+/// The maximum number of bytes of a failed program's stderr that are logged.
 const COMPLAINT: usize = 2000;
 
 /// Where alerts go.
@@ -120,7 +120,7 @@ fn variables(alert: &Alert) -> [(&'static str, String); 6] {
 
 async fn hand_over(mut child: Child, body: &[u8]) -> Result<(), String> {
     if let Some(mut input) = child.stdin.take() {
-        // A program need not read what it is given.
+        // The program does not have to read its stdin.
         let _ = input.write_all(body).await;
     }
     let output = child.wait_with_output().await.map_err(|error| error.to_string())?;
@@ -253,7 +253,7 @@ mod tests {
         assert_eq!(told, format!("{expected}\nbegun orders; rm -rf"));
     }
 
-    /// The variables apply to a whole process, so the test above runs again in one of its own.
+    /// Environment variables apply to the whole process, so this reruns the test above in a child process.
     #[test]
     fn an_http_address_needs_no_ca_certificates() {
         let empty = tempfile::TempDir::new().unwrap();

@@ -13,7 +13,7 @@ use alert::Told;
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
 
-/// How often the board is looked at.
+/// How often the status board is polled.
 const LOOK: Duration = Duration::from_secs(5);
 
 /// Polls the board and sends alerts until dropped.

@@ -4,7 +4,7 @@
 
 use crate::client::{Error, ErrorKind};
 
-/// What was last said about a listener.
+/// The last logged state of a listener.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Health {
     last: Option<State>,
@@ -14,25 +14,25 @@ pub(crate) struct Health {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     Working,
-    /// Two failures of the same kind, and of the same number if it is the server's, are the same news.
+    /// Two failures count as the same state if they have the same kind and the same server error number, if any.
     Failing(ErrorKind, Option<u32>),
 }
 
 impl Health {
-    /// It works: the answer says whether that is news.
+    /// Records a success. Returns whether the state has changed.
     pub(crate) fn works(&mut self) -> bool {
         self.failures = 0;
         self.last.replace(State::Working) != Some(State::Working)
     }
 
-    /// It failed: the answer says whether that is news.
+    /// Records a failure. Returns whether the state has changed.
     pub(crate) fn fails(&mut self, error: &Error) -> bool {
         self.failures = self.failures.saturating_add(1);
         let state = State::Failing(error.kind(), error.server_number());
         self.last.replace(state) != Some(state)
     }
 
-    /// Failures since it worked last.
+    /// The number of failures since the last success.
     pub(crate) fn failures(&self) -> u32 {
         self.failures
     }

@@ -37,7 +37,7 @@ impl Link {
         Arc::ptr_eq(&self.broker, &other.broker)
     }
 
-    /// How it connects; the limit of its own pool is not in it.
+    /// The connection options. They do not include the size limit of the link's own pool.
     pub(crate) fn options(&self) -> &BrokerOptions {
         &self.options
     }
@@ -48,17 +48,17 @@ impl Link {
     }
 }
 
-/// The connection of each service that is or was listened on, by its name. Cheap to clone.
+/// The connection of each current or former notification service, by service name. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Links(Arc<Mutex<HashMap<String, Link>>>);
 
 impl Links {
-    /// This service is listened on over `link` from now on.
+    /// Records that this service uses `link` from now on.
     pub(crate) fn set(&self, service: &str, link: Link) {
         self.lock().insert(service.to_owned(), link);
     }
 
-    /// The connection of this service as it was last listened on.
+    /// The connection that this service used most recently.
     pub(crate) fn of(&self, service: &str) -> Option<Link> {
         self.lock().get(service).cloned()
     }
@@ -73,7 +73,7 @@ impl Links {
 pub(crate) struct UnusableConnection {
     /// Name of the service.
     pub(crate) service: String,
-    /// What is wrong with it; never shows the password.
+    /// Why the connection string is invalid. It never shows the password.
     pub(crate) source: client::Error,
 }
 

@@ -14,12 +14,12 @@ use crate::client::{Body, Charset, Text, detect};
 /// How the encoding of a body is found.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) enum Decoding {
-    /// From its bytes.
+    /// Detect the encoding from the bytes of the body.
     #[default]
     Detect,
-    /// The user has named it.
+    /// Use the encoding that the user has named.
     Named(BodyEncoding),
-    /// It is this one, unless the bytes clearly show another.
+    /// Use this encoding, unless the bytes clearly show another.
     Expected(Charset),
 }
 
@@ -37,7 +37,7 @@ pub(crate) struct Content<'a> {
 }
 
 impl<'a> Content<'a> {
-    /// A damaged envelope stays whole and is given as base64.
+    /// Unpacks a body. A damaged envelope is not unpacked, and the whole body is written as base64.
     pub(crate) fn of(body: &'a Body, decoding: Decoding) -> Self {
         let as_bytes = Decoding::Named(BodyEncoding::Bytes);
         match body.unpack() {
@@ -71,7 +71,7 @@ impl<'a> Content<'a> {
         self.into_fields_with(None)
     }
 
-    /// The same, unless the body is in this file.
+    /// Like `into_fields`, but if `file` is given, the fields refer to that file instead of holding the body.
     pub(super) fn into_fields_with(self, file: Option<&Path>) -> BodyFields {
         let inline = || match self.text() {
             Some(Text { text, charset, has_mark }) => {
@@ -91,7 +91,7 @@ impl<'a> Content<'a> {
         BodyFields { headers: self.headers.map(EnvelopeHeaders::new), body }
     }
 
-    /// The encoding of a reply that names none: that of this body, or UTF-16 if this body is not text.
+    /// The default encoding of replies: the encoding of this body, or UTF-16 if this body is not text.
     pub(crate) fn charset_of_replies(&self) -> Charset {
         match (self.decoding, self.text().map(|read| read.charset)) {
             (Decoding::Named(BodyEncoding::Text(named)), _) => named,
@@ -136,7 +136,7 @@ enum FedBody {
     Base64 {
         base64: String,
     },
-    /// In a file that is the handler's until it has answered.
+    /// The body is in a file, which the handler may use until it has answered.
     File {
         /// The absolute path.
         file: String,

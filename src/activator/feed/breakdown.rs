@@ -12,7 +12,7 @@ const MAX_SUMMARY: usize = 300;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Exit {
     pub(crate) outcome: Outcome,
-    /// Its last lines on stderr.
+    /// The last lines that the process wrote to stderr.
     pub(crate) stderr: String,
 }
 
@@ -44,7 +44,7 @@ impl Breakdown {
     }
 }
 
-/// The last whole lines that fit into [`MAX_STDERR`] bytes, or the end of a last line that does not.
+/// The last whole lines that fit into [`MAX_STDERR`] bytes. If the last line alone is longer, returns the end of it.
 fn end_of(text: &str) -> &str {
     let end =
         (text.len().saturating_sub(MAX_STDERR)..).find_map(|start| text.get(start..)).unwrap_or_default();

@@ -19,7 +19,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 const FILE_NAME: &str = "deliveries";
-/// The file is written anew when it has grown beyond this, and to a multiple of what it must hold.
+/// The file is compacted when it exceeds both this size and `COMPACT_GROWN` times its size after the last compaction.
 const COMPACT_ABOVE: u64 = 1024 * 1024;
 const COMPACT_GROWN: u64 = 4;
 /// A message that has not been handed over for this long is forgotten.
@@ -41,19 +41,19 @@ struct Log {
     open: HashMap<Key, Delivery>,
 }
 
-/// What is known of a message.
+/// The delivery state of one message.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Delivery {
     /// The number of its last attempt.
     attempt: u32,
     /// How many attempts have failed.
     failures: u32,
-    /// When it was handed over last, in seconds since 1970.
+    /// When the message was last handed over, in seconds since 1970.
     seen: u64,
 }
 
 impl Deliveries {
-    /// Reads what an earlier daemon left in the state folder, and continues from there.
+    /// Loads the deliveries that an earlier daemon left in the state folder.
     pub(crate) fn open(state_dir: &Path) -> io::Result<Self> {
         let path = state_dir.join(FILE_NAME);
         let open = match std::fs::read(&path) {
@@ -78,7 +78,7 @@ impl Deliveries {
         (attempt, log.note(message.key()))
     }
 
-    /// Takes back the last [`begin`](Self::begin) of a message that its handler has not read.
+    /// Undoes the last [`begin`](Self::begin) of a message that its handler has not read.
     pub(super) fn cancel(&self, message: &Message) -> io::Result<()> {
         let mut log = self.lock();
         let Some(delivery) = log.open.get_mut(&message.key()) else { return Ok(()) };
@@ -86,7 +86,7 @@ impl Deliveries {
         log.note(message.key())
     }
 
-    /// Notes that a message has failed.
+    /// Records that a message has failed.
     pub(super) fn fail(&self, message: &Message) -> io::Result<()> {
         let mut log = self.lock();
         let delivery = log.open.entry(message.key()).or_default();
@@ -95,12 +95,12 @@ impl Deliveries {
         log.note(message.key())
     }
 
-    /// How often a message has failed, as far as it was noted here.
+    /// How many failures of a message are recorded here.
     pub(super) fn failures(&self, message: &Message) -> u32 {
         self.lock().open.get(&message.key()).map_or(0, |delivery| delivery.failures)
     }
 
-    /// These messages are handled, and that is committed.
+    /// Removes messages that are handled and committed.
     pub(super) fn settle(&self, messages: &[Message]) -> io::Result<()> {
         let mut log = self.lock();
         let mut lines = String::new();
@@ -124,7 +124,7 @@ impl Log {
         self.write(&line)
     }
 
-    /// Half a line must not spoil the next one.
+    /// Appends lines. A partial write is truncated, so that it cannot corrupt the next line.
     fn write(&mut self, lines: &str) -> io::Result<()> {
         if let Err(error) = self.file.write_all(lines.as_bytes()) {
             let _ = self.file.set_len(self.length);
@@ -134,7 +134,7 @@ impl Log {
         Ok(())
     }
 
-    /// Writes what is known, but for what is too old, to a new file, which takes the old one's name.
+    /// Drops expired entries, and writes the rest to a new file that replaces the old one.
     fn compact(&mut self, now: u64) -> io::Result<()> {
         self.open = without_old(std::mem::take(&mut self.open), now);
         (self.file, self.length) = write_anew(&self.path, &self.open)?;
@@ -153,7 +153,7 @@ fn without_old(mut open: HashMap<Key, Delivery>, now: u64) -> HashMap<Key, Deliv
 /// length.
 fn write_anew(path: &Path, open: &HashMap<Key, Delivery>) -> io::Result<(File, u64)> {
     let temporary = path.with_extension("tmp");
-    // What a daemon that died here has left would be appended to.
+    // A daemon that died during this function may have left the temporary file behind. Do not append to it.
     match std::fs::remove_file(&temporary) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => return Err(error),
         _ => {}
@@ -167,7 +167,7 @@ fn write_anew(path: &Path, open: &HashMap<Key, Delivery>) -> io::Result<(File, u
 }
 
 fn now() -> u64 {
-    // A clock before 1970 makes everything look old, which costs the attempts and no message.
+    // A clock before 1970 makes all entries look expired. That loses attempt counts, but no messages.
     SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs())
 }
 
@@ -175,7 +175,7 @@ fn line((conversation, sequence): &Key, Delivery { attempt, failures, seen }: &D
     format!("+{} {sequence} {attempt} {failures} {seen}\n", conversation.as_uuid())
 }
 
-/// A line that is damaged, such as a last one that was cut off, is ignored.
+/// Rebuilds the entries from the text of the file. A damaged line, such as a truncated last line, is ignored.
 fn replay(text: &str, now: u64) -> HashMap<Key, Delivery> {
     let mut open = HashMap::new();
     for line in text.lines() {
@@ -188,7 +188,7 @@ fn replay(text: &str, now: u64) -> HashMap<Key, Delivery> {
     open
 }
 
-/// Without failures and time it is a line of an older version.
+/// Parses one entry. Lines written by an older version have no failure count and no time.
 fn read_delivery(line: &str, now: u64) -> Option<(Key, Delivery)> {
     let mut fields = line.split(' ');
     let (key, attempt) = (read_key(&mut fields)?, fields.next()?.parse().ok()?);

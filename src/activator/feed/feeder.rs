@@ -23,7 +23,7 @@ const AFTER_LAST_MESSAGE: Duration = Duration::from_secs(1);
 /// The longest reason that is reported, in bytes. It can contain the handler's own words.
 const LONGEST_REASON: usize = 1_000;
 
-/// One feed at work.
+/// The state of one running feed.
 pub(super) struct Feeder {
     assignment: Assignment,
     shared: Arc<FeedResources>,
@@ -81,7 +81,7 @@ impl Feeder {
         let _ = tokio::time::timeout(AFTER_LAST_MESSAGE, self.listen()).await;
     }
 
-    /// Closes the handler's input.
+    /// Consumes the feeder, which closes the handler's input.
     pub(super) fn finish(self) {
         self.assignment.progress.set_paused(self.engine.pause_reason());
         self.handler_log.finish(&self.assignment);
@@ -102,7 +102,7 @@ impl Feeder {
         Ok(())
     }
 
-    /// Reads what the handler says while no message is in flight. Returns only if the handler is broken, with the
+    /// Reads the handler's output while no message is in flight. Returns only if the handler is broken, with the
     /// reason. Cancelling is safe.
     pub(super) async fn listen(&mut self) -> Breakdown {
         loop {
@@ -153,7 +153,7 @@ impl Feeder {
             return Err(FailedAttempt::new(FailureKind::NotNow, "the handler has not read the message"));
         }
         self.messages_read += 1;
-        // A decision holds whatever happens to the handler afterwards.
+        // A decision remains valid whatever happens to the handler afterwards.
         decided.ok_or_else(|| self.failure_without_decision())
     }
 
@@ -233,7 +233,7 @@ impl Consumer for Feeder {
         }
     }
 
-    /// Reads what is there already, so that an end right after "done" is committed with its message.
+    /// Reads the lines that have already arrived, so that an `end` right after `done` is committed with its message.
     async fn after_handlers(&mut self, effects: &Effects) {
         tokio::task::yield_now().await;
         while self.broken.is_none()
@@ -246,7 +246,7 @@ impl Consumer for Feeder {
         }
     }
 
-    /// The protocol cannot take a message back, so the handler has to go.
+    /// The protocol cannot withdraw a message, so the handler must be stopped.
     fn cancelled(&mut self) {
         self.assignment.progress.take_back();
         self.exchange.take_back();

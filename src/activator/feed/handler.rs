@@ -11,7 +11,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore, SetOnce, mpsc};
 
 /// The longest line of a handler, in bytes. At most this many unparsed bytes are buffered before the handler blocks.
 const LONGEST: u32 = 16 * 1024 * 1024;
-/// Lines that wait to be understood before the handler is held up.
+/// How many unparsed lines are buffered before the handler blocks.
 const WAITING: usize = 64;
 
 /// How long the output of a handler that has exited is still read, if another process keeps it open.
@@ -19,7 +19,7 @@ const AFTER_EXIT: Duration = Duration::from_millis(250);
 /// How long the exit status of a handler is waited for after the end of its output.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A handler at the other end of two pipes. Dropping it ends its input.
+/// The stdin and stdout pipes of a handler. Dropping it closes the handler's input.
 #[derive(Debug)]
 pub(super) struct Handler {
     pub(super) input: Input,
@@ -66,12 +66,12 @@ impl Handler {
         Self { input: Input { pipe: Some(input), written: 0 }, lines: Lines::of(output, exit) }
     }
 
-    /// The next line. Dropping the future loses none.
+    /// Returns the next line. Cancelling is safe: no line is lost.
     pub(super) async fn hear(&mut self) -> Result<Vec<u8>, Breakdown> {
         self.lines.next().await
     }
 
-    /// A line that is there already.
+    /// Returns a line that has already arrived, without waiting.
     pub(super) fn heard_already(&mut self) -> Option<Result<Vec<u8>, Breakdown>> {
         self.lines.0.try_recv().ok().map(|line| line.map(|waiting| waiting.line))
     }
@@ -81,7 +81,7 @@ impl Handler {
 #[derive(Debug)]
 pub(super) struct Lines(mpsc::Receiver<Result<Waiting, Breakdown>>);
 
-/// A line that waits to be understood, and its share of the bytes that may wait.
+/// An unparsed line, with the permit for the buffer space that it uses.
 #[derive(Debug)]
 struct Waiting {
     line: Vec<u8>,
@@ -95,8 +95,7 @@ impl Lines {
         Self(lines)
     }
 
-    /// The next one; the end of the handler's output is a reason why there is none. Dropping the future loses
-    /// none.
+    /// Returns the next line, or an error once the handler's output has ended. Cancelling is safe: no line is lost.
     pub(super) async fn next(&mut self) -> Result<Vec<u8>, Breakdown> {
         self.0.recv().await.unwrap_or_else(|| Err(closed())).map(|waiting| waiting.line)
     }

@@ -7,7 +7,7 @@ use crate::activator::config::LogLevel;
 use crate::activator::text::lines::{Lines, Piece};
 use std::time::Instant;
 
-/// What of them goes into the log.
+/// Limits the `log` lines of one handler.
 #[derive(Debug)]
 pub(super) struct HandlerLog(Lines);
 
@@ -16,14 +16,14 @@ impl HandlerLog {
         Self(Lines::new(Instant::now()))
     }
 
-    /// Logs one, unless there have been too many.
+    /// Logs one line, unless there have been too many.
     pub(super) fn log(&mut self, assignment: &Assignment, level: LogLevel, text: &str) {
         for piece in self.0.push_line(text.as_bytes(), Instant::now()) {
             write(assignment, level, piece);
         }
     }
 
-    /// Logs the lines that were omitted last.
+    /// Logs the number of omitted lines that have not been reported yet.
     pub(super) fn finish(mut self, assignment: &Assignment) {
         for piece in self.0.finish() {
             write(assignment, LogLevel::Info, piece);

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use crate::client::{Message, SqlDateTime};
 
-/// Where a message belongs and when it came.
+/// The metadata of a message: its conversation, service, type and enqueue time.
 #[derive(Debug, Serialize)]
 pub(crate) struct Header<'a> {
     conversation: String,
@@ -19,7 +19,7 @@ pub(crate) struct Header<'a> {
 }
 
 impl<'a> Header<'a> {
-    /// That of `message`.
+    /// The header of `message`.
     pub(crate) fn of(message: &'a Message) -> Self {
         Self {
             conversation: message.conversation.as_uuid().to_string(),
@@ -34,7 +34,7 @@ impl<'a> Header<'a> {
     }
 }
 
-/// In UTC, to the millisecond, which is what the queue keeps.
+/// Formats a time in UTC with millisecond precision, which is the precision that the queue stores.
 pub(crate) fn rfc3339(moment: SqlDateTime) -> String {
     let (year, month, day) = moment.date();
     let milliseconds = moment.nanoseconds / 1_000_000;

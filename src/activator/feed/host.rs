@@ -33,7 +33,7 @@ struct Feed {
     broken: Option<Breakdown>,
 }
 
-/// Feeds one handler until there is nothing to do, the feed is stopped, or something is broken.
+/// Feeds one handler until the feed is idle, is stopped, or fails.
 pub(super) async fn run(
     assignment: Assignment,
     shared: Arc<FeedResources>,
@@ -110,7 +110,7 @@ impl<R: Reading> Host<R> for Feed {
         Some(self.assignment.settings.idle.max(SHORTEST_IDLE))
     }
 
-    /// Reads what the handler says while no message is in flight.
+    /// Reads the handler's output while no message is in flight.
     async fn interruption(&mut self) {
         match &mut self.feeder {
             Some(feeder) => self.broken = Some(feeder.listen().await),

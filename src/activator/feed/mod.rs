@@ -26,7 +26,7 @@ mod records;
 pub(super) mod samples;
 mod spool;
 
-// The form of messages is that of the command line, too.
+// The command line uses the same message format.
 pub(crate) use body::{AnsweredBody, BodyFields, Content, Decoding};
 pub(crate) use breakdown::Exit;
 pub(crate) use envelope_headers::HeaderValues;
@@ -50,13 +50,13 @@ use tokio::sync::SetOnce;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-/// Pauses while the server cannot be reached.
+/// The backoff while the server is unreachable.
 pub(super) const UNREACHABLE: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
 
-/// How long a feed that is over may take to end the conversations that its handler has asked to end.
+/// How long a stopping feed may take to end the conversations that its handler has asked to end.
 pub(super) const FINISHING: Duration = Duration::from_secs(10);
 
-/// What the feeds of a daemon share.
+/// The resources that all feeds of a daemon share.
 #[derive(Debug)]
 pub(crate) struct FeedResources {
     deliveries: Deliveries,
@@ -113,7 +113,7 @@ pub(super) fn needed_tables(settings: &EngineSettings) -> &'static [&'static str
     }
 }
 
-/// What one feed is for.
+/// The application, queue and settings of one feed.
 #[derive(Debug, Clone)]
 pub(crate) struct Assignment {
     pub(crate) app: String,
@@ -130,11 +130,11 @@ pub(crate) struct Assignment {
     pub(crate) timeout: Option<Duration>,
     /// User and group of the handler, if they are not the daemon's.
     pub(crate) owner: Option<(u32, u32)>,
-    /// How far the feed is, for the status.
+    /// The progress of the feed, for the status.
     pub(crate) progress: Arc<FeedProgress>,
 }
 
-/// How a feed came to its end.
+/// How a feed ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Ending {
     /// The feed was idle or was stopped, the handler has reached `feed.restart_after`, or it has exited with 0.
@@ -143,16 +143,16 @@ pub(crate) enum Ending {
         /// Whether it may have left messages, for which the server sends no further notification.
         needs_successor: bool,
     },
-    /// The handler, or the server, does not do its part.
+    /// The handler or the server has failed, for this reason.
     Broken(String),
 }
 
 /// Connects a feed with the task that waits for its process.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Signals {
-    /// The feed is to stop after the message in flight. If the handler dies from now on, that costs no attempt.
+    /// Tells the feed to stop after the message in flight. If the handler dies from now on, no attempt is counted.
     pub(crate) stop: CancellationToken,
-    /// Why the handler is stopped, if `hang.end` stops it. Like a timeout, that does cost an attempt.
+    /// Why the handler is stopped, if `hang.end` stops it. Like a timeout, this counts as an attempt.
     pub(crate) hang: Arc<OnceLock<String>>,
     /// The handler process has exited. A process that it started may still hold its pipes open.
     pub(crate) exit: Arc<SetOnce<Exit>>,
@@ -160,15 +160,15 @@ pub(crate) struct Signals {
     pub(crate) working: CancellationToken,
 }
 
-/// Feeds one handler until there is nothing to do, it is asked to stop, or something is broken. The message
-/// that is out when it is asked to stop is waited for. A fault of ours ends this feed and no other.
+/// Feeds one handler until the feed is idle, is asked to stop, or fails. When asked to stop, it waits for the message
+/// in flight. A panic ends only this feed.
 pub(crate) async fn feed(
     assignment: Assignment,
     shared: Arc<FeedResources>,
     pipes: (ChildStdin, ChildStdout),
     signals: Signals,
 ) -> Ending {
-    // A set, so that the feed is dropped when this is.
+    // A `JoinSet` aborts the task when this future is dropped.
     let mut task = JoinSet::new();
     task.spawn(host::run(assignment, shared, pipes, signals));
     ending_of(task.join_next().await.expect("it was spawned"))
@@ -177,7 +177,7 @@ pub(crate) async fn feed(
 fn ending_of(ended: Result<Ending, JoinError>) -> Ending {
     match ended {
         Ok(finished @ Ending::Finished { .. }) => finished,
-        // It may hold words of the handler, or what the server made of them.
+        // The reason can contain text from the handler, either directly or within a server error.
         Ok(Ending::Broken(reason)) => Ending::Broken(readable(reason.as_bytes())),
         Err(failed) => Ending::Broken(format!("its feed failed: {failed}")),
     }

@@ -12,7 +12,7 @@ use crate::client::Message;
 use serde::{Deserialize, Serialize};
 use std::time::Duration;
 
-/// The version that the first line names.
+/// The protocol version, which is sent in the first line.
 const VERSION: u32 = 1;
 /// The server's limit for the text of an error, in UTF-16 units.
 const LONGEST_ERROR: usize = 3_000;
@@ -51,7 +51,7 @@ impl<'a> Fed<'a> {
     }
 }
 
-/// One line, with its end.
+/// Serializes an object as one line, including the line break.
 pub(super) fn line(object: &impl Serialize) -> Vec<u8> {
     let mut line =
         serde_json::to_vec(object).expect("its fields are texts and numbers, so it is always JSON");
@@ -62,14 +62,14 @@ pub(super) fn line(object: &impl Serialize) -> Vec<u8> {
 /// What a line of a handler means.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum HandlerLine {
-    /// For the daemon's log.
+    /// A line for the daemon's log.
     Log {
-        /// Its importance.
+        /// The log level.
         level: LogLevel,
         /// The line.
         text: String,
     },
-    /// About one message; what it asks for, in the order in which it is done.
+    /// Instructions for one message, in the order in which they are carried out.
     About {
         /// The number the message was handed over with.
         id: u64,
@@ -78,7 +78,7 @@ pub(super) enum HandlerLine {
     },
 }
 
-/// What a handler asks for a message.
+/// An action that a handler requests for a message.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Instruction {
     /// Send this on its conversation.
@@ -94,21 +94,21 @@ pub(super) enum Instruction {
     EndWithError {
         /// Positive.
         code: i32,
-        /// For the peer.
+        /// The error description for the peer.
         text: String,
     },
-    /// It is done with.
+    /// The message is handled.
     Done,
-    /// It is to come again after this time.
+    /// Deliver the message again after this delay.
     Retry(Duration),
     /// This attempt has failed, for this reason.
     Fail(String),
-    /// It can never be handled, for this reason.
+    /// The message can never be handled, for this reason.
     Dead(String),
 }
 
 impl HandlerLine {
-    /// Reads one line, without its end.
+    /// Parses one line, given without its line break.
     pub(super) fn parse(line: &[u8]) -> Result<Self, String> {
         let raw: Raw = serde_json::from_slice(line).map_err(|error| {
             format!("a line is not valid in the feed protocol ({error}): {}", excerpt(line))
@@ -175,7 +175,7 @@ impl Raw {
         Ok(HandlerLine::Log { level, text: self.log.unwrap_or_default() })
     }
 
-    /// Whether any field is there that only an answer to a message has, whatever it says.
+    /// Whether the line has any field that belongs only in an answer to a message, regardless of its value.
     fn is_about_a_message(&self) -> bool {
         let Self { id, done, retry, fail, dead, reply, end, end_error, log: _, level: _ } = self;
         id.is_some()
@@ -223,7 +223,7 @@ impl Raw {
     }
 }
 
-/// `true` says it; `false` is nothing anybody would write on purpose.
+/// Returns whether a flag is set. An explicit `false` is rejected, because it is almost certainly a mistake.
 fn said(field: &str, value: Option<bool>) -> Result<bool, String> {
     match value {
         Some(false) => Err(format!("\"{field}\":false has no meaning; omit it")),

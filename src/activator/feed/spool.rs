@@ -1,4 +1,4 @@
-//! Bodies that are too large for a line: a file for each, until its message is answered.
+//! Stores each body that is too large for a line in a file, until its message is answered.
 
 use super::Assignment;
 use crate::activator::platform;
@@ -17,8 +17,8 @@ pub(crate) struct Spool {
 pub(super) struct Spooled(Option<PathBuf>);
 
 impl Spool {
-    /// Creates the folder if need be, and removes what an earlier daemon left in it. Others may pass through
-    /// the folder, since handlers may run as other users; each file is for its handler alone.
+    /// Creates the folder if necessary, and removes the bodies that an earlier daemon left in it. Other users may
+    /// traverse the folder, since handlers may run as other users. Each file is accessible only to its handler's user.
     pub(crate) fn open(state_dir: &Path) -> io::Result<Self> {
         let dir = std::path::absolute(state_dir.join("bodies"))?;
         platform::make_passable_folder(&dir)?;
@@ -31,7 +31,7 @@ impl Spool {
         Ok(Self { dir })
     }
 
-    /// Puts a body into a file if it is larger than the application wants in a line.
+    /// Writes a body to a file if it is larger than the application's `file_above` setting.
     pub(super) fn put(&self, assignment: &Assignment, id: u64, bytes: &[u8]) -> io::Result<Spooled> {
         if bytes.is_empty() || bytes.len() as u64 <= assignment.settings.file_above {
             return Ok(Spooled(None));
@@ -58,7 +58,7 @@ impl Spooled {
 impl Drop for Spooled {
     fn drop(&mut self) {
         if let Some(path) = &self.0 {
-            // One that stays is removed at the next start.
+            // A file that cannot be removed now is removed at the next start.
             let _ = fs::remove_file(path);
         }
     }

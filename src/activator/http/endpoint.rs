@@ -22,7 +22,7 @@ const LONGEST_DRAIN: Duration = Duration::from_secs(1);
 /// The endpoint of one application.
 pub(super) struct Endpoint {
     pub(super) settings: HttpSettings,
-    /// Made for the first request, and again for the next one if that fails.
+    /// Created for the first request. If that fails, the next request tries again.
     client: OnceCell<HttpClient>,
     slots: Semaphore,
     /// The end of the wait that `Retry-After` has asked for.
@@ -75,7 +75,7 @@ impl Endpoint {
         self.requested_wait().filter(|until| *until > Instant::now())
     }
 
-    /// Also returns the status, if there was a response.
+    /// Sends the request. Returns the status, if there was a response, and the verdict.
     pub(super) async fn post(&self, outgoing: Outgoing<'_>) -> (Option<StatusCode>, Verdict) {
         let HttpSettings { url, authorities, timeout, .. } = &self.settings;
         let down = |reason| Verdict::Down { reason, retry_after: None };

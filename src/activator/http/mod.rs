@@ -3,7 +3,7 @@
 //! Such an application has no processes and needs no notifications. While it is active, one reader of the
 //! client's delivery engine waits in RECEIVE, and up to `max` readers work when there are messages.
 //!
-//! - This file starts and stops a run of each application, as the supervisor wants it.
+//! - This file starts and stops a run of each application, as the supervisor directs.
 //! - `run.rs` finds the queue and starts its readers (`reader.rs`), and `poster.rs` is their consumer. `pools.rs` has
 //!   the connections that runs share.
 //! - `request.rs` turns a message into a request, `endpoint.rs` sends it, and `response.rs` interprets the result.
@@ -31,7 +31,7 @@ use std::sync::{Arc, Weak};
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
-/// What all runs of a daemon share.
+/// The resources that all runs of a daemon share.
 #[derive(Debug, Clone)]
 struct Resources {
     records: Arc<FeedResources>,
@@ -77,8 +77,8 @@ impl HttpApps {
         Self { resources, latest: HashMap::new(), cancel: CancellationToken::new(), tasks: JoinSet::new() }
     }
 
-    /// Runs these applications and stops all others. One whose settings have changed restarts after its requests
-    /// in flight.
+    /// Runs these applications and stops all others. An application whose settings have changed restarts when its
+    /// requests in flight have finished.
     pub(crate) fn run_only<'a>(&mut self, apps: impl Iterator<Item = &'a Arc<Application>>, config: &Config) {
         let apps: HashMap<&str, _> = apps.map(|app| (app.name.as_str(), app)).collect();
         let connections = || config.notifications.iter().filter(|it| it.enabled).map(|it| &it.connection);

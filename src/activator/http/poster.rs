@@ -47,7 +47,8 @@ impl Poster<'_> {
             Verdict::NoResponse(reason) => (FailureKind::TimedOut, Presumption::Outage(wait), reason),
             Verdict::Down { reason, retry_after } => {
                 run.hold_requests(retry_after.map(|delay| Instant::now() + delay));
-                // Otherwise a message that always gets this answer would be first after each hold, and start the next.
+                // Otherwise a message that always gets this response would be first after each hold, and cause the next
+                // hold.
                 let wait = retry_after.filter(|_| attempt > 1).map_or(wait, |delay| wait.max(2 * delay));
                 (FailureKind::RetryAfter(wait), Presumption::Outage(wait), reason)
             }

@@ -1,4 +1,4 @@
-//! One reader of an application, as the host of the engine's loop. It starts again after every error.
+//! One reader of an application, as the host of the engine's loop. The reader restarts after every error.
 
 use super::poster::Poster;
 use super::run::{Run, Source, describe};

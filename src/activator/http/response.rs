@@ -20,9 +20,9 @@ const SHORTEST_SECRET: usize = 8;
 /// The result of a request. Each text is a reason for the log and the dead letters.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// With the response, if it is to be a reply.
+    /// Success. Holds the response if it is to be sent as a reply.
     Handled(Option<Response>),
-    /// Another attempt is probably of no use.
+    /// The endpoint rejected the message, so a retry will probably fail too.
     Rejected(String),
     /// A failed attempt.
     Failed(String),
@@ -48,8 +48,8 @@ impl Response {
         Self { body, content_type: content_type(headers) }
     }
 
-    /// Text returns in the encoding of the message, or as UTF-16 if it does not fit into that code page. Anything
-    /// else, and every response to a message that was not text, returns unchanged.
+    /// Converts the response to a reply body. Text gets the encoding of the message, or UTF-16 if it does not fit into
+    /// that code page. Other bodies, and all responses to messages that were not text, are unchanged.
     pub(super) fn into_reply(self, of_message: Option<Charset>) -> Body {
         let Some((charset, text)) = of_message.and_then(|charset| Some((charset, self.text()?))) else {
             return Body::bytes(self.body);

@@ -56,12 +56,12 @@ pub(super) struct Source {
     pub(super) busy: watch::Sender<u32>,
 }
 
-/// What a connection string leads to.
+/// The result of looking up the queue through one connection string.
 enum Lookup {
     Found(Arc<Engine>, Arc<Pool>),
     /// A queue that is read through another connection string.
     Duplicate,
-    /// A server that is not the application's, for this reason.
+    /// The server does not have the application's queue, or is excluded, for this reason.
     Elsewhere(String),
 }
 

@@ -1,4 +1,4 @@
-//! How records of the supervisor become log lines: their text, their level and, for programs, their fields.
+//! Turns the supervisor's records into log lines, with a text, a level and structured fields.
 //!
 //! Everything the activator logs has the target `activator`.
 
@@ -30,7 +30,7 @@ pub(crate) fn write(record: &Record) {
     }
 }
 
-/// Writes what a start has found out about a launch of an earlier daemon, which was for `app`.
+/// Logs what startup recovery found out about a launch of `app` by an earlier daemon.
 pub(crate) fn write_recovered(entry: &Entry, app: &str) {
     match entry {
         Entry::Ended { launch, outcome } => {
@@ -57,7 +57,7 @@ pub(crate) fn write_recovered(entry: &Entry, app: &str) {
     }
 }
 
-/// What a line is about.
+/// The structured fields of a log line.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 struct Fields<'a> {
     app: Option<&'a str>,

@@ -1,7 +1,7 @@
 //! The protocol state of one feed: which message the handler has, and what it has answered.
 //!
-//! Pure. One message is in flight at a time, so the order within a group holds and the handler has seen nothing
-//! behind a failed message.
+//! Pure. One message is in flight at a time. This keeps the order within a group, and the handler never sees the
+//! messages that follow a failed one.
 
 use super::body::{Content, Decoding};
 use super::protocol::{HandlerLine, Instruction};
@@ -17,7 +17,7 @@ const REMEMBERED: usize = 1_000;
 const MOST_BYTES: usize = 64 * 1024 * 1024;
 const OVERHEAD: usize = 512;
 
-/// Everything that a handler has said about a message, up to its decision.
+/// The handler's decision about a message, with the replies and the `end` that preceded it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Decided {
     pub(super) verdict: Verdict,
@@ -33,10 +33,10 @@ pub(super) enum Verdict {
     Dead(String),
 }
 
-/// What follows from a line of the handler.
+/// The action that a line from the handler requires.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Step {
-    /// Nothing yet.
+    /// No action yet.
     Wait,
     /// The message in flight is decided.
     Decided(Decided),
@@ -44,7 +44,7 @@ pub(super) enum Step {
         level: LogLevel,
         text: String,
     },
-    /// The conversation of a message that is committed already is to be ended.
+    /// End the conversation of a message that is already committed.
     LateEnd(ConversationHandle, EndRule),
 }
 
@@ -56,7 +56,7 @@ pub(super) struct Exchange {
     in_flight: Option<InFlight>,
     /// The decided messages of this batch by their ids, each with its position in the batch.
     batch: BTreeMap<u64, (usize, ConversationHandle)>,
-    /// Ends that came after the decision about a message of this batch.
+    /// Requests to end a conversation that arrived after the decision about a message of this batch.
     ends: Vec<(usize, ConversationHandle, EndRule)>,
     /// The conversations of earlier messages; `None` for a message that returned to the queue.
     earlier: BTreeMap<u64, Option<ConversationHandle>>,
@@ -93,7 +93,7 @@ impl Exchange {
         self.last_id
     }
 
-    /// Takes in a line. An error is the handler's fault, and the handler is to be ended.
+    /// Processes a line from the handler. An error means that the handler broke the protocol and must be stopped.
     pub(super) fn answer(&mut self, answer: HandlerLine) -> Result<Step, String> {
         match answer {
             HandlerLine::Log { level, text } => Ok(Step::Log { level, text }),
@@ -111,7 +111,7 @@ impl Exchange {
         self.in_flight = None;
     }
 
-    /// Takes the ends that came after the decision about a message of this batch.
+    /// Takes the requests to end a conversation that arrived after the decision about a message of this batch.
     pub(super) fn take_ends(&mut self) -> Vec<(usize, ConversationHandle, EndRule)> {
         std::mem::take(&mut self.ends)
     }
@@ -167,7 +167,7 @@ impl Exchange {
         Ok(Step::Wait)
     }
 
-    /// The only thing left to say about a message that is decided is that its conversation is to be ended.
+    /// Processes a line about a message that is already decided. Such a line may only end the conversation.
     fn about_earlier(&mut self, id: u64, instructions: &[Instruction]) -> Result<Step, String> {
         let rule = match instructions {
             [instruction] => end_rule(instruction),
@@ -180,7 +180,7 @@ impl Exchange {
         }
         match self.earlier.remove(&id) {
             Some(Some(conversation)) => Ok(Step::LateEnd(conversation, rule)),
-            // It comes again under another id, and its conversation has to exist then.
+            // The message will be redelivered under another id, and its conversation must still exist then.
             Some(None) => Ok(Step::Wait),
             None => Err(format!("message {id} is not known, so its conversation cannot be ended")),
         }

@@ -1,4 +1,4 @@
-//! The state of a feed, as a handler's lines change it.
+//! Tests of how a handler's lines change the state of a feed.
 
 use super::{Decided, Exchange, Step, Verdict};
 use crate::activator::config::LogLevel;
@@ -24,8 +24,8 @@ fn decide(exchange: &mut Exchange, json: &str) -> Decided {
     }
 }
 
-/// Has the message at this position handled, on the conversation with the same number. Returns the line that
-/// ends that conversation.
+/// Hands over the message at this position, on the conversation with the same number, and answers `done`. Returns the
+/// line that ends that conversation.
 fn done(exchange: &mut Exchange, position: usize) -> String {
     let id = exchange.hand_over(position, &message(position as u128));
     decide(exchange, &format!(r#"{{"id":{id},"done":true}}"#));

@@ -10,10 +10,10 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader};
 
-/// How long an answer may take: a reload or a poll of every queue is part of it.
+/// The timeout for a response. It allows for a reload or a poll of every queue.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Why a daemon could not be asked.
+/// Why a request to a daemon failed.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum ControlError {

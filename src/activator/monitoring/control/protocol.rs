@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 /// The version of requests and answers.
 pub(super) const VERSION: u32 = 1;
 
-/// What a daemon is asked.
+/// A request to a daemon.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "op", rename_all = "lowercase")]
 #[non_exhaustive]
@@ -29,42 +29,42 @@ pub enum Request {
         /// Name of the application.
         app: String,
     },
-    /// Launch nothing of an application, or of all, and stop its feeds, until it is resumed; also after a
+    /// Stop launching handlers for one application or all, and stop their feeds, until resumed. The pause survives a
     /// restart.
     Pause {
-        /// Name of the application; all without one.
+        /// Name of the application; `None` means all.
         app: Option<String>,
     },
-    /// Launch again, beginning with what was remembered.
+    /// Resume launching, starting with the notifications that were kept during the pause.
     Resume {
-        /// Name of the application; all without one.
+        /// Name of the application; `None` means all.
         app: Option<String>,
     },
     /// Read the configuration again.
     Reload,
     /// Replace the feed-mode handlers of an application, or of all, each after its message in flight.
     Restart {
-        /// Name of the application; all of kind `feed` without one.
+        /// Name of the application; `None` means all of kind `feed`.
         app: Option<String>,
     },
 }
 
-/// What comes back.
+/// The response of a daemon.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Answer {
-    /// It is done; what that means.
+    /// The request succeeded. The text describes the result.
     Done(String),
     /// The status.
     Status(Box<Status>),
     /// The runs.
     History(Vec<Run>),
-    /// It cannot be done; why.
+    /// The request failed, for this reason.
     Error(String),
 }
 
-/// Anything with the version of the protocol.
+/// A request or response with the protocol version.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Versioned<T> {
     pub(super) v: u32,

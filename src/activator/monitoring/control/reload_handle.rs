@@ -11,15 +11,15 @@ pub struct ReloadHandle {
     requests: mpsc::Sender<ReloadRequest>,
 }
 
-/// What has become of a request to read the configuration again.
+/// The outcome of a request to reload the configuration.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Reloaded {
-    /// It means the same as before.
+    /// The configuration is equivalent to the current one.
     Unchanged,
-    /// It is in effect; the log says what changed.
+    /// The new configuration is in effect. The log lists the changes.
     Applied,
-    /// It cannot be used, for these reasons, and nothing has changed.
+    /// The configuration was rejected for these reasons, and nothing has changed.
     Refused(Vec<String>),
 }
 
@@ -27,13 +27,13 @@ pub enum Reloaded {
 pub(crate) type ReloadRequest = oneshot::Sender<Reloaded>;
 
 impl ReloadHandle {
-    /// A handle and where its requests arrive.
+    /// Creates a handle and the receiver of its requests.
     pub(crate) fn new() -> (Self, mpsc::Receiver<ReloadRequest>) {
         let (requests, arriving) = mpsc::channel(CAPACITY);
         (Self { requests }, arriving)
     }
 
-    /// Asks, and waits for the outcome. Dropping the future leaves the request in force.
+    /// Requests a reload and waits for the outcome. Dropping the future does not cancel the request.
     pub async fn reload(&self) -> Reloaded {
         let nobody = || {
             Reloaded::Refused(vec!["the activator is not running, or has no configuration file".to_owned()])

@@ -17,15 +17,15 @@ use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
-/// Longest request.
+/// The maximum length of a request, in bytes.
 const LONGEST: u64 = 64 * 1024;
-/// How long a client may take to say something, and to take its answer.
+/// How long a client may take to send a request, and to read the response.
 const CLIENT_PATIENCE: Duration = Duration::from_secs(10);
 /// How long the status waits for a poll of the queues.
 const LOOK_PATIENCE: Duration = Duration::from_secs(2);
-/// Pause after a failure to accept, which is most likely a want of file descriptors.
+/// The pause after `accept` fails, which most likely means that file descriptors have run out.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
-/// Clients at one time.
+/// The maximum number of concurrent clients.
 const CLIENTS: usize = 32;
 
 /// Serves the control socket.
@@ -76,7 +76,7 @@ impl ControlServer {
         }
     }
 
-    /// One request after the other, until the client goes or takes too long.
+    /// Serves the requests of one client in order, until it disconnects or times out.
     async fn converse(&self, caller: Caller) {
         let (input, mut output) = tokio::io::split(caller);
         let mut input = BufReader::new(input);
