@@ -1,7 +1,7 @@
 //! Keeps passwords out of the messages about a command line.
 //!
-//! A connection string lands in the wrong place when its option is forgotten, or when the shell splits it at
-//! a blank. The argument parser and the commands would repeat it as an unknown word or a missing file.
+//! A connection string ends up in the wrong argument when its option is forgotten, or when the shell splits it at a
+//! space. The argument parser and the commands would then print it as an unknown argument or a missing file.
 
 use std::ffi::OsString;
 

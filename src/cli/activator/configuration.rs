@@ -6,7 +6,7 @@ use super::super::terminal;
 use crate::activator::config::{self, LoadError, Loaded, Reading};
 use std::path::{Path, PathBuf};
 
-/// Reads a configuration, printing warnings, or every fault when it is invalid; `None` means invalid.
+/// Reads a configuration and prints its warnings. If it is invalid, prints every error and returns `None`.
 pub(super) fn load(
     file: &Path,
     reading: Reading,
@@ -25,8 +25,7 @@ pub(super) fn load(
     }
 }
 
-/// The state folder that a configuration names; `None` means that what it says of it is wrong, which is
-/// printed.
+/// The state folder that a configuration names. If that setting is invalid, prints the errors and returns `None`.
 pub(super) fn state_dir(file: &Path) -> Result<Option<PathBuf>, CliError> {
     match config::state_dir(file) {
         Ok(dir) => Ok(Some(dir)),

@@ -1,4 +1,4 @@
-//! `activator convert`: a configuration in the other format, on standard output.
+//! `activator convert`: converts a configuration between XML and TOML, and writes it to standard output.
 
 use super::super::exit::{CliError, ExitStatus};
 use super::super::input::{self, InputLimit};

@@ -12,7 +12,7 @@ use crate::activator::platform::STATE_FOLDER;
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-/// The configurations that are looked for in the current folder.
+/// The configuration files that are tried in the current folder.
 const LOCAL_FILES: [&str; 2] = ["activator.toml", "EAService.config"];
 
 /// Which daemon is meant.
@@ -96,7 +96,7 @@ pub(super) fn reload(arguments: &ReloadArguments) -> Result<ExitStatus, CliError
     answer(&arguments.daemon, Request::Reload, false)
 }
 
-/// Asks and prints. A refusal is printed as an error: the thing asked for is not done.
+/// Sends the request to the daemon and prints its answer. A rejected request is an error.
 fn answer(daemon: &Daemon, request: Request, json: bool) -> Result<ExitStatus, CliError> {
     let state = match &daemon.config {
         Some(file) => match configuration::state_dir(file)? {
@@ -106,7 +106,7 @@ fn answer(daemon: &Daemon, request: Request, json: bool) -> Result<ExitStatus, C
         None => daemon.state.clone(),
     };
     let unasked = |error| CliError::unreachable("cannot reach the activator").because(error).or_refused();
-    // One run more was asked for than is shown.
+    // The request asks for one more run than is shown, to detect whether there are more.
     let shown_runs = match &request {
         Request::History { count, .. } => u32::try_from(count.saturating_sub(1)).unwrap_or(u32::MAX),
         _ => 0,

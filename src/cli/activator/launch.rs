@@ -1,5 +1,6 @@
-//! The activator's hidden helper processes: `launch-handler` (the first step of a handler), `guard-handlers` (the
-//! guard of a pair's activator) and `keep-output`. They run before any runtime, the first on a single thread.
+//! The activator's hidden helper processes: `launch-handler` (sets up a handler's process), `guard-handlers` (guards
+//! the handlers of an activator in an active/standby pair) and `keep-output`. They run before any async runtime starts,
+//! and `launch-handler` runs on a single thread.
 
 use super::super::exit::ExitStatus;
 use crate::activator::guard;
@@ -41,7 +42,7 @@ pub(in crate::cli) struct Arguments {
     command: Vec<OsString>,
 }
 
-/// Becomes the handler; comes back only when that is not possible.
+/// Replaces this process with the handler. Returns only if that fails.
 pub(in crate::cli) fn launch(arguments: Arguments) -> ExitStatus {
     let Arguments { standard_error, work_dir, uid, gid, groups, umask, memory, cpu, files, command } =
         arguments;
@@ -64,7 +65,7 @@ pub(in crate::cli) struct GuardArguments {
     started: u64,
 }
 
-/// Comes back when nothing of the activator runs any more.
+/// Returns when the activator and its handlers are no longer running.
 pub(in crate::cli) fn guard(arguments: &GuardArguments) -> ExitStatus {
     guard::run(&arguments.state, arguments.activator, arguments.started);
     ExitStatus::Done

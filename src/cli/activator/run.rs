@@ -1,4 +1,4 @@
-//! `activator run`: the daemon in the foreground, until a signal ends it.
+//! `activator run`: runs the daemon in the foreground until a signal stops it.
 
 use super::super::block_on;
 use super::super::environment::Environment;
@@ -47,7 +47,7 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
         let activator = Activator::new(loaded.config).program(program).reload_from(file).reap_orphans();
         let activator = service_manager::attach(activator);
         reload_on_hangup(activator.reload_handle())?;
-        // On a task of its own, which unlike this one runs where the events come from.
+        // A spawned task runs on the worker threads, where the events originate. This future does not.
         let outcome = tokio::spawn(activator.run(stops)).await.expect("the activator does not panic");
         outcome.map_err(|error| CliError::usage("the activator cannot run").because(error).or_refused())?;
         Ok(ExitStatus::Done)
@@ -58,7 +58,7 @@ fn log_settings(config: &Config, is_service: bool) -> Result<LogSettings, CliErr
     let mut log = config.log.clone();
     if is_service && log.file.is_none() {
         let folder = &config.state.dir;
-        // Create it before the log does so with default permissions.
+        // Create the folder first, or the log would create it with default permissions.
         platform::make_passable_folder(folder).map_err(|error| {
             CliError::usage(format!("cannot create the state folder {}", folder.display()))
                 .because(error)
@@ -69,7 +69,7 @@ fn log_settings(config: &Config, is_service: bool) -> Result<LogSettings, CliErr
     Ok(log)
 }
 
-/// SIGHUP asks for the configuration to be read again; the log says what came of it.
+/// Reloads the configuration on SIGHUP. The outcome is logged.
 fn reload_on_hangup(reload: ReloadHandle) -> Result<(), CliError> {
     let mut hangup = ReloadSignals::listen()
         .map_err(|error| CliError::usage("cannot listen for signals").because(error))?;

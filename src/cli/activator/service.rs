@@ -88,7 +88,7 @@ fn install(arguments: InstallArguments, environment: &Environment) -> Result<Exi
     act("install", &wanted.name, |_| platform::install_service(&wanted))
 }
 
-/// What the service manager starts the program with.
+/// The arguments that the service manager starts the program with.
 fn command_line(name: &str, configuration: &Path, lenient: bool) -> Vec<OsString> {
     let mut line: Vec<OsString> =
         ["activator", "service", "run", "--name", name, "--config"].map(Into::into).into();
@@ -104,8 +104,8 @@ fn password(account: &str, environment: &Environment) -> Result<String, CliError
     }
 }
 
-/// Whether it is an account of Windows that people log in with: not one of the system's, nor one whose password a domain
-/// keeps by itself.
+/// Whether this is a Windows user account with a password. Built-in service accounts have none, and the domain manages
+/// the password of a managed account (a name ending in `$`).
 fn has_password(account: &str) -> bool {
     let of_system = |(domain, _): (&str, &str)| {
         domain.eq_ignore_ascii_case("NT SERVICE") || domain.eq_ignore_ascii_case("NT AUTHORITY")
@@ -134,7 +134,7 @@ fn failed(verb: &str, name: &str, error: std::io::Error) -> CliError {
     CliError::usage(format!("cannot {verb} the service {name}")).because(error).or_refused()
 }
 
-/// Is the service, up to its end.
+/// Runs as the service until it stops.
 fn serve(arguments: RunArguments, environment: Environment) -> Result<ExitStatus, CliError> {
     let RunArguments { service: Named { name }, mut run } = arguments;
     run.is_service = true;
@@ -144,7 +144,7 @@ fn serve(arguments: RunArguments, environment: Environment) -> Result<ExitStatus
             terminal::complain(&error);
             error.status()
         });
-        // Who listens is the process that ends with it.
+        // Nothing can be done if the receiver is gone: the process is exiting.
         let _ = tell.send(status);
         status.number()
     };
@@ -152,7 +152,7 @@ fn serve(arguments: RunArguments, environment: Environment) -> Result<ExitStatus
     Ok(hear.try_recv().unwrap_or(ExitStatus::NotWell))
 }
 
-/// Names are parts of paths, of the registry and of the name of an account.
+/// Validates a service name, which becomes part of file paths, registry keys and an account name.
 fn name(text: &str) -> Result<String, String> {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '-' | '_' | '.');
     if text.is_empty() || text.len() > 80 || !text.chars().all(is_plain) {

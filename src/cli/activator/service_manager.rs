@@ -9,7 +9,7 @@ pub(super) fn attach(activator: Activator) -> Activator {
     activator.milestones(pace, |milestone| tell(state(milestone)))
 }
 
-/// Reports that the configuration is being read again; [`reloaded`] ends it.
+/// Reports that a configuration reload has started. Call [`reloaded`] when it finishes.
 pub(super) fn reloading() {
     tell(ServiceState::Reloading);
 }

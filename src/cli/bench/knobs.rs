@@ -55,13 +55,13 @@ impl Default for Knobs {
 }
 
 impl Knobs {
-    /// How many messages each dialog sends in each go: whole numbers that add up to all messages.
+    /// The number of messages that `dialog` sends in round `go`. The shares add up to the total number of messages.
     pub(super) fn share(&self, go: u64, dialog: u64) -> u64 {
         share(share(self.messages, self.transactions, go), self.dialogs, dialog)
     }
 }
 
-/// Part `index` of `whole` in this many parts; the first ones take what is left over.
+/// The size of part `index` when `whole` is split into `parts`. The remainder goes to the first parts.
 fn share(whole: u64, parts: u64, index: u64) -> u64 {
     whole / parts + u64::from(index < whole % parts)
 }

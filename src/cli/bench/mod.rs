@@ -1,7 +1,7 @@
-//! `bench`: how fast messages go from one service to another, and which settings make them faster.
+//! `bench`: measures message throughput between two services, and how the settings affect it.
 //!
-//! `push` runs once, or several times and takes the median; `plot` draws throughput by dialogs and by messages in a
-//! receive.
+//! `push` runs once, or several times and takes the median. `plot` charts throughput by number of dialogs and by
+//! receive batch size.
 
 mod knobs;
 mod objects;

@@ -1,8 +1,8 @@
 //! The names and scripts of the objects that messages are pushed between.
 
-/// Makes everything; what an interrupted run left is replaced.
+/// Creates the benchmark's objects, replacing any left by an interrupted run.
 pub(super) const MAKE: &str = include_str!("make.sql");
-/// Removes everything.
+/// Drops the benchmark's objects.
 pub(super) const REMOVE: &str = include_str!("remove.sql");
 
 pub(super) const FROM: &str = "ssbroker_bench/source";

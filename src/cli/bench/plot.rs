@@ -1,4 +1,4 @@
-//! `bench plot`: throughput by the number of dialogs, one line for each number of messages in a receive.
+//! `bench plot`: charts throughput by number of dialogs, with one line for each receive batch size.
 
 use std::path::PathBuf;
 
@@ -18,7 +18,7 @@ use crate::cli::terminal;
 
 const WIDTH: u32 = 800;
 const HEIGHT: u32 = 480;
-/// Each reader has a connection.
+/// The maximum number of readers. Each needs its own connection.
 const MOST_READERS: u32 = 50;
 
 #[derive(Debug, clap::Args)]
@@ -41,7 +41,7 @@ pub(in crate::cli) struct PlotArguments {
     server: ServerArguments,
 }
 
-/// Numbers of dialogs with the messages that were processed a second.
+/// Pairs of a dialog count and the messages processed per second.
 type Points = Vec<(f64, f64)>;
 
 pub(super) async fn run(

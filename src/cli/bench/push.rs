@@ -1,4 +1,4 @@
-//! One push: messages are sent while others are received, and all of it is measured.
+//! One benchmark run: sends and receives messages concurrently, and measures both.
 
 use std::time::Instant;
 

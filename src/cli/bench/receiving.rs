@@ -13,12 +13,12 @@ use super::objects::TARGET_QUEUE;
 use crate::cli::outage;
 use crate::client::{Batch, Broker, Error, ErrorKind, MessageKind, Receiver};
 
-/// How long a reader waits at once before it looks whether others have had the last message.
+/// How long a reader waits for a message before it checks whether other readers have processed the last one.
 const LOOK: Duration = Duration::from_millis(20);
 
 pub(super) struct Received {
     pub(super) took: Duration,
-    /// From the moment a message was made to the end of the work on it, in no order.
+    /// For each message, the time from its creation to the end of its processing. Unsorted.
     pub(super) latencies: Vec<Duration>,
 }
 
@@ -41,7 +41,7 @@ pub(super) async fn start(broker: &Broker, knobs: &Knobs, bar: &ProgressBar) -> 
 }
 
 impl Readers {
-    /// Reads until all messages are worked on.
+    /// Reads until all messages are processed.
     pub(super) async fn finish(self, begun: Instant) -> Result<Received, Error> {
         let mut tasks = JoinSet::new();
         for receiver in self.receivers {
@@ -73,7 +73,7 @@ struct Reader {
 }
 
 impl Reader {
-    /// Latency and moment of each message.
+    /// Returns the latency and the completion time of each message.
     async fn read(self, mut receiver: Receiver) -> Result<Vec<(Duration, Duration)>, Error> {
         let mut noted = Vec::new();
         let mut lost = std::pin::pin!(outage::lost(&self.broker, receiver.connectivity()));

@@ -14,16 +14,16 @@ use crate::cli::table::table;
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct Report {
     pub(super) knobs: Knobs,
-    /// From the first message to the commit of the last.
+    /// The time from the first message to the commit of the last.
     pub(super) sending_seconds: f64,
-    /// From the first message to the end of the work on the last.
+    /// The time from the first message until the last is processed.
     pub(super) processing_seconds: f64,
     /// Round trips of the source.
     pub(super) sending_requests: u64,
-    /// Round trips of the target, waits without a message included.
+    /// Round trips of the target, including waits that returned no message.
     pub(super) receiving_requests: u64,
     pub(super) dialogs_begun: u64,
-    /// Processor time of this program, where the system tells.
+    /// CPU time of this program, if the operating system reports it.
     pub(super) client_cpu_seconds: Option<f64>,
     pub(super) latency: Latency,
 }
@@ -67,7 +67,7 @@ impl Report {
         self.knobs.messages as f64
     }
 
-    /// Every number with its name; less is better in all but those per second.
+    /// Every metric with its name. Lower is better, except for the rates per second.
     fn numbers(&self) -> Vec<(&'static str, f64)> {
         #[expect(clippy::cast_precision_loss, reason = "for people")]
         let whole = |count: u64| count as f64;
@@ -90,7 +90,7 @@ impl Report {
     }
 }
 
-/// The run in the middle, by the time of processing.
+/// The run with the median processing time.
 pub(super) fn median(mut runs: Vec<Report>) -> Option<Report> {
     runs.sort_by(|one, other| one.processing_seconds.total_cmp(&other.processing_seconds));
     let middle = runs.len() / 2;
@@ -103,7 +103,7 @@ pub(super) fn text(report: &Report) -> String {
     format!("{}\n{}", heading(&report.knobs), table(&rows).trim_end())
 }
 
-/// This report beside an earlier one.
+/// Formats this report side by side with an earlier one.
 pub(super) fn compared(report: &Report, earlier: &Report) -> String {
     let mut rows = vec![["", "this", "that", "this / that"].map(str::to_owned)];
     for ((name, this), (_, that)) in report.numbers().into_iter().zip(earlier.numbers()) {
@@ -151,7 +151,7 @@ fn heading(knobs: &Knobs) -> String {
     text
 }
 
-/// Three digits that say something.
+/// Formats a number with about three significant digits.
 fn shown(number: f64) -> String {
     match number {
         0.0..10.0 if number.fract() != 0.0 => format!("{number:.2}"),

@@ -1,4 +1,5 @@
-//! The source: dialogs that are reused, replaced after so many messages, or begun for each.
+//! The sending side of the benchmark. Dialogs are reused, replaced after a set number of messages, or begun for each
+//! message.
 
 use std::time::{Duration, Instant};
 
@@ -6,7 +7,7 @@ use super::knobs::Knobs;
 use super::objects::{CONTRACT, FROM, MESSAGE, TO};
 use crate::client::{Broker, Dialog, Error, MessageTypeName, OutgoingMessage};
 
-/// Messages that are made at once.
+/// The maximum number of messages that are built at a time.
 const AT_ONCE: u64 = 1_000;
 
 pub(super) struct Sent {
@@ -14,14 +15,14 @@ pub(super) struct Sent {
     pub(super) dialogs: u64,
 }
 
-/// A dialog and how many messages it has had.
+/// A dialog and the number of messages sent on it.
 struct Used {
     dialog: Option<Dialog>,
     messages: u64,
 }
 
-/// Sends everything on one connection, go by go and dialog by dialog. A body begins with its moment, in nanoseconds
-/// from `begun`.
+/// Sends all messages on one connection, round by round and dialog by dialog. Each body starts with its creation time,
+/// in nanoseconds since `begun`.
 pub(super) async fn send(broker: &Broker, knobs: &Knobs, begun: Instant) -> Result<Sent, Error> {
     let mut source = Source { broker, knobs, begun, dialogs_begun: 0 };
     let mut dialogs: Vec<Used> = Vec::new();

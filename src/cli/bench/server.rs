@@ -15,7 +15,7 @@ use crate::cli::script;
 use crate::cli::server::{ServerArguments, connect};
 use crate::client::{Broker, BrokerOptions};
 
-/// The server with the objects.
+/// The server on which the benchmark's objects have been created.
 pub(super) struct Stage {
     options: BrokerOptions,
     owner: Broker,
@@ -24,12 +24,12 @@ pub(super) struct Stage {
     _embedded: Option<Embedded>,
 }
 
-/// Ended and reaped whatever becomes of the run.
+/// The emulator process. Dropping this kills and reaps it, however the run ends.
 struct Embedded(Child);
 
 impl Drop for Embedded {
     fn drop(&mut self) {
-        // It holds nothing, and may have ended by itself.
+        // The emulator has no data to save, and may have exited already.
         let _ = self.0.kill();
         let _ = self.0.wait();
     }
@@ -54,12 +54,12 @@ impl Stage {
         connect(self.options.clone()).await
     }
 
-    /// The same for the server that receives.
+    /// Like `connect`, for the receiving server.
     pub(super) async fn connect_to_target(&self) -> Result<Broker, CliError> {
         connect(self.target.as_ref().map_or(&self.options, |(options, _)| options).clone()).await
     }
 
-    /// Lets another server receive, and checks that a message gets there.
+    /// Moves the receiving side to another server, and checks that a message arrives there.
     pub(super) async fn move_target(&mut self, target: Target) -> Result<(), CliError> {
         let owner = connect(target.options.clone()).await?;
         self.target = Some((target.options.clone(), owner.clone()));

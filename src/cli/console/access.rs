@@ -1,7 +1,7 @@
 //! Decides which requests the console answers. Pure.
 //!
-//! The token keeps out other users of the machine or the network. The `Host` check keeps out a site whose name was
-//! pointed at this address, and the `Origin` check one that posts a form here.
+//! The token keeps out other users of the machine or the network. The `Host` check blocks DNS rebinding, where another
+//! site's name is pointed at this address. The `Origin` check blocks cross-site form posts.
 
 use std::net::{IpAddr, SocketAddr};
 

@@ -4,7 +4,7 @@
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Advice<'a> {
-    /// What to consider before running the code, or the whole advice if there is no code.
+    /// The text to read before running the code. Advice without code is in `after`.
     pub(super) before: Option<String>,
     pub(super) code: Option<&'a str>,
     pub(super) after: Option<String>,

@@ -68,7 +68,7 @@ pub(super) fn preview(start: &Body) -> String {
     }
 }
 
-/// A body as a form holds it.
+/// A body as it appears in the edit form.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Editable {
     pub(super) text: String,
@@ -111,19 +111,19 @@ fn check_format(new: &str, old: &str) -> Result<(), String> {
     }
 }
 
-/// Identifies a body's content, so that an edit does not overwrite another one unnoticed.
+/// A hash of the body, so that one edit does not silently overwrite another.
 pub(super) fn version(body: &Body) -> String {
     hex::encode(Sha256::digest(body.as_bytes()))
 }
 
-/// A damaged envelope counts as content.
+/// Splits a body into its envelope and content. A damaged envelope counts as content.
 fn open(body: &Body) -> (Option<Envelope>, Body) {
     let envelope = Envelope::read(body).ok().flatten();
     let content = envelope.as_ref().map_or(body, Envelope::body).clone();
     (envelope, content)
 }
 
-/// The text of a body, if it comes back from a form as the same bytes.
+/// The text of a body, if submitting it unchanged in a form would reproduce the same bytes.
 fn editable_text(content: &Body) -> Option<Text<'_>> {
     let empty = Text { text: "".into(), charset: crate::client::Charset::Utf8, has_mark: false };
     let text = if content.is_empty() { empty } else { detect::read(content.as_bytes())? };
@@ -160,7 +160,8 @@ fn indent(text: &str) -> Option<(&'static str, String)> {
     }
 }
 
-/// Only moves white space. A parser's values would round large numbers, sort keys and drop repeated ones.
+/// Indents JSON by changing only white space. Parsing and reserializing would round large numbers, sort keys and drop
+/// duplicate keys.
 fn indent_json(text: &str) -> Option<String> {
     serde_json::from_str::<serde::de::IgnoredAny>(text).ok()?;
     let (mut indented, mut depth) = (String::new(), 0);

@@ -1,7 +1,7 @@
 //! The databases of the server that have services.
 //!
-//! A database that a page is about has a [`Poll`]. The others are only surveyed for the overview, each on a connection
-//! that is closed afterwards, because an open one would get in the way of RESTORE and ALTER DATABASE.
+//! A database that a page shows has a [`Poll`]. The others are only surveyed for the overview. Each survey closes its
+//! connection afterwards, because an open connection would block RESTORE and ALTER DATABASE.
 
 use std::collections::BTreeMap;
 use std::convert::Infallible;
@@ -27,7 +27,7 @@ const MAX_SURVEYED: usize = 50;
 /// The poll of a database other than the connection's own stops after this time without a request.
 const CLOSE_AFTER: Duration = Duration::from_secs(120);
 
-/// For each surveyed database, the problem that sums it up, or `None` if everything is flowing there.
+/// For each surveyed database, one problem that summarizes it, or `None` if it is healthy.
 type Survey = BTreeMap<String, Option<Problem>>;
 
 pub(super) struct Databases {
@@ -51,7 +51,7 @@ impl Databases {
         Arc::clone(&self.home)
     }
 
-    /// The poll of a database, which starts if there is none. Without a name, that of the connection.
+    /// Returns the poll of a database, starting it if needed. Without a name, uses the connection's own database.
     pub(super) async fn open(&self, name: Option<&str>) -> Result<Arc<Poll>, CliError> {
         let Some(name) = name else { return Ok(self.home()) };
         if let Some(poll) = self.running(name) {
@@ -63,7 +63,7 @@ impl Databases {
             return Err(CliError::usage("this login sees no database of that name"));
         }
         let started = Arc::new(Poll::start(self.connect(name).await?, self.state_dir.clone()).await?);
-        // Another request may have been faster.
+        // A concurrent request may have opened this database first.
         let poll =
             Arc::clone(lock(&self.opened).entry(name.to_owned()).or_insert_with(|| Arc::clone(&started)));
         if Arc::ptr_eq(&poll, &started) {

@@ -3,7 +3,8 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-/// The most points of one queue. When they are used up, each point covers twice the time.
+/// The maximum number of points per queue. When it is reached, neighbouring points merge and each covers twice the
+/// time.
 const POINTS: usize = 120;
 
 pub(super) struct Depths {

@@ -1,4 +1,5 @@
-//! The rows that a confirmation has counted. Its form carries their ids, so the action takes no other row. Pure.
+//! The ids of the rows that a confirmation page counted. The form submits them, so the action changes no other row.
+//! Pure.
 
 use std::fmt;
 use std::str::FromStr;

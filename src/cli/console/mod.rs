@@ -1,8 +1,8 @@
 //! `console`: shows a database's Service Broker in a browser, and repairs stored messages.
 //!
 //! `routes` passes each request through `access` to one of the `pages` or `actions`. `poll` takes one snapshot of a
-//! database for all open tabs, `problems` adds what the activator reports to the findings of `doctor`, and `visit` gives
-//! the result to a page. `databases` keeps an eye on the server's other databases. Nothing here writes T-SQL.
+//! database for all open tabs, `problems` adds the activator's reports to the findings of `doctor`, and `visit` passes
+//! the result to a page. `databases` monitors the server's other databases. Nothing here writes T-SQL.
 
 mod access;
 mod actions;
@@ -115,7 +115,7 @@ pub(super) struct Settings {
     is_read_only: bool,
     /// The state folder of the activator to show.
     state_dir: Option<PathBuf>,
-    /// `None` for a random one.
+    /// `None` generates a random token.
     token: Option<String>,
     hosts: Vec<String>,
 }
@@ -128,7 +128,7 @@ impl Settings {
     }
 }
 
-/// What all requests share.
+/// The state that all requests share.
 struct Console {
     access: Access,
     state_dir: Option<PathBuf>,
@@ -136,7 +136,7 @@ struct Console {
     tasks: Tasks,
 }
 
-/// A console that has its port and its first snapshot.
+/// A console that has bound its port and taken its first snapshot.
 pub(super) struct Server {
     listener: TcpListener,
     console: Arc<Console>,

@@ -1,4 +1,4 @@
-//! A snapshot with the rows that the commands make of it and with its problems, prepared once for all pages. Pure.
+//! A snapshot with the table rows and problems derived from it, computed once for all pages. Pure.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -15,10 +15,10 @@ use crate::client::inspect::Snapshot;
 use crate::client::inspect::snapshot::HELD_MESSAGES;
 use crate::diagnosis::{NotVisible, not_visible};
 
-/// The schema of the pump, whose queues and services are no part of the user's application.
+/// The pump's schema. Its queues and services are not part of the user's application.
 const INTERNAL_SCHEMA: &str = "ssbroker_internal";
 
-/// What one poll reads from the server.
+/// The data that one poll reads from the server.
 pub(super) struct Reading {
     pub(super) snapshot: Snapshot,
     pub(super) waiting: Counts,
@@ -54,7 +54,7 @@ pub(super) struct QueueView {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Total {
     pub(super) count: i64,
-    /// If not, there may be more.
+    /// If false, the real count may be higher.
     pub(super) is_complete: bool,
 }
 
@@ -86,7 +86,7 @@ impl Observation {
         seen
     }
 
-    /// What this was made of.
+    /// The reading that this observation was built from.
     pub(super) fn reading(&self) -> Reading {
         Reading { snapshot: self.snapshot.clone(), waiting: self.waiting.clone() }
     }
@@ -148,7 +148,7 @@ impl Observation {
         Total { count: self.outbox.iter().map(|row| row.messages).sum(), is_complete }
     }
 
-    /// Requeued letters are not dead.
+    /// The number of dead letters, excluding requeued ones.
     pub(super) fn dead_letters(&self) -> Total {
         let rows = self.rows("dead_letters");
         Total { count: (rows.count - sum(&self.waiting.requeued)).max(0), ..rows }
@@ -184,7 +184,7 @@ fn sum(counts: &[RetryCount]) -> i64 {
     counts.iter().map(|it| it.count).sum()
 }
 
-/// Their health says only whether the login can see how long their messages have waited.
+/// Builds the queue views. At this point their health only says whether the login can see the age of their messages.
 fn queues(snapshot: &Snapshot) -> Vec<QueueView> {
     let mut services: HashMap<i32, Vec<String>> = HashMap::new();
     for service in &snapshot.services {

@@ -35,7 +35,7 @@ pub(super) const FRESH_TIMEOUT: Duration = Duration::from_secs(3);
 const OUTDATED_AFTER: Duration = Duration::from_secs(60);
 /// After this time a poll reports the server as unreachable.
 const POLL_TIMEOUT: Duration = Duration::from_secs(15);
-/// The same for the activator.
+/// After this time a poll stops waiting for the activator's status.
 const ACTIVATOR_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The result of the latest poll.
@@ -43,7 +43,7 @@ const ACTIVATOR_TIMEOUT: Duration = Duration::from_secs(5);
 pub(super) struct Polled {
     /// The latest snapshot that succeeded.
     pub(super) observation: Arc<Observation>,
-    /// When that was taken.
+    /// When that snapshot was taken.
     pub(super) observed: Instant,
     pub(super) failure: Option<Failure>,
     /// The activator's status, or why it is unknown. `None` without `--config`.
@@ -64,13 +64,13 @@ pub(super) struct Failure {
     pub(super) is_unreachable: bool,
 }
 
-/// What the earlier polls have seen. It is kept in memory only.
+/// Data from earlier polls. It is kept in memory only.
 #[derive(Default)]
 pub(super) struct History {
     pub(super) depths: Depths,
     /// By queue id.
     pub(super) depth_rates: Rates<i32>,
-    /// By the start of the activator, which resets the counters, and the application's name.
+    /// Keyed by the activator's start time and the application's name, because a restart resets the counters.
     pub(super) handled: Rates<(String, String)>,
     pub(super) failed: Rates<(String, String)>,
 }
@@ -206,7 +206,7 @@ impl Poll {
     }
 }
 
-/// Reads all that an observation is made of.
+/// Reads everything needed to build an observation.
 pub(super) async fn read(broker: &Broker) -> Result<Reading, CliError> {
     let reading = async {
         let snapshot = broker.snapshot(None).await?;

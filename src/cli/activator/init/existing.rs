@@ -15,7 +15,7 @@ pub(super) struct Existing {
 }
 
 impl Existing {
-    /// `bytes` are a valid configuration.
+    /// `bytes` must be a valid configuration.
     pub(super) fn read(bytes: Vec<u8>) -> Result<Self, CliError> {
         let unusable = |reason: &str| CliError::usage(format!("cannot add to {CONFIGURATION}: {reason}"));
         let text = file::decode(&bytes, None).map_err(|error| unusable(&error.to_string()))?.text;

@@ -13,9 +13,9 @@ use crate::client::{Table, WATCH_SCHEMA, quote};
 use crate::printable::shell_word;
 
 pub(super) const CONFIGURATION: &str = "activator.toml";
-/// Where the template wants the script of ssbroker's tables.
+/// Marks where the script for ssbroker's tables is inserted in the template.
 const TABLES: &str = "\n-- (tables)\n";
-/// For an application that replies, whose callers would otherwise wait for their timeout.
+/// The setting for an application that replies. Without it, a caller whose request fails would wait until its timeout.
 const NOTIFY_SENDER: &str =
     "notify_sender = true # a caller whose request becomes a dead letter gets an error\n";
 
@@ -27,9 +27,9 @@ pub(super) struct Plan<'a> {
     pub(super) login: Option<&'a str>,
     pub(super) runs_jobs: bool,
     pub(super) handler: Handler<'a>,
-    /// The program that is written for it.
+    /// The starter program that `--language` generates.
     pub(super) starter: Option<Starter>,
-    /// The notification service of the configuration that it is added to.
+    /// With `--add`, the notification service of the existing configuration.
     pub(super) existing_service: Option<&'a str>,
 }
 
@@ -145,7 +145,7 @@ impl Plan<'_> {
             .map_err(|error| CliError::usage("the script cannot be written").because(error))
     }
 
-    /// What the user runs next. `dir` holds the files.
+    /// The instructions that tell the user what to run next. `dir` holds the files.
     pub(super) fn next_steps(&self, dir: &Path, has_connection: bool) -> String {
         let word = |path: &Path| {
             let path = dir.join(path);

@@ -40,7 +40,7 @@ struct Task {
     progress: watch::Sender<Progress>,
 }
 
-/// Runs an action, and redirects to the next page. `request` says in the log what was asked for.
+/// Runs an action, and redirects to the next page. `request` describes the action in the log.
 async fn start<F>(visit: &Visit, next: Next<'_>, request: String, action: impl FnOnce(Task) -> F) -> Redirect
 where
     F: Future<Output = Outcome> + Send + 'static,
@@ -57,14 +57,14 @@ where
         task.poll.refresh().await;
         task.progress.send_replace(outcome.map_or_else(Progress::Failed, Progress::Succeeded));
     });
-    // The task goes on without this request.
+    // After the timeout, the task continues in the background.
     let _ = tokio::time::timeout(OUTCOME_TIMEOUT, running).await;
     let (path, mut fields) = next;
     fields.push((TASK, number.to_string()));
     Redirect::to(&visit.link(path, &fields))
 }
 
-/// The list of problems from which a form was sent, or else `usual`.
+/// The problem list that the form was submitted from, or else `usual`.
 fn back_or<'a>(form: &Fields, usual: Next<'a>) -> Next<'a> {
     ["/", "/findings"]
         .into_iter()
@@ -88,12 +88,12 @@ impl Task {
     }
 }
 
-/// The outcome for the messages that get the same change.
+/// Counts the results of applying one change to many messages.
 #[derive(Default)]
 struct Tally {
     total: usize,
     changed: usize,
-    /// Those that were gone, or no longer in the state that the change is for.
+    /// Messages that were skipped because they were gone, or no longer in the state that the change applies to.
     left: usize,
     failed: usize,
     first_error: Option<Error>,
@@ -104,7 +104,7 @@ impl Tally {
         Self { total, ..Self::default() }
     }
 
-    /// Changes rows in the order of their ids. One that fails does not stop the others, unless the server is lost.
+    /// Changes rows in id order. A failed row does not stop the others, unless the server becomes unreachable.
     async fn change_each<F>(&mut self, task: &Task, ids: &Ids, change: impl Fn(i64) -> F)
     where
         F: Future<Output = Result<bool, Error>>,
@@ -146,7 +146,7 @@ impl Tally {
         is_changed
     }
 
-    /// `describe` turns "3 dead letters" into "Deleted 3 dead letters". `why_left` explains the others.
+    /// `describe` turns "3 dead letters" into "Deleted 3 dead letters". `why_left` explains why messages were skipped.
     fn outcome(self, noun: &str, describe: impl Fn(String) -> String, why_left: &str) -> Outcome {
         let summary = describe(counted(self.changed, noun));
         match self.first_error {

@@ -46,8 +46,7 @@ async fn requeue(task: &Task, store: Store, ids: &Ids) -> Outcome {
     resender.finish(tally.outcome(store.noun(), |messages| format!("Resent {messages}"), WHY_LEFT)).await
 }
 
-/// Replaces the body of a message, and requeues it if that was asked for. A text that cannot be saved returns to the
-/// form.
+/// Replaces the body of a message, and requeues it if requested. If the text cannot be saved, shows the form again.
 pub(in crate::cli::console) async fn edit(visit: Visit, store: Store, form: Bytes) -> Response {
     let form = Fields::parse(&form);
     let (id, requeues) = (visit.query.parsed("id").unwrap_or(0), form.text("action") == "requeue");
@@ -77,7 +76,7 @@ pub(in crate::cli::console) async fn edit(visit: Visit, store: Store, form: Byte
     redirect.into_response()
 }
 
-/// The stored body is not the one that the form was opened with.
+/// The stored body has changed since the form was opened.
 struct Conflict;
 
 /// Returns the change in words for the log, which must not contain a body.

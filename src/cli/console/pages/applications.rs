@@ -80,7 +80,7 @@ fn applications(visit: &Visit, status: &Status) -> Markup {
     paged_table(visit, "page", &headings, &status.apps, row)
 }
 
-/// The handled and the failed messages in a minute.
+/// The handled and failed messages per minute.
 fn rates(visit: &Visit, status: &Status, app: &AppStatus) -> [Markup; 2] {
     let (history, key) = (visit.poll.history(), (status.started.clone(), app.name.clone()));
     [&history.handled, &history.failed].map(|rates| match rates.per_minute(&key) {

@@ -1,7 +1,7 @@
 //! The pages, and the frame around them.
 //!
-//! An element with `data-live` and an id updates by itself. It may show only what the poll has read. Maud escapes
-//! every name, reason and body; nothing here uses `PreEscaped`. Every address comes from the [`Visit`].
+//! An element with `data-live` and an id refreshes automatically. It may only show data that the poll has read. Maud
+//! escapes every name, reason and body; nothing here uses `PreEscaped`. Every address comes from the [`Visit`].
 
 pub(super) mod applications;
 mod chart;
@@ -121,7 +121,7 @@ fn navigation(visit: &Visit, section: &str) -> Markup {
     }
 }
 
-/// A failed poll, and the progress of the action that led to this page.
+/// The notices for a failed or slow poll, and for the progress of the action that led to this page.
 fn notices(visit: &Visit) -> Markup {
     html! {
         @if let Some(failure) = &visit.polled.failure {
@@ -153,7 +153,7 @@ pub(super) async fn not_found(visit: Visit) -> Response {
     missing(&visit, "", "No such page")
 }
 
-/// The answer for a database that cannot be opened. `visit` is one of the connection's own database.
+/// The response for a database that cannot be opened. `visit` refers to the connection's own database.
 pub(super) fn no_database(visit: &Visit, problem: &str) -> Response {
     not_shown(visit, "", "Cannot open the database", problem)
 }

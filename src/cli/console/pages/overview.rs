@@ -40,7 +40,7 @@ pub(in crate::cli::console) async fn overview(visit: Visit) -> Response {
     frame(&visit, "/", "Overview", &content)
 }
 
-/// Those of this database and of the others, the worst first.
+/// The problems of this database and of the others, worst first.
 async fn all_problems(visit: &Visit) -> Vec<Problem> {
     let mut problems = visit.seen().problems.clone();
     if visit.polled.failure.is_none() {

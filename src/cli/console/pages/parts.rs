@@ -97,7 +97,7 @@ pub(super) fn empty(title: &str, hint: &Markup) -> Markup {
     html! { div.empty { strong { (title) } p { (hint) } } }
 }
 
-/// Shows what was read or, in its place, why it could not be.
+/// Shows the loaded value, or the reason why it could not be loaded.
 pub(super) fn loaded<T>(outcome: &Loaded<T>, show: impl FnOnce(&T) -> Markup) -> Markup {
     match outcome {
         Ok(value) => show(value),
@@ -105,7 +105,7 @@ pub(super) fn loaded<T>(outcome: &Loaded<T>, show: impl FnOnce(&T) -> Markup) ->
     }
 }
 
-/// A heading that starts with `#` is that of a column of numbers.
+/// Renders a table. A heading that starts with `#` marks a numeric column.
 ///
 /// On a phone, the rows of a table with buttons or long texts wrap, so that nothing has to be scrolled into view. A
 /// cell's `data-label` then takes the place of its heading.
@@ -176,7 +176,7 @@ fn database_field(visit: &Visit) -> Markup {
     html! { @if let Some((name, value)) = visit.database_field() { input type="hidden" name=(name) value=(value); } }
 }
 
-/// A button that runs an action without asking. Nothing with `--read-only`.
+/// A button that runs an action without confirmation. Renders nothing with `--read-only`.
 pub(super) fn post_button(
     visit: &Visit,
     path: &str,
@@ -225,7 +225,7 @@ pub(super) fn ticking(
     }
 }
 
-/// The content of a page that asks before an action. `ask` returns `None` if there is nothing to ask about.
+/// The content of a confirmation page. `ask` returns `None` if there is nothing to confirm.
 pub(super) fn confirming<T>(counted: &Loaded<T>, ask: impl FnOnce(&T) -> Option<Markup>) -> Markup {
     let hint =
         html! { "No message is selected, or another session was faster. Go back, and reload the list." };
@@ -236,7 +236,7 @@ pub(super) fn confirming<T>(counted: &Loaded<T>, ask: impl FnOnce(&T) -> Option<
     }
 }
 
-/// The form that asks. It posts to the first address, and "Cancel" leads to the second.
+/// The confirmation form. It posts to the first address, and "Cancel" links to the second.
 pub(super) fn confirmation(
     request: &str,
     details: &Markup,

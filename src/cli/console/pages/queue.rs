@@ -37,7 +37,7 @@ pub(super) fn link_or_name(visit: &Visit, name: &str) -> Markup {
     }
 }
 
-/// The change of its depth in a minute.
+/// The change in the queue's depth per minute.
 pub(super) fn rate(visit: &Visit, queue: &QueueView) -> Option<i64> {
     visit.poll.history().depth_rates.per_minute(&queue.id)
 }
@@ -158,7 +158,7 @@ fn summary(visit: &Visit, queue: &QueueView) -> Markup {
     }
 }
 
-/// Lists the failed messages that hold up a queue, as `dlq add --failing` does, and asks.
+/// Lists the failed messages that block a queue, as `dlq add --failing` does, and asks for confirmation.
 pub(in crate::cli::console) async fn confirm_freeing(visit: Visit) -> Response {
     let Some(queue) = visit.seen().queue(visit.query.text("name")).filter(|_| visit.can_change()) else {
         return missing(&visit, "/", "No such page");

@@ -10,10 +10,11 @@ use crate::cli::console::observation::QueueView;
 use crate::cli::console::rates::seconds_until_empty;
 use crate::cli::console::visit::Visit;
 
-/// A queue with the change of its depth in a minute.
+/// A queue and the change in its depth per minute.
 type Row<'a> = (&'a QueueView, Option<i64>);
 
-/// A column's name in an address, its heading, and its number. The first two columns hold text.
+/// A column's name in the URL, its heading, and the function that returns its numeric value. The first two columns hold
+/// text.
 type Column = (&'static str, &'static str, Option<fn(&Row<'_>) -> Option<i64>>);
 
 const COLUMNS: [Column; 7] = [

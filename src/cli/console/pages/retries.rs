@@ -1,4 +1,4 @@
-//! The jobs, the messages that wait for another attempt or for their time, and the page that confirms a change to them.
+//! The page of jobs, retries and delayed messages, and the page that confirms a change to them.
 
 use axum::response::Response;
 use maud::{Markup, html};
@@ -19,7 +19,7 @@ use crate::client::inspect::DelayedMessage;
 pub(super) const TITLE: &str = "Jobs and retries";
 /// How many messages of each table the page reads.
 const LISTED: usize = 1_000;
-/// How many of each table an action changes. The ids of all tables must fit into one form.
+/// The maximum number of rows per table that an action changes. The ids of all tables must fit into one form.
 const MAX_CHANGED: usize = 30_000;
 /// How many delayed messages are shown.
 pub(super) const DELAYED: u32 = 20;
@@ -130,7 +130,8 @@ pub(super) fn delayed_list(delayed: &Loaded<Vec<DelayedMessage>>) -> Markup {
     }
 }
 
-/// Counts what a change would affect, and asks. The form names those messages, so no other one is affected.
+/// Counts the messages that a change would affect, and asks for confirmation. The form carries their ids, so no other
+/// message is affected.
 pub(in crate::cli::console) async fn confirm(visit: Visit) -> Response {
     let action = visit.query.text("action");
     let (verb, place, consequence) = match action {

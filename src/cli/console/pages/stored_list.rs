@@ -148,7 +148,7 @@ fn describe(store: Store, filter: &Filter) -> Markup {
     properties(conditions.into_iter().filter_map(|(label, value)| Some((label, html! { (value?) }))))
 }
 
-/// What a confirmation has counted.
+/// The messages that a confirmation page has counted.
 struct Counted {
     found: Found,
     previews: Previews,
@@ -156,7 +156,8 @@ struct Counted {
     without_queue: usize,
 }
 
-/// Counts what a change would affect, and asks. The form names those messages, so no other one is affected.
+/// Counts the messages that a change would affect, and asks for confirmation. The form carries their ids, so no other
+/// message is affected.
 pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Response {
     let action = visit.query.text("action");
     let (verb, consequence) = match action {
@@ -208,7 +209,7 @@ async fn count(visit: &Visit, store: Store, needs_queue: bool) -> Result<Counted
     Ok(Counted { without_queue: matches - found.messages.len(), found, previews })
 }
 
-/// The reasons of all these messages, and the newest of them.
+/// Summarizes the messages: their reasons, grouped, and the newest few.
 fn sample(visit: &Visit, store: Store, messages: &[Stored], previews: &Previews) -> Markup {
     let groups = groups(messages);
     let group = |group: &Group<'_>| {

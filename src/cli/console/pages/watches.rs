@@ -75,7 +75,8 @@ pub(in crate::cli::console) async fn one(visit: Visit) -> Response {
     frame(&visit, "/watches", &watch.name, &content)
 }
 
-/// The overview's problem has the buttons, and knows that the watch is stale.
+/// Returns the overview's problem for this finding if there is one, because it has the buttons and accounts for a stale
+/// watch.
 fn as_on_the_overview(visit: &Visit, finding: &Finding) -> Problem {
     let is_same = |it: &&Problem| it.subject == finding.subject && it.seen.first() == Some(&finding.seen);
     visit.seen().problems.iter().find(is_same).cloned().unwrap_or_else(|| finding.into())

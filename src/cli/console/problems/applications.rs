@@ -1,4 +1,4 @@
-//! What the activator reports, as problems.
+//! Converts the activator's status and warnings to problems.
 
 use std::sync::Arc;
 
@@ -9,7 +9,7 @@ use crate::cli::console::visit::Loaded;
 use crate::client::counted;
 use crate::printable::shell_word;
 
-/// The warnings about one outage, the most telling first.
+/// The warnings that describe the same outage, most informative first.
 const OUTAGE: [&str; 3] = ["endpoint-gone", "consumer-paused", "endpoint-unreachable"];
 /// The findings about a queue that only follow from an outage or a pause of its application.
 const CONSEQUENCES: [&str; 5] =

@@ -39,7 +39,7 @@ impl From<&Finding> for Problem {
 pub(super) fn of_doctor(seen: &Observation) -> Vec<Problem> {
     let mut all: Vec<Problem> =
         locate_findings(&seen.snapshot).into_iter().map(|it| problem(seen, it)).collect();
-    // The one with the button leads.
+    // Problems with a fix button sort first, so that the others are merged into them.
     all.sort_by_key(|problem| (problem.health, problem.remedy.is_none()));
     let mut problems: Vec<Problem> = Vec::new();
     for problem in all {

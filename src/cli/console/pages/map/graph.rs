@@ -1,6 +1,6 @@
 //! Places the nodes of a directed graph on a grid, so that most edges point to the right. Pure.
 //!
-//! Each connected part gets rows of its own. Within it, a node stands to the right of all nodes that send to it,
+//! Each connected component gets its own rows. Within it, a node is placed to the right of all nodes that send to it,
 //! except along an edge that closes a cycle, and as close as possible to their rows.
 
 /// A column and a row.
@@ -29,7 +29,7 @@ struct Graph {
 }
 
 impl Graph {
-    /// Places the part that has `first` from the row `top` down, and returns the next free row.
+    /// Places the component that contains `first`, starting at row `top`, and returns the next free row.
     fn place_part(&self, first: usize, top: usize, cells: &mut [Option<Cell>]) -> usize {
         let mut bottom = top;
         for node in self.in_flow_order(first) {

@@ -5,11 +5,11 @@ use std::collections::{HashMap, HashSet};
 
 /// How many characters fit into a node.
 const LABEL: usize = 20;
-/// How many of them remain between two ellipses.
+/// How many characters of a name fit between two ellipses.
 const PART: usize = LABEL - 2;
 
-/// A label for each name. A long name keeps its part that the fewest other names have. Among equally rare parts, one
-/// that starts with a word wins, and then the last one.
+/// A label for each name. A long name is cut to the substring that the fewest other names contain. Ties go to a
+/// substring that starts at a word, and then to the last one.
 pub(super) fn labels<'a>(names: impl Iterator<Item = &'a str>) -> HashMap<&'a str, String> {
     let names: HashMap<&str, Vec<char>> = names.map(|name| (name, name.chars().collect())).collect();
     let mut counts: HashMap<&[char], usize> = HashMap::new();

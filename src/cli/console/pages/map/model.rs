@@ -36,7 +36,7 @@ pub(super) struct Map {
     pub(super) edges: Vec<Edge>,
 }
 
-/// What passes from one service to another.
+/// The traffic from one service to another.
 #[derive(Default)]
 struct Traffic {
     /// As seen from the initiator and from the target. A local conversation counts on both sides.
@@ -207,5 +207,5 @@ impl Map {
     }
 }
 
-/// How the names of the server's own services begin.
+/// The name prefix of SQL Server's own services.
 const SERVER_SERVICES: &str = "http://schemas.microsoft.com/SQL/";
