@@ -1,9 +1,10 @@
-//! When another consumer may take over the replies of a requester that has no connection. Pure: the time is passed in.
+//! Decides when another consumer may take over the replies of a requester that has no connection. Pure: the time is
+//! passed in.
 //!
-//! A requester whose commit was cut off concludes from the queue whether the commit happened. That is correct only if
-//! no other consumer has received its replies in the meantime. So they stay in the queue until the requester has been
-//! seen without a connection for a while. Time in which the observer could not poll, as during an outage of the server,
-//! hardly counts.
+//! A requester that loses its connection during a commit checks the queue to find out whether the commit happened. That
+//! works only if no other consumer has received its replies in the meantime. So the replies stay in the queue until the
+//! requester has been seen without a connection for `GRACE`. A gap between checks, such as a server outage, counts as
+//! at most `LONGEST_COUNTED`.
 
 use std::time::Duration;
 
@@ -14,9 +15,9 @@ use crate::client::values::{ConversationGroup, ConversationHandle};
 const GRACE: Duration = Duration::from_secs(2);
 /// The pause between two checks.
 const LOOK_EVERY: Duration = Duration::from_millis(250);
-/// The most that the time between two checks counts.
+/// The gap between two checks counts towards `GRACE` only up to this limit.
 const LONGEST_COUNTED: Duration = Duration::from_millis(500);
-/// How long an observation is kept without another look.
+/// How long an observation is kept without another check.
 const REMEMBER: Duration = Duration::from_secs(60);
 
 /// The requesters that were seen without a connection, by their conversation group.
@@ -25,15 +26,16 @@ pub(crate) struct AbsentRequesters(HashMap<ConversationGroup, Absence>);
 
 #[derive(Debug)]
 struct Absence {
-    /// A conversation that had a message at the last look. If it has none now, the requester may have been back.
+    /// A conversation that had a message at the last check. If it has none now, the requester may have reconnected in
+    /// between.
     waiting_conversation: Option<ConversationHandle>,
     observed: Duration,
     last_look: Instant,
 }
 
 impl AbsentRequesters {
-    /// Records that the requester of a group has no connection while these conversations have messages. Returns when
-    /// to look again, or `None` if the messages may be taken.
+    /// Records that the requester of a group has no connection while these conversations have messages. Returns the
+    /// delay before the next check, or `None` if the messages may be taken.
     pub(crate) fn observe(
         &mut self,
         group: ConversationGroup,

@@ -1,11 +1,12 @@
-//! How many messages to receive at once. Pure: measurements come in, a size goes out.
+//! Decides how many messages to receive at once. Pure: it computes the size from measurements.
 //!
 //! A larger batch saves requests. A smaller one holds its locks for less time, uses less memory and is quicker
 //! to finish at shutdown. The size starts at one and follows the speed of the handlers and the size of the
 //! bodies. Sizes are powers of two, because the server keeps a plan for each text.
 //!
-//! While conversation groups are small and handlers are quick, a batch also takes several groups. Each of them has
-//! to wait for the handlers of the others, so they get a shorter time. `parallelism.rs` says what may share a batch.
+//! While conversation groups are small and handlers are fast, a batch also takes several groups. Each group has to wait
+//! for the handlers of the others, so such a batch has a shorter time target. `parallelism.rs` decides which messages
+//! may share a batch.
 
 use std::time::Duration;
 
@@ -29,7 +30,7 @@ const SINGLE_GROUPS: u32 = 4;
 /// The factor by which the size grows after a full batch.
 const GROWTH: u32 = 8;
 
-/// What was measured on one batch.
+/// The measurements of one batch.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Measured {
     pub(super) received: usize,
@@ -39,7 +40,7 @@ pub(super) struct Measured {
     pub(super) largest_body: usize,
     /// How many groups were received.
     pub(super) groups: usize,
-    /// What the next batch may hold.
+    /// Which messages may share the next batch.
     pub(super) sharing: Sharing,
 }
 
@@ -67,8 +68,9 @@ impl BatchSize {
         BatchLimits { messages: self.size, groups: self.groups }
     }
 
-    /// The limits for a reader that waits. Other readers may be idle too, so it leaves further groups to them. A lone
-    /// reader looks for further groups unless that has lately found none, because looking delays the first one.
+    /// The limits for a reader that waits for messages. If there are other readers, they may be idle too, so it takes
+    /// only one group. A single reader takes several groups unless its recent batches had only one, because searching
+    /// for more groups delays the first.
     pub(super) fn limits_when_waiting(self) -> BatchLimits {
         let takes_several = !self.has_other_readers && self.single_groups < SINGLE_GROUPS;
         BatchLimits { messages: self.size, groups: if takes_several { self.groups } else { 1 } }
@@ -99,7 +101,7 @@ impl BatchSize {
     }
 }
 
-/// At least 1.
+/// Converts a count to `u32`, with a minimum of 1.
 fn count(count: usize) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX).max(1)
 }

@@ -1,4 +1,4 @@
-//! What the engine needs from a consumer, and what it reports back.
+//! The `Consumer` trait that the engine calls, and the outcomes that the engine reports to it.
 
 use std::future::{Future, ready};
 
@@ -35,7 +35,7 @@ pub(crate) trait Consumer: Send {
         message.is_user_message()
     }
 
-    /// Handles one message, of the application or of the broker.
+    /// Handles one message, which is either an application message or a system message.
     fn handle(
         &mut self,
         delivery: &mut DeliveryRef<'_>,
@@ -62,7 +62,7 @@ pub(crate) trait Consumer: Send {
         !self.is_stopping()
     }
 
-    /// Learns that [`handle`](Self::handle) was cancelled, because another process may have its job.
+    /// Called when [`handle`](Self::handle) was cancelled because another process may have taken over the job.
     fn cancelled(&mut self) {}
 
     /// Whether [`settled`](Self::settled) has to know the outcome of a job. Its handler then takes no other job until

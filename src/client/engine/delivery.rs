@@ -98,7 +98,7 @@ impl MessageScope {
         self.effects.defer(self.position, Reply::to(received, message));
     }
 
-    /// Has a checked message sent when the batch is settled. If its check has failed, this attempt fails too.
+    /// Queues a validated message, to be sent when the batch is settled. If validation failed, this attempt fails too.
     pub(crate) fn forward(&self, staged: Result<Staged>) -> Result<()> {
         self.effects.forwarded(|forwarded| forwarded.add(self.position, staged))
     }
@@ -130,8 +130,8 @@ impl DeliveryRef<'_> {
         self.message
     }
 
-    /// Which attempt this is, from 1, as far as it is known. The attempts of other processes are known through the
-    /// table `ssbroker.attempts`. Above 1, effects outside the transaction may have happened already.
+    /// The number of this attempt, starting at 1, as far as it is known. Attempts of other processes are read from the
+    /// table `ssbroker.attempts`. If it is above 1, effects outside the transaction may already have happened.
     #[must_use]
     pub fn attempt(&self) -> u32 {
         self.attempt

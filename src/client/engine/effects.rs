@@ -1,12 +1,13 @@
-//! What the handlers of one batch have done in its transaction, message by message.
+//! Records the actions of a batch's handlers in its transaction, message by message.
 //!
 //! RECEIVE comes before the handlers' work in the transaction, so returning the unhandled part of a batch to
 //! the queue undoes that work too. The engine then receives the handled part again and repeats what it has recorded,
 //! without calling the handlers.
 //!
-//! By default that is only replies: the first statement of a handler ends the batch after its message. If the user has
-//! asked for shared transactions, statements are repeated too. A handler would have acted the same only if each gives
-//! the same result as before. Where one does not, that message and the later ones return to the queue.
+//! By default only replies are repeated, because the first statement that a handler runs ends the batch after its
+//! message. If the user has enabled shared transactions, statements are repeated too. That is valid only if each
+//! statement returns the same result as before, because the handler might otherwise have acted differently. If a result
+//! differs, that message and the later ones return to the queue.
 //!
 //! A deferred reply is only recorded. It is sent before the next action that runs, or when the batch is settled,
 //! so the server sees everything in the order in which the handlers did it.
@@ -103,7 +104,7 @@ struct Done {
 }
 
 impl Effects {
-    /// Has the first statement of a handler return the later messages of the batch to the queue.
+    /// Makes the first statement that a handler runs return the later messages of the batch to the queue.
     pub(super) fn isolate_statements(&self, shortener: Shortener) {
         lock(&self.0).isolation = Isolation::Pending(shortener);
     }
@@ -122,7 +123,7 @@ impl Effects {
         }
     }
 
-    /// Whether the last error in the transaction was a deadlock or the like, whatever the handler has made of it.
+    /// Whether the last action failed with a transient error such as a deadlock, however the handler dealt with it.
     pub(super) fn ends_with_transient(&self) -> bool {
         lock(&self.0).ends_with_transient
     }
@@ -274,7 +275,7 @@ impl Effects {
         Ok(None)
     }
 
-    /// Sends what is left of the deferred replies of the first `count` messages.
+    /// Sends the remaining deferred replies of the first `count` messages.
     pub(super) async fn send_deferred(
         self: &Arc<Self>,
         transaction: &Transaction,
@@ -320,8 +321,8 @@ impl Effects {
         Ok(results)
     }
 
-    /// Returns the messages after `position` to the queue if this action is the first statement of the batch. Nothing
-    /// but the library's own work is undone by that, and it is repeated at once.
+    /// Returns the messages after `position` to the queue if this action is the first statement of the batch. That
+    /// undoes only the library's own work, which is repeated immediately.
     async fn isolate(
         &self,
         session: &mut Session,
@@ -367,8 +368,8 @@ impl Effects {
         Ok(count)
     }
 
-    /// Sends those of the first `count` deferred replies that have not been sent. After a failure the transaction
-    /// may be over, so nothing else may run, and the batch is settled without the message that is at fault.
+    /// Sends the unsent replies among the first `count` deferred ones. After a failure the transaction may have ended,
+    /// so nothing else may run, and the batch is settled without the message whose reply failed.
     async fn send_replies(&self, session: &mut Session, count: usize) -> Result<()> {
         let replies = {
             let mut recorded = lock(&self.0);

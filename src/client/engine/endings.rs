@@ -31,12 +31,12 @@ impl WantedEnd {
         Self { rule, last_message: None }
     }
 
-    /// The end that tells the sender why its message cannot be handled.
+    /// An end with an error that reports to the sender why its message cannot be handled.
     pub(super) fn because_of(reason: &str) -> Self {
         Self::by(EndRule::WithError { code: POISON_CODE, description: reason.to_owned() })
     }
 
-    /// The end that a message of the broker calls for, if any.
+    /// The end that a system message requires, if any.
     pub(super) fn after(message: &Message) -> Option<Self> {
         let rule = match &message.kind {
             MessageKind::EndDialog => EndRule::PeerEnded,
@@ -46,7 +46,7 @@ impl WantedEnd {
         Some(Self { rule, last_message: Some(message.clone()) })
     }
 
-    /// Combines two reasons to end the same conversation. Among equals the earlier one wins.
+    /// Combines two reasons to end the same conversation. If they have the same priority, the earlier one wins.
     pub(super) fn merge(&mut self, other: Self) {
         let rank = |rule: &EndRule| match rule {
             EndRule::WithError { .. } | EndRule::BeforeError { .. } => 4,

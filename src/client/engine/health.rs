@@ -40,7 +40,7 @@ impl WorkerHealth {
     }
 }
 
-/// What the readers of one consumer have seen of their server.
+/// The connection state of one consumer's readers.
 #[derive(Debug, Default)]
 pub(super) struct Connections {
     readers: Vec<watch::Receiver<Connectivity>>,
@@ -75,7 +75,8 @@ impl Engine {
         }
     }
 
-    /// Records an error of a reader. A disabled queue is logged whatever has happened before, once for all readers.
+    /// Records an error of a reader. A disabled queue is always logged, even after other errors, but only once for all
+    /// readers.
     pub(super) fn note_error(&self, error: &Error) {
         let before = self.state().connections.error.replace(error.clone());
         if error.queue_is_disabled() && !before.is_some_and(|before| before.queue_is_disabled()) {

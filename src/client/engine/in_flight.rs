@@ -7,7 +7,7 @@
 use super::shared::Engine;
 use crate::client::values::{Message, MessageKey};
 
-/// Messages that are one reader's until this is dropped.
+/// Reserves messages for one reader until it is dropped.
 pub(super) struct Claim<'e>(&'e Engine, Vec<MessageKey>);
 
 impl Engine {

@@ -16,13 +16,13 @@ use crate::client::values::Backoff;
 pub(crate) enum Exit {
     /// Its stop signal was cancelled.
     Stopped,
-    /// Nothing has come for its idle limit, and nothing is left.
+    /// No message has arrived within the idle limit, and none is waiting.
     Idle,
     /// Its host wants no further batch.
     Done,
 }
 
-/// What a host wants after an error.
+/// How a host reacts to an error.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Reaction {
     /// Go on with the same reader after a pause. It reconnects by itself.
@@ -37,7 +37,7 @@ pub(crate) enum Reaction {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct ErrorRun {
     pub(crate) count: u32,
-    /// Whether anything has ever succeeded. Only then may a missing queue come back.
+    /// Whether anything has ever succeeded. Only then can a missing queue be expected to reappear.
     pub(crate) has_worked: bool,
 }
 
@@ -99,7 +99,7 @@ impl Lifecycle {
                 Phase::Reading
             }
             (Event::Woken, Phase::BackingOff { reopens: true, .. }) => Phase::Opening,
-            // A wait for messages would not show that the error is over.
+            // Check first, because waiting for messages would not show that the error has cleared.
             (Event::Woken, Phase::BackingOff { reopens: false, .. }) => Phase::Checking,
             (Event::Woken, phase) => phase,
             (Event::Failed { reaction: Reaction::Fail, .. }, _) => Phase::Closing(None),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::client::runtime::Instant;
 
-/// How long messages must have waited, and for how long that must go on, before idle readers are reported.
+/// Idle readers are reported once messages have waited this long, and that condition has lasted this long.
 const BACKLOG_TIME: Duration = Duration::from_secs(1);
 
 /// Which messages may share a batch, and so a transaction.
@@ -35,8 +35,8 @@ pub(super) struct Parallelism {
 }
 
 impl Parallelism {
-    /// What may share a batch in a consumer with up to `max_readers`. `is_requested` says that the user has asked for
-    /// shared transactions.
+    /// Which messages may share a batch in a consumer with up to `max_readers`. `is_requested` means that the user has
+    /// enabled shared transactions.
     pub(super) fn sharing(&self, max_readers: usize, is_requested: bool) -> Sharing {
         // The locks of a handler's statements would add up, and deadlock with those of other readers and replicas.
         if self.runs_statements && !is_requested {

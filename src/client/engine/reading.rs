@@ -1,4 +1,4 @@
-//! What the engine's loop and its hosts need from a reader: one of a queue, or one of jobs.
+//! The interface that the engine's loop and its hosts use for both queue readers and job readers.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use crate::client::receive::Batch;
 
 /// Finds work for one handler at a time. Only `process` must not be cancelled.
 pub(crate) trait Reading: Sized + Send {
-    /// A batch or a job. Dropping it gives it back.
+    /// A batch or a job. Dropping it returns the batch to the queue or releases the job.
     type Work: Send;
 
     fn open(engine: Arc<Engine>, sessions: SessionPool) -> impl Future<Output = Result<Self>> + Send;
@@ -23,10 +23,10 @@ pub(crate) trait Reading: Sized + Send {
     /// Finds out without waiting for messages whether the queue can be read.
     fn check(&mut self) -> impl Future<Output = Result<Option<Self::Work>>> + Send;
 
-    /// Waits for work. Returns `None` once there was none and nothing has come for `limit`.
+    /// Waits for work. Returns `None` once no work is left and none has arrived for `limit`.
     fn next(&mut self, limit: Option<Duration>) -> impl Future<Output = Result<Option<Self::Work>>> + Send;
 
-    /// Has the consumer handle the work, and settles it.
+    /// Runs the consumer on the work and settles it.
     fn process(
         &mut self,
         work: Self::Work,

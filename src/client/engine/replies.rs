@@ -68,7 +68,7 @@ impl AcceptedReplies {
         }
     }
 
-    /// Forgets them all, because the server has rejected one after all.
+    /// Clears the list, because the server has rejected a reply that it was expected to accept.
     pub(super) fn clear(&self) {
         lock(&self.0).clear();
     }
@@ -120,7 +120,7 @@ pub(super) async fn send_together(
         let mut errors: Vec<_> =
             errors.filter_map(|(outcome, reply)| Some((outcome.into_result().err()?, reply))).collect();
         if is_rolled_back {
-            // All replies have failed. The one at fault has an error from the server that can doom a transaction.
+            // All replies have failed. The reply that caused this has a server error that can doom a transaction.
             errors.sort_by_key(|(error, _)| (error.server().is_none(), error.dialog_is_over()));
         }
         for (error, (position, reply)) in errors {

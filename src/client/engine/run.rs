@@ -49,10 +49,10 @@ pub(crate) trait Host<R: Reading = Reader>: Send {
     /// Decides about an error, and reports it. `earlier` are the errors before this one.
     fn react(&mut self, error: &Error, earlier: ErrorRun) -> Reaction;
 
-    /// Learns that the queue can be read, at the start and after these errors.
+    /// Called when the queue is found to be readable, at startup and after the given errors.
     fn recovered(&mut self, _errors: ErrorRun) {}
 
-    /// Learns that the reader is about to be closed, with this error if there is one.
+    /// Called before the reader is closed, with the error if there is one.
     fn closing(&mut self, _error: Option<&Error>) -> Closing {
         Closing::default()
     }
@@ -103,7 +103,8 @@ impl Engine {
     }
 }
 
-/// Gets one batch and has it processed. With `check`, which holds the errors so far, it does not wait for one.
+/// Gets one batch and passes it to the host. If `check` is set, it holds the errors so far, and this does not wait for
+/// a batch.
 async fn read<R: Reading>(
     host: &mut impl Host<R>,
     reader: &mut R,
@@ -147,7 +148,8 @@ async fn back_off<R: Reading>(
 ) -> Event {
     let interrupted = async {
         host.interruption().await;
-        // Only `prepare` clears the cause, and it needs an open reader. So the next pause would end at once too.
+        // Only `prepare` clears the cause of the interruption, and it needs an open reader. Without one, every later
+        // pause would also end immediately, so wait out this pause.
         if !is_open && !host.is_done() {
             pending::<()>().await;
         }

@@ -108,7 +108,8 @@ impl EngineSettings {
         }
     }
 
-    /// Attempts are counted in advance with one statement, which limits the size of a batch.
+    /// The maximum batch size. With `with_ledger`, a single statement counts the attempts in advance, which limits the
+    /// size.
     pub(super) fn largest_batch(&self) -> u32 {
         let ledger = LEDGER_SIZES[LEDGER_SIZES.len() - 1] as u32;
         if self.policy.has_ledger() { self.most_messages.min(ledger) } else { self.most_messages }
@@ -135,7 +136,8 @@ impl EngineSettings {
         }
     }
 
-    /// What has to wait together with a deferred message to keep the order: its group, or its conversation.
+    /// The unit that waits together with a deferred message to preserve order: its group, or for a requester its
+    /// conversation.
     pub(super) fn unit_of(&self, message: &Message) -> Uuid {
         match self.source {
             Source::Requester(_) => message.conversation.as_uuid(),

@@ -35,13 +35,13 @@ pub(crate) struct Engine {
     pub(super) changed: Notify,
     /// Wakes the readers that wait for messages in flight.
     pub(super) released: Notify,
-    /// What takes and keeps the leases, while any reader has some.
+    /// The dispatcher that takes and extends leases. It lives as long as a job reader holds it.
     pub(super) dispatcher: tokio::sync::Mutex<Weak<Dispatcher>>,
     has_attempts_table: AtomicBool,
     facts: OnceLock<QueueFacts>,
 }
 
-/// What the first reader has found out about the queue and the login.
+/// The facts about the queue and the login that the first reader has queried.
 #[derive(Clone, Copy, Debug)]
 struct QueueFacts {
     /// Whether five rollbacks in a row disable the queue. `None` if this login cannot see that.
@@ -129,7 +129,7 @@ impl Engine {
         self.state().failed.blockers(Instant::now()).take(most).collect()
     }
 
-    /// How many conversations a message holds up that has failed in this process.
+    /// The number of conversations that are blocked by a message that has failed in this process.
     pub(crate) fn blocked_conversations(&self) -> usize {
         self.state().failed.blockers(Instant::now()).count()
     }
@@ -147,7 +147,7 @@ impl Engine {
         self.state().deferrals.active(Instant::now())
     }
 
-    /// Has the dispatcher of a long worker look for the messages that were just stored.
+    /// Notifies the dispatcher of a long worker that new messages were stored.
     pub(crate) fn note_stored(&self) {
         self.state().has_new_rows = true;
         self.changed.notify_waiters();

@@ -1,5 +1,5 @@
-//! What the readers of one consumer know together. It is one value behind one lock, so that a decision sees all of it
-//! at the same moment. Pure: the time is passed in.
+//! The state that the readers of one consumer share. It is one value behind one lock, so that each decision sees a
+//! consistent snapshot. Pure: the time is passed in.
 
 use std::time::Duration;
 
@@ -26,7 +26,7 @@ pub(super) struct State {
     /// Whether the readers only store messages. That calls no handler, so it continues during an outage.
     pub(super) stores_messages: bool,
     pub(super) parallelism: Parallelism,
-    /// The first message of each conversation in a batch. The later ones cannot come again without it.
+    /// The first message of each conversation in a batch. The later messages cannot be redelivered without it.
     pub(super) in_flight: HashSet<MessageKey>,
     pub(super) failed: FailedMessages,
     pub(super) outage: Outage,
@@ -37,7 +37,7 @@ pub(super) struct State {
     pub(super) schedule: Schedule,
     pub(super) absent_requesters: AbsentRequesters,
     pub(super) slowdown: Slowdown,
-    /// Whether a long worker has stored messages since its dispatcher last looked.
+    /// Whether a long worker has stored messages since its dispatcher last checked.
     pub(super) has_new_rows: bool,
 }
 
@@ -52,7 +52,7 @@ impl State {
         self.is_paused() || self.deferrals.last_end(now).is_some()
     }
 
-    /// Whether a pause forbids the messages of the library's tables, all of which have failed before.
+    /// Whether a pause holds back the messages in the library's tables, all of which have failed before.
     pub(super) fn holds_offers(&self, now: Instant) -> bool {
         self.is_paused() && self.outage.next_probes().is_some_and(|[_, (_, failed)]| failed > now)
     }
@@ -84,8 +84,9 @@ impl State {
         probes.chain(self.listing.next_due()).chain(self.deferrals.first_end()).min().unwrap_or(now)
     }
 
-    /// Learns that `first` is the first sequence number of a group or conversation, and returns whether that has to
-    /// wait. If its failed message seems to be gone, it is tried early, and the batch shows whether it is.
+    /// Records that `first` is the first sequence number of a group or conversation, and returns whether it has to
+    /// wait. If its failed message seems to be gone, it is tried early, and the batch shows whether the message is
+    /// really gone.
     pub(super) fn is_still_deferred(&mut self, unit: Uuid, first: i64, now: Instant) -> bool {
         self.outage.check_failed(unit, first).inspect(|message| self.failed.seen(*message, now));
         let cause = self.deferrals.cause_of(unit, now).filter(|(_, sequence)| !(0..first).contains(sequence));
@@ -105,7 +106,7 @@ impl State {
         !is_gone
     }
 
-    /// Which work item a long worker may take now, or else when to ask again.
+    /// Returns which work item a long worker may take now, or `Err` with the time of the next check.
     pub(super) fn admit_work_item(&mut self, now: Instant) -> Result<ItemOrder, Instant> {
         let Some(probes) = self.outage.next_probes() else { return Ok(ItemOrder::Oldest) };
         // The rarer probe goes first, because the caller cannot say that no untried item is left.

@@ -5,17 +5,17 @@ use std::time::Duration;
 
 use crate::client::telemetry::{self, PutAside};
 
-/// What a worker has done since it was made.
+/// The counts of a worker's activity since it was created.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct WorkerStats {
-    /// Transactions committed that had messages.
+    /// Committed transactions that contained messages.
     pub batches: u64,
     /// Messages in those batches, including the deferred, dead-lettered and discarded ones.
     pub messages: u64,
-    /// Calls of handlers, those for messages that came again included.
+    /// Handler calls, including those for redelivered messages.
     pub calls: u64,
-    /// How long they took together.
+    /// The total time spent in handler calls.
     pub busy: Duration,
     /// Failures of handlers, panics and time-outs included.
     pub failures: u64,
@@ -25,7 +25,7 @@ pub struct WorkerStats {
     pub parked: u64,
     /// Conversations ended because of a poison message.
     pub ended: u64,
-    /// Messages skipped because they were handled before, counted each time they are met; see
+    /// Messages skipped because they were already handled, counted each time they are received; see
     /// [`Worker::skip_repeated`](crate::Worker::skip_repeated).
     pub repeated: u64,
     /// Times a batch failed for a reason other than its handler: a lost connection, a deadlock, a disabled
@@ -45,9 +45,9 @@ impl WorkerStats {
         self.busy.checked_div(calls)
     }
 
-    /// How many readers, over all processes, keep up with this many messages a second, by what handlers have
-    /// taken so far; `None` before the first call. It counts the handlers' time only: add some for peaks and
-    /// for commits.
+    /// Estimates how many readers, across all processes, are needed for this many messages per second, from the mean
+    /// handler time so far. Returns `None` before the first call. Only handler time is counted, so add headroom for
+    /// peaks and commits.
     ///
     /// A reader works on one conversation group at a time, so the senders need at least as many dialogs
     /// ([`PoolOptions::width`](crate::client::PoolOptions::width)).
@@ -107,7 +107,7 @@ impl Counters {
     }
 }
 
-/// Counts one more.
+/// Adds one to a counter.
 pub(crate) fn count(counter: &AtomicU64) {
     counter.fetch_add(1, Ordering::Relaxed);
 }

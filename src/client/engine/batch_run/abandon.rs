@@ -1,4 +1,4 @@
-//! What is left to do when the transaction of a batch is lost.
+//! Cleans up after the transaction of a batch is lost.
 
 use std::time::Duration;
 
@@ -32,8 +32,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.record_elsewhere().await.and(Err(error))
     }
 
-    /// The commit has failed. If the handlers left the transaction unusable, a message that was alone is at
-    /// fault.
+    /// Handles a failed commit. If the handlers left the transaction unusable and the batch had only one message, the
+    /// failure is counted against that message.
     pub(super) async fn commit_failed(&mut self, error: Error) -> Result<()> {
         let (held, handled) = (self.held, self.handled);
         self.not_committed();
@@ -65,8 +65,8 @@ impl<C: Consumer> BatchRun<'_, C> {
     }
 
     async fn count_rollback(&mut self) -> Result<()> {
-        // Where rollbacks can disable the queue there is no time to read, and each of them counts anyway. The next
-        // attempt then reads what other replicas have counted.
+        // If rollbacks can disable the queue, there is no time to read the table, and every rollback counts anyway. The
+        // next attempt then reads the counts of other replicas.
         let read = self.undecided.as_ref().filter(|_| self.shares_delay() && !self.engine.detects_poison());
         let in_table = match read.map(|(position, _)| statements::read_attempts(&self.messages[*position])) {
             Some(statement) => Counted::read(&self.sessions.get().await?.execute(&statement).await?)?,
@@ -80,7 +80,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         Ok(())
     }
 
-    /// Writes the failure and the corrections to advance counts outside the transaction, which is lost.
+    /// Records the failure and corrects the attempts that were counted in advance. This uses another connection,
+    /// because the transaction is lost.
     async fn record_elsewhere(&mut self) -> Result<()> {
         let mut statements = self.close_ledger();
         statements.extend(self.failure.iter().flat_map(|failure| self.record_return(failure)));

@@ -1,4 +1,4 @@
-//! How many messages of a batch may be handled now.
+//! Decides how many messages of a batch may be handled now.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::client::runtime::Instant;
 use crate::client::statements::{Selection, group_locks};
 use crate::client::values::{Backoff, GroupMark, Message};
 
-/// How long the replies to a running requester are left alone before they are looked at again.
+/// The backoff between checks of replies that belong to a running requester.
 const LEAVE_TO_REQUESTER: Backoff = Backoff::new(Duration::from_millis(4), Duration::from_secs(5));
 
 impl Engine {
@@ -57,7 +57,8 @@ pub(in super::super) fn is_from_queue(selection: Selection) -> bool {
 }
 
 impl<C: Consumer> BatchRun<'_, C> {
-    /// Returns the messages that may not be handled now to the queue, and says how many are left.
+    /// Returns the messages that may not be handled now to the queue. The result is the number of messages that remain
+    /// in the batch.
     pub(super) async fn admit(&mut self, batch: &mut Batch) -> Result<usize> {
         if self.must_separate_groups()
             || self.engine.is_for_another_reader(self.sessions, batch, self.messages).await?
@@ -87,8 +88,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         Ok(count.min(self.held))
     }
 
-    /// Whether the batch has several groups, of which one belongs to a sender or requester. Those wait for the
-    /// lock on their group, and a handler may be waiting for them.
+    /// Whether the batch has several groups and one of them belongs to a sender or requester. A sender or requester
+    /// waits for the lock on its group, and a handler may in turn be waiting for it.
     fn must_separate_groups(&self) -> bool {
         let mut groups = self.messages.chunk_by(|left, right| left.group == right.group);
         let has_owner = groups.any(|group| GroupMark::of(group[0].group).is_some());

@@ -1,5 +1,6 @@
-//! How often the messages of a batch have failed, in this process and in others. `ssbroker.attempts` holds what the
-//! replicas of a consumer know together, and `with_ledger` counts each attempt there before it is made.
+//! Tracks how often the messages of a batch have failed, in this process and in others. The replicas of a consumer
+//! share their counts in `ssbroker.attempts`. With `with_ledger`, each attempt is counted there before the handler
+//! runs.
 
 use std::time::Duration;
 
@@ -21,14 +22,15 @@ const LONGEST_COUNTING_TIME: Duration = Duration::from_secs(2);
 impl<C: Consumer> BatchRun<'_, C> {
     /// Reads the attempts of other replicas if the first message may have failed before.
     ///
-    /// A message whose transaction is rolled back reaches the next idle replica before its attempt is counted. So a
-    /// replica that sees a sign of that holds the message for a moment, and then reads again. Otherwise the message
-    /// would pass from one to the next until the fifth rollback disables the queue.
+    /// After a rollback, the next idle replica receives the message before the attempt has been counted. So a replica
+    /// that sees signs of a recent rollback holds the message briefly and then reads the attempts again. Otherwise the
+    /// message would pass from replica to replica until the fifth rollback disables the queue.
     pub(super) async fn learn_attempts(&mut self, batch: &mut Batch) -> Result<()> {
         let (engine, first) = (self.engine, &self.messages[0]);
         let known = engine.state().failed.get(first.key()).cloned();
         if !is_from_queue(self.selection) {
-            // Another replica has moved the message to this table, so this process knows only its earlier life.
+            // Another replica has moved the message to this table, so this process's record from the queue is out of
+            // date.
             if known.is_some_and(|tries| tries.was_in_queue) {
                 engine.state().failed.forget(first.key());
             }
@@ -80,7 +82,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         }
     }
 
-    /// The attempts that are stored with a message of a table. Claiming a work item has counted this one too.
+    /// The earlier attempts that are stored in the message's table row. Claiming a work item has already counted the
+    /// current attempt, so that is subtracted.
     pub(super) fn attempts_in_row(&self) -> u32 {
         self.earlier.attempts.saturating_sub(u32::from(self.is_work_item()))
     }
@@ -122,8 +125,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         Ok(1)
     }
 
-    /// The statements that bring `ssbroker.attempts` up to date: they forget the messages that leave the queue,
-    /// and take back what was counted in advance for those that return without having failed.
+    /// The statements that update `ssbroker.attempts`. They delete the rows of messages that leave the queue. For
+    /// messages that return to the queue without having failed, they undo the attempt that was counted in advance.
     pub(super) fn close_ledger(&self) -> Vec<Statement<'static>> {
         if !self.engine.counts_in_table() || self.is_work_item() {
             return Vec::new();
@@ -145,11 +148,11 @@ impl<C: Consumer> BatchRun<'_, C> {
     }
 }
 
-/// What `ssbroker.attempts` holds about one message.
+/// The row of `ssbroker.attempts` for one message.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Counted {
     pub(super) attempts: u32,
-    /// The time since the last of them, by the server's clock.
+    /// The time since the last attempt, by the server's clock.
     pub(super) elapsed: Duration,
 }
 

@@ -147,7 +147,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         Ok(None)
     }
 
-    /// Leaves a shared dialog open. Returns a setback if its error was to dispose of the message at `depends`.
+    /// Leaves a shared dialog open. Returns a setback if ending it with an error was meant to dispose of the message at
+    /// position `depends`.
     fn spare_shared(
         &self,
         conversation: ConversationHandle,
@@ -163,7 +164,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         }
     }
 
-    /// Has the failed message dead-lettered, because its conversation cannot be ended.
+    /// Dead-letters the failed message instead, because its conversation cannot be ended. Without a dead-letter table,
+    /// the consumer stops.
     pub(super) async fn dead_letter_instead(&mut self, batch: &mut Batch) -> Result<()> {
         let tables = batch.run(Statement::look(statements::MESSAGE_TABLES)).await?;
         let disposal = if self.engine.note_tables(&tables)? { Disposal::DeadLetter } else { Disposal::Stop };
@@ -171,7 +173,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         Ok(())
     }
 
-    /// Takes back what this batch has added to the list of conversations to end.
+    /// Removes the entries that this batch has added to the list of conversations to end.
     pub(super) fn forget_endings(&mut self) {
         let endings = &mut self.engine.state().endings;
         self.ended.drain(..).filter(|it| it.is_new).for_each(|it| endings.remove(it.conversation));

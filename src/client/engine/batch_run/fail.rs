@@ -53,8 +53,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.choose_disposal(batch).await
     }
 
-    /// Charges a deferred reply that the server has rejected to the message that it answers. The next attempt
-    /// sends the reply at once, so that the handler sees the error.
+    /// Treats a deferred reply that the server has rejected as a failure of the message that it answers. The next
+    /// attempt sends the reply immediately, so that the handler sees the error.
     pub(super) async fn reply_rejected(
         &mut self,
         batch: &mut Batch,
@@ -68,7 +68,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.fail(batch, position, error.into()).await
     }
 
-    /// Nothing is counted before it is known whether the connection and the transaction have survived.
+    /// Logs a failure. The attempt is not counted until it is known whether the connection and the transaction have
+    /// survived.
     pub(super) fn note_failure(&mut self, position: usize, attempt: FailedAttempt) {
         let Message { conversation, sequence_number: sequence, .. } = self.messages[position];
         if attempt.kind.is_from_handler() {
@@ -128,7 +129,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         );
     }
 
-    /// Adds the failure to the evidence, and returns all that the verdict depends on.
+    /// Records the failure for outage detection, and returns the facts that the verdict depends on.
     fn gather(
         &self,
         state: &mut State,
@@ -151,8 +152,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         let shared = if in_advance == 0 { in_table.attempts } else { 0 };
         let known = tries.attempts.max(shared).max(self.consumer.recorded_failures(message));
         let attempts = self.attempts_in_row().saturating_add(known);
-        // After an attempt of its own, this process has deferred the message. The jitter of another process is unknown,
-        // so its delay is taken to be the longest.
+        // If this process made the last attempt, it has already deferred the message. If another process did, its
+        // jitter is unknown, so assume the longest delay.
         let delay_left = match self.shares_delay() && in_table.attempts > tries.counted_here + in_advance {
             true => {
                 settings.retry_delay.after(attempts.saturating_sub(1), 1.0).saturating_sub(in_table.elapsed)
@@ -190,7 +191,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         let subject = Subject { message: message.key(), unit, ticket: self.ticket, is_new_evidence };
         (facts.kind, facts.health) = state.outage.failed(subject, attempt, policy.outage_patience(), now);
         if policy.only_waits(&facts) {
-            // This confirms the outage, so the time so far says nothing against a message that fails later.
+            // This confirms the outage, so the time paused so far must not count against a message that fails later.
             state.outage.restart_patience(now);
         }
         facts

@@ -1,5 +1,5 @@
-//! Sends the messages that the handlers of a batch gave to `send_to`, in the batch's transaction.
-//! If they can, they go in one request with the commit.
+//! Sends the messages that the handlers of a batch passed to `send_to`, in the batch's transaction. Where possible,
+//! they are sent in the same request as the commit.
 
 use super::super::consumer::Consumer;
 use super::settle::Setback;

@@ -42,7 +42,7 @@ const NOT_NOW: Duration = Duration::from_millis(20);
 
 /// How long the later groups of a batch wait for the handlers of the earlier ones before they return to the queue.
 const HOLD_GROUPS: Duration = Duration::from_millis(200);
-/// The same if the handlers have run statements, which have to be repeated then.
+/// Replaces `HOLD_GROUPS` if the handlers have run statements, because those would have to be repeated.
 const HOLD_GROUPS_AFTER_STATEMENTS: Duration = Duration::from_secs(1);
 
 /// One batch while it is processed.
@@ -53,10 +53,10 @@ struct BatchRun<'a, C> {
     messages: &'a [Message],
     /// Where the messages come from. A batch from a table has one message.
     selection: Selection,
-    /// What that table knows of the message.
+    /// The message's earlier failures, as reported when the batch was received.
     earlier: Earlier,
     effects: Arc<Effects>,
-    /// Places the attempts of this batch among those of other readers.
+    /// Orders the attempts of this batch relative to those of other readers.
     ticket: Ticket,
     /// How many messages, from the first, are received in the transaction.
     held: usize,
@@ -87,7 +87,7 @@ impl From<Option<Batch>> for Prefetch {
 }
 
 impl Engine {
-    /// Has the consumer handle a batch, and settles it. The errors are those of `Reader::process`.
+    /// Runs the consumer on a batch and settles the batch. The errors are those of `Reader::process`.
     pub(crate) async fn process(
         &self,
         sessions: &SessionPool,
@@ -97,7 +97,8 @@ impl Engine {
         self.process_with(sessions, batch, consumer, |_, _| None).await.map(drop)
     }
 
-    /// Before the commit, `plan_next` gets the measurements and the messages, and says what to receive with it.
+    /// Like `process`. Before the commit, `plan_next` gets the measurements and the messages, and chooses the next
+    /// batch to receive in the same request.
     pub(super) async fn process_with(
         &self,
         sessions: &SessionPool,
@@ -231,15 +232,16 @@ impl<C: Consumer> BatchRun<'_, C> {
         }
     }
 
-    /// Learns what a handler's first statement has done to the batch. Returns false if all its messages have
-    /// returned to the queue.
+    /// Updates the counts after a handler's first statement has shortened the batch. Returns false if all its messages
+    /// have returned to the queue.
     async fn note_statements(&mut self, batch: &mut Batch) -> Result<bool> {
-        // A requester keeps sharing, because only the rare reply without a caller reaches its handler.
+        // A requester keeps sharing transactions, because its handler sees only the rare reply that has no caller.
         if self.effects.has_run_statements() && self.engine.settings.own_group().is_none() {
             self.engine.state().parallelism.runs_statements = true;
         }
         if self.effects.is_isolating() {
-            // This waits for the statement of a handler that was cancelled. A lost transaction shows again later.
+            // This waits for the statement of a cancelled handler. If the transaction is lost, a later step reports
+            // that.
             let _ = batch.check_transaction().await;
         }
         if let Some(kept) = self.effects.take_isolated().transpose()? {

@@ -34,7 +34,8 @@ pub(super) enum Setback {
 }
 
 impl<C: Consumer> BatchRun<'_, C> {
-    /// Says how a message that gets no further attempt leaves the queue. The tables may have been created meanwhile.
+    /// Chooses how a message leaves the queue after its last attempt. This checks for the tables again, because they
+    /// may have been created in the meantime.
     pub(super) async fn choose_disposal(&mut self, batch: &mut Batch) -> Result<()> {
         let is_final = |failure: &&mut Failure| matches!(failure.verdict.decision, Decision::GiveUp(_));
         let Some(failure) = self.failure.as_mut().filter(is_final) else { return Ok(()) };
@@ -48,7 +49,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         Ok(())
     }
 
-    /// Each setback shortens the batch or changes how its last message leaves, so this ends.
+    /// Retries settling until there is no setback. The loop ends because each setback shortens the batch or changes how
+    /// its last message leaves the queue.
     pub(super) async fn settle(&mut self, batch: &mut Batch) -> Result<()> {
         let mut must_undo = self.effects.has_written_from(self.handled);
         while let Some(setback) = self.try_to_settle(batch, must_undo).await? {
@@ -135,7 +137,8 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.failure.iter_mut().for_each(|failure| failure.stays = true);
     }
 
-    /// The attempt is forgotten, so that a restarted consumer tries the message again.
+    /// Leaves a message on the queue because it can be neither handled nor dead-lettered. Its attempts in memory are
+    /// cleared, so that a restarted consumer tries it again.
     fn block(&mut self, position: usize, reason: &str) {
         let message = &self.messages[position];
         self.failure.take_if(|failure| failure.position == position);
@@ -147,7 +150,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         self.blocked = Some(blocked(message, &self.engine.queue, reason));
     }
 
-    /// The statements that record the failure of a message that goes back to where it came from.
+    /// The statements that record the failure of a message that returns to its queue or table.
     pub(super) fn record_return(&self, failure: &Failure) -> Vec<Statement<'static>> {
         let (message, reason) = (&self.messages[failure.position], failure.attempt.reason.as_str());
         let Verdict { decision, delay, is_counted, attempts, retries } = failure.verdict;

@@ -12,11 +12,11 @@ pub(crate) fn describe_pause(blocked: usize) -> String {
     }
 }
 
-/// The way out for a consumer that does not need the order of its messages.
+/// The suggested fix for a consumer that does not need its messages in order.
 pub(crate) const WITHOUT_ORDER: &str = "if their order does not matter, handle them as jobs (`Worker::jobs` or \
                                         `jobs = true`), which do not wait for each other";
 
-/// Both ways out of a pause that bad messages have caused. `queue` is a word for the shell.
+/// Both fixes for a pause that bad messages have caused. `queue` is inserted into a shell command as it is.
 pub(crate) fn ways_out(queue: &str) -> String {
     format!(
         "if the messages are bad, `ssbroker dlq add {queue} --failing --yes` moves them to the dead letters; \

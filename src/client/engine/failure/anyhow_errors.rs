@@ -8,7 +8,7 @@ use super::decision::FailureKind;
 use super::handler_error::HandlerError;
 use crate::client::error::Error;
 
-/// A rejection or a deferral among the causes of an `anyhow::Error`. It reads like its own cause.
+/// A rejection or a deferral in the source chain of an `anyhow::Error`. It displays as the error that it wraps.
 #[derive(Debug)]
 struct Requested(HandlerError);
 
@@ -39,7 +39,7 @@ impl From<HandlerError> for anyhow::Error {
     }
 }
 
-/// The error that a cause represents, if it came from a [`HandlerError`] with a request.
+/// Returns the [`HandlerError`] inside a cause, if that cause wraps a rejection or a deferral.
 pub(super) fn requested<'a>(cause: &'a (dyn StdError + 'static)) -> Option<&'a HandlerError> {
     cause.downcast_ref::<Requested>().map(|requested| &requested.0)
 }

@@ -1,4 +1,4 @@
-//! One attempt to have a message handled: the call of a handler, and why it failed.
+//! One attempt to handle a message: calling the handler, and describing its failure.
 
 use std::any::Any;
 use std::error::Error as StdError;
@@ -16,7 +16,7 @@ use crate::client::error::{Error, ErrorKind};
 #[derive(Debug)]
 pub(crate) struct FailedAttempt {
     pub(crate) kind: FailureKind,
-    /// In words, as long as the columns of reasons hold them.
+    /// The description, truncated to fit the reason columns of the tables.
     pub(crate) reason: String,
     pub(crate) presumption: Presumption,
     /// Whether the cause was a deadlock, a lost connection or another transient error of the database.
@@ -25,11 +25,12 @@ pub(crate) struct FailedAttempt {
     pub(crate) keeps_replies: bool,
 }
 
-/// What a failure suggests about who is to blame. It decides only while there is no evidence (`outage.rs`).
+/// Whether a failure points to the message or to a dependency. It is used only while there is no better evidence
+/// (`outage.rs`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[cfg_attr(not(feature = "activator"), allow(dead_code))]
 pub(crate) enum Presumption {
-    /// Nothing beyond its [`FailureKind`].
+    /// The failure suggests nothing beyond its [`FailureKind`].
     None,
     /// No attempt will succeed with this message, as HTTP status 400 suggests.
     InvalidMessage,
@@ -76,13 +77,12 @@ impl From<Error> for FailedAttempt {
     }
 }
 
-/// Whether an error of the database says nothing against the message. A timeout does, so it is not among these.
+/// Whether a database error is unrelated to the message. A timeout may be caused by the message, so it is not included.
 pub(crate) fn is_transient(error: &Error) -> bool {
     matches!(error.kind(), ErrorKind::Transient | ErrorKind::ConnectionLost | ErrorKind::Failover)
 }
 
-/// Calls a handler for as long as the limit allows. Its error, its panic and a time-out come back as the
-/// failure.
+/// Calls a handler with an optional time limit. An error, a panic or a timeout is returned as the failure.
 pub(crate) async fn call_handler<T>(
     limit: Option<Duration>,
     handler: impl Future<Output = Result<T, HandlerError>>,
@@ -116,14 +116,14 @@ fn reason_of(error: &(dyn StdError + 'static)) -> String {
     shortened(&reason)
 }
 
-/// What a panic said.
+/// Describes a panic, including its message.
 fn panic_reason(panic: &(dyn Any + Send)) -> String {
     let text = panic.downcast_ref::<&str>().map(|text| (*text).to_owned());
     let text = text.or_else(|| panic.downcast_ref::<String>().cloned());
     shortened(&format!("the handler panicked: {}", text.as_deref().unwrap_or("without a text")))
 }
 
-/// The columns of reasons take 2,000 UTF-16 units.
+/// Truncates a reason to the 2,000 UTF-16 units that the reason columns hold.
 fn shortened(reason: &str) -> String {
     let mut units = 0;
     reason

@@ -44,7 +44,8 @@ impl Circuit {
         was_open
     }
 
-    /// Asks whether a call may start now. Returns whether it is a probe, or else the time of the next probe.
+    /// Asks whether a call may start now. `Ok` says whether the call is a probe, and `Err` holds the time of the next
+    /// probe.
     pub(crate) fn admit(&mut self, now: Instant) -> Result<bool, Instant> {
         match self.state {
             State::Closed { .. } => Ok(false),

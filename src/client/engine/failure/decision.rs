@@ -1,4 +1,4 @@
-//! The verdict on a message whose handler failed. Pure: the facts come in, and the whole verdict goes out.
+//! Decides what happens to a message whose handler failed. Pure: it computes the whole verdict from the facts.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use crate::client::values::{Backoff, Message};
 /// The server disables a queue with poison message handling at the fifth rollback in a row. So after this many, the
 /// message that caused the last one is not tried again.
 const MAX_ROLLBACKS: usize = 3;
-/// The same for a deadlock victim, for which only its own rollbacks count.
+/// The rollback limit for a deadlock victim. Only the message's own rollbacks count towards it.
 const MAX_TRANSIENT_ROLLBACKS: usize = 4;
 /// This many transient failures of a message, such as deadlocks, do not count as attempts.
 const MAX_TRANSIENT: u32 = 10;
@@ -19,15 +19,15 @@ const TRANSIENT_PAUSES: Backoff = Backoff::new(Duration::from_millis(50), Durati
 /// A handler that asks for a later attempt waits at least this long, so that it cannot spin.
 const SHORTEST_RETRY: Duration = Duration::from_millis(10);
 
-/// Why an attempt to handle a message failed, as far as it matters for what comes next.
+/// The kind of failure, which determines what happens to the message next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum FailureKind {
-    /// The handler answered with an error, or panicked.
+    /// The handler returned an error or panicked.
     #[default]
     Error,
     /// The handler asks for another attempt after this time.
     RetryAfter(Duration),
-    /// The handler says that another attempt is of no use.
+    /// The handler rejected the message, so it is not retried.
     Refused,
     /// The handler was cancelled because it took too long.
     TimedOut,
@@ -35,7 +35,7 @@ pub(crate) enum FailureKind {
     BreakerOpen(Duration),
     /// The handler was not called, because the message has had all its attempts.
     Exhausted(DeadLetterCause),
-    /// The message cannot be handled this very moment; this counts no attempt.
+    /// The message cannot be handled right now. This does not count as an attempt.
     NotNow,
 }
 
@@ -51,8 +51,8 @@ impl FailureKind {
 pub(crate) struct Facts {
     pub(crate) kind: FailureKind,
     pub(crate) is_rolled_back: bool,
-    /// If that rollback counts towards disabling the queue: how many there were in a row, and how many of those
-    /// belong to this message.
+    /// Set if the rollback counts towards disabling the queue: the number of consecutive rollbacks, and how many of
+    /// them belong to this message.
     pub(crate) rollbacks: Option<(usize, usize)>,
     /// Whether the cause was transient, such as a deadlock, and how many such failures the message had before.
     pub(crate) is_transient: bool,
@@ -62,12 +62,12 @@ pub(crate) struct Facts {
     pub(crate) uncounted: u32,
     /// How often the message has been moved to the retries.
     pub(crate) retries: u32,
-    /// How long ago it came into its queue.
+    /// The time since the message was enqueued.
     pub(crate) age: Duration,
     /// How long it would wait before its next attempt, and whether that is a step of `http.retry_schedule`.
     pub(crate) delay: Duration,
     pub(crate) is_scheduled: bool,
-    /// What is left of the delay after the last counted attempt, if another process has counted that.
+    /// The remaining delay after the last counted attempt, if another process counted that attempt.
     pub(crate) delay_left: Duration,
     /// Whether it is in the retries or the work items, where its own row holds its attempts.
     pub(crate) has_own_row: bool,
@@ -77,7 +77,7 @@ pub(crate) struct Facts {
     pub(crate) has_tables: bool,
 }
 
-/// What becomes of a message that failed. The counts include this failure.
+/// The decision about a failed message. The counts include this failure.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Verdict {
     pub(crate) decision: Decision,
@@ -89,7 +89,8 @@ pub(crate) struct Verdict {
 }
 
 impl Verdict {
-    /// Whether the attempt is counted where the message is. A move to the retries takes the count along.
+    /// Whether the attempt is counted in the message's current location. A message that moves to the retry table takes
+    /// its count with it.
     pub(crate) fn counts_in_place(&self) -> bool {
         self.is_counted && self.decision != Decision::RetryLater
     }
@@ -123,9 +124,9 @@ pub(crate) enum Disposal {
 pub enum DeadLetterCause {
     /// All attempts failed.
     Attempts,
-    /// The handler said that trying again is of no use.
+    /// The handler rejected the message, so it was not retried.
     Refused,
-    /// All later attempts failed.
+    /// All scheduled retries failed.
     Retries,
     /// All attempts failed, and the last one took longer than
     /// [`Worker::handler_timeout`](crate::client::Worker::handler_timeout) allows.
@@ -133,10 +134,9 @@ pub enum DeadLetterCause {
     /// Its next attempt would have come later than [`RetrySchedule::with_max_age`] allows, or it is a
     /// reply that came after its caller had stopped waiting.
     Expired,
-    /// The handler never came to an end: its process died, its lease ran out or its transaction was doomed
-    /// each time.
+    /// The handler never finished. In each attempt its process died, its lease expired or its transaction was doomed.
     Interrupted,
-    /// A text of the table that this version does not know.
+    /// The table holds a cause that this version does not know.
     Other,
     /// It was still unread when its conversation was ended with an error because of another message.
     ConversationEnded,
@@ -161,7 +161,7 @@ impl DeadLetterCause {
         }
     }
 
-    /// From the table.
+    /// Parses the text that the table stores.
     pub(crate) fn read(text: &str) -> Self {
         let known = [
             Self::Attempts,
@@ -205,7 +205,8 @@ impl PoisonPolicy {
             (FailureKind::Exhausted(cause), _) => facts.give_up(cause, false),
             (RetryAfter(asked) | BreakerOpen(asked), None) => facts.stay(asked.max(SHORTEST_RETRY), false),
             (BreakerOpen(_), Some(schedule)) => later(schedule, false),
-            // A paused consumer blames a dependency, so it counts nothing until its patience has run out.
+            // A paused consumer assumes that a dependency is down, so it counts no attempts until `outage_patience` has
+            // passed.
             (_, Some(schedule)) if health == Health::Paused => later(schedule, false),
             (_, None) if self.is_stuck(&facts) => out_of_attempts,
             (_, None) if health != Health::Working => facts.stay(delay, false),
@@ -214,7 +215,7 @@ impl PoisonPolicy {
                 facts.stay(facts.delay_left, false)
             }
             _ if has_attempts_left && !matches!(kind, RetryAfter(_)) => match facts.is_scheduled {
-                // The attempts alone say how far `http.retry_schedule` is, so no retry is used up.
+                // The position in `http.retry_schedule` follows from the attempts alone, so no retry is used up.
                 true if !facts.is_rolled_back => facts.verdict(Decision::RetryLater, delay, true),
                 _ => facts.stay(delay, true),
             },
@@ -253,8 +254,8 @@ impl PoisonPolicy {
         }
     }
 
-    /// A long run of poison messages looks like an outage that never ends. So when the patience has run out,
-    /// a message that has failed several probes is dead-lettered, which deletes nothing.
+    /// A long run of poison messages looks like an outage that never ends. So once `outage_patience` has passed, a
+    /// message that has failed several probes is dead-lettered. That loses no data.
     fn is_stuck(&self, facts: &Facts) -> bool {
         let can_dead_letter = facts.has_tables && self.action() == PoisonAction::Park;
         facts.health == Health::Overdue && can_dead_letter && facts.uncounted >= self.max_attempts()
@@ -274,7 +275,7 @@ impl Facts {
         (attempts, self.uncounted, self.transient) == (0, 0, 0)
     }
 
-    /// Whether the message has to leave the queue before a further rollback disables it.
+    /// Whether the message has to leave the queue before another rollback disables the queue.
     pub(crate) fn is_last_rollback(&self) -> bool {
         self.rollbacks.is_some_and(|(all, own)| match self.is_transient {
             true => own >= MAX_TRANSIENT_ROLLBACKS,
@@ -282,8 +283,8 @@ impl Facts {
         })
     }
 
-    /// Waiting and trying again would disable a queue with poison message handling. So there every rollback is an
-    /// attempt, even in an outage, within a delay, or if the handler has asked to wait.
+    /// Waiting and retrying would disable a queue that has poison message handling on. On such a queue every rollback
+    /// therefore counts as an attempt, even during an outage, during a delay, or if the handler asked to wait.
     fn protecting_queue(mut self, max_attempts: u32) -> Self {
         if self.rollbacks.is_some() {
             (self.health, self.delay_left) = (Health::Working, Duration::ZERO);

@@ -14,7 +14,7 @@ use crate::client::values::MessageKey;
 
 /// The longest deferral.
 pub(super) const LONGEST_DEFERRAL: Duration = Duration::from_secs(24 * 3600);
-/// The most deferrals. Beyond that, the one that ends first ends at once.
+/// The maximum number of deferrals. At the limit, the deferral that would end first is ended immediately.
 const MAX_DEFERRALS: usize = 10_000;
 
 #[derive(Debug, Default)]
@@ -27,7 +27,7 @@ pub(crate) struct Deferrals {
 impl Deferrals {
     pub(crate) fn defer(&mut self, unit: Uuid, message: MessageKey, delay: Duration, now: Instant) {
         self.remove(unit);
-        // Readers take the ended deferrals only while others last.
+        // Readers remove expired deferrals only while another one is active, so clear the leftovers here.
         if self.last_end(now).is_none() {
             *self = Self::default();
         }

@@ -1,6 +1,6 @@
-//! Which messages have failed in this process, and how often. Free of IO.
+//! Tracks which messages have failed in this process, and how often. Does no I/O.
 //!
-//! A message that is listed here is handled alone, so that its next failure costs no other message anything.
+//! A message that is listed here is handled alone, so that its next failure does not affect other messages.
 
 use std::collections::VecDeque;
 
@@ -124,7 +124,8 @@ impl FailedMessages {
         self.tries.remove(&key).is_some()
     }
 
-    /// This message was received, so an operator or another replica has taken any that failed before it.
+    /// Clears the record of an earlier failed message in this conversation. Receiving a later message shows that an
+    /// operator or another replica has taken it.
     fn forget_taken_before(&mut self, (conversation, sequence): MessageKey) {
         if let Some(&head) = self.heads.get(&conversation).filter(|head| (0..sequence).contains(head)) {
             self.forget((conversation, head));
@@ -138,7 +139,7 @@ impl FailedMessages {
         }
     }
 
-    /// The messages that hold up their conversations, the one that failed first at the front.
+    /// The messages that block their conversations, in the order of their first failure.
     pub(crate) fn blockers(&self, now: Instant) -> impl Iterator<Item = Blocker> {
         self.in_order.iter().filter_map(move |message| {
             let tries = self.tries.get(message)?;
@@ -172,7 +173,7 @@ impl FailedMessages {
         self.urgent.take()
     }
 
-    /// Records that a message was left to its requester, and returns how often that happened before in a row.
+    /// Records that a message was left for its requester. Returns how many consecutive times that happened before.
     pub(crate) fn left_to_requester(&mut self, key: MessageKey) -> u32 {
         let before =
             self.left.filter(|(last, _)| *last == key).map_or(0, |(_, count)| count.saturating_add(1));

@@ -7,11 +7,11 @@ use std::time::Duration;
 use super::decision::FailureKind;
 use crate::client::error::{Error, ErrorKind, ServerError};
 
-/// The failure of a handler. Any error becomes one by `?` or `into`, and then counts one attempt of its
-/// message; but an [`Error`] of the kind [`BodyUnreadable`](ErrorKind::BodyUnreadable)
-/// rejects the message as [`HandlerError::refuse`] does, since another attempt would read the same bytes.
+/// The error that a handler returns. Any error converts to it with `?` or `into`, and then counts as one failed
+/// attempt. The exception is an [`Error`] of kind [`BodyUnreadable`](ErrorKind::BodyUnreadable), which rejects the
+/// message as [`HandlerError::refuse`] does, because another attempt would read the same bytes.
 ///
-/// It is not itself an error type, so that every error can become one.
+/// It does not implement `std::error::Error` itself, so that every error type can convert to it.
 pub struct HandlerError {
     cause: Box<dyn StdError + Send + Sync>,
     kind: FailureKind,
@@ -58,19 +58,19 @@ impl HandlerError {
         Self { cause: cause.into(), kind: FailureKind::Refused }
     }
 
-    /// The message goes back to the queue for a moment, which counts nothing.
+    /// Returns the message to the queue briefly, without counting an attempt.
     pub(crate) fn not_now(cause: &'static str) -> Self {
         Self { cause: cause.into(), kind: FailureKind::NotNow }
     }
 
-    /// What went wrong.
+    /// The underlying error.
     #[must_use]
     pub fn cause(&self) -> &(dyn StdError + Send + Sync + 'static) {
         self.cause.as_ref()
     }
 
-    /// Says what the handler was doing. The log and the dead letter show `context` before the cause, and the
-    /// message is treated as before.
+    /// Adds a description of what the handler was doing. The log and the dead letter show `context` before the cause.
+    /// This does not change how the message is treated.
     ///
     /// # Examples
     /// ```
@@ -186,7 +186,7 @@ impl<T> HandlerContext<T> for Result<T, HandlerError> {
     }
 }
 
-/// What a handler was doing, with the error below it.
+/// An error with a description of what the handler was doing.
 #[derive(Debug)]
 struct InContext {
     context: String,

@@ -1,9 +1,9 @@
 //! What happens to a message whose handler failed.
 //!
-//! `attempt.rs` calls a handler and describes its failure. `policy.rs` holds what the program wants,
-//! `outage.rs` says whether the message or a dependency is to blame, and `decision.rs` decides from both.
-//! `circuit.rs` paces the probes of a pause. `failed_messages.rs` and `deferrals.rs` remember the result, and
-//! `advice.rs` describes a pause. All of these are free of IO; `batch_run` carries the decision out.
+//! `attempt.rs` calls a handler and describes its failure. `policy.rs` holds the application's policy, `outage.rs`
+//! decides whether the message or a dependency caused the failure, and `decision.rs` combines both into a verdict.
+//! `circuit.rs` paces the probes during a pause. `failed_messages.rs` and `deferrals.rs` remember the result, and
+//! `advice.rs` describes a pause. None of these does I/O; `batch_run` carries out the decision.
 
 mod advice;
 #[cfg(feature = "anyhow")]

@@ -1,5 +1,4 @@
-//! Decides who is to blame for a failure: the message, or something that the handler depends on. Pure: the time is
-//! passed in.
+//! Decides whether a failure was caused by the message or by a dependency of the handler. Pure: the time is passed in.
 //!
 //! - If five different messages fail in a row, each for the first time, the dependency is to blame. The consumer
 //!   pauses and probes with one message at a time, until one succeeds.
@@ -17,12 +16,13 @@ use super::deferrals::LONGEST_DEFERRAL;
 use crate::client::runtime::{HashMap, HashSet, Instant};
 use crate::client::values::{Backoff, MessageKey};
 
-/// This many different messages have to fail in a row. Those before the last can become dead letters.
+/// The consumer pauses after this many different messages fail in a row. The messages before the last one can still
+/// become dead letters.
 const FAILING_MESSAGES: u32 = 5;
 /// The pauses between probes with groups that have failed.
 const FAILED_PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(10));
-/// The pauses between probes with groups that have not. These stay short, because a run of bad messages also pauses
-/// the consumer, and a good message must not wait long for that.
+/// The pauses between probes with groups that have not failed. These stay short, because a run of bad messages also
+/// pauses the consumer, and that must not delay a good message for long.
 const UNTRIED_PAUSES: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(1));
 /// An outage is over when nothing has failed or waited for this long, because nothing is left to probe with.
 const EXPIRY: Duration = Duration::from_secs(70);
@@ -41,7 +41,7 @@ pub(crate) enum Health {
     Overdue,
 }
 
-/// Places an attempt among the others. Attempts are numbered in the order in which they begin.
+/// The position of an attempt among all attempts. Attempts are numbered in the order in which they begin.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Ticket {
     number: u64,
@@ -60,7 +60,7 @@ pub(crate) struct Subject {
     pub(crate) is_new_evidence: bool,
 }
 
-/// What a paused consumer probes with.
+/// The kind of group that a paused consumer uses for a probe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Probe {
     /// A group that has not failed. The newest and the oldest take turns, so that no run of bad messages hides the
@@ -75,9 +75,10 @@ pub(crate) struct Outage {
     /// Both circuits open and close together, and only their pauses differ.
     failed_probes: Circuit,
     untried_probes: Circuit,
-    /// The messages that have failed since the last success, are still there, and were not found to be at fault.
+    /// The messages that have failed since the last success, are still waiting, and have not been blamed for their
+    /// failure.
     unexplained: HashSet<MessageKey>,
-    /// When the pause began or its patience was last restarted.
+    /// When the pause began, or when the `outage_patience` timer was last restarted.
     waiting_since: Option<Instant>,
     /// The last failure, if the dependency was blamed for it.
     last_outage: Option<String>,
@@ -210,7 +211,7 @@ impl Outage {
         }
     }
 
-    /// Restarts the patience after a message was dead-lettered or a handler has asked to wait.
+    /// Restarts the `outage_patience` timer after a message was dead-lettered or a handler has asked to wait.
     pub(crate) fn restart_patience(&mut self, now: Instant) {
         self.waiting_since = self.waiting_since.map(|_| now);
     }
@@ -223,7 +224,7 @@ impl Outage {
         }
     }
 
-    /// Ends an outage in which nothing has been left to probe with. Returns whether that ends a pause.
+    /// Ends an outage once no message has been available to probe with for `EXPIRY`. Returns whether that ends a pause.
     pub(crate) fn expire(&mut self, now: Instant) -> bool {
         self.last_outage.is_some() && self.quiet_from.is_some_and(|at| now >= at + EXPIRY) && self.resume()
     }
@@ -235,8 +236,8 @@ impl Outage {
         self.failed_probes.succeeded()
     }
 
-    /// Asks whether a reader may handle messages of this kind now. Returns whether it is to probe with only one, or
-    /// else the time of the next such probe.
+    /// Asks whether a reader may handle messages of this kind now. `Ok` says whether it must probe with a single
+    /// message, and `Err` holds the time of the next such probe.
     pub(crate) fn admit(&mut self, probe: Probe, now: Instant) -> Result<bool, Instant> {
         match probe {
             Probe::Untried { .. } => self.untried_probes.admit(now),
@@ -267,8 +268,8 @@ impl Outage {
         self.failed_units.get(&unit).map(|(number, _)| *number)
     }
 
-    /// Learns that `first` is now the first sequence number of a group. Returns its failed message, if that is still
-    /// there. Otherwise an operator or another replica has taken it, and the group is untried again.
+    /// Records that `first` is now the first sequence number of a group. Returns the group's failed message if it is
+    /// still queued. Otherwise an operator or another replica has taken it, and the group counts as untried again.
     pub(crate) fn check_failed(&mut self, unit: Uuid, first: i64) -> Option<MessageKey> {
         let (_, message @ (_, sequence)) = *self.failed_units.get(&unit)?;
         if (0..first).contains(&sequence) {
@@ -278,7 +279,7 @@ impl Outage {
         Some(message)
     }
 
-    /// Whether the consumer is paused and has not said so lately.
+    /// Whether the consumer is paused and has not logged that within `REPORT_INTERVAL`.
     pub(crate) fn is_report_due(&mut self, now: Instant) -> bool {
         let is_due = self.is_paused() && self.reported.is_none_or(|at| now - at >= REPORT_INTERVAL);
         self.reported = if is_due { Some(now) } else { self.reported };
@@ -337,8 +338,8 @@ mod tests {
         outage
     }
 
-    /// Plays attempts one after the other: a capital letter fails and a small one succeeds. Returns the failures that
-    /// are blamed on their message.
+    /// Runs a sequence of attempts: an uppercase letter fails and a lowercase letter succeeds. Returns the failures
+    /// that are blamed on their message.
     fn blamed(presumption: Presumption, attempts: &str) -> String {
         let (mut outage, now) = (Outage::default(), Instant::now());
         let is_blamed = |letter: &char| {

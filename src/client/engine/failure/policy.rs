@@ -10,8 +10,8 @@ use crate::client::values::Backoff;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PoisonAction {
-    /// Move it to the table `ssbroker.dead_letters` (script `sql/05-dead-letters.sql`) and go on with the
-    /// rest; attempts are counted in `ssbroker.attempts`, so they survive a restart.
+    /// Move it to the table `ssbroker.dead_letters` (script `sql/05-dead-letters.sql`) and continue with the other
+    /// messages. Attempts are counted in `ssbroker.attempts`, so the count survives a restart.
     Park,
     /// Discard it and end its conversation with an error that names the failure. Attempts are counted in
     /// `ssbroker.attempts` if this login can use that table, and otherwise in this process only.
@@ -23,9 +23,9 @@ pub enum PoisonAction {
 
 /// Scheduled retries: a failed message leaves its queue and is tried again with exponential backoff.
 ///
-/// It waits in the table `ssbroker.retries` (script `sql/10-retries.sql`), where it is put in the transaction
-/// that takes it from the queue. It loses its position in its conversation: later messages may be handled
-/// before it, and its conversation group is not locked when it comes back.
+/// The message waits in the table `ssbroker.retries` (script `sql/10-retries.sql`). It is inserted in the transaction
+/// that receives it from the queue. It loses its position in its conversation: later messages may be handled before it,
+/// and its conversation group is not locked during the retry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct RetrySchedule {
     pauses: Backoff,
@@ -40,16 +40,16 @@ impl RetrySchedule {
         Self { pauses, most: most.max(1), max_age: None }
     }
 
-    /// Dead-letters a message that would be older than this at its next attempt, counted from when it came
-    /// into the queue, with the cause [`Expired`](super::DeadLetterCause::Expired). The queue's time is the
-    /// server's and compared with the clock of this machine. By default there is no limit.
+    /// Dead-letters a message that would be older than `age` at its next attempt, with the cause
+    /// [`Expired`](super::DeadLetterCause::Expired). The age is the time since the message was enqueued. The enqueue
+    /// time comes from the server's clock and is compared with this machine's clock. By default there is no limit.
     #[must_use]
     pub fn with_max_age(mut self, age: Duration) -> Self {
         self.max_age = Some(age);
         self
     }
 
-    /// How many later attempts there are.
+    /// The maximum number of scheduled retries.
     #[must_use]
     pub fn most(&self) -> u32 {
         self.most
@@ -206,7 +206,7 @@ impl PoisonPolicy {
 }
 
 impl Default for PoisonPolicy {
-    /// Three attempts, then the dead letters.
+    /// Three attempts, after which the message is dead-lettered.
     fn default() -> Self {
         Self::new(MAX_ATTEMPTS, PoisonAction::Park)
     }

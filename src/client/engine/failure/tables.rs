@@ -10,8 +10,8 @@ use crate::client::statements::{self, Failed};
 use crate::client::values::{ConversationHandle, Message, Results, Row};
 
 impl Batch {
-    /// How often each message of a conversation failed before, by sequence number; those that never did are
-    /// left out.
+    /// Returns how often each message of a conversation has failed, by sequence number. Messages that have never failed
+    /// are omitted.
     ///
     /// # Errors
     /// Server errors; [`ErrorKind::ObjectMissing`] without the tables. Cancelling is safe.
@@ -24,12 +24,12 @@ impl Batch {
         results.into_rows().into_iter().map(counted).collect()
     }
 
-    /// Counts a failed attempt of a message, with up to 2,000 UTF-16 units of its reason. It holds if the
-    /// batch is committed.
+    /// Counts a failed attempt of a message, and stores up to 2,000 UTF-16 units of the reason. This takes effect when
+    /// the batch is committed.
     ///
     /// # Errors
-    /// As [`attempts_on`](Self::attempts_on). Cancelling is safe; it may then be done, and holds if the batch
-    /// is committed.
+    /// As [`attempts_on`](Self::attempts_on). Cancelling is safe: the statement may still run, and takes effect if the
+    /// batch is committed.
     pub async fn count_attempt(&mut self, message: &Message, reason: impl Into<String>) -> Result<()> {
         let (message, reason) = (message.clone(), reason.into());
         self.on_session(move |session| {
@@ -40,11 +40,11 @@ impl Batch {
         .await
     }
 
-    /// Forgets the attempts of a message that was handled after all.
+    /// Deletes the attempt count of a message that was eventually handled.
     ///
     /// # Errors
-    /// As [`attempts_on`](Self::attempts_on). Cancelling is safe; it may then be done, and holds if the batch
-    /// is committed.
+    /// As [`attempts_on`](Self::attempts_on). Cancelling is safe: the statement may still run, and takes effect if the
+    /// batch is committed.
     pub async fn forget_attempts(&mut self, message: &Message) -> Result<()> {
         self.run(statements::forget_attempts(message)).await.map(drop)
     }
@@ -53,8 +53,8 @@ impl Batch {
     /// of `reason` are kept with it.
     ///
     /// # Errors
-    /// As [`attempts_on`](Self::attempts_on). Cancelling is safe; it may then be done, and holds if the batch
-    /// is committed.
+    /// As [`attempts_on`](Self::attempts_on). Cancelling is safe: the statement may still run, and takes effect if the
+    /// batch is committed.
     pub async fn dead_letter(
         &mut self,
         message: Message,
@@ -72,16 +72,16 @@ impl Batch {
         .await
     }
 
-    /// Records in the receiving transaction that the message with this id is handled, for this queue. Returns
-    /// false if it was recorded before; nothing is then to be done for it. It waits for another transaction
-    /// that has just recorded the same id.
+    /// Records in the receiving transaction that the message with this id is handled, for this queue. Returns false if
+    /// the id was recorded before, in which case the caller should skip the message. If another open transaction has
+    /// just recorded the same id, this waits for it.
     ///
     /// [`Worker::skip_repeated`](crate::client::Worker::skip_repeated) does this for messages with an
     /// envelope.
     ///
     /// # Errors
-    /// Server errors; [`ErrorKind::ObjectMissing`] without the table of `sql/12-handled-messages.sql`.
-    /// Cancelling is safe; the id may then be recorded, and that holds if the batch is committed.
+    /// Server errors; [`ErrorKind::ObjectMissing`] without the table of `sql/12-handled-messages.sql`. Cancelling is
+    /// safe: the id may still be recorded, which takes effect if the batch is committed.
     pub async fn note_handled(&mut self, id: Uuid) -> Result<bool> {
         let statement = statements::note_handled(self.queue(), id).into_owned();
         read_noted(self.run(statement).await)

@@ -1,4 +1,5 @@
-//! The leases that one process holds, and what its next request has to do about them. Pure: the time is passed in.
+//! Tracks the leases that one process holds, and plans the next request that takes, extends or ends leases. Pure: the
+//! time is passed in.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -11,14 +12,14 @@ use crate::client::values::{Backoff, Message};
 
 /// A job that has not started within this time is released for other replicas.
 const START_WITHIN: Duration = Duration::from_secs(1);
-/// The process takes as many jobs in advance as it has finished within this time, so slow handlers take none.
+/// The process prefetches as many jobs as it has finished within this time, so it prefetches none for slow handlers.
 const PREFETCH_WINDOW: Duration = Duration::from_millis(100);
 const MAX_PREFETCH: usize = 64;
 /// The most jobs that one request takes.
 const MAX_TAKEN: usize = 1_000;
-/// A row that is due but was not taken is locked, so it is looked at again after this time.
+/// A row that is due but was not taken is locked, so it is checked again after this time.
 const SHORTEST_POLL: Duration = Duration::from_millis(50);
-/// How often the queue is looked at while replies to a requester make waiting for it impossible.
+/// How often the queue is polled while it holds replies to a requester, which make waiting for messages impossible.
 const QUEUE_POLL: Duration = Duration::from_millis(100);
 /// The limits of the pause before the last message of a conversation is checked again.
 const LAST_MESSAGE_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(900));
@@ -38,7 +39,7 @@ pub(crate) struct LeasedRow {
     pub(super) waits: bool,
 }
 
-/// What is the same for all leases of a consumer.
+/// The settings that apply to all leases of a consumer.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Terms {
     pub(super) span: Duration,
@@ -50,7 +51,7 @@ pub(super) struct Terms {
     pub(super) attempts_in_advance: i32,
 }
 
-/// One request. `N` is what learns whether a change was made.
+/// One request. `N` is the notice through which a caller is notified whether its change was made.
 pub(super) struct Request<N> {
     pub(super) changes: Vec<(LeaseKey, Change)>,
     notices: Vec<Option<N>>,
@@ -103,10 +104,10 @@ pub(super) struct Board<N> {
     /// When the latest jobs have finished, and the largest body among those that arrived last.
     finished: VecDeque<Instant>,
     largest_body: usize,
-    /// From when the table may have due rows, and the queue messages.
+    /// The earliest times at which the table may have due rows and the queue may have messages.
     rows_due: Option<Instant>,
     messages_due: Option<Instant>,
-    /// Whether due rows get the odd lease of the next request.
+    /// Whether due rows, rather than new messages, get the extra lease if the next request takes an odd number.
     is_turn_of_rows: bool,
     is_requesting: bool,
     is_taking: bool,
@@ -116,7 +117,7 @@ pub(super) struct Board<N> {
     takes_from: Instant,
     /// Whether the last take has succeeded.
     is_readable: bool,
-    /// The number of errors so far, and the latest until a take has succeeded.
+    /// The number of errors so far. `error` holds the latest one until a take succeeds.
     errors: u64,
     error: Option<Error>,
     is_error_seen: bool,
@@ -149,7 +150,8 @@ impl<N> Board<N> {
         }
     }
 
-    /// The next job to start. One whose lease has run out, as after a freeze, is left to be released.
+    /// The next job to start. A job whose lease has expired, for example after the process was frozen, is skipped and
+    /// released later.
     pub(super) fn start(&mut self, now: Instant) -> Option<LeasedRow> {
         let is_valid = |row: &LeasedRow| self.valid_until(row.key).is_some_and(|until| until > now);
         let position = self.ready.iter().position(|(_, row)| is_valid(row))?;
@@ -161,7 +163,7 @@ impl<N> Board<N> {
         self.held.get(&key).map(|held| held.valid_until)
     }
 
-    /// Has the next request end a lease.
+    /// Schedules the end of a lease for the next request.
     pub(super) fn end(&mut self, key: LeaseKey, change: Change, notice: Option<N>) {
         self.held.entry(key).and_modify(|held| held.is_ending = true);
         self.endings.push((key, change, notice));
@@ -221,7 +223,8 @@ impl<N> Board<N> {
         self.error.clone().filter(|_| is_new)
     }
 
-    /// How many jobs to take now. While the prefetched jobs last, that is not worth a request of its own.
+    /// How many jobs to take now. Returns 0 while enough prefetched jobs remain, unless a request is needed anyway to
+    /// end leases.
     pub(super) fn demand(&self, may_prefetch: bool, now: Instant) -> usize {
         let may_take = self.readers > 0 && now >= self.takes_from && self.is_error_seen;
         if !may_take || !self.is_anything_due(now) {
@@ -299,7 +302,8 @@ impl<N> Board<N> {
 
     /// Records that a request has failed. `error` is for the readers, and is `None` for a lost connection.
     ///
-    /// After a failed take the changes are repeated at once without one, so a disabled queue costs no lease.
+    /// After a failed take, the changes are retried immediately without a take, so that no lease is lost because the
+    /// queue is disabled.
     pub(super) fn fail(
         &mut self,
         request: Option<Request<N>>,
@@ -381,7 +385,7 @@ impl<N> Board<N> {
                 let pause = (row.stored_for / 2).clamp(LAST_MESSAGE_PAUSES.0, LAST_MESSAGE_PAUSES.1);
                 self.end(row.key, self.release(pause), None);
             } else if is_suspect {
-                // A crash while it waits would count against it.
+                // Start a suspect job first, because a crash while it waits would count against it.
                 self.ready.push_front((now, row));
             } else {
                 self.ready.push_back((now, row));

@@ -19,17 +19,17 @@ use crate::client::statements::consuming;
 use crate::client::statements::jobs::Completion;
 use crate::client::values::{Message, Row};
 
-/// What one request commits.
+/// The parts of a job that are committed in one request.
 pub(super) struct Commit<'a> {
     pub(super) engine: &'a Engine,
     pub(super) row: &'a LeasedRow,
-    /// What the handler has sent and asked for, unless that is discarded.
+    /// The handler's sends and requested ends, or `None` if they are discarded.
     pub(super) effects: Option<&'a Effects>,
     /// The cause, the last failure and the number of attempts, if the job becomes a dead letter.
     pub(super) dead_letter: Option<(DeadLetterCause, &'a FailedAttempt, u32)>,
 }
 
-/// The end of its conversation that a message or its handler calls for.
+/// The end of the conversation that the message requires or its handler has requested, if any.
 pub(super) fn wanted_end(message: &Message, effects: Option<&Effects>) -> Option<WantedEnd> {
     let asked = effects.into_iter().flat_map(|effects| effects.ends(1)).map(|(.., rule)| WantedEnd::by(rule));
     WantedEnd::after(message).into_iter().chain(asked).reduce(|mut wanted, other| {

@@ -30,7 +30,7 @@ const JOB_LEASE: Duration = Duration::from_secs(30);
 /// How often the table is checked for jobs that other replicas have released, and for the items of a long worker.
 const JOB_POLL: Duration = Duration::from_secs(1);
 const ITEM_POLL: Duration = Duration::from_secs(5);
-/// How long a request may take that returns bodies.
+/// The timeout of a request that returns message bodies.
 const TAKE_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The dispatcher of an engine. Its task ends when the last reader drops it.
@@ -41,7 +41,7 @@ pub(in super::super) struct Dispatcher {
 }
 
 impl Dispatcher {
-    /// The engine's dispatcher, which is started if it has none. One attempt to connect.
+    /// Returns the engine's dispatcher, and starts one if there is none. Makes one attempt to connect.
     pub(super) async fn of(engine: &Arc<Engine>, sessions: &SessionPool) -> Result<Arc<Self>> {
         let mut running = engine.dispatcher.lock().await;
         if let Some(dispatcher) = running.upgrade() {
@@ -120,7 +120,7 @@ async fn watch_queue(engine: &Engine, leases: &Leases, sessions: &SessionPool) {
     }
 }
 
-/// The connection of the leases, and what belongs to it.
+/// The connection that manages the leases, and its state.
 struct Exchanges {
     engine: Arc<Engine>,
     leases: Arc<Leases>,
@@ -153,7 +153,7 @@ impl Exchanges {
         }
     }
 
-    /// The request to send now, or else when to ask again.
+    /// Returns the request to send now, or `Err` with the time of the next check.
     fn plan(&self, now: Instant) -> Result<(Request<Notice>, ItemOrder), Instant> {
         let (mut state, mut board) = (self.engine.state(), self.leases.board());
         if std::mem::take(&mut state.has_new_rows) {
@@ -238,8 +238,8 @@ impl Exchanges {
         }
     }
 
-    /// Leaves the connection without a transaction, or gives it up. Returns the error unless it only says that the
-    /// connection is lost, which the readers need not know.
+    /// Rolls back any open transaction, or closes the connection if that fails. Returns the error unless it is a lost
+    /// connection or a timeout, which the readers do not need to see.
     async fn recover(&mut self, error: Error) -> Option<Error> {
         let Some(session) = self.connection.session() else { return Some(error) };
         if !session.is_clean() || session.rollback_if_open().await.is_err() {

@@ -10,10 +10,11 @@ use super::board::{Board, LeasedRow, Terms};
 use crate::client::runtime::Instant;
 use crate::client::statements::jobs::{Change, LeaseKey};
 
-/// Learns whether the change that ends a lease was made. If not, another process had taken the job over.
+/// A callback that receives whether the change that ends a lease was made. If not, another process has taken over the
+/// job.
 pub(super) type Notice = Box<dyn FnOnce(bool) + Send + Sync>;
 
-/// The board, and the signals for those that wait for it to change. Subscribe before reading the board.
+/// The board, and the notifications for tasks that wait for it to change. Subscribe before reading the board.
 pub(super) struct Leases {
     board: Mutex<Board<Notice>>,
     /// Wakes the dispatcher.
@@ -34,7 +35,7 @@ impl Leases {
         lock(&self.board)
     }
 
-    /// Changes the board, and has the dispatcher look at it.
+    /// Changes the board and wakes the dispatcher.
     pub(super) fn change(&self, change: impl FnOnce(&mut Board<Notice>)) {
         change(&mut self.board());
         self.has_work.notify_one();
@@ -81,7 +82,7 @@ impl Lease {
         self.leases.board().valid_until(self.key?)
     }
 
-    /// Has the dispatcher delete or release the row with its next request.
+    /// Asks the dispatcher to delete or release the row in its next request.
     pub(super) fn end(mut self, change: Change, notice: Notice) {
         if let Some(key) = self.key.take() {
             self.leases.change(|board| board.end(key, change, Some(notice)));

@@ -24,7 +24,7 @@ pub(super) async fn run(engine: &Engine, leases: &Leases, sessions: &SessionPool
         if engine.is_table_check_due(now) {
             engine.log_failure(adopt(engine, leases, sessions).await.map(drop));
         }
-        // The search reads all endpoints, so a busy consumer leaves it out.
+        // The search reads all endpoints, so a busy consumer skips it.
         if engine.is_sweep_due(now) && leases.board().is_exhausted(now) {
             engine.log_failure(engine.sweep(sessions).await);
         }

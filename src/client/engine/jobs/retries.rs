@@ -12,14 +12,14 @@ use crate::client::values::Backoff;
 
 /// The default delays between the attempts of a job.
 pub(crate) const JOB_DELAYS: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(15 * 60));
-/// Without a limit of attempts, a job that fails this long after its first failure is a dead letter.
+/// If attempts are not limited, a job that still fails this long after its first failure is dead-lettered.
 const RETRY_FOR: Duration = Duration::from_secs(24 * 60 * 60);
-/// No job runs again sooner, so that none can spin.
+/// The minimum delay before a job runs again, which prevents a busy loop.
 pub(super) const SHORTEST_DELAY: Duration = Duration::from_millis(10);
 /// How often a job may lose its lease while it is the only suspect in its process.
 const MAX_CRASHES: u32 = 3;
 
-/// The failure to report for a job that is not run again, because its process has died with it too often.
+/// The failure to report for a job that is not run again because its process has died too often while running it.
 pub(super) fn kills_its_process(row: &LeasedRow) -> Option<FailedAttempt> {
     let reason = || format!("its process died or stopped answering in {} attempts", row.lost_leases);
     (row.lost_leases >= SUSPECT_AFTER + MAX_CRASHES).then(|| FailedAttempt::interrupted(Some(&reason())))
@@ -30,7 +30,8 @@ pub(super) fn shows_outage(failure: &FailedAttempt) -> bool {
     matches!((failure.kind, failure.presumption), (FailureKind::RetryAfter(_), Presumption::Outage(_)))
 }
 
-/// What is known about a failure. `tries` is what only this process remembers, and `jitter` is a number from 0 to 1.
+/// Collects the facts about a failure. `tries` is this process's in-memory record, and `jitter` is a number from 0 to
+/// 1.
 pub(super) fn facts(
     settings: &EngineSettings,
     (row, tries): (&LeasedRow, &Tries),
@@ -40,7 +41,8 @@ pub(super) fn facts(
     let delay = settings.retry_delay.after(row.attempts, jitter);
     Facts {
         kind: match failure.kind {
-            // An ordered consumer probes an endpoint that is down with few messages, but here every job would.
+            // An ordered consumer probes a failed endpoint with only a few messages. Here every job would act as a
+            // probe, so wait at least the usual retry delay.
             FailureKind::RetryAfter(asked) if shows_outage(failure) => {
                 FailureKind::RetryAfter(asked.max(delay))
             }
@@ -60,7 +62,8 @@ pub(super) fn facts(
     }
 }
 
-/// By default every failure counts, for a day. A limit of attempts brings the rules of its policy instead.
+/// By default every failure counts and the job is retried for a day. If attempts are limited, the policy decides
+/// instead.
 pub(super) fn decide(settings: &EngineSettings, facts: Facts, failing_for: Duration, jitter: f64) -> Verdict {
     let verdict = |decision, delay: Duration, is_counted| {
         facts.verdict(decision, delay.max(SHORTEST_DELAY), is_counted)

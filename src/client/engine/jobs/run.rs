@@ -33,7 +33,7 @@ enum End {
         is_retried: bool,
         is_counted: bool,
     },
-    /// Another process has the job, or the server has not said what became of it.
+    /// Another process has the job, or the server has not confirmed the outcome.
     Unknown,
 }
 
@@ -46,10 +46,10 @@ struct Attempt<'a, C> {
     transaction: JobTransaction<'a>,
 }
 
-/// Has the consumer handle a job, and ends its lease.
+/// Runs the consumer on a job, and ends the job's lease.
 ///
 /// # Errors
-/// Why the job cannot be dead-lettered. It is then tried again later.
+/// The job cannot be dead-lettered. It is then retried later.
 pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consumer) -> Result<()> {
     if consumer.is_stopping() {
         return Ok(());
@@ -141,7 +141,7 @@ impl<C: Consumer> Attempt<'_, C> {
             || wanted_end(&self.row.message, Some(&self.effects)).is_some()
     }
 
-    /// Has the row of a job without a transaction deleted, together with others.
+    /// Asks the dispatcher to delete the row of a job that has no transaction. The dispatcher batches these deletes.
     async fn delete(&mut self, lease: Lease) -> End {
         self.note_success();
         self.engine.state().failed.forget(self.row.message.key());
@@ -190,8 +190,9 @@ impl<C: Consumer> Attempt<'_, C> {
         count(&self.engine.counters.messages);
     }
 
-    /// Whether the job may be another process's or be gone after this error of its commit. If it is neither, dropping
-    /// its lease frees it, and a commit that the server has yet to run then finds its lease lost.
+    /// Whether this commit error means that another process may have the job, or that the job may be complete. If
+    /// neither is the case, dropping the lease frees the job, and a commit that the server has not run yet will find
+    /// that its lease is lost.
     fn is_beyond_reach(&self, error: &Error) -> bool {
         let is_lost = error.server_number() == Some(LEASE_IS_LOST);
         if is_lost {

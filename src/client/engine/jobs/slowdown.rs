@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use crate::client::runtime::Instant;
 
-/// After this many failures in a row, each handler starts one job in this time until one succeeds.
+/// After `FAILURES_IN_A_ROW` consecutive failures, each handler starts one job per `PACE` until a job succeeds.
 const FAILURES_IN_A_ROW: u32 = 1_000;
 pub(super) const PACE: Duration = Duration::from_secs(1);
-/// Without a further failure the slowdown ends by itself. That is longer than any default delay of a retry.
+/// The slowdown ends after this time without a failure. That is longer than any default retry delay.
 const FORGET_AFTER: Duration = Duration::from_secs(20 * 60);
 
 #[derive(Debug, Default)]
@@ -20,7 +20,8 @@ pub(in super::super) struct Slowdown {
 }
 
 impl Slowdown {
-    /// Records a failure, and returns whether that begins a slowdown. `is_outage` says that the failure alone shows one.
+    /// Records a failure, and returns whether it begins a slowdown. `is_outage` means that this failure alone proves an
+    /// outage.
     pub(super) fn failed(&mut self, reason: &str, is_outage: bool, now: Instant) -> bool {
         let was_active = self.is_active(now);
         let earlier = if self.recent_reason(now).is_some() { self.failures } else { 0 };

@@ -128,14 +128,14 @@ impl<'a> JobTransaction<'a> {
         Ok(&mut self.open.insert(open).0)
     }
 
-    /// Runs the statements of the handler, until it can send no more.
+    /// Runs the handler's statements until the request channel closes.
     pub(super) async fn serve(&mut self, mut requests: Requests) {
         while let Some(request) = requests.next().await {
             request(self.session().await).await;
         }
     }
 
-    /// Leaves the empty transaction that has followed the commit to the next job.
+    /// Keeps the empty transaction that follows the commit for the next job.
     pub(super) fn committed(&mut self) {
         if let Some((session, _permit)) = self.open.take().filter(|(session, _)| session.is_clean()) {
             lock(&self.connections.empty).push((session, Instant::now()));

@@ -29,7 +29,7 @@ pub(crate) type Candidate = (i64, Uuid);
 pub(crate) struct Listing {
     /// The groups or conversations that may have messages, in the order in which to try them.
     units: BTreeMap<i64, Uuid>,
-    /// When to list again if there is no candidate, and when to do so in any case.
+    /// The time of the next listing if there is no candidate, and the time of the next listing in any case.
     due: Option<(Instant, Instant)>,
     /// Whether the queue had more groups than were listed.
     is_partial: bool,
@@ -45,7 +45,7 @@ impl Listing {
         is_used_up || self.due.is_none_or(|(soon, latest)| now >= if has_candidates { latest } else { soon })
     }
 
-    /// A reader is about to list, so the others need not.
+    /// Records that a reader is about to list the groups, so that other readers do not.
     pub(super) fn begin(&mut self, now: Instant) {
         let pause = self.due.map_or(MAX_AGE, |(soon, latest)| (latest - soon).max(MAX_AGE));
         (self.due, self.is_partial) = (Some((now + pause, now + pause)), false);
@@ -123,7 +123,7 @@ impl Listing {
         self.tried(&candidates[..candidates.len().min(1)], None);
     }
 
-    /// Takes back [`reserve`](Self::reserve) for candidates that were not tried after all.
+    /// Undoes [`reserve`](Self::reserve) for candidates that were not tried.
     pub(super) fn put_back(&mut self, candidates: &[Candidate]) {
         if let Some((position, unit)) = candidates.first() {
             self.units.entry(*position).or_insert(*unit);

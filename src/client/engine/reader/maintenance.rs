@@ -36,7 +36,7 @@ pub(in super::super) struct Schedule {
     has_checked_tables: bool,
 }
 
-/// Whether `due` has come. If so, it moves on by `interval`.
+/// Returns whether `due` has been reached. If so, sets it to `interval` from now.
 fn take_turn(due: &mut Option<Instant>, interval: Duration, now: Instant) -> bool {
     let is_due = due.is_none_or(|due| due <= now);
     if is_due {
@@ -46,7 +46,7 @@ fn take_turn(due: &mut Option<Instant>, interval: Duration, now: Instant) -> boo
 }
 
 impl Engine {
-    /// Has a reader check the tables after this time at the latest.
+    /// Makes a reader check the tables after at most `delay`.
     pub(crate) fn check_tables_in(&self, delay: Duration) {
         let due = Instant::now() + delay.min(self.settings.table_check_interval);
         if let Some(planned) = self.state().schedule.tables.as_mut().filter(|planned| due < **planned) {

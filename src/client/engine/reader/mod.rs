@@ -1,8 +1,8 @@
 //! One reader of the engine: finds the next batch and has it processed.
 //!
-//! `state.rs` decides where the reader looks next, and this file carries that out. Normally the reader waits in
+//! `state.rs` decides where the reader receives from next, and this file carries that out. Normally the reader waits in
 //! `WAITFOR (RECEIVE)`. While a group is deferred or the consumer is paused, `choose.rs` receives the groups of
-//! `listing.rs` by name instead. `maintenance.rs` is the periodic work between batches.
+//! `listing.rs` by name instead. `maintenance.rs` does the periodic work between batches.
 
 mod choose;
 mod listing;
@@ -79,7 +79,7 @@ enum Found {
     Empty,
     /// A wait has ended without a batch.
     Nothing,
-    /// A place that was expected to have messages had none.
+    /// A selection that was expected to have messages had none.
     Missed,
     /// Messages are waiting, but none may be handled before this time.
     Deferred(Instant),
@@ -115,7 +115,7 @@ impl Reader {
         &self.engine
     }
 
-    /// Follows whether the reader has its connection.
+    /// Returns a channel for watching the reader's connection state.
     #[cfg(all(feature = "cli", feature = "emulator"))]
     pub(crate) fn connectivity(&self) -> watch::Receiver<Connectivity> {
         self.receiver.connectivity()
@@ -177,11 +177,11 @@ impl Reader {
         }
     }
 
-    /// Has the consumer handle a batch, and settles it.
+    /// Runs the consumer on a batch and settles the batch.
     ///
     /// # Errors
-    /// The server's. [`ErrorKind::Handler`](crate::client::ErrorKind::Handler) if a message can be neither
-    /// handled nor dead-lettered; the messages before it are committed.
+    /// Server errors. [`ErrorKind::Handler`](crate::client::ErrorKind::Handler) if a message can be neither handled nor
+    /// dead-lettered; the messages before it are committed.
     pub(crate) async fn process(&mut self, batch: Batch, consumer: &mut impl Consumer) -> Result<()> {
         self.report_idle_readers(&batch);
         let (selection, mut size, mut candidates) = (batch.selection(), self.size, Vec::new());
@@ -214,7 +214,7 @@ impl Reader {
         Ok(())
     }
 
-    /// Has the reader take messages from this place too, until it is empty. Returns false if the place is
+    /// Makes the reader also take messages from this selection until it is empty. Returns false if the selection is
     /// already offered or is deferred.
     pub(crate) fn offer(&mut self, selection: Selection) -> bool {
         let is_deferred = matches!(selection, Selection::Conversation(handle)
@@ -304,7 +304,7 @@ impl Reader {
         Ok(received.transpose()?.map_or(Found::Nothing, Found::Batch))
     }
 
-    /// When the reader has something to do that does not come from its queue.
+    /// The next time at which the reader has work that does not come from its queue.
     fn next_own_work(&self) -> Option<Instant> {
         let (state, now) = (self.engine.state(), Instant::now());
         let offers = (self.state.has_offers() && !state.holds_offers(now)).then_some(now);
@@ -315,7 +315,8 @@ impl Reader {
         self.next_own_work().map_or(until, |due| due.min(until)).max(Instant::now() + SHORTEST_WAIT)
     }
 
-    /// Says what to receive in the same request as the commit, and stores the groups that this names in `candidates`.
+    /// Chooses the batch to receive in the same request as the commit, and stores the groups that it names in
+    /// `candidates`.
     ///
     /// A requester does not prefetch: its RECEIVE would keep its group locked while it is idle.
     fn plan_prefetch(

@@ -1,4 +1,4 @@
-//! Where a reader looks for its next batch. Pure: events come in, and steps go out.
+//! Decides where a reader receives its next batch from. Pure: it turns events into steps.
 //!
 //! ```text
 //!              no batch                the server says "empty"
@@ -40,20 +40,20 @@ pub(super) enum Event {
     Deferred,
     /// Messages may have been missed, because of an error, a lost connection or a batch that was returned.
     Doubt,
-    /// The first of the offered places was tried.
+    /// The first of the offered selections was tried.
     TriedOffer {
         has_found: bool,
     },
 }
 
-/// What the reader's consumer knows at the time of a step.
+/// The state of the reader's consumer at the time of a step.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Situation {
     /// A conversation whose message has to be dead-lettered before a further rollback disables the queue.
     pub(super) urgent: Option<ConversationHandle>,
     /// Whether a group is deferred or the consumer is paused.
     pub(super) must_choose: bool,
-    /// Whether a pause forbids the messages of the library's tables, all of which have failed before.
+    /// Whether a pause holds back the messages in the library's tables, all of which have failed before.
     pub(super) holds_offers: bool,
     pub(super) has_idle_limit: bool,
 }
@@ -73,7 +73,7 @@ pub(super) enum Step {
 #[derive(Debug, Default)]
 pub(super) struct ReaderState {
     queue: Queue,
-    /// Other places to take messages from. They take turns with the queue, so that neither starves the other.
+    /// Other selections to take messages from. They alternate with the queue, so that neither starves the other.
     offered: VecDeque<Selection>,
     is_offers_turn: bool,
 }
@@ -111,7 +111,7 @@ impl ReaderState {
         };
     }
 
-    /// Adds a place to take messages from. Returns false if it is offered already.
+    /// Adds a selection to take messages from. Returns false if it is already offered.
     pub(super) fn offer(&mut self, selection: Selection) -> bool {
         let is_new = !self.offered.contains(&selection);
         self.offered.extend(is_new.then_some(selection));
