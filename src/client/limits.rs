@@ -23,46 +23,48 @@ use super::{engine, receive, request, statements, work};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Limits {
-    /// Connections of the pool, [`BrokerOptions::with_max_pool_size`]. Each receiver and each dialog pool
-    /// has one more of its own.
+    /// The maximum number of pooled connections, [`BrokerOptions::with_max_pool_size`]. Each receiver and each dialog
+    /// pool has one additional connection of its own.
     pub pool_connections: u32,
-    /// One attempt to connect, [`BrokerOptions::with_connect_timeout`].
+    /// The timeout for one connection attempt, [`BrokerOptions::with_connect_timeout`].
     pub connect_timeout: Duration,
-    /// Waiting for a connection, attempts to reconnect included, [`BrokerOptions::with_acquire_timeout`].
-    /// Also bounds how many callers wait: each fails after it.
+    /// How long a caller waits for a connection, including reconnection attempts,
+    /// [`BrokerOptions::with_acquire_timeout`]. This also bounds the number of waiting callers, because each fails
+    /// after this time.
     pub acquire_timeout: Duration,
-    /// One request, [`BrokerOptions::with_command_timeout`]; `None` if there is no limit.
+    /// The timeout for one request, [`BrokerOptions::with_command_timeout`]; `None` if there is no limit.
     pub command_timeout: Option<Duration>,
-    /// Retries of one connection for the pool, [`BrokerOptions::with_connect_retries`]; `None`: limited only by the
-    /// acquire timeout.
+    /// How often opening one pooled connection is retried, [`BrokerOptions::with_connect_retries`]. With `None`, only
+    /// the acquire timeout limits the retries.
     pub connect_retries: Option<u32>,
     /// The longest pause between two attempts to reconnect. Receivers go on trying at this pace.
     pub longest_reconnect_pause: Duration,
-    /// Messages of one request that sends. More are sent in further requests of one transaction.
+    /// The maximum number of messages sent in one request. Further messages go in further requests of the same
+    /// transaction.
     pub messages_per_request: usize,
-    /// Body bytes of one request that sends, unless one message is larger.
+    /// The maximum total body size in one send request, in bytes. A single message may be larger.
     pub bytes_per_request: usize,
-    /// Bytes of one body that is sent, [`BrokerOptions::with_max_body`]; `None`: the server's limit.
+    /// The maximum size of a sent body in bytes, [`BrokerOptions::with_max_body`]. `None` means the server's limit.
     pub sent_body_bytes: Option<usize>,
-    /// Conversations of one [`Broker::send_on`](crate::Broker::send_on).
+    /// The maximum number of conversations in one [`Broker::send_on`](crate::Broker::send_on).
     pub conversations_per_send: usize,
-    /// Messages of a batch received, [`Receive::max_messages`](super::Receive::max_messages).
+    /// The maximum number of messages in a received batch, [`Receive::max_messages`](super::Receive::max_messages).
     pub messages_per_batch: u32,
-    /// Bytes of a body received: what the server can store, less by
-    /// [`Receive::max_body`](super::Receive::max_body).
+    /// The maximum size of a received body in bytes. It is the server's storage limit, unless
+    /// [`Receive::max_body`](super::Receive::max_body) lowers it.
     pub body_bytes: u32,
-    /// Batches that are out or held for the next caller, for each receiver. There is no prefetch.
+    /// How many batches a receiver can have in flight or held for the next caller. There is no prefetch.
     pub batches_per_receiver: usize,
-    /// One wait at the server, [`Receive::wait`](super::Receive::wait).
+    /// How long one receive request waits on the server, [`Receive::wait`](super::Receive::wait).
     pub receive_wait: Duration,
     /// How long messages are kept for the next caller, [`Receive::hold`](super::Receive::hold).
     pub receive_hold: Duration,
-    /// Readers of a worker, [`Worker::readers`](super::Worker::readers).
+    /// The number of concurrent readers in a worker, [`Worker::readers`](super::Worker::readers).
     pub readers: usize,
-    /// What handlers may still do after a shutdown,
+    /// How long handlers may keep running after a shutdown begins,
     /// [`Worker::shutdown_budget`](super::Worker::shutdown_budget).
     pub shutdown_budget: Duration,
-    /// Attempts of a message, [`PoisonPolicy`].
+    /// How often a message is attempted, [`PoisonPolicy`].
     pub attempts: u32,
     /// How long a call waits for its slot in a dialog pool,
     /// [`PoolOptions::place_timeout`](super::PoolOptions::place_timeout).
@@ -70,11 +72,11 @@ pub struct Limits {
     /// How long closing a sender or dialog pool waits for pending messages,
     /// [`PoolOptions::close_timeout`](super::PoolOptions::close_timeout).
     pub close_timeout: Duration,
-    /// Retired dialogs of a pool whose end is waited for; beyond that the oldest counts as leaked.
+    /// How many retired dialogs a pool tracks until their target ends them. Beyond that, the oldest counts as leaked.
     pub retiring_dialogs: usize,
-    /// Replies of a requester that does not remember its requests, kept until a caller attaches to them.
+    /// How many replies a requester keeps until a caller attaches to them, if it does not remember its requests.
     pub kept_replies: usize,
-    /// Messages of a requester whose recovery handler failed and whose attempts are counted.
+    /// For how many messages a requester counts the failed attempts of its recovery handler.
     pub counted_messages: usize,
 }
 

@@ -104,8 +104,7 @@ pub mod sending {
     pub use super::values::{Charset, ConversationState, Envelope, TextEncoding, TraceContext};
 }
 
-/// Reading a queue and working on it: receivers, handlers as traits, workers for long work, and their
-/// handles.
+/// Receiving and handling messages: receivers, handler traits, workers for long-running work, and their handles.
 pub mod workers {
     pub use super::conversation::Ending;
     /// The earlier name of `DeliveryRef`.
@@ -161,7 +160,7 @@ pub mod sql {
     };
 }
 
-// Listed on the first page.
+// Documented at the crate root.
 #[doc(hidden)]
 pub use self::{
     broker::Broker,
@@ -181,7 +180,7 @@ pub use self::{
 #[doc(hidden)]
 pub use work::{with_json, with_json_and_state};
 
-// Listed by subject.
+// Documented in the subject modules above.
 #[doc(hidden)]
 pub use self::{
     connection::{Backoff, BrokerInstance, DEFAULT_PORT, Encryption, Limits, ServerError, TokenProvider},

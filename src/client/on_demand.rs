@@ -7,8 +7,8 @@ use super::broker::Broker;
 use super::request::PlainRequesters;
 use super::send::dialog_pool::{Attachment, DialogPool};
 
-/// Shared by the clones of a broker and closed with the last of them. What is in it holds only the
-/// connection pool. A broker there would keep itself alive.
+/// Shared by the clones of a broker, and closed with the last of them. Its fields hold only the connection pool,
+/// because holding the broker would create a reference cycle.
 #[derive(Default)]
 pub(super) struct OpenedOnDemand {
     dialogs: OnceLock<DialogPool>,

@@ -1,9 +1,10 @@
-//! Sending later: messages are kept in a table (`sql/08-delayed-messages.sql`) until their time, and a pump
-//! sends them.
+//! Delayed sending: messages are stored in a table (`sql/08-delayed-messages.sql`) until they are due, and a pump sends
+//! them.
 //!
 //! Service Broker has no delayed SEND. A row is deleted in the transaction that sends its message, so each is sent
-//! exactly once even after a crash. The server's clock decides when a message is due. Any process may pump; of
-//! several, one works and the others wait. The pump of `sql/15-pump.sql` sends what no process has sent in time.
+//! exactly once even after a crash. The server's clock decides when a message is due. Any process may run the pump. If
+//! several do, one works while the others wait. The pump of `sql/15-pump.sql` sends the messages that no process has
+//! sent in time.
 
 use std::future::Future;
 use std::time::{Duration, SystemTime};
@@ -18,10 +19,10 @@ use crate::client::runtime::random_fraction;
 use crate::client::statements::{self, DialogSpec, Due, DuePage, Opening, Scope};
 use crate::client::values::{Backoff, MessageTypeName, OutgoingMessage, Row, SqlValue};
 
-/// How long the pump sleeps at most: a message that another process delays by less is sent at most this late.
+/// The pump's longest sleep. If another process delays a message by less, it is sent at most this late.
 const LONGEST_SLEEP: Duration = Duration::from_secs(1);
 
-/// When the pump tries again if the dialogs of all due messages are locked.
+/// How long the pump waits before it retries, if the dialogs of all due messages are locked.
 const WHILE_LOCKED: Duration = Duration::from_millis(100);
 
 /// What one call of [`DialogPool::send_due`] did.
@@ -30,8 +31,8 @@ const WHILE_LOCKED: Duration = Duration::from_millis(100);
 pub struct DueSent {
     /// Messages sent.
     pub sent: u64,
-    /// Messages the server rejected, or to whose destination no dialog can be begun; they went to the table
-    /// of unsent messages.
+    /// Messages that were moved to the table of unsent messages, because the server rejected them or no dialog can be
+    /// begun to their destination.
     pub unsent: u64,
     /// How long until the next one is due; `None` when there is none.
     pub next: Option<Duration>,
@@ -162,7 +163,7 @@ impl DialogPool {
         }
     }
 
-    /// One transaction; it is committed when its messages are done with.
+    /// Sends the due messages of a destination in one transaction, and commits it if they were all dealt with.
     async fn attempt(&self, place: &mut BorrowedPlace, destination: &Destination) -> Result<Attempt> {
         let mut session = self.sessions().get().await?;
         session.begin().await?;
@@ -175,7 +176,7 @@ impl DialogPool {
         attempt
     }
 
-    /// Moves one message that is due, or all to a destination, to the table of unsent messages.
+    /// Moves one due message, or all due messages of a destination, to the table of unsent messages.
     async fn set_aside(
         &self,
         destination: &Destination,
@@ -236,7 +237,7 @@ pub(super) fn due_after(delay: Duration) -> Result<Due> {
     Ok(Due::After { seconds, milliseconds: delay.subsec_millis().cast_signed() })
 }
 
-/// A kept message.
+/// A stored delayed message.
 struct Kept {
     id: i64,
     destination: Destination,
@@ -246,11 +247,11 @@ struct Kept {
 enum Attempt {
     Done(DueSent),
     DialogOver,
-    /// The message with this number doomed the transaction, and would do so again.
+    /// The message with this id doomed the transaction, and would do so again.
     Refused(i64, Error),
 }
 
-/// Whether the server rejects the request itself, so that trying again is of no use.
+/// Whether the error is permanent: the server rejects the request itself, so a retry cannot help.
 fn is_for_good(error: &Error) -> bool {
     use ErrorKind::{MessageRefused, ObjectMissing, PermissionDenied, Statement};
     error.server().is_some()
@@ -286,7 +287,7 @@ async fn next_due(sessions: &SessionPool) -> Result<Option<Duration>> {
     Ok(wait.map(|wait| Duration::from_millis(u64::try_from(wait).unwrap_or(0))))
 }
 
-/// Claims what is due, sends what goes to that destination, and deletes it.
+/// Claims the due messages, sends those for this destination, and deletes their rows.
 async fn send_claimed(
     session: &mut Session,
     place: &mut BorrowedPlace,
@@ -353,7 +354,7 @@ async fn delete(session: &mut Session, done: &[Kept]) -> Result<()> {
     session.execute(&statements::delete_delayed(&ids)).await.map(drop)
 }
 
-/// Which message doomed the transaction; those behind it only say that it was doomed.
+/// Finds the message that doomed the transaction. The messages after it only report that it was already doomed.
 fn dooming(outcomes: Vec<SendOutcome>, due: &[Kept]) -> Result<Attempt> {
     let is_cause = |outcome: &&SendOutcome| {
         let error = outcome.error().filter(|error| is_for_good(error));

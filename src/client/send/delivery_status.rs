@@ -8,7 +8,7 @@ use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{self, Statement};
 use crate::client::values::{ConversationGroup, ConversationHandle, ConversationState, Row};
 
-/// How many conversations one request asks about; it takes 2,100 parameters.
+/// How many conversations one request asks about. A request can have at most 2,100 parameters.
 const MOST_HANDLES: usize = 500;
 
 /// The delivery status of the messages that were sent on a conversation.
@@ -20,8 +20,7 @@ pub struct DeliveryStatus {
     /// How many messages wait in `sys.transmission_queue`; `None` if this login cannot see them. That needs db_owner,
     /// or EXECUTE on `ssbroker.count_pending` of `sql/07-sending.sql`.
     pub pending: Option<u64>,
-    /// Why the last attempt to deliver failed, in the server's words; empty when it did not fail or there was
-    /// none.
+    /// The server's reason why the last delivery attempt failed. Empty if it did not fail or there was no attempt.
     pub reason: String,
 }
 

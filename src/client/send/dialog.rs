@@ -1,4 +1,4 @@
-//! One dialog: begun by a builder, sent on, ended once.
+//! A single dialog, which a builder begins and the caller sends on and ends once.
 //!
 //! Ending takes the dialog by value, so that neither a second end nor a send after the end compiles.
 
@@ -59,10 +59,10 @@ impl DialogBuilder {
 
     /// Whether the dialog is encrypted. Default: no, where T-SQL's own default is yes.
     ///
-    /// An encrypted dialog delivers nothing before its database has a master key, not even to a service
-    /// beside it: SEND succeeds, and the messages wait in `sys.transmission_queue` until an administrator
-    /// runs `CREATE MASTER KEY ENCRYPTION BY PASSWORD = '...'` (measured on SQL Server 2025). Between
-    /// instances it needs certificates, too.
+    /// An encrypted dialog delivers nothing until its database has a master key, not even to a service in the same
+    /// database: SEND succeeds, and the messages wait in `sys.transmission_queue` until an administrator runs
+    /// `CREATE MASTER KEY ENCRYPTION BY PASSWORD = '...'` (measured on SQL Server 2025). Between instances it needs
+    /// certificates, too.
     pub fn encryption(self, required: bool) -> Self {
         self.set(|spec| {
             spec.encryption = required;
@@ -151,14 +151,14 @@ impl DialogBuilder {
     }
 }
 
-/// A lifetime as BEGIN DIALOG takes it.
+/// Converts a lifetime to whole seconds for BEGIN DIALOG, rounding up.
 pub(crate) fn lifetime_seconds(lifetime: Duration) -> Result<i32> {
     let seconds = lifetime.as_secs() + u64::from(lifetime.subsec_nanos() > 0);
     let seconds = i32::try_from(seconds).ok().filter(|seconds| *seconds > 0);
     seconds.ok_or_else(|| Error::config(format!("a dialog cannot have the lifetime {lifetime:?}")))
 }
 
-/// The dialog is gone with its transaction; the first failure is the likely reason.
+/// The error for a dialog that was rolled back with its transaction. The first failure is the likely cause.
 fn rolled_back(outcomes: Vec<SendOutcome>) -> Error {
     let error =
         Error::new(ErrorKind::TransactionDoomed, "the dialog was not begun: the transaction was rolled back");
@@ -173,9 +173,9 @@ fn rolled_back(outcomes: Vec<SendOutcome>) -> Error {
 /// Every call is a transaction of its own. To send in the same transaction as a RECEIVE or as business data,
 /// use the batch of a receiver instead.
 ///
-/// Dropping a dialog leaves the conversation open on the server; [`handle`](Self::handle) and
-/// [`Broker::attach`](crate::Broker::attach) lead back to it. A conversation that is not ended stays open
-/// indefinitely, unless it has a lifetime.
+/// Dropping a dialog leaves the conversation open on the server. To use it again, call [`handle`](Self::handle) and
+/// [`Broker::attach`](crate::Broker::attach). A conversation that is not ended stays open indefinitely, unless it has a
+/// lifetime.
 #[derive(Debug)]
 pub struct Dialog {
     sessions: SessionPool,

@@ -1,5 +1,5 @@
-//! Sending each message once although the call is repeated: its identifier is noted in the transaction of its
-//! SEND (`sql/07-sending.sql`).
+//! Deduplicated sending: each message is sent once even if the call is repeated. Its identifier is recorded in the same
+//! transaction as its SEND (`sql/07-sending.sql`).
 //!
 //! After an unknown outcome or a crash, call again with the same identifiers. Messages that were already sent are
 //! reported as such and skipped.
@@ -70,8 +70,8 @@ impl DialogPool {
         }
     }
 
-    /// All in one transaction. What a dead dialog rejects undoes it: the next attempt sends everything in
-    /// order.
+    /// Sends everything in one transaction. If a dead dialog rejects a message, the transaction is rolled back, and the
+    /// next attempt sends everything in order.
     async fn attempt_once(
         &self,
         place: &mut BorrowedPlace,
@@ -92,7 +92,7 @@ impl DialogPool {
     }
 }
 
-/// What one transaction has tried.
+/// The result of one transaction.
 #[derive(Debug)]
 pub(super) struct Attempt {
     pub(crate) outcomes: Vec<SendOnce>,
@@ -139,7 +139,7 @@ fn read(outcome: outcome::SendOutcome) -> SendOnce {
     }
 }
 
-/// Nothing was sent, since the transaction is gone.
+/// Marks the sent messages as failed, because their transaction was rolled back.
 fn undone(outcomes: Vec<SendOnce>) -> Vec<SendOnce> {
     let undo = |outcome| match outcome {
         SendOnce::Sent => SendOnce::Failed(Error::new(

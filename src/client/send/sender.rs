@@ -222,8 +222,7 @@ impl Sender {
         self.pool.send_after(destination, self.delay, &accepted).await.map(|()| outcomes)
     }
 
-    /// How the dialog of a request to this sender's destination is begun, and whether the request carries the trace
-    /// context.
+    /// The dialog spec for a request to this sender's destination, and whether the request carries the trace context.
     pub(crate) fn for_request(&self) -> (Result<DialogSpec>, bool) {
         let spec = self.destination.clone().and_then(|destination| {
             if destination.order_key().is_some() || !self.delay.is_zero() {

@@ -29,7 +29,7 @@ impl Staged {
     }
 }
 
-/// What has become of the transaction in which messages were sent.
+/// The state of the transaction after its messages were sent.
 pub(crate) enum Sent {
     /// It is committed, and its connection has a new, empty transaction.
     Committed,

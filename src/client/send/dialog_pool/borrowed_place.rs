@@ -1,7 +1,7 @@
 //! A slot of the pool that is lent to a caller who sends in a transaction on another connection.
 //!
-//! Its dialog is begun and repaired on our own connections only, so that it exists whatever becomes of that
-//! transaction.
+//! Its dialog is begun and repaired only on our own connections, so it exists whether that transaction commits or rolls
+//! back.
 
 use std::fmt;
 use std::sync::Arc;
@@ -28,7 +28,7 @@ pub(crate) struct BorrowedPlace {
     sessions: SessionPool,
     leased: Leased,
     spec: DialogSpec,
-    /// Messages and bytes sent in a transaction whose end is not known yet.
+    /// The number of messages and bytes sent in a transaction whose outcome is not known yet.
     unsettled: (u64, u64),
 }
 
@@ -41,7 +41,8 @@ impl DialogPool {
         self.borrow_using(self.shared.sessions.clone(), destination).await
     }
 
-    /// A destination without a key gets a dialog that is not locked, if there is one.
+    /// Borrows a slot, using `sessions` to prepare its dialog. A destination without a key gets a dialog that is not
+    /// locked, if there is one.
     pub(super) async fn borrow_using(
         &self,
         sessions: SessionPool,
@@ -133,7 +134,7 @@ impl BorrowedPlace {
         &self.spec
     }
 
-    /// Replaces the dialog, which is over, on a connection of our own.
+    /// Replaces a dialog that has ended or failed, on a connection of our own.
     pub(crate) async fn replace(&mut self, dialog: ConversationHandle) -> Result<()> {
         let shared = Arc::clone(&self.shared);
         let mut session = self.sessions.get().await?;
@@ -144,7 +145,7 @@ impl BorrowedPlace {
         Ok(())
     }
 
-    /// These may be sent from now on in a transaction that is still open.
+    /// Records messages that are about to be sent in a transaction that is still open.
     pub(crate) fn sending<'m>(&mut self, messages: impl IntoIterator<Item = &'m OutgoingMessage>) {
         for message in messages {
             self.unsettled.0 += 1;
@@ -152,13 +153,13 @@ impl BorrowedPlace {
         }
     }
 
-    /// The transaction is committed.
+    /// Records that the transaction was committed.
     pub(crate) fn committed(mut self) {
         let (messages, bytes) = std::mem::take(&mut self.unsettled);
         self.leased.sent(messages, bytes, Instant::now());
     }
 
-    /// The transaction is rolled back.
+    /// Records that the transaction was rolled back.
     pub(crate) fn rolled_back(mut self) {
         self.unsettled = (0, 0);
     }

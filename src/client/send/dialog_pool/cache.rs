@@ -1,11 +1,11 @@
-//! A map of limited size for answers that can be asked for again. Pure.
+//! A bounded map for values that can be queried again. No I/O.
 
 use std::hash::Hash;
 
 use super::destination::MAX_DESTINATIONS;
 use crate::client::runtime::HashMap;
 
-/// When it is full, a new entry replaces any other.
+/// When the cache is full, a new entry evicts an arbitrary one.
 #[derive(Debug)]
 pub(super) struct Cache<K, V>(HashMap<K, V>);
 

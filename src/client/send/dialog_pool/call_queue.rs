@@ -1,7 +1,8 @@
-//! The queue in which concurrent calls for one destination wait until they share a request or get a turn.
+//! The queue in which concurrent calls for one destination wait until they share a request or get a turn to send by
+//! themselves.
 //!
-//! A call that finds it empty sends at once. `waiting_calls.rs` decides which calls go next, and a task that runs
-//! while calls are waiting (`shared_request.rs`) carries that out.
+//! A call that finds the queue empty sends at once. `waiting_calls.rs` decides which calls go next, and a task that
+//! runs while calls are waiting (`shared_request.rs`) carries that out.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -18,9 +19,9 @@ use crate::client::values::OutgoingMessage;
 
 /// The largest body that shares a request.
 const LARGEST_SHARED_BODY: usize = 64 << 10;
-/// The most bytes that one queue holds. Further calls wait for room, without a copy of their message.
+/// The most bytes that one queue holds. Further calls wait for free space, without a copy of their message.
 const MOST_WAITING_BYTES: usize = 16 << 20;
-/// What a waiting call is charged in addition to its body.
+/// The overhead in bytes that is counted for each waiting call, in addition to its body.
 const BYTES_FOR_EACH_CALL: usize = 256;
 
 /// The queues of a pool, one for each route.
@@ -31,27 +32,27 @@ pub(super) struct CallQueues(Mutex<HashMap<Route, Arc<CallQueue>>>);
 pub(super) struct CallQueue {
     pub(super) route: Route,
     state: Mutex<QueueState>,
-    /// Calls pass it in the order of their arrival, also while they wait for room.
+    /// Keeps calls in their order of arrival, including while they wait for free space.
     entrance: tokio::sync::Mutex<()>,
     room: Arc<Semaphore>,
-    /// A call has arrived or left, or a turn has ended.
+    /// Notified when a call arrives or leaves, or a turn ends.
     pub(super) changed: Notify,
 }
 
 #[derive(Debug)]
 pub(super) struct QueueState {
     pub(super) calls: WaitingCalls<Caller>,
-    /// Whether the task runs that sends for this queue.
+    /// Whether the task that sends for this queue is running.
     pub(super) has_task: bool,
 }
 
-/// What a waiting call leaves in the queue.
+/// The queue entry of a waiting call.
 #[derive(Debug)]
 pub(super) struct Caller {
     /// A copy of its message, if that may share a request.
     pub(super) message: Option<OutgoingMessage>,
     pub(super) answer: oneshot::Sender<Result<Admission>>,
-    /// When its `place_timeout` is over.
+    /// When its `place_timeout` expires.
     pub(super) deadline: Instant,
     _room: OwnedSemaphorePermit,
 }

@@ -1,9 +1,9 @@
-//! Why a dialog can no longer be sent on, and what that means for the messages still pending on it. Pure.
+//! Why a dialog can no longer be sent on, and what that means for the messages still pending on it. No I/O.
 //!
-//! The messages are sent again if the cause says nothing about them or the agreement: the target ended the dialog,
-//! the lifetime ran out, the peer's endpoint or its database's conversations are gone, the session key is lost
-//! (specification section 2.12). An invalid body concerns only the first of them. Everything else would fail again on
-//! the next dialog.
+//! The messages are sent again if the cause is unrelated to the messages and to the agreement between the services: the
+//! target ended the dialog, the lifetime ran out, the peer's endpoint or its database's conversations are gone, the
+//! session key is lost (specification section 2.12). An invalid body concerns only the first of them. Everything else
+//! would fail again on the next dialog.
 //!
 //! `end_initiator` in `sql/15-pump.sql` has the same rule, and `tests/client/repair_rule.rs` checks both.
 
@@ -11,14 +11,14 @@ use crate::client::conversation::guard::EndRule;
 use crate::client::error::server_codes;
 use crate::client::values::{ErrorBody, MessageKind};
 
-/// What was found about a dialog that rejected a message.
+/// The state of a dialog that rejected a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum DialogState {
     /// It can be sent on after all.
     Alive,
-    /// It has unread messages of the application, which ending our side would delete.
+    /// It has unread application messages, which ending our side would delete.
     Unread(Cause),
-    /// It is over.
+    /// It has ended or failed.
     Over(Cause),
 }
 
@@ -30,20 +30,22 @@ pub(super) enum Resend {
     Nothing,
 }
 
-/// Why a dialog is over.
+/// Why a dialog has ended or failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Cause {
-    /// The code of the Error message, negative when the broker made it; `None` without one.
+    /// The code of the Error message, which is negative if Service Broker raised it. `None` if there is no Error
+    /// message.
     pub(super) code: Option<i32>,
-    /// In words, for the table of unsent messages.
+    /// A description for the table of unsent messages.
     pub(super) reason: String,
     pub(super) resend: Resend,
-    /// What the guard needs to know when our side is ended.
+    /// The rule that the guard applies when it ends our side.
     pub(super) rule: EndRule,
 }
 
 impl Cause {
-    /// An Error message. `also` are codes the caller wants resent although nothing says that this helps.
+    /// The cause for an Error message. `also` lists further codes after which the caller wants messages resent,
+    /// although that is not known to help.
     pub(super) fn error(error: &ErrorBody, also: &[i32]) -> Self {
         use server_codes::{BODY_INVALID, XML_VALIDATION_FAILED_REMOTELY};
         let resend = match error.code {
@@ -78,8 +80,8 @@ impl Cause {
         Self { code: None, reason, resend, rule: EndRule::IfFinished }
     }
 
-    /// The cause for a dialog of no pool. Its messages belong together, so the peer's decision or an invalid body
-    /// concerns all of them.
+    /// The cause for a dialog that belongs to no pool. Its messages belong together, so the peer's decision or an
+    /// invalid body concerns all of them.
     pub(super) fn for_single_dialog(self) -> Self {
         let is_brokers = self.code.is_some_and(|code| code < 0);
         Self {
@@ -89,9 +91,9 @@ impl Cause {
     }
 }
 
-/// Decides from the dialog's messages in our queue and the state of our endpoint.
+/// Determines the state of a dialog from its messages in our queue and the state of our endpoint.
 ///
-/// `looked_at_all`: whether the messages are all there are.
+/// `looked_at_all` is true if `messages` holds all of the dialog's queued messages.
 pub(super) fn judge(
     messages: &[MessageKind],
     looked_at_all: bool,

@@ -34,7 +34,7 @@ pub(super) enum Goal {
 pub(super) enum Selection<'a> {
     All,
     Route(&'a Route),
-    /// Those that are not in use and on which nothing was sent for this long.
+    /// Dialogs that are not in use and on which nothing was sent for this long.
     Idle(Duration),
 }
 
@@ -58,13 +58,14 @@ impl<'a> Selection<'a> {
 /// What the rounds of one call have done so far.
 struct Progress {
     goal: Goal,
-    /// Whether no other pool uses the slots of a destination, as this round has found.
+    /// For each destination checked in this round, whether no other pool uses its slots.
     is_alone: HashMap<u32, bool>,
     /// Messages that were moved to `ssbroker.unsent`.
     unsent: u64,
     /// Dialogs that an earlier round worked on or began. They stay selected although they are not idle.
     selected: Vec<ConversationHandle>,
-    /// Dialogs on which nothing was pending in some round. What is pending there later was sent after this call.
+    /// Dialogs that had nothing pending in some round. Any message pending on them later was sent after this call
+    /// began.
     delivered: Vec<ConversationHandle>,
     /// Whether this round began a dialog, which the next one has to close.
     has_successors: bool,
@@ -154,7 +155,7 @@ impl PoolState {
         Ok(())
     }
 
-    /// Whether open dialogs that are begun like this are to be ended. The caller must not hold a connection.
+    /// Whether open dialogs with this spec should be ended. The caller must not hold a connection.
     async fn may_end(&self, spec: &DialogSpec, progress: &mut Progress) -> Result<bool> {
         if progress.goal == Goal::Deliver || !groups::is_of_slot(spec) {
             return Ok(progress.goal == Goal::End);
@@ -268,7 +269,7 @@ impl PoolState {
                  and close leaves the dialogs open; {SEE_PENDING}"
             );
         }
-        // The process that has ended our side has dealt with its pending messages.
+        // The process that ended our side has already dealt with the dialog's pending messages.
         let is_ended = match status.state {
             None => self.prechecks.sees_dialogs(),
             Some(state) => matches!(state.code(), "DO" | "CD"),
@@ -285,8 +286,8 @@ impl PoolState {
     }
 }
 
-/// Leaves out the retiring dialogs, which can be thousands, unless a message is known to be pending on one. Returns
-/// them separately if this login cannot know.
+/// Filters out the retiring dialogs, of which there can be thousands, unless a message is known to be pending on one.
+/// Returns them separately if this login cannot see pending messages.
 async fn without_delivered(
     session: &mut Session,
     mut aside: Vec<SetAside>,
@@ -304,7 +305,7 @@ async fn without_delivered(
 }
 
 impl PlaceInUse<'_> {
-    /// Retires, ends or repairs a dialog, as far as that is possible now. Only an open one `may_end`.
+    /// Retires, ends or repairs a dialog, as far as that is possible now. `may_end` is true only for an open dialog.
     async fn close(&mut self, dialog: ConversationHandle, standing: Standing, may_end: bool) -> Result<()> {
         if may_end && self.shared.end_of_stream.is_some() {
             return self.retire(dialog).await;

@@ -1,8 +1,8 @@
 //! Committing a transaction together with its messages, in one request.
 //!
-//! The dialogs of slots are shared, so a lock on one must not wait for this client. A dialog that is missing or over is
-//! therefore begun or repaired on another connection, outside the transaction. Whatever does not work that way is left
-//! to `joined.rs`, which sends in the transaction and needs a separate commit.
+//! The dialogs of slots are shared, so a lock on one must not be held while the server waits for this client. A dialog
+//! that is missing or over is therefore begun or repaired on another connection, outside the transaction. Cases that
+//! cannot be handled that way fall back to `joined.rs`, which sends in the transaction and needs a separate commit.
 
 use std::time::Duration;
 
@@ -75,7 +75,8 @@ impl<'m> SlotMessages<'m> {
         }))
     }
 
-    /// The server cannot see that the transaction waits for this, so every wait for a lock is short.
+    /// Begins or repairs the dialog on another connection. The server cannot see that the transaction waits for this,
+    /// so every lock wait is short.
     async fn prepare(&mut self) -> Result<Option<ConversationHandle>> {
         let (shared, dead) = (&self.pool.shared, self.dead.take());
         let spec = shared.options.slot_spec(&self.destination.route, self.slot());
@@ -121,8 +122,8 @@ impl DialogPool {
     }
 }
 
-/// Sends the messages of each slot, in this order of slots, and commits. Returns false if it has done neither, and the
-/// caller has to do both. After true, the connection has a new, empty transaction.
+/// Sends the messages of each slot, in the given slot order, and commits. Returns false if it did neither, in which
+/// case the caller has to do both. If it returns true, the connection has a new, empty transaction.
 ///
 /// `has_locks` says that the transaction has locked pooled dialogs already, so that another connection might wait for it.
 pub(crate) async fn commit_with<T: TransactionSession>(

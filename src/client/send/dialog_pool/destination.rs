@@ -19,7 +19,7 @@ pub struct Destination {
     pub(super) key: Option<String>,
 }
 
-/// What dialogs are shared by: everything of a destination but the key.
+/// A destination without its key. Destinations with the same route share their dialogs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Route {
     from: ServiceName,
@@ -121,13 +121,13 @@ impl Route {
         stable_hash([self.from.as_str(), self.to.as_str(), contract, instance]).cast_signed()
     }
 
-    /// The route of dialogs that are begun like this.
+    /// The route of dialogs with this spec.
     pub(super) fn of(spec: &DialogSpec) -> Self {
         let DialogSpec { from, to, contract, broker_instance, .. } = spec.clone();
         Self { from, to, contract, broker_instance }
     }
 
-    /// The names, written so that they are equal exactly for routes that share their dialogs.
+    /// The names in normalized form, which are equal exactly for routes that share their dialogs.
     pub(super) fn identity(&self) -> [String; 4] {
         let contract = self.contract.as_ref().map(ContractName::as_str).filter(|name| *name != "DEFAULT");
         let instance = self.broker_instance.as_deref().unwrap_or("").to_ascii_uppercase();
@@ -139,7 +139,7 @@ impl Route {
         ]
     }
 
-    /// Whether a route with this number, that leads where these dialogs go, names no broker instance.
+    /// Whether `number` is that of a route with the services and contract of `spec` and no broker instance.
     pub(super) fn names_no_instance(number: i64, spec: &DialogSpec) -> bool {
         let contract = spec.contract.as_ref().map_or("", |contract| contract.as_str());
         let number_under = |contract| stable_hash([spec.from.as_str(), spec.to.as_str(), contract, ""]);
@@ -147,7 +147,7 @@ impl Route {
         [contract, ""].into_iter().any(|contract| number_under(contract).cast_signed() == number)
     }
 
-    /// Whether dialogs that are begun like this belong to the route.
+    /// Whether dialogs with this spec belong to the route.
     pub(super) fn describes(&self, spec: &DialogSpec) -> bool {
         (&self.from, &self.to, &self.contract, &self.broker_instance)
             == (&spec.from, &spec.to, &spec.contract, &spec.broker_instance)
@@ -289,8 +289,9 @@ impl PoolOptions {
         self
     }
 
-    /// Gives every dialog a lifetime, which bounds what a lost dialog costs. When it runs out the dialog is
-    /// replaced and what is pending is sent again. Rounded up to whole seconds, at least one. Default: none.
+    /// Gives every dialog a lifetime, which limits how long a leaked dialog stays open. When the lifetime expires, the
+    /// dialog is replaced and its pending messages are sent again. Rounded up to whole seconds, at least one. Default:
+    /// none.
     #[must_use]
     pub fn lifetime(mut self, lifetime: Duration) -> Self {
         let seconds = lifetime.as_secs().saturating_add(u64::from(lifetime.subsec_nanos() > 0)).max(1);
@@ -298,9 +299,9 @@ impl PoolOptions {
         self
     }
 
-    /// Further codes of Error messages after which pending messages are sent again, as they appear in the
-    /// message: negative for the broker's. For example -8470, a target service that was dropped and is made
-    /// again. Default: none.
+    /// Additional Error message codes after which pending messages are sent again. Give them as they appear in the
+    /// message, where Service Broker's own codes are negative. An example is -8470, for a target service that was
+    /// dropped and is created again. Default: none.
     #[must_use]
     pub fn also_resend(mut self, codes: impl IntoIterator<Item = i32>) -> Self {
         self.also_resend = codes.into_iter().collect();
@@ -371,7 +372,8 @@ impl PoolOptions {
         self.width.unwrap_or(if self.shared.is_some() { 4 } else { 16 })
     }
 
-    /// Limits without a way to ask the target would leave one open dialog behind for each retirement.
+    /// Validates the options. Usage limits need an end-of-stream message that asks the target to end the dialog, or
+    /// each retired dialog would stay open.
     pub(super) fn check(&self) -> Result<()> {
         if self.limits != UseLimits::default() && self.end_of_stream.is_none() {
             return Err(Error::config(

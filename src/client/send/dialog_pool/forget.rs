@@ -1,4 +1,4 @@
-//! Forgets the destinations that a pool has not used for the longest time, so that its memory is bounded.
+//! Forgets a pool's least recently used destinations, so that its memory is bounded.
 //!
 //! Their dialogs stay open, and the next send finds them as a new process would. A pool with an end-of-stream message
 //! could not find them again, so it retires them.
@@ -91,8 +91,8 @@ impl PoolState {
             .collect()
     }
 
-    /// Returns the hash in the route's groups, unless a call has begun to use the route meanwhile. Such a call waits
-    /// for the lock of the routes before it takes a slot.
+    /// Forgets a route and returns the destination hash in its group ids, unless a call has started to use the route
+    /// meanwhile. Such a call waits for the lock on `routes` before it takes a slot.
     fn forget(&self, unused: Unused, is_delivered: bool) -> Option<u32> {
         let (mut routes, route) = (held(&self.routes), &unused.route);
         let is_free = routes.is_unused_since(route, unused.last_use)

@@ -1,9 +1,10 @@
-//! The conversation groups in which a pool begins its dialogs. Pure.
+//! The conversation groups in which a pool begins its dialogs. No I/O.
 //!
 //! A dialog belongs to its destination and slot, not to a process. The id of its group is derived from both, so every
 //! process finds the same dialog for a key. These ids are stored on servers, so the hashes here must not change.
 //!
-//! Two destinations can have the same hash. So a group only says where to look, and never where a dialog leads.
+//! Two destinations can have the same hash. So a group only narrows the search for a dialog, and never proves what its
+//! target is.
 
 use super::destination::{PoolOptions, Route};
 use super::slot::stable_hash;
@@ -17,14 +18,14 @@ impl PoolOptions {
         self.shared.is_none() && self.end_of_stream.is_none()
     }
 
-    /// How the dialog of a slot is begun.
+    /// The spec for beginning the dialog of a slot.
     pub(super) fn slot_spec(&self, route: &Route, slot: usize) -> DialogSpec {
         let spec = route.spec(self);
         if self.shares_slots() { in_slot(spec, slot as u16) } else { spec }
     }
 
-    /// How the successor of a dialog in `group` is begun, if this pool does not know that dialog. It stays in the group
-    /// if the group is one of a pool with the same options.
+    /// The spec for the successor of a dialog in `group` that this pool does not know. The successor stays in the group
+    /// if the group belongs to a pool with the same options.
     pub(super) fn successor_spec(
         &self,
         mut spec: DialogSpec,
@@ -50,25 +51,25 @@ pub(super) fn slots_of(spec: &DialogSpec) -> PoolGroup {
     slot_groups(spec)[0]
 }
 
-/// The same, and the overflow group that takes its place while it belongs to another service.
+/// The group of slot 0, and the overflow group that is used instead while the first belongs to another service.
 pub(super) fn slot_groups(spec: &DialogSpec) -> [PoolGroup; 2] {
     let instance = spec.broker_instance.as_deref().unwrap_or("").to_ascii_uppercase();
     let hash = hash_of(spec, &instance, "slots");
     [first_group(hash), first_group(hash >> 32)]
 }
 
-/// A group with the destination under which the pools of earlier versions owned such dialogs.
+/// A group with the destination hash that pools of earlier versions used for the dialogs they owned.
 pub(super) fn owned_groups_of(spec: &DialogSpec) -> PoolGroup {
     first_group(hash_of(spec, spec.broker_instance.as_deref().unwrap_or(""), ""))
 }
 
-/// The index of the slot in which dialogs are begun like this.
+/// The index of the slot that this spec belongs to, if any.
 pub(super) fn slot_index(spec: &DialogSpec) -> Option<usize> {
     let Relation::Slot { group, .. } = spec.relation else { return None };
     PoolGroup::of(group.into()).map(|group| usize::from(group.slot))
 }
 
-/// Whether a dialog that was begun like `begun` can be used where one is to be begun like `wanted`.
+/// Whether a dialog begun with the spec `begun` can be used where the spec `wanted` is needed.
 pub(super) fn can_stand_in(begun: &DialogSpec, wanted: &DialogSpec) -> bool {
     match is_of_slot(wanted) {
         true => {
@@ -88,7 +89,7 @@ pub(super) fn to_begin(spec: &DialogSpec, skips_finished: bool) -> DialogSpec {
     DialogSpec { relation, ..spec.clone() }
 }
 
-/// Whether other processes may use the dialogs that are begun like this.
+/// Whether dialogs with this spec belong to a slot, so that other processes may use them.
 pub(super) fn is_of_slot(spec: &DialogSpec) -> bool {
     matches!(spec.relation, Relation::Slot { .. })
 }

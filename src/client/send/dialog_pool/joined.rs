@@ -5,8 +5,8 @@
 //! waits only for the server's lock on it, so the server sees every wait and can resolve a deadlock. If it rolls back,
 //! the pool may remember a dialog that does not exist, which the next send replaces.
 //!
-//! A pool with an end-of-stream message lends its slot instead, because no message may follow that one. A shared pool
-//! claims a row.
+//! A pool with an end-of-stream message lends its slot instead, because no message may follow the end-of-stream
+//! message. A shared pool claims a row.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -39,12 +39,12 @@ pub(crate) trait TransactionSession: Send {
         Ok(())
     }
 
-    /// What the request that commits has to do besides, if the transaction is a job's.
+    /// For a job's transaction, the extra work that the commit request has to do.
     fn completion(&self) -> Option<std::sync::Arc<Completion>> {
         None
     }
 
-    /// Gets the rows of that completion.
+    /// Receives the rows that the completion returned.
     fn note_commit(&mut self, _rows: Vec<Row>) {}
 }
 
@@ -61,7 +61,8 @@ impl TransactionSession for PooledSession {
         self
     }
 
-    /// Otherwise the transactions of one key would use up the connections of all keys.
+    /// Detaches the connection from the pool. Otherwise the transactions waiting for one key could use up the
+    /// connections that all keys need.
     fn prepare_long_wait(&mut self) -> Result<()> {
         self.detach()
     }
@@ -82,7 +83,7 @@ pub(crate) struct LockOrder {
 }
 
 impl LockOrder {
-    /// Whether a message without a key, which has this order, can use the dialog of `other`.
+    /// Whether `self` is for a message without a key that can use the dialog of `other`.
     pub(crate) fn can_use(&self, other: &Self) -> bool {
         self.slot.is_none() && (self.pool, &self.names) == (other.pool, &other.names)
     }
@@ -98,7 +99,7 @@ pub(crate) struct DialogHold {
 /// Why messages were not sent. The transaction may contain some of them, so it must not be committed.
 #[derive(Debug)]
 pub(crate) struct NotSent {
-    /// The message at fault, or the first one if the error concerns all.
+    /// The index of the message that caused the error, or of the first message if the error concerns all.
     pub(crate) index: usize,
     pub(crate) error: Error,
 }
@@ -191,7 +192,8 @@ impl DialogPool {
         Ok(DialogHold { dialog, borrowed: None })
     }
 
-    /// In another database, the transaction would begin a dialog of its own without an error.
+    /// Fails if the session is in another database than the pool. The transaction would silently begin a separate
+    /// dialog there.
     pub(super) async fn require_same_database(&self, session: &mut Session) -> Result<()> {
         let sessions = &self.shared.sessions;
         if sessions.has_opened(session) {
@@ -214,7 +216,7 @@ impl DialogPool {
         let fits = messages.len() <= SEND_SIZES[SEND_SIZES.len() - 1] && bytes <= MOST_BYTES;
         let (first, rest) = messages.split_at(if fits { messages.len() } else { 1 });
         let (mut dead, mut may_hold_lock) = (None, !locked.is_empty());
-        // A guest first looks whether the dialog is dead. A SEND would lock it, and so delay its repair.
+        // `Scope::Guest` first checks whether the dialog is dead. A SEND would lock it, and so delay its repair.
         let scope = if self.shared.prechecks.sees_dialogs() { Scope::Guest } else { Scope::Joined };
         for _ in 0..MOST_ATTEMPTS {
             let (dialog, mut borrowed) = match self.locked_dialog(destination, locked) {
@@ -301,7 +303,8 @@ impl DialogHold {
         self.dialog
     }
 
-    /// The dialog, unless the transaction holds its slot, which keeps the pool from waiting for it.
+    /// The dialog, or `None` if the transaction holds its slot. Holding the slot keeps the pool from waiting for the
+    /// dialog's lock.
     pub(crate) fn sent_without_slot(&self) -> Option<ConversationHandle> {
         self.dialog.filter(|_| self.borrowed.is_none())
     }

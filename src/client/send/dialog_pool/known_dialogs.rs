@@ -1,5 +1,5 @@
-//! All dialogs that a pool has begun: which are open, which wait for the end of the peer, and the counts of
-//! both. No IO, no clock: time is passed in.
+//! Tracks and counts the dialogs of a pool: which are open, and which wait for the peer to end them. No I/O and no
+//! clock: the time is passed in.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use crate::client::statements::DialogSpec;
 use crate::client::telemetry::{self, DialogEvent};
 use crate::client::values::ConversationHandle;
 
-/// Counts of a dialog pool since it was made, and what it holds now.
+/// A dialog pool's counters since its creation, and its current numbers of dialogs.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct PoolStats {
@@ -26,7 +26,7 @@ pub struct PoolStats {
     pub replaced: u64,
     /// Dialogs on which the pool saw an Error message. Each is logged with its code and text.
     pub failed: u64,
-    /// The code of the latest of those Error messages; negative if the broker made it.
+    /// The code of the latest of those Error messages; negative if Service Broker raised it.
     pub last_error_code: Option<i32>,
     /// Pending messages of dead dialogs that were sent again on a new one.
     pub resent: u64,
@@ -40,17 +40,17 @@ pub struct PoolStats {
     pub open: u64,
     /// Retired dialogs that wait for the peer's EndDialog now.
     pub retiring: u64,
-    /// Dialogs that probably stay behind on the server: retired ones whose EndDialog is overdue, those whose
-    /// begin was interrupted before its outcome was known, and dead ones left open because what is pending on
-    /// them cannot be seen.
+    /// Dialogs that probably stay behind on the server: retired ones whose EndDialog is overdue, those whose begin was
+    /// interrupted before its outcome was known, and dead ones left open because their pending messages cannot be seen.
     pub leaked: u64,
 }
 
-/// How many retired dialogs are waited for at once. The target, or the reader of our queue, does not say that
-/// they ended.
+/// The maximum number of retired dialogs that the pool tracks. They pile up if the target, or the reader of our queue,
+/// does not report their end.
 pub(crate) const MOST_RETIRING: usize = 10_000;
 
-/// How many dialogs that other processes have replaced or retired are asked about their pending messages.
+/// The maximum number of dialogs that the pool still checks for pending messages after other processes have replaced or
+/// retired them.
 const MOST_OTHERS: usize = 1_000;
 
 /// Why a dialog that our side has not ended is in no slot.
@@ -60,11 +60,12 @@ pub(super) enum Standing {
     Spare,
     /// Its end-of-stream message was sent.
     Retiring,
-    /// It is over, and its replies are not read yet.
+    /// It has ended or failed, and its replies have not been read yet.
     Unread,
-    /// It is over, and its pending messages can be neither sent again nor kept.
+    /// It has ended or failed, and its pending messages can be neither resent nor stored as unsent.
     Stuck,
-    /// It is over and stays open, and another process has used it. It is remembered so that it is reported once.
+    /// It has ended or failed but stays open, and another process has used it. The pool remembers it so that it is
+    /// reported only once.
     Foreign,
 }
 
@@ -77,13 +78,13 @@ pub(super) struct SetAside {
     pub(super) since: Instant,
 }
 
-/// The dialogs of all places.
+/// The dialogs of all slots.
 #[derive(Debug, Default)]
 pub(super) struct KnownDialogs {
     open: HashSet<ConversationHandle>,
     retiring: HashMap<ConversationHandle, Instant>,
-    /// Dialogs that other processes have replaced or retired, the oldest first: what was sent here may still
-    /// be pending.
+    /// Dialogs that other processes have replaced or retired, oldest first. Messages that this pool sent on them may
+    /// still be pending.
     others: VecDeque<ConversationHandle>,
     aside: HashMap<ConversationHandle, SetAside>,
     lost_begins: u64,
@@ -107,7 +108,7 @@ impl KnownDialogs {
         telemetry::dialog(DialogEvent::Begun);
     }
 
-    /// A dialog that another process may have begun is used here too.
+    /// Records that this pool also uses a dialog that another process may have begun.
     pub(super) fn adopt(&mut self, conversation: ConversationHandle) {
         self.open.insert(conversation);
     }
@@ -158,7 +159,7 @@ impl KnownDialogs {
         self.aside.values().filter(|each| each.standing != Standing::Foreign)
     }
 
-    /// A spare dialog that was begun like this.
+    /// A spare dialog that matches this spec.
     pub(super) fn spare(&self, spec: &DialogSpec) -> Option<ConversationHandle> {
         let is_usable = |each: &&SetAside| each.standing == Standing::Spare && can_stand_in(&each.spec, spec);
         self.aside.values().find(is_usable).map(|it| it.dialog)
@@ -175,7 +176,7 @@ impl KnownDialogs {
         self.aside.remove(&dialog);
     }
 
-    /// Keeps closing the pool from waiting for a dialog that was left open.
+    /// Marks a dialog that was left open, so that closing the pool does not wait for it.
     pub(super) fn disown(&mut self, dialog: ConversationHandle) {
         self.aside.entry(dialog).and_modify(|each| each.standing = Standing::Foreign);
     }
@@ -246,7 +247,7 @@ impl KnownDialogs {
         telemetry::dialog(DialogEvent::Reused);
     }
 
-    /// The end-of-stream message was sent: the peer is to end first.
+    /// Records that the end-of-stream message was sent. The peer is expected to end the dialog first.
     pub(super) fn retired(&mut self, conversation: ConversationHandle, spec: &DialogSpec, now: Instant) {
         if self.open.remove(&conversation) {
             self.make_room();
@@ -270,7 +271,7 @@ impl KnownDialogs {
         }
     }
 
-    /// Our side was ended: nothing is waited for.
+    /// Records that our side was ended, so there is nothing left to wait for.
     pub(super) fn ended(&mut self, conversation: ConversationHandle) {
         self.forget(conversation);
         if self.open.remove(&conversation) {
@@ -302,8 +303,8 @@ impl KnownDialogs {
         was_open
     }
 
-    /// All dialogs on which something may still be on its way: open and retired ones, and those others have
-    /// held now, in no order.
+    /// All dialogs that may still have pending messages, in no particular order: open ones, retired ones, and those
+    /// that other processes have replaced or retired.
     pub(super) fn alive(&self) -> Vec<ConversationHandle> {
         self.open.iter().chain(self.retiring.keys()).chain(&self.others).copied().collect()
     }

@@ -1,5 +1,6 @@
-//! The dialogs to a pool's destinations that other processes have left: those of slots that this pool has not used, and
-//! those that a pool of an earlier version owned. One scan of the catalog before the first send finds them all.
+//! The dialogs to a pool's destinations that other processes have left behind: those of slots that this pool has not
+//! used, and those that a pool of an earlier version owned. One scan of the catalog before the first send finds them
+//! all.
 //!
 //! Failed ones are repaired at once, so that their pending messages do not wait for their slot to be used. An open one
 //! is used when its slot needs a dialog. Only `close` ends it, because the target may still reply on it.
@@ -27,7 +28,7 @@ pub(super) enum Ends {
 /// A dialog that this pool does not know.
 struct Leftover {
     dialog: ConversationHandle,
-    /// How its successor is begun.
+    /// The spec for its successor.
     spec: DialogSpec,
     state: ConversationState,
     /// The index of its slot, if it is the dialog of one.
@@ -55,7 +56,7 @@ impl PoolState {
             let mut session = sessions.get().await?;
             let scanned = held(&self.routes).add(route, destination);
             self.presence.join(destination).await;
-            // Concurrent calls wait for the scan, which saves one of their own, but not for the repairs.
+            // Concurrent calls wait for this scan instead of running their own. They do not wait for the repairs.
             let mut leftovers = Ok(Vec::new());
             scanned.get_or_init(async || leftovers = self.scan(&mut session, route, Ends::None).await).await;
             self.clean_up_found(&mut session, leftovers).await;
@@ -75,7 +76,7 @@ impl PoolState {
         }
     }
 
-    /// Makes the dialog that the scan has found for a slot a spare one of this pool, if there is one.
+    /// Adopts the dialog that the scan found for a slot as a spare, if there is one.
     pub(super) fn adopt_listed(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
         let dialog = self.places.take_listed(route, slot).filter(|dialog| !self.dialogs().knows(*dialog))?;
         self.dialogs().take_over(dialog);
@@ -125,7 +126,7 @@ impl PoolState {
                 true => in_use.replace(dialog).await?,
                 false => _ = in_use.end_if_delivered(dialog).await?,
             }
-            // One that stays open is not this pool's to close.
+            // If the dialog stays open, this pool is not responsible for closing it.
             self.dialogs().disown(dialog);
             slot.dialog().into_iter().for_each(|(successor, ..)| self.keep_spare(successor, &spec));
         }

@@ -5,10 +5,10 @@
 //! by one call at a time, as the server's lock on the conversation would force anyway. Concurrent calls first wait in
 //! `call_queue.rs`, from which small messages go in one request (`shared_request.rs`).
 //!
-//! Retiring lets the *target end first*: the pool sends the end-of-stream message, the target's program ends
-//! the conversation, its EndDialog arrives on our reply queue, and the reader of that queue ends our side and
-//! tells the pool with [`DialogPool::on_end_dialog`]. Ending first ourselves would lose errors of delivery
-//! and keep the target's endpoint until the end of its lifetime (specification section 3.6).
+//! Retiring lets the *target end first*: the pool sends the end-of-stream message, the target's program ends the
+//! conversation, its EndDialog arrives on our reply queue, and the reader of that queue ends our side and notifies the
+//! pool with [`DialogPool::on_end_dialog`]. Ending first ourselves would lose delivery errors and keep the target's
+//! endpoint until the end of its lifetime (specification section 3.6).
 //!
 //! `close.rs` ends dialogs once their messages are delivered, unless another process uses them (`presence.rs`).
 //! `leftovers.rs` repairs and ends those that other processes have left. Both end a dialog only through the guard.
@@ -79,13 +79,13 @@ use presence::Presence;
 use rate_limit::TokenBucket;
 use used_routes::UsedRoutes;
 
-/// How often draining and closing check whether something is still pending: first, and at most.
+/// The initial and the maximum interval at which draining and closing poll for pending messages.
 const PENDING_CHECKS: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500));
 
-/// How long such a check, and ending the dialogs after it, may go on after the time for waiting is over.
+/// How long the last such check, and ending the dialogs after it, may continue after the timeout has expired.
 const LAST_CHECK_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// What a higher layer of the broker keeps with its pools. That layer knows the type.
+/// Type-erased data that a higher layer of the broker stores with its pools. That layer knows the type.
 pub(crate) type Attachment = Arc<dyn Any + Send + Sync>;
 
 /// A pool of dialogs; clones share it. Made by [`Broker::dialog_pool`](crate::Broker::dialog_pool).
@@ -118,9 +118,9 @@ struct PoolState {
     ended: Notify,
     bucket: Option<Mutex<TokenBucket>>,
     queues: Mutex<Cache<ServiceName, QueueName>>,
-    /// Routes whose places in the table are known to exist, each with its number there.
+    /// Routes whose slot rows are known to exist in the shared pool's table, each with its route number there.
     tabled: Mutex<Cache<Route, i64>>,
-    /// The dialog that each place of the table had when this process claimed it last, by route and place.
+    /// The dialog that each slot in the table had when this process last claimed it, by route number and slot.
     claimed: Mutex<HashMap<(i64, i32), ConversationHandle>>,
     attachment: Attachment,
     prechecks: precheck::Prechecks,
@@ -168,15 +168,14 @@ impl DialogPool {
     /// Concurrent calls with one message of up to 64 KiB share a round trip and a commit, unless the pool is
     /// [shared](PoolOptions::shared). A call that is alone waits for nothing.
     ///
-    /// A dialog that turns out to have ended or failed is replaced. What was still pending on it is sent again in
-    /// order on the new one, if the cause is unrelated to the messages: the target ended the dialog, the lifetime ran
-    /// out, the peer's endpoint or its database's conversations are gone, the session key is lost. After an invalid
-    /// body, only that message goes to the table of unsent messages (`sql/07-sending.sql`). After any other error,
-    /// all of them do. The messages of this call are then sent on the new dialog. A message may arrive twice across
-    /// such a repair when the acknowledgement of the first deliverywas lost. Messages with an
-    /// [envelope](crate::client::Envelope) keep their id, by which
-    /// [`Worker::skip_repeated`](crate::client::Worker::skip_repeated) handles each once. A transaction that was
-    /// rolled back as a deadlock victim is repeated.
+    /// A dialog that turns out to have ended or failed is replaced. Its pending messages are sent again in order on the
+    /// new one, if the cause is unrelated to the messages: the target ended the dialog, the lifetime ran out, the
+    /// peer's endpoint or its database's conversations are gone, the session key is lost. After an invalid body, only
+    /// that message goes to the table of unsent messages (`sql/07-sending.sql`). After any other error, all of them do.
+    /// The messages of this call are then sent on the new dialog. A message may arrive twice across such a repair when
+    /// the acknowledgement of the first delivery was lost. Messages with an [envelope](crate::client::Envelope) keep
+    /// their id, by which [`Worker::skip_repeated`](crate::client::Worker::skip_repeated) handles each once. A
+    /// transaction that was rolled back as a deadlock victim is repeated.
     ///
     /// A failed dialog with unread replies stays open until they are read, and the messages go on a new dialog.
     /// They then overtake those that are pending on the old one, unless a reader repairs it within a few short
@@ -244,7 +243,7 @@ impl DialogPool {
         }
     }
 
-    /// Waits until nothing that was sent on the pool's dialogs waits for its delivery any more.
+    /// Waits until no message sent on the pool's dialogs is pending any more.
     ///
     /// A message is delivered when it is in the target's queue. The server does not report that, so the pool
     /// polls, at first every 10 ms and later every 500 ms.
@@ -351,7 +350,7 @@ impl DialogPool {
         &self.shared.sessions
     }
 
-    /// How dialogs to a destination are begun.
+    /// The spec for beginning dialogs to a destination.
     pub(crate) fn spec_of(&self, destination: &Destination) -> DialogSpec {
         destination.route.spec(&self.shared.options)
     }
@@ -435,7 +434,7 @@ async fn within(timeout: Duration, waiting: impl Future<Output = Result<()>>) ->
     })
 }
 
-/// Held for one entry or look-up.
+/// Locks a mutex, ignoring poisoning. Hold the guard only for one update or lookup.
 fn held<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -29,15 +29,15 @@ const KEPT_FOR_READER: Duration = Duration::from_secs(3);
 pub enum Repair {
     /// Nothing was done: it is not such a message, or we are not the initiator of its conversation.
     NotOurs,
-    /// Nothing was done yet, because a call of the pool is using the dialog. Give the batch back and wait
-    /// briefly. That call repairs the dialog itself. If unread replies prevent that, the slot is reserved
-    /// briefly for the next receiver of the message.
+    /// Nothing was done yet, because a call of the pool is using the dialog. Return the batch to the queue and wait
+    /// briefly. That call repairs the dialog itself. If unread replies prevent that, the slot is reserved briefly for
+    /// the next receiver of the message.
     Busy,
     /// The dialog was ended in the batch's transaction; do not end it again.
     Done {
         /// Pending messages sent again, in order, on a new dialog.
         resent: u64,
-        /// Pending messages noted in the table of unsent messages.
+        /// Pending messages recorded in the table of unsent messages.
         unsent: u64,
     },
     /// The dialog has ended or failed and was left open, and nothing was sent again. Either some of its
@@ -51,8 +51,8 @@ impl DialogPool {
     /// its dialog or stores them as unsent, and ends our side. A new dialog replaces the old one once the batch is
     /// committed.
     ///
-    /// It takes any dialog that this database began, also one that another process or an earlier run began and left. A
-    /// conversation that our side has already ended is not an error.
+    /// It accepts any dialog that this database began, including one that another process or an earlier run left
+    /// behind. A conversation that our side has already ended is not an error.
     ///
     /// An Error message is received before the earlier replies of its dialog. So call this after the whole
     /// batch is handled. While it returns [`Repair::LeftOpen`], call it again with the same message after each
@@ -197,7 +197,8 @@ impl PoolState {
         Ok(Repaired::Ended(ended, spec))
     }
 
-    /// The new dialog for what a retired or foreign dialog left has no place: it is retired at once.
+    /// Retires the successor of a retired or foreign dialog immediately. It only carries the resent messages, and has
+    /// no slot.
     async fn close_successor(&self, session: &mut Session, ended: &EndedDialog) -> Result<()> {
         let (Some(successor), Some(last)) = (ended.successor, &self.end_of_stream) else { return Ok(()) };
         if self.ends_stream(ended) {
@@ -206,7 +207,7 @@ impl PoolState {
         conversation::send(session, Scope::Joined, successor, last).await
     }
 
-    /// The reader's transaction is committed: enters what it did.
+    /// Records the result of a repair after the reader's transaction has committed.
     fn committed(
         &self,
         dialog: ConversationHandle,

@@ -1,7 +1,7 @@
 //! The dialog of a slot: it is prepared before a send, retired at its usage limit, and replaced when it has ended or
 //! failed.
 //!
-//! `slot.rs` decides which of these it is, `replace.rs` learns why a dialog is over.
+//! `slot.rs` decides which of these applies, and `replace.rs` finds out why a dialog has ended or failed.
 
 use super::destination::Route;
 use super::known_dialogs::Standing;
@@ -25,7 +25,7 @@ pub(super) struct PlaceInUse<'a> {
     /// Whether each step is a transaction of its own, or joins the one that claimed the slot.
     pub(super) scope: Scope,
     pub(super) slot: &'a mut Slot,
-    /// How dialogs of this place are begun.
+    /// The spec for beginning the dialogs of this slot.
     pub(super) spec: &'a DialogSpec,
     /// Whether the caller tries again after a pause, so that a reader can repair a failed dialog first.
     pub(super) waits_for_reader: bool,
@@ -35,12 +35,12 @@ pub(super) struct PlaceInUse<'a> {
     pub(super) lock_wait: LockWait,
     /// The dialogs that the joined transaction has received from or sent on. Ending one could delete those messages.
     pub(super) locked: &'a [ConversationHandle],
-    /// Whether a dialog is begun although the slot's group has one that is over, because that has to stay open.
+    /// Whether to begin a new dialog although the slot's group has a finished one, which has to stay open.
     pub(super) skips_finished: bool,
 }
 
 impl PlaceInUse<'_> {
-    /// The dialog that is to be used again, after retiring one that is used up.
+    /// Returns the dialog to reuse, if any. A dialog that has reached its usage limit is retired first.
     pub(super) async fn existing_dialog(&mut self) -> Result<Option<ConversationHandle>> {
         let shared = self.shared;
         let is_open = |dialog| shared.dialogs().is_open(dialog);
@@ -49,7 +49,7 @@ impl PlaceInUse<'_> {
             Decision::Verify(dialog) => self.verify(dialog).await?,
             Decision::Retire(dialog) => {
                 self.retire(dialog).await?;
-                // A dialog that was over has a successor when something was pending on it.
+                // If the dialog had already ended or failed with pending messages, it now has a successor.
                 self.dialog()
             }
             Decision::Begin => {
@@ -63,7 +63,7 @@ impl PlaceInUse<'_> {
         Ok(dialog)
     }
 
-    /// Fills the empty slot with an open dialog that has none, if there is one.
+    /// Fills the empty slot with a spare open dialog, if there is one.
     async fn take_spare(&mut self) -> Result<Option<ConversationHandle>> {
         // The slots of a shared pool hold only what its table says, and a transaction has no slot.
         if self.scope != Scope::Own {
@@ -110,8 +110,8 @@ impl PlaceInUse<'_> {
         Ok(self.dialog())
     }
 
-    /// Replaces a dialog that is over. In a transaction of our own a lost deadlock is repeated; a joined one
-    /// is lost with everything in it, which is for its owner to repeat.
+    /// Replaces a dialog that has ended or failed. After a deadlock, a transaction of our own is retried. A joined
+    /// transaction is rolled back entirely, and its owner has to retry it.
     pub(super) async fn replace(&mut self, dialog: ConversationHandle) -> Result<()> {
         if self.locked.contains(&dialog) {
             self.leave_behind();
@@ -154,7 +154,7 @@ impl PlaceInUse<'_> {
         Ok(())
     }
 
-    /// The dialog is over and stays open, so the slot continues without it.
+    /// Continues the slot without its dialog, which has ended or failed but stays open.
     fn leave_behind(&mut self) {
         self.slot.clear();
         self.skips_finished = true;
@@ -166,7 +166,7 @@ impl PlaceInUse<'_> {
         Ok(status.pending.is_some_and(|pending| pending > 0))
     }
 
-    /// A dialog that has ended or failed leaves its slot to its successor, if it has one.
+    /// Removes an ended or failed dialog from its slot, and puts its successor there if it has one.
     fn vacate(&mut self, dialog: ConversationHandle, ended: EndedDialog) {
         let shared = self.shared;
         self.slot.clear();
@@ -201,7 +201,7 @@ impl PlaceInUse<'_> {
         self.shared.dialogs().retired(dialog, self.spec, Instant::now());
     }
 
-    /// Fails when the broker is off, if the options ask for that.
+    /// Fails if Service Broker is disabled and the option `require_enabled` is set.
     pub(super) async fn check_enabled(&mut self) -> Result<()> {
         if !self.shared.options.require_enabled {
             return Ok(());
@@ -285,7 +285,7 @@ impl<'a> UnknownBegin<'a> {
         Self { shared, is_known: false }
     }
 
-    /// Counts nothing when the outcome is known after all.
+    /// Passes the outcome through. The begin counts as lost only if the outcome is `CommitUnknown`.
     pub(super) fn learn<T>(mut self, outcome: Result<T>) -> Result<T> {
         self.is_known = outcome.as_ref().err().is_none_or(|error| error.kind() != ErrorKind::CommitUnknown);
         outcome

@@ -28,18 +28,18 @@ pub(super) struct Leased {
 
 pub(super) type LeasedSlot = Arc<Lease<Slot>>;
 
-/// Where a dialog is used, as seen by one who must not wait.
+/// The result of looking up a dialog's slot, for a caller that must not wait.
 #[derive(Debug)]
 pub(super) enum PlaceOfDialog {
-    /// In no place: it was retired, or is not the pool's.
+    /// The dialog is in no slot: it was retired, or is not the pool's.
     None,
-    /// In a borrowed slot.
+    /// Another caller has borrowed its slot.
     Busy,
-    /// In this place, begun as described.
+    /// Its slot, now leased to the caller, and the spec that the dialog was begun with.
     Leased(Leased, DialogSpec),
 }
 
-/// All places, by route.
+/// All slots, by route.
 #[derive(Debug)]
 pub(super) struct Places {
     width: usize,
@@ -66,7 +66,7 @@ struct SlotDialogs {
 }
 
 impl Places {
-    /// No places yet; a route gets `width` of them when it is first used.
+    /// Starts without slots. A route gets `width` slots when it is first used.
     pub(super) fn new(width: usize) -> Self {
         Self { width, routes: Mutex::default(), by_dialog: Mutex::default(), reserved: Mutex::default() }
     }
@@ -114,7 +114,7 @@ impl Places {
         (first..self.width).chain(0..first)
     }
 
-    /// Takes each place of a route that is free.
+    /// Leases each free slot of a route.
     pub(super) fn lease_free(&self, route: &Route) -> Vec<Option<Leased>> {
         self.of_route(route).slots.iter().map(try_lease).collect()
     }
@@ -259,7 +259,7 @@ impl Places {
     }
 }
 
-/// An entry among the reserved places, removed when dropped.
+/// An entry in the map of reserved slots, removed when dropped.
 struct Reservation<'a> {
     places: &'a Places,
     dialog: ConversationHandle,

@@ -33,7 +33,7 @@ pub(super) struct Presence {
     task: Mutex<Option<(mpsc::UnboundedSender<Command>, AbortOnDropHandle<()>)>>,
 }
 
-/// Before it answers either, the task makes its locks match the wanted destinations.
+/// Before it answers either command, the task updates its locks to match the wanted destinations.
 enum Command {
     Update(oneshot::Sender<()>),
     IsAlone(u32, oneshot::Sender<Result<bool>>),

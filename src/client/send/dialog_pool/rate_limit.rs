@@ -1,4 +1,4 @@
-//! How fast a pool may send: a bucket of tokens. Pure: time is passed in.
+//! A token bucket that limits how fast a pool sends. No I/O: the time is passed in.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ pub(super) struct Rate {
     pub(super) burst: f64,
 }
 
-/// A bucket that fills with time. Who takes more than there is goes into debt and waits until it is paid;
-/// those who come later wait behind.
+/// A bucket that refills over time. A caller that takes more tokens than are available makes the balance negative, and
+/// waits until it is back at zero. Later callers wait behind it.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct TokenBucket {
     rate: Rate,
@@ -26,7 +26,7 @@ impl TokenBucket {
         Self { rate, tokens: rate.burst, as_of: now }
     }
 
-    /// Takes tokens, and says how long to wait before doing what they were taken for.
+    /// Takes tokens, and returns how long the caller must wait before it sends.
     pub(super) fn take(&mut self, tokens: usize, now: Instant) -> Duration {
         let elapsed = now.saturating_duration_since(self.as_of).as_secs_f64();
         self.as_of = now.max(self.as_of);

@@ -1,5 +1,5 @@
-//! Replacing a dialog that is over: learns why, sends again what is pending or notes it as unsent, and ends
-//! our side.
+//! Replaces a dialog that has ended or failed: finds the cause, resends the pending messages or records them as unsent,
+//! and ends our side.
 //!
 //! All of it is one transaction. It takes the Error or EndDialog message out of our queue, so that the cause
 //! is read once; pending messages go in order to a new dialog; and END CONVERSATION, which deletes them from
@@ -30,15 +30,16 @@ const BEFORE_RESEND: &str = "ssb_before_resend";
 /// The result of repairing a dialog that rejected a message.
 #[derive(Debug)]
 pub(super) enum Replaced {
-    /// It takes messages after all.
+    /// It accepts messages after all.
     Alive,
     /// There is no such conversation any more, hence nothing was pending.
     Gone,
     /// It was ended.
     Ended(EndedDialog),
-    /// It is over but was left open, because replies are unread. Nothing was sent again.
+    /// It has ended or failed, but was left open because replies are unread. Nothing was sent again.
     Unread(Cause),
-    /// It is over but was left open, because its pending messages could not be kept, for this reason.
+    /// It has ended or failed, but was left open because its pending messages could not be saved. The string gives the
+    /// reason.
     Stuck(Cause, &'static str),
 }
 
@@ -47,7 +48,7 @@ pub(super) enum Replaced {
 pub(super) struct EndedDialog {
     /// The new dialog, if messages were sent again.
     pub(super) successor: Option<ConversationHandle>,
-    /// How the successor was got, if it is the dialog of a slot.
+    /// How the successor was obtained, if it is the dialog of a slot.
     pub(super) origin: Option<Origin>,
     /// The code of its Error message, if it had one.
     pub(super) code: Option<i32>,
@@ -55,18 +56,18 @@ pub(super) struct EndedDialog {
     pub(super) unsent: u64,
     /// Its row in the table of a shared pool, by route and slot, if it has one.
     pub(super) place: Option<(i64, i32)>,
-    /// Whether the last message sent again was the end-of-stream message.
+    /// The type of the last resent message, which shows whether that was the end-of-stream message.
     pub(super) ends_with: Option<MessageTypeName>,
 }
 
-/// How far settling came.
+/// The result of trying to end a dialog.
 enum EndAttempt {
     Done(EndedDialog),
-    /// Messages of it are on the queue.
+    /// The dialog has unread messages in the queue.
     Unread,
-    /// This login may not see what is pending.
+    /// This login cannot see the pending messages.
     Unseen,
-    /// What cannot be sent again has no table to go to.
+    /// Some messages cannot be resent, and there is no table to store them in.
     Unkept,
 }
 
@@ -84,7 +85,8 @@ impl PoolState {
         }
         let replaced = match self.replace_joined(session, spec, dialog).await {
             Ok(Replaced::Ended(ended)) => Ok(Replaced::Ended(ended)),
-            // Back to before RECEIVE, so that it does not count as a roll back of our own queue.
+            // Roll back only to the savepoint before RECEIVE, so that this does not count towards poison message
+            // detection on our own queue.
             Ok(other) => session.rollback_to(statements::BEFORE_CAUSE).await.map(|()| other),
             Err(error) => {
                 give_back(session).await;
@@ -135,8 +137,8 @@ impl PoolState {
         }
     }
 
-    /// Ends a dialog that is over, in the open transaction. Leaves it open, and changes nothing, if that would
-    /// delete a message.
+    /// Ends a dialog that has ended or failed, in the open transaction. Leaves it open, and changes nothing, if that
+    /// would delete a message.
     pub(super) async fn end_or_leave_open(
         &self,
         session: &mut Session,
@@ -159,7 +161,7 @@ impl PoolState {
         })
     }
 
-    /// Records that a dialog is over and stays open, and logs that once.
+    /// Records that a dialog has ended or failed but stays open, and logs that once.
     pub(super) fn leave_open(
         &self,
         dialog: ConversationHandle,
@@ -183,7 +185,7 @@ impl PoolState {
         }
     }
 
-    /// The queue of a dialog of one of our services. It is asked for once if this login can see the service.
+    /// The queue of a dialog of one of our services. The result is cached if this login can see the service.
     pub(super) async fn queue_of(
         &self,
         session: &mut Session,
@@ -229,8 +231,8 @@ async fn give_back(session: &mut Session) {
     }
 }
 
-/// A failed repair leaves no transaction open. What was received is back already, so committing does not
-/// count against the queue; a doomed transaction can only be rolled back.
+/// Closes the transaction of a failed repair. The received messages are already back in the queue, so a commit does not
+/// count towards poison message detection. A doomed transaction can only be rolled back.
 async fn close_failed(session: &mut Session) {
     let committed = session.is_clean() && session.commit().await.is_ok();
     if !committed
@@ -252,7 +254,8 @@ async fn end_dialog(
     match guard::attempt(session, queue, dialog, &cause.rule, false).await?.ending {
         Ending::Ended => return Ok(EndAttempt::Done(EndedDialog::default())),
         Ending::Unread => return Ok(EndAttempt::Unread),
-        // The caller knows that it is over, so "active" means that this login cannot see the endpoint.
+        // The caller knows that the dialog has ended or failed, so "active" means that this login cannot see the
+        // endpoint.
         Ending::Active => return Ok(EndAttempt::Unseen),
         Ending::Pending => {}
     }
@@ -296,10 +299,10 @@ async fn end_dialog(
     Ok(EndAttempt::Done(ended))
 }
 
-/// A message that cannot be sent again: with its number, the error's code, and words.
+/// A message that cannot be resent, with its sequence number, the error code and the error text.
 type Refused<'p> = (&'p (i64, OutgoingMessage), Option<i32>, String);
 
-/// Sends a page again; the first message begins the new dialog. Returns what that rejects.
+/// Resends a page of messages. The first message begins the new dialog. Returns the messages that were rejected.
 async fn resend<'p>(
     session: &mut Session,
     spec: &DialogSpec,
@@ -335,7 +338,8 @@ fn unreadable(cause: &Cause) -> Error {
     Error::new(ErrorKind::PendingUnknown, text)
 }
 
-/// A lost deadlock stays what it is, so that the repair is done again.
+/// The error for a doomed resend. A transient error such as a deadlock is returned unchanged, so that the repair is
+/// retried.
 fn doomed(outcomes: Vec<SendOutcome>) -> Error {
     let error =
         Error::new(ErrorKind::TransactionDoomed, "sending pending messages again doomed the transaction");

@@ -70,7 +70,8 @@ impl PoolState {
         }
     }
 
-    /// Messages without a key move on when a dialog is locked. Others wait for it on a connection outside the pool.
+    /// Sends through one slot. If its dialog is locked, messages without a key move on to another slot. Messages with a
+    /// key wait for the lock on a connection outside the pool.
     async fn send_in_place(
         &self,
         (destination, mut preferred): (&Destination, Option<usize>),
@@ -106,7 +107,7 @@ impl PoolState {
         if destination.key.is_some() { 0 } else { self.options.slots() - 1 }
     }
 
-    /// Waits for a slot of the destination, and says how dialogs there are begun.
+    /// Waits for a slot of the destination, and returns it with the spec for its dialogs.
     pub(super) async fn lease(
         &self,
         destination: &Destination,
@@ -172,7 +173,8 @@ impl PlaceInUse<'_> {
                 }
                 Some(dialog) => match self.replace(dialog).await {
                     Ok(()) => {}
-                    // The server may have ended the joined transaction, with what was sent in it before.
+                    // The server may have rolled back the joined transaction, including the messages sent in it
+                    // earlier.
                     Err(error) if self.scope != Scope::Own && error.server().is_some() => return Err(error),
                     Err(error) => return refused(outcomes, &pending, error),
                 },
@@ -181,7 +183,7 @@ impl PlaceInUse<'_> {
         }
     }
 
-    /// One attempt: makes sure of a dialog, sends, and counts.
+    /// Makes one attempt: gets or begins a dialog, sends, and updates the counters.
     async fn send_once(&mut self, messages: &[&OutgoingMessage]) -> Result<SendAnswer> {
         let shared = self.shared;
         let existing = self.existing_dialog().await?;
@@ -222,8 +224,7 @@ impl PlaceInUse<'_> {
         Ok(answer)
     }
 
-    /// Enters the outcome of one attempt; `closing` is that of the end-of-stream message, if one was sent
-    /// along.
+    /// Records the outcome of one attempt. `closing` is the outcome of the end-of-stream message, if one was included.
     fn count(&mut self, answer: &SendAnswer, closing: Option<SendOutcome>, bytes: u64) {
         let Some(dialog) = answer.conversation else { return };
         let sent = answer.outcomes.iter().filter(|outcome| outcome.is_sent()).count();
@@ -245,7 +246,8 @@ impl PlaceInUse<'_> {
     }
 }
 
-/// A dialog that has ended or failed has unread replies, so it is repaired once a reader has received them.
+/// Whether the error means that an ended or failed dialog has unread replies. It is repaired once a reader has received
+/// them.
 fn is_unread(error: &Error) -> bool {
     error.kind() == ErrorKind::Transient && error.server().is_none()
 }
@@ -269,7 +271,8 @@ pub(super) fn is_over(outcome: &SendOutcome) -> bool {
     outcome.error().is_some_and(Error::dialog_is_over)
 }
 
-/// The dialog could not be replaced. Nothing sent: the call fails; otherwise those it rejected do.
+/// Handles a dialog that could not be replaced. If nothing was sent, the whole call fails. Otherwise only the messages
+/// that the dialog rejected fail.
 fn refused(mut outcomes: Vec<SendOutcome>, pending: &[usize], error: Error) -> Result<Sent> {
     if pending.len() == outcomes.len() {
         return Err(error);

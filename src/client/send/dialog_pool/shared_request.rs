@@ -68,7 +68,8 @@ impl QueueTask {
         }
     }
 
-    /// The connection comes before the slots, because callers with the other connections may be waiting for one.
+    /// Gets a connection. This happens before slots are taken, because the callers that hold the other connections may
+    /// be waiting for a slot.
     async fn connection(&self) -> Result<PooledSession> {
         self.pool.start_using(&self.queue.route, &self.pool.sessions).await?;
         self.pool.sessions.get().await
@@ -90,7 +91,7 @@ impl QueueTask {
         let leases = free.into_iter().enumerate().map(|(slot, it)| it.filter(|_| is_needed(slot))).collect();
         for Call { slot, caller, .. } in turns {
             let turn = Turn { queue: Arc::clone(&self.queue), slot };
-            // The turn of a caller that has gone ends here.
+            // If the caller is gone, the turn is dropped here, which ends it.
             let _ = caller.answer.send(Ok(Admission::Turn(turn)));
         }
         (shared, leases)
@@ -111,7 +112,7 @@ impl QueueTask {
     async fn send(&self, session: &mut Session, calls: SharedCalls, mut leases: Leases) -> Answers {
         let outcomes = match request(session, &calls, &leases).await {
             Ok(Some(answer)) if !answer.rolled_back => answer.outcomes,
-            // Nothing was sent. Each call finds out by itself whether it is at fault.
+            // Nothing was sent. Each call retries by itself to find out whether it caused the error.
             Ok(_) => {
                 calls.into_iter().for_each(|(number, _, call)| self.put_back(number, alone(call)));
                 return Vec::new();
@@ -143,7 +144,7 @@ impl QueueTask {
 
     fn put_back(&self, number: u64, call: Call<Caller>) {
         let mut state = self.queue.state();
-        // Its caller stops watching the time once that is over while the call is in a request.
+        // If the deadline passed while the call was in a request, its caller no longer watches the time.
         if call.caller.deadline <= Instant::now() {
             fail([call], &self.pool.exhausted(&self.queue.route));
         } else if !call.caller.answer.is_closed() {

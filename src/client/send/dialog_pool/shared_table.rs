@@ -139,8 +139,8 @@ impl PoolState {
         Ok(sent)
     }
 
-    /// Enters the dialog of a claimed place; the one it had before was replaced or retired by another
-    /// process.
+    /// Records the dialog of a claimed slot. If the slot had a different dialog before, another process has replaced or
+    /// retired that one.
     pub(super) fn note_claimed(&self, place: (i64, i32), dialog: Option<ConversationHandle>) {
         let mut claimed = held(&self.claimed);
         let earlier = match dialog {
@@ -201,13 +201,13 @@ impl PoolState {
 }
 
 impl ClaimedPlace {
-    /// Its route and place.
+    /// Its route number and slot index.
     pub(super) fn number(&self) -> (i64, i32) {
         (self.key.route, self.place)
     }
 
-    /// Whether dialogs of this place go to any broker instance that a route leads to. The endpoint alone does
-    /// not say: it also shows an instance that was never named, once that has acknowledged a message.
+    /// Whether the dialogs of this slot go to any broker instance that a route leads to. The endpoint alone cannot show
+    /// this, because it also shows an instance that was never named, once that instance has acknowledged a message.
     pub(super) fn takes_any_instance(&self, spec: &DialogSpec) -> bool {
         Route::names_no_instance(self.key.route, spec)
     }
@@ -236,7 +236,8 @@ fn read_place(row: &Row) -> Result<(i32, Slot)> {
     Ok((place, Slot::restored(dialog, begun_at, count("sends")?, count("bytes")?)))
 }
 
-/// Another width would look for the messages of a key elsewhere, and their order would be lost.
+/// The error for a width below the table's. A different width would map a key to a different slot, and its messages
+/// would lose their order.
 fn too_narrow(key: &PlaceKey, places: i32, width: usize) -> Error {
     let pool = &key.pool;
     Error::config(format!(

@@ -1,4 +1,4 @@
-//! One slot of the pool: which slot a key has, and whether its dialog is reused, retired or replaced. Pure: the time
+//! One slot of the pool: which slot a key has, and whether its dialog is reused, retired or replaced. No I/O: the time
 //! is passed in.
 
 use std::time::Duration;
@@ -42,13 +42,14 @@ pub(super) enum Decision {
     Begin,
     /// Send on this dialog.
     Reuse(ConversationHandle),
-    /// Ask the server whether this dialog still takes messages: the outcome of its last transaction is unknown.
+    /// Ask the server whether this dialog still accepts messages, because the outcome of its last transaction is
+    /// unknown.
     Verify(ConversationHandle),
     /// Send the end-of-stream message on this dialog, then begin another.
     Retire(ConversationHandle),
 }
 
-/// One place of the pool: at most one open dialog.
+/// One slot of the pool, which holds at most one open dialog.
 #[derive(Debug, Default)]
 pub(super) struct Slot {
     dialog: Option<OpenDialog>,
@@ -97,14 +98,14 @@ impl Slot {
         self.dialog.as_ref().map(|dialog| (dialog.conversation, dialog.sends, dialog.bytes))
     }
 
-    /// The last transaction on the dialog may or may not have happened.
+    /// Records that the outcome of the last transaction on the dialog is unknown.
     pub(super) fn doubt(&mut self) {
         if let Some(dialog) = &mut self.dialog {
             dialog.doubtful = true;
         }
     }
 
-    /// The server says that the dialog takes messages.
+    /// Records the server's confirmation that the dialog accepts messages.
     pub(super) fn trust(&mut self) {
         if let Some(dialog) = &mut self.dialog {
             dialog.doubtful = false;
@@ -135,7 +136,7 @@ impl Slot {
         sends >= room.sends || bytes >= room.bytes
     }
 
-    /// The room on the dialog, or on a new one.
+    /// The remaining capacity of the dialog, or of a new one.
     pub(super) fn room(&self, limits: &UseLimits) -> Room {
         let (sends, bytes) = self.dialog.as_ref().map_or((0, 0), |dialog| (dialog.sends, dialog.bytes));
         let left = |limit: Option<u64>, used| limit.map_or(u64::MAX, |limit| limit.saturating_sub(used));
@@ -194,8 +195,8 @@ pub(super) fn place_of_key(key: &str, width: usize) -> usize {
     (stable_hash([key]) % width.max(1) as u64) as usize
 }
 
-/// A number for texts that is the same in every process and version: FNV-1a over each text and a byte that no
-/// text has, its bits mixed at the end so that the low ones depend on all.
+/// A hash of strings that is the same in every process and version. It is FNV-1a over each string followed by 0xFF,
+/// which UTF-8 never contains. A final mixing step makes the low bits depend on all bits.
 pub(super) fn stable_hash<'a>(texts: impl IntoIterator<Item = &'a str>) -> u64 {
     let bytes = texts.into_iter().flat_map(|text| text.bytes().chain([0xff]));
     let hash = bytes.fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {

@@ -1,4 +1,4 @@
-//! Tables for the single decisions, and a random schedule over all of them.
+//! Table-driven tests of the individual decisions, and a random schedule that combines them.
 
 use super::super::known_dialogs::KnownDialogs;
 use super::*;
@@ -95,8 +95,7 @@ fn a_doubtful_dialog_is_verified_before_its_next_use_but_not_once_it_is_known_to
     assert_eq!(slot.decide(&UseLimits::default(), now, |_| true), Decision::Reuse(handle(1)));
 }
 
-/// What the random schedule drives: some places, the dialogs begun in them, and a count of what it did by
-/// itself.
+/// The model that the random schedule drives: some slots, their dialogs, and an independent count of the sends.
 struct Model {
     slots: Vec<Slot>,
     dialogs: KnownDialogs,

@@ -1,4 +1,4 @@
-//! The messages that closing a pool could not deliver, and the error that reports them. Pure.
+//! The messages that closing a pool could not deliver, and the error that reports them. No I/O.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The routes that a pool sends to, and which of them it has not used for the longest time. Pure.
+//! The routes that a pool sends to, and which of them are least recently used. No I/O.
 
 use std::sync::Arc;
 
@@ -19,9 +19,9 @@ pub(super) struct UsedRoutes {
 
 #[derive(Debug)]
 struct UsedRoute {
-    /// The hash in the groups of its slots.
+    /// The destination hash in the group ids of its slots.
     destination: u32,
-    /// The number of its last use.
+    /// The value of the `uses` counter at its last use.
     last_use: u64,
     /// Whether it was used since it was last closed.
     is_active: bool,
@@ -30,7 +30,7 @@ struct UsedRoute {
 }
 
 impl UsedRoutes {
-    /// Records a use of a route that has been scanned, and returns the hash in its groups.
+    /// Records a use of a route that has been scanned, and returns its destination hash.
     pub(super) fn reuse(&mut self, route: &Route) -> Option<u32> {
         let known = self.routes.get_mut(route).filter(|known| known.scanned.initialized())?;
         self.uses += 1;
@@ -48,7 +48,7 @@ impl UsedRoutes {
         scanned
     }
 
-    /// One route or all, each with the hash in its groups.
+    /// One route or all, each with its destination hash.
     pub(super) fn select(&self, only: Option<&Route>) -> Vec<(Route, u32)> {
         let wanted = self.routes.iter().filter(|(route, _)| only.is_none_or(|only| only == *route));
         wanted.map(|(route, known)| (route.clone(), known.destination)).collect()
@@ -87,7 +87,7 @@ impl UsedRoutes {
         self.routes.get(route).is_some_and(|known| known.last_use == last_use)
     }
 
-    /// Removes a route, and returns the hash in its groups.
+    /// Removes a route, and returns its destination hash.
     pub(super) fn forget(&mut self, route: &Route) -> Option<u32> {
         self.has_forgotten = true;
         self.routes.remove(route).map(|known| known.destination)

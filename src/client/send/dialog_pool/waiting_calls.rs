@@ -1,4 +1,4 @@
-//! The calls that wait to send to one destination, and which of them go next. Pure.
+//! The calls that wait to send to one destination, and which of them go next. No I/O.
 //!
 //! Small single messages share a request, each on the dialog of its slot. Every other call, and a call whose slot
 //! needs work first, takes a turn: it sends by itself while the later calls for that slot wait.
@@ -24,7 +24,7 @@ pub(super) struct Call<T> {
 /// The state of a slot at the start of a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum SlotState {
-    /// It has an open dialog that takes this much more.
+    /// It has an open dialog with this much capacity left.
     Ready(Room),
     /// Its dialog has to be begun, checked or retired.
     NeedsDialog,
@@ -32,7 +32,7 @@ pub(super) enum SlotState {
     Taken,
 }
 
-/// What goes next.
+/// The calls that go next.
 #[derive(Debug)]
 pub(super) struct Round<T> {
     /// The calls of the shared request with their numbers and slots, sorted by slot and then by arrival.
@@ -178,7 +178,7 @@ impl<T> WaitingCalls<T> {
     }
 }
 
-/// One round while it is put together.
+/// A round that is being planned.
 struct Plan {
     /// `None` once a slot takes no further call in this round.
     slots: Vec<Option<SlotState>>,

@@ -1,10 +1,10 @@
 //! Sending inside a transaction that the caller has open: on a `tiberius` client of the caller's, or in
 //! the receiving transaction of a batch.
 //!
-//! Message and business data are committed together, without an outbox table: SEND is part of the
-//! transaction. The dialog is one of a pool; it is begun on a connection of the pool's own, so that it exists
-//! whatever becomes of the transaction. This folder is the one place of the public interface that names the
-//! driver. A program that needs no connection of its own should use [`Broker::begin`](crate::Broker::begin).
+//! Message and business data are committed together, without an outbox table: SEND is part of the transaction. The
+//! dialog is one of a pool; it is begun on a connection of the pool's own, so that it exists whether the transaction
+//! commits or rolls back. This module is the only part of the public API that names the driver. A program that needs no
+//! connection of its own should use [`Broker::begin`](crate::Broker::begin).
 //!
 //! ```no_run
 //! # use ssbroker::client::sending::{Destination, DialogPool};

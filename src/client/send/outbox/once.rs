@@ -12,8 +12,8 @@ use crate::client::statements::Scope;
 use crate::client::values::OutgoingMessage;
 
 impl Outbox {
-    /// Sends messages in the transaction that `client` has open, each unless a message with its identifier
-    /// was sent before, and notes the identifiers in that transaction. Returns what became of each.
+    /// Sends messages in the transaction that `client` has open, each unless a message with its identifier was sent
+    /// before, and records the identifiers in that transaction. Returns the outcome of each message.
     ///
     /// After an unknown commit, repeat the whole transaction with the same identifiers.
     /// [`AlreadySent`](SendOnce::AlreadySent) means that the first one was committed, so roll this one back. The call
