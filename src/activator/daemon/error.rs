@@ -1,4 +1,4 @@
-//! Why the activator does not start.
+//! Errors that prevent the activator from starting.
 
 use crate::activator::process::accounts::AccountError;
 use crate::activator::state::journal::JournalError;
@@ -17,7 +17,7 @@ pub enum ActivatorError {
     Connection {
         /// Name of the service.
         service: String,
-        /// What is wrong with it; never shows the password.
+        /// The parse error. It never shows the password.
         source: client::Error,
     },
     /// The journal cannot be written, so no launch would be safe.
@@ -26,21 +26,21 @@ pub enum ActivatorError {
     Output {
         /// The state folder.
         dir: PathBuf,
-        /// The system's reason.
+        /// The operating system error.
         source: io::Error,
     },
     /// The metrics address cannot be bound.
     Metrics {
         /// The address.
         listen: SocketAddr,
-        /// The system's reason.
+        /// The operating system error.
         source: io::Error,
     },
     /// An application's user or group cannot be used.
     Account {
         /// Name of the application.
         app: String,
-        /// Why not.
+        /// Why the account cannot be used.
         source: AccountError,
     },
     /// Processes cannot be identified on this system.

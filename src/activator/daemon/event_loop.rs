@@ -33,7 +33,7 @@ use std::sync::Arc;
 use std::time::{Instant, SystemTime};
 use tokio::sync::{mpsc, watch};
 
-/// Who is shown every record, besides the log.
+/// A callback that receives every record, in addition to the log.
 pub(crate) type Observer = Box<dyn Fn(&Record) + Send + Sync>;
 
 /// Everything the loop works with.
@@ -54,14 +54,14 @@ pub(crate) struct EventLoop {
     pub(crate) pauses: Pauses,
     pub(crate) listeners: Listeners,
     pub(crate) reenabling: Reenabling,
-    /// Where this daemon is one of two.
+    /// Set if this daemon is part of an active/standby pair.
     pub(crate) pair: Option<Pair>,
-    /// Reports that are there without waiting; handed in before anything else.
+    /// Events that the loop has queued for itself. They are handled before any other input.
     pub(crate) due: VecDeque<Input>,
     pub(super) phase: Phase,
 }
 
-/// How far the loop is.
+/// The lifecycle phase of the loop.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Phase {
     /// The state of an earlier daemon is being loaded, so not every pause is known yet.
@@ -73,7 +73,7 @@ pub(super) enum Phase {
 
 impl EventLoop {
     /// Runs until the shutdown is complete, and returns the parts that the caller still has to stop. Each message on
-    /// `shutdown` is a request to stop; a second one kills.
+    /// `shutdown` is a request to stop; a second message kills the handlers.
     pub(crate) async fn run(
         mut self,
         mut shutdown: mpsc::Receiver<()>,
@@ -92,7 +92,7 @@ impl EventLoop {
             self.take_in(input).await;
         }
         self.launcher.finish();
-        // Requests in flight get their grace, unless a second signal comes or the standby takes over.
+        // HTTP requests in flight get their grace period, unless a second signal arrives or the standby takes over.
         tokio::select! {
             () = self.http.finished() => {}
             Some(()) = shutdown.recv() => self.http.cancel_requests(),
@@ -109,7 +109,7 @@ impl EventLoop {
         ControlServer { board, history, events, looks: self.listeners.looks(), reload }
     }
 
-    /// Listens on every enabled notification service; one of a pair does so when it is its turn.
+    /// Listens on every enabled notification service. In a pair, listening starts only when this daemon becomes active.
     pub(crate) fn listen_to_all(&mut self) {
         if self.pair.is_some() {
             self.board.stand_by(&self.config);
@@ -181,16 +181,17 @@ impl EventLoop {
             }
             AnyEvent::Feed(event) => (None, self.supervisor.handle_feed_event(event, Instant::now())),
         };
-        // Before the journal forgets a launch: whenever the daemon dies, one of the two knows of it.
+        // Record the run in the history before the journal drops the launch. Then at least one of the two has it,
+        // whenever the daemon crashes.
         actions.iter().for_each(|action| self.note_run(action));
         let all_kept = self.journal_report(report, &mut actions);
         self.carry_out_all(actions, receipt, all_kept).await;
     }
 
-    /// Does what is to be done, in order. The receipt is given if everything is kept, which `all_kept` says
-    /// of what was done before.
+    /// Executes the actions in order. The receipt is acknowledged only if every notification was saved. `all_kept` says
+    /// whether that holds for the steps before this call.
     async fn carry_out_all(&mut self, actions: Vec<Action>, receipt: Receipt, mut all_kept: bool) {
-        // Before any record of it is shown.
+        // Update the counts before any record of the change is published.
         self.board.count(&self.supervisor);
         let mut orders = Vec::new();
         for action in actions {
@@ -202,7 +203,7 @@ impl EventLoop {
         for (order, receipt) in orders {
             self.start(&order, receipt).await;
         }
-        // Last, so that neither the disk nor the commit takes a processor from a process that starts.
+        // Do this last, so that neither the disk flush nor the commit takes CPU time from a starting process.
         if all_kept {
             self.journal.give_when_safe(receipt);
         }
@@ -253,7 +254,7 @@ impl EventLoop {
         true
     }
 
-    /// A pause that cannot be kept holds until the end of this daemon.
+    /// Saves a pause or resume. If saving fails, the change lasts only until this daemon exits.
     fn keep_pause(&mut self, app: &str, paused: bool) {
         if let Err(error) = self.pauses.set(app, paused) {
             tracing::error!(target: "activator", app, "cannot save which applications are paused, so a restart will resume them: {error}");
@@ -274,7 +275,7 @@ impl EventLoop {
                 let service = self.service(listener);
                 return self.keep(&Entry::Kept { app, service, target });
             }
-            // Should it be lost, the next start finds that the queue is another one.
+            // If this entry is lost, the next start detects that the application now has a different queue.
             Action::Forget { app } => self.journal.note(&Entry::Forgotten { app }),
             Action::Terminate { launch, .. } => self.children.terminate(launch),
             Action::Kill { launch, .. } => self.children.kill(launch),
@@ -343,7 +344,7 @@ impl EventLoop {
     async fn start(&mut self, order: &LaunchOrder, receipt: Receipt) {
         match self.launcher.start(order).await {
             Ok(started) => {
-                // Without this line a successor still finds the process, by its launch id.
+                // If this entry is lost, the next daemon still finds the process by its launch id.
                 let process = started.process().clone();
                 self.journal.note(&Entry::Started { launch: order.launch, process });
                 self.children.watch(order, started, receipt);
@@ -393,7 +394,7 @@ impl EventLoop {
     }
 }
 
-/// Without a pair, the turn never changes.
+/// Waits for the next change of role. Without a pair, it never completes.
 async fn turn(pair: &mut Option<Pair>) -> Turn {
     match pair {
         Some(pair) => pair.turn().await,

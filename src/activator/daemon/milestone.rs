@@ -15,7 +15,7 @@ pub enum Milestone {
     Ready,
     /// The main loop is running. Reported repeatedly, at the requested interval.
     Alive,
-    /// The stop has begun.
+    /// Shutdown has begun.
     Stopping,
 }
 

@@ -49,7 +49,7 @@ use tokio::net::TcpListener;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 
-/// How often, and how far apart, a lock that is taken is looked at again.
+/// The number of retries when the journal is locked, and the delay between them.
 const LOCK_ATTEMPTS: u32 = 20;
 const LOCK_PAUSE: Duration = Duration::from_millis(50);
 
@@ -188,7 +188,7 @@ impl Activator {
         let (events, reload) = (self.event_sender(), self.reload_handle());
         let (state_dir, metrics) = (self.config.state.dir.clone(), bind(self.config.metrics.listen).await?);
         let reaper = Reaper::default();
-        // Everything that serves others ends with this future.
+        // Dropping this future also stops all helper tasks.
         let mut helpers = JoinSet::new();
         if self.reaps_orphans {
             helpers.spawn(reaper.clone().reap_strangers());
@@ -280,8 +280,8 @@ impl Activator {
     }
 }
 
-/// Opens the journal. A process that a daemon was starting when it was killed holds that daemon's lock until
-/// its program runs; so a lock that is taken is looked at again before it counts.
+/// Opens the journal, retrying while it is locked. If a daemon was killed while starting a process, that process holds
+/// the daemon's lock until it executes its program.
 async fn open_journal(dir: &Path) -> Result<(Journal, Replay), JournalError> {
     for _ in 0..LOCK_ATTEMPTS {
         match Journal::open(dir) {

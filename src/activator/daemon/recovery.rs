@@ -15,16 +15,16 @@ use crate::activator::text::moments::rfc3339;
 use std::collections::HashMap;
 use std::time::SystemTime;
 
-/// What the system knows about processes.
+/// The operating system's process table.
 pub(crate) trait ProcessTable {
-    /// Whether exactly this process runs.
+    /// Whether this exact process is still running.
     fn is_running(&self, process: &Process) -> bool;
 
-    /// The process that was started under this id.
+    /// Finds the process that was started with this launch id.
     fn find(&self, launch: LaunchId) -> Option<Process>;
 }
 
-/// The running system.
+/// The real process table.
 pub(crate) struct System;
 
 impl ProcessTable for System {
@@ -37,13 +37,13 @@ impl ProcessTable for System {
     }
 }
 
-/// What is to be done at start, in this order.
+/// The recovery steps to perform at startup, in field order.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Recovered {
-    /// Lines that bring the journal up to date. That a launch is over comes after the notification that is to
-    /// survive it, and is not to be written without it.
+    /// Entries that bring the journal up to date. The entry that ends a launch follows the entry for the notification
+    /// that must survive it, and must not be written without it.
     pub(crate) entries: Vec<Entry>,
-    /// Processes to count again.
+    /// Running processes to adopt.
     pub(crate) adopted: Vec<Survivor>,
     /// Notifications to act on, once all survivors are counted.
     pub(crate) remembered: Vec<KeptNotice>,
@@ -94,8 +94,7 @@ impl EventLoop {
                     let event = Event::Remembered { app: kept.app, listener, target: kept.target };
                     self.take_in(event.into()).await;
                 }
-                // It stays in the journal, so that it is acted on when the service is back in the
-                // configuration.
+                // The notification stays in the journal, so it is handled once the service is configured again.
                 None => tracing::error!(
                     target: "activator", app = kept.app,
                     "a notification for {} waits for notification service {}, which is no longer configured",
@@ -120,7 +119,7 @@ impl EventLoop {
             _ => return,
         };
         let Some((app, pid)) = known.get(&launch).cloned() else { return };
-        // Its daemon died between the line of the history and that of the journal.
+        // The previous daemon crashed after writing the history entry but before writing the journal entry.
         if self.history.has(launch) {
             return;
         }
@@ -137,7 +136,7 @@ impl EventLoop {
     }
 }
 
-/// The application whose launch a line is about; empty for any other line.
+/// The application whose launch the entry refers to. Empty for other entries.
 fn app_of<'a>(entry: &Entry, known: &'a HashMap<LaunchId, (String, Option<u32>)>) -> &'a str {
     let launch = match entry {
         Entry::Ended { launch, .. } | Entry::Failed { launch, .. } | Entry::Started { launch, .. } => launch,
@@ -146,7 +145,7 @@ fn app_of<'a>(entry: &Entry, known: &'a HashMap<LaunchId, (String, Option<u32>)>
     known.get(launch).map_or("", |(app, _)| app)
 }
 
-/// The application and, if it was reported, the process of every launch that an earlier daemon left open.
+/// Maps every launch that an earlier daemon left open to its application and, if recorded, its process id.
 fn launches_of(replay: &Replay) -> HashMap<LaunchId, (String, Option<u32>)> {
     let running =
         replay.running.iter().map(|one| (one.launch, (one.notice.app.clone(), Some(one.process.pid))));
@@ -162,7 +161,7 @@ pub(crate) fn settle(replay: Replay, system: &impl ProcessTable) -> Recovered {
             let RunningLaunch { launch, notice, process } = running;
             recovered.adopted.push(Survivor { launch, app: notice.app, process });
         } else {
-            // No daemon waited for the process, so it is unknown how it ended and whether it ever received.
+            // No daemon waited for the process, so its exit status is unknown, as is whether it received any messages.
             recovered.act_again(running.notice);
             recovered.entries.push(Entry::Ended { launch: running.launch, outcome: Outcome::Unknown });
         }
@@ -177,21 +176,21 @@ pub(crate) fn settle(replay: Replay, system: &impl ProcessTable) -> Recovered {
 }
 
 impl Recovered {
-    /// The daemon died between the start of the process and the line that says so.
+    /// Adopts a process whose daemon crashed after starting it but before journaling the start.
     fn adopt_unreported(&mut self, launch: LaunchId, app: String, process: Process) {
         self.entries.push(Entry::Started { launch, process: process.clone() });
         self.adopted.push(Survivor { launch, app, process });
     }
 
-    /// The daemon died before the process was started, or both are gone.
+    /// Marks a launch as failed. Either the daemon crashed before starting the process, or the process has exited too.
     fn give_up(&mut self, launch: LaunchId, notice: KeptNotice) {
         let reason = "the activator stopped before the process was recorded".to_owned();
         self.act_again(notice);
         self.entries.push(Entry::Failed { launch, reason });
     }
 
-    /// The notification counts as not acted on. A handler too many finds an empty queue; one too few leaves
-    /// messages lying.
+    /// Treats the notification as not handled. An extra handler only finds an empty queue, whereas a missing handler
+    /// leaves messages unprocessed.
     fn act_again(&mut self, notice: KeptNotice) {
         let KeptNotice { app, service, target } = notice.clone();
         self.entries.push(Entry::Kept { app, service, target });
@@ -208,7 +207,7 @@ mod tests {
         Entry, KeptNotice, Process, Replay, RunningLaunch, UnfinishedLaunch,
     };
 
-    /// A system on which the processes with even ids run, each under the launch with its number.
+    /// A fake system where only processes with even ids run. Each has a launch id derived from its process id.
     struct Even;
 
     impl ProcessTable for Even {

@@ -19,8 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use tokio::sync::mpsc;
 
-/// How often, and how far apart, a file that was changed and cannot be used is read again before it is
-/// reported.
+/// How many times a changed but invalid file is read before its errors are reported, and the delay between reads.
 const ATTEMPTS: u32 = 5;
 const PAUSE: Duration = Duration::from_millis(200);
 /// How many errors of a rejected file the warning repeats.
@@ -36,10 +35,10 @@ enum Cause {
     Changed,
 }
 
-/// The task that reads the file again.
+/// The task that reloads the file.
 pub(crate) struct Reloader {
     file: ConfigFile,
-    /// What the file said when it was last accepted.
+    /// The last accepted configuration.
     current: Arc<Config>,
     events: EventSender,
     board: Board,
@@ -56,7 +55,7 @@ impl Reloader {
     pub(crate) async fn run(mut self, mut requests: mpsc::Receiver<ReloadRequest>) {
         let mut watch = self.watch();
         if let Some(watch) = &mut watch {
-            // The first read names the secret files. The second finds what changed before they were watched.
+            // The first read finds the secret files. The second detects changes made before they were watched.
             drop(self.read_once().await);
             watch.include(self.file.secret_files());
             if !self.read_once().await.is_ok_and(|loaded| loaded.config == *self.current) {
@@ -133,7 +132,7 @@ impl Reloader {
         }
     }
 
-    /// The configuration, or everything that is wrong with it.
+    /// Returns the configuration, or all of its errors. Reads the file up to `attempts` times.
     async fn read(&self, attempts: u32) -> Result<Loaded, Vec<String>> {
         let mut left = attempts;
         loop {
@@ -152,7 +151,7 @@ impl Reloader {
             startable(&loaded.config).map_err(|error| vec![errors::chain(&error)])?;
             Ok(loaded)
         };
-        // A network drive may keep a reader waiting.
+        // Reading from a network drive may block.
         blocking(read).await
     }
 

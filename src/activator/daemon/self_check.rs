@@ -80,7 +80,7 @@ fn problem(LiveFinding { subject, id, text, .. }: LiveFinding) -> Problem {
     Problem { subject, id: id.to_owned(), text }
 }
 
-/// Waits for the next beat or a new configuration.
+/// Waits for the next tick of `period`, or for a new configuration.
 async fn pause(configs: &mut Configs, period: Duration) {
     tokio::select! {
         () = tokio::time::sleep_until(beat::after(Instant::now(), period).into()) => {}

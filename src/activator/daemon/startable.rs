@@ -5,10 +5,10 @@ use crate::activator::config::Config;
 use crate::activator::connections::{self, Link, UnusableConnection};
 use crate::activator::process::accounts;
 
-/// The connections of a configuration, if everything in it can be had here. None is made yet.
+/// Checks that the configuration is usable on this machine, and returns its connections without opening them.
 ///
 /// # Errors
-/// The first thing that cannot be had: a connection string that is not valid, a user or group.
+/// The first problem found: an invalid connection string, or a user or group that cannot be used.
 pub(crate) fn startable(config: &Config) -> Result<Vec<Link>, ActivatorError> {
     let links = connections::all(config)
         .map_err(|UnusableConnection { service, source }| ActivatorError::Connection { service, source })?;

@@ -17,14 +17,14 @@ use std::path::{Path, PathBuf};
 use std::sync::mpsc::{self, Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
 
-/// Name of the subcommand, with the state folder, the activator's process id and the start of that process.
+/// Name of the subcommand. Its arguments are the state folder and the activator's process id and start time.
 pub const SUBCOMMAND: &str = "guard-handlers";
 
 /// How long a process that was just being started may hold the lock of the journal, and the pause between two checks.
 const LOCK_PATIENCE: Duration = Duration::from_secs(2);
 const LOCK_PAUSE: Duration = Duration::from_millis(5);
 
-/// Starts the guard and reports until when the activator is certainly alive. Dropping it makes the guard end the
+/// Starts the guard process and sends it the activator's deadlines. Dropping this value makes the guard kill the
 /// remaining handlers.
 #[derive(Debug)]
 pub(super) struct Guard {
@@ -36,7 +36,7 @@ pub(super) struct Guard {
 }
 
 impl Guard {
-    /// None is started yet. `program` is the one with the subcommand.
+    /// Does not start the guard process yet. `program` provides the guard's subcommand.
     pub(super) fn new(program: PathBuf, state: PathBuf, reaper: Reaper) -> Self {
         Self { program, state, reaper, running: None }
     }
@@ -49,7 +49,7 @@ impl Guard {
             if pipe.write_all(line.as_bytes()).is_ok() {
                 return Ok(());
             }
-            // One that does not read would take the end of the pipe for ours.
+            // Kill a guard that has stopped reading. Otherwise it would take the closed pipe to mean that we exited.
             platform::kill(process);
         }
         self.running = None;
@@ -81,14 +81,14 @@ fn start(program: &Path, state: &Path, reaper: &Reaper) -> io::Result<(Process, 
     })?;
     let (started, reaper) = (platform::identify(pid), reaper.clone());
     std::thread::spawn(move || {
-        // Its end is waited for as that of any child is.
+        // Reap the guard like any other child.
         platform::wait_for_child(pid);
         reaper.forget(pid);
     });
     Ok((started?, pipe.expect("a guard that was started has an input")))
 }
 
-/// The guard itself: what the subcommand does. Returns once nothing of the activator runs any more.
+/// The guard subcommand's entry point. Returns once none of the activator's handlers is running.
 pub fn run(state: &Path, activator: u32, started: u64) {
     platform::ignore_polite_signals();
     let activator = platform::identify(activator).ok().filter(|process| process.start_time == started);
@@ -96,7 +96,7 @@ pub fn run(state: &Path, activator: u32, started: u64) {
     match end_handlers(state, activator.as_ref(), until) {
         Ok(0) => {}
         Ok(ended) => tell(&format!("the activator has exited, so {ended} of its handlers were killed")),
-        // The next activator has it, and does the same.
+        // The next activator holds the journal, and does the same cleanup.
         Err(JournalError::InUse(_)) => {}
         Err(error) => {
             tell(&format!("handlers of an activator that has exited may still be running: {error}"))
@@ -104,7 +104,7 @@ pub fn run(state: &Path, activator: u32, started: u64) {
     }
 }
 
-/// What the activator says: until when all is well, or that nothing runs.
+/// Reads the activator's deadlines from stdin. `None` means that no handler is running.
 fn said() -> Receiver<Option<Duration>> {
     let (sender, said) = mpsc::channel();
     std::thread::spawn(move || {
@@ -133,7 +133,7 @@ fn last_word(said: &Receiver<Option<Duration>>) -> Option<Duration> {
     }
 }
 
-/// Kills every process that the journal knows of, with everything it has started; returns how many there were.
+/// Kills every process in the journal, with its descendants. Returns how many of those processes were running.
 fn end_handlers(
     state: &Path,
     activator: Option<&Process>,

@@ -16,25 +16,25 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
-/// The task.
+/// The task that manages the lease.
 pub(super) struct Keeper {
-    /// Name of the lease: that of the notification service in whose database it is.
+    /// Name of the lease, which is the name of the notification service whose database stores it.
     pub(super) lease: String,
     pub(super) me: NewHolder,
     pub(super) terms: Terms,
-    /// How to connect, as configured at the time.
+    /// The connection from the current configuration.
     pub(super) link: watch::Receiver<Link>,
     pub(super) guard: Guard,
     pub(super) board: Board,
     pub(super) turns: mpsc::Sender<Turn>,
-    /// Cancelled when nothing of this activator runs any more and it ends.
+    /// Cancelled when the activator is exiting and all its handlers have ended.
     pub(super) stop: CancellationToken,
     pub(super) health: Health,
 }
 
-/// Why the lease is held no more.
+/// Why the lease is no longer held.
 enum End {
-    /// The activator ends and has given it back.
+    /// The activator is exiting and has released the lease.
     Released,
     Lost(String),
 }
@@ -65,7 +65,7 @@ impl Keeper {
         }
     }
 
-    /// Waits until the lease is taken. Returns the time at which the request for it was sent.
+    /// Waits until this activator acquires the lease. Returns the time at which the successful request was sent.
     async fn stand_by(&mut self) -> Duration {
         let mut standby = Standby::default();
         loop {
@@ -100,7 +100,7 @@ impl Keeper {
             let pause = if trouble.is_some() { self.terms.pace / 5 } else { self.terms.pace };
             if self.stop.run_until_cancelled(tokio::time::sleep(pause)).await.is_none() {
                 let release = async |broker: &Broker| broker.release_lease(&self.lease, self.me.id).await;
-                // The standby takes over anyway, a little later.
+                // If the release fails, the standby still takes over, a little later.
                 let _ = self.within(self.terms.patience, release).await;
                 return End::Released;
             }
@@ -128,7 +128,8 @@ impl Keeper {
         self.within(self.terms.patience, async |broker| broker.see_lease(&self.lease).await).await
     }
 
-    /// Takes the lease if it has still this beat. The guard is there before anything can run.
+    /// Takes the lease if its heartbeat counter still equals `beat`. The guard starts first, before any handler can
+    /// run.
     async fn take(&mut self, beat: i64) -> client::Result<Option<Duration>> {
         let sent = uptime();
         let no_guard = |error| {

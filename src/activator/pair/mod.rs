@@ -38,7 +38,7 @@ pub(crate) enum Turn {
     Standby { gone: oneshot::Sender<()> },
 }
 
-/// This activator as one of two. Dropped, it holds the lease no more, and its guard ends its handlers.
+/// This activator's membership in a pair. Dropping it stops renewing the lease, and the guard kills the handlers.
 #[derive(Debug)]
 pub(crate) struct Pair {
     lease: String,
@@ -75,7 +75,7 @@ impl Pair {
         Some(Self { lease, connection: service.connection.clone(), link, turns, stop, keeper: tasks })
     }
 
-    /// Takes over another connection to the lease, if a changed configuration has one.
+    /// Switches to a new connection for the lease, if the reloaded configuration has changed it.
     pub(crate) fn configure(&mut self, config: &Config) {
         let Some(service) = service(config, &self.lease) else { return };
         if service.connection != self.connection
@@ -86,7 +86,7 @@ impl Pair {
         }
     }
 
-    /// The next turn. Dropping the future loses none.
+    /// Waits for the next change of role. Cancel-safe: dropping the future loses no change.
     pub(crate) async fn turn(&mut self) -> Turn {
         match self.turns.recv().await {
             Some(turn) => turn,

@@ -15,18 +15,18 @@ use crate::client::leases::Lease;
 use std::time::Duration;
 use uuid::Uuid;
 
-/// The spans that follow from `takeover` of the configuration.
+/// The durations derived from the `takeover` setting.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Terms {
     /// The interval between renewals, and between the standby's polls.
     pub(super) pace: Duration,
-    /// Longest time for one request.
+    /// The timeout for one request.
     pub(super) patience: Duration,
-    /// From the sending of a renewal to the end of all handlers, if no other renewal works.
+    /// How long after sending a renewal the activator kills its handlers, if no later renewal succeeds.
     pub(super) good_for: Duration,
-    /// From the sending of a renewal to the moment at which the guard ends whatever is left.
+    /// How long after sending a renewal the guard kills any remaining handlers.
     pub(super) guarded_for: Duration,
-    /// How long a lease has not changed when another one may take it.
+    /// How long a lease must stay unchanged before the peer may take it.
     pub(super) free_after: Duration,
 }
 
@@ -45,7 +45,7 @@ impl Terms {
 /// The standby's next step.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Next {
-    /// It takes the lease, if that has still this beat.
+    /// Take the lease, if its heartbeat counter still equals `beat`.
     Take { beat: i64 },
     /// Poll again after this time.
     Wait(Duration),
@@ -54,13 +54,13 @@ pub(super) enum Next {
 /// The standby's state.
 #[derive(Debug, Clone, Default)]
 pub(super) struct Standby {
-    /// The beat that was seen last, and when it was seen first.
+    /// The latest heartbeat counter, and when that value was first seen.
     seen: Option<(i64, Duration)>,
 }
 
 impl Standby {
-    /// Judges a lease that was seen before `now`. `me` is the name under which it would be taken: an answer
-    /// may have been lost.
+    /// Decides the next step from a lease that was read before `now`. `me` is this activator's holder id. The lease may
+    /// already have that id if the response to an earlier request was lost.
     pub(super) fn judge(&mut self, lease: &Lease, me: Uuid, pace: Duration, now: Duration) -> Next {
         if lease.holder.is_none_or(|holder| holder == me) {
             return Next::Take { beat: lease.beat };
@@ -103,24 +103,24 @@ mod tests {
         assert_eq!(judge(&lease(Some(2), 8), 4_100), Next::Wait(pace), "it has come back");
     }
 
-    /// One of the two in the simulation.
+    /// One activator of the simulated pair.
     #[derive(Default)]
     struct Node {
         standby: Standby,
         /// When its next request reaches the server, and when that was sent.
         at: Duration,
         sent: Duration,
-        /// The beat with which it is about to take the lease.
+        /// The heartbeat counter with which it is about to take the lease.
         takes: Option<i64>,
-        /// Sending of the last renewal that worked, while it believes to be active.
+        /// When its last successful renewal was sent. Set only while it considers itself active.
         renewed: Option<Duration>,
-        /// When nothing of it can run any more.
+        /// The time by which all its handlers have ended.
         over_at: Duration,
         cut_until: Duration,
     }
 
-    /// Requests of any delay and outages of any length, for days: whenever one takes the lease, everything
-    /// of the other has ended, and it is taken in time.
+    /// Simulates days of random request delays and outages. Whenever a node takes the lease, all of its peer's handlers
+    /// must have ended, and the takeover must be on time.
     #[test]
     fn two_are_never_active_at_once_and_one_takes_over_in_time() {
         let (terms, mut random, mut takeovers) = (Terms::of(TAKEOVER), fastrand::Rng::with_seed(7), 0);

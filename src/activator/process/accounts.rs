@@ -1,4 +1,4 @@
-//! Users and groups of handlers: from the names in the configuration to the numbers the system works with.
+//! Resolves the user and group names in the configuration to the numeric ids that handlers run under.
 //!
 //! Names are looked up in `/etc/passwd` and `/etc/group` at each launch, so accounts of a directory service must be
 //! given by number. The trampoline switches the account.
@@ -9,18 +9,18 @@ use std::error::Error;
 use std::fmt;
 use std::io;
 
-/// Who a handler runs as.
+/// The account that a handler runs as.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Identity {
     pub(crate) uid: u32,
     pub(crate) gid: u32,
-    /// All its groups, `gid` among them.
+    /// All its groups, including `gid`.
     pub(crate) groups: Vec<u32>,
-    /// Name and home folder, where the user has an entry.
+    /// User name and home folder, if the user is in `/etc/passwd`.
     pub(crate) entry: Option<(String, String)>,
 }
 
-/// Why an application cannot have the account it asks for.
+/// Why an application's configured account cannot be used.
 #[derive(Debug)]
 pub enum AccountError {
     /// No user has this name or number, and no group is given that would make the lookup unnecessary.
@@ -31,10 +31,10 @@ pub enum AccountError {
     NotRoot {
         /// The user the daemon runs as.
         own: u32,
-        /// The one that is wanted.
+        /// The configured user.
         wanted: u32,
     },
-    /// The accounts cannot be read.
+    /// `/etc/passwd` or `/etc/group` cannot be read.
     Unreadable(io::Error),
 }
 
@@ -65,7 +65,7 @@ impl Error for AccountError {
     }
 }
 
-/// The first application whose account cannot be had, and why.
+/// Checks the accounts of all enabled applications. The error names the first application that fails, and why.
 pub(crate) fn check(config: &Config) -> Result<(), (String, AccountError)> {
     for app in config.applications.iter().filter(|app| app.enabled) {
         of(app).map_err(|error| (app.name.clone(), error))?;
@@ -73,7 +73,7 @@ pub(crate) fn check(config: &Config) -> Result<(), (String, AccountError)> {
     Ok(())
 }
 
-/// Who the processes of an application are to run as; `None` if that is the daemon's own user and group.
+/// The account for an application's processes. `None` means the daemon's own user and group.
 pub(crate) fn of(app: &Application) -> Result<Option<Identity>, AccountError> {
     if app.user.is_none() && app.group.is_none() {
         return Ok(None);
@@ -82,7 +82,7 @@ pub(crate) fn of(app: &Application) -> Result<Option<Identity>, AccountError> {
     Accounts { passwd, group }.identity(app.user.as_ref(), app.group.as_ref(), platform::own_account())
 }
 
-/// The contents of the two files.
+/// The contents of `/etc/passwd` and `/etc/group`.
 struct Accounts {
     passwd: String,
     group: String,

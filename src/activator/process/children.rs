@@ -23,12 +23,12 @@ use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
-/// How long what a handler leaves running in its session may take to end when asked.
+/// How long processes that a handler leaves running in its session get to exit before they are killed.
 const LEFTOVERS_PATIENCE: Duration = Duration::from_secs(2);
-/// How often it is looked at meanwhile.
+/// How often those processes are polled in the meantime.
 const LEFTOVERS_LOOK: Duration = Duration::from_millis(50);
 
-/// The processes that run or are being started. Dropping it leaves them alone.
+/// The processes that are running or starting. Dropping this value does not stop them.
 #[derive(Debug)]
 pub(crate) struct Children {
     runs: Arc<Runs>,
@@ -43,7 +43,7 @@ pub(crate) struct Children {
 struct TrackedChild {
     app: String,
     process: Process,
-    /// Tells the feed of the process to stop, as long as there is one.
+    /// Stops the process's feed, if it has one.
     feed: Option<FeedControl>,
 }
 
@@ -57,7 +57,7 @@ impl Children {
         Self { runs, feeds, reports, board, tasks: JoinSet::new(), processes: HashMap::new() }
     }
 
-    /// Waits for a process that was started; the receipt goes with the report on its start.
+    /// Monitors a newly started process. The receipt is passed on with the event that reports its start.
     pub(crate) fn watch(&mut self, order: &LaunchOrder, mut started: Started, receipt: Receipt) {
         let feed = started.take_feed();
         let control = feed.as_ref().map(|_| FeedControl::default());
@@ -90,7 +90,7 @@ impl Children {
         self.tasks.spawn(watcher.clone().guard(watcher.adopted()));
     }
 
-    /// Forgets a launch that has been reported ended, and the tasks that are through.
+    /// Removes a launch whose exit has been reported, and cleans up finished tasks.
     pub(crate) fn forget(&mut self, launch: LaunchId) {
         self.processes.remove(&launch);
         while let Some(finished) = self.tasks.try_join_next() {
@@ -118,8 +118,7 @@ impl Children {
         }
     }
 
-    /// Kills a process and everything it has started. Looking for that takes a while, so it is done on
-    /// another thread.
+    /// Kills a process and its descendants. Finding them takes a while, so this runs on another thread.
     pub(crate) fn kill(&self, launch: LaunchId) {
         let Some(TrackedChild { app, process, feed }) = self.processes.get(&launch) else { return };
         if let Some(control) = feed {
@@ -169,13 +168,13 @@ fn tell_not_signalled(app: &str, launch: LaunchId, pid: u32, error: &std::io::Er
     );
 }
 
-/// What the task of one process knows.
+/// The state of the task that monitors one process.
 #[derive(Clone)]
 struct Watcher {
     app: String,
     launch: LaunchId,
     process: Process,
-    /// Unknown for a process of an earlier daemon.
+    /// Empty for a process adopted from an earlier daemon.
     program: PathBuf,
     runs: Arc<Runs>,
     reports: EventSender,
@@ -256,7 +255,7 @@ impl Watcher {
         }
     }
 
-    /// Reports the end first, so that its slot is free whatever the process leaves behind.
+    /// Reports the exit before stopping leftover processes, so that they cannot delay freeing the slot.
     async fn exited(self, Exit { outcome, stderr }: Exit) {
         let (runs, launch, process) = (Arc::clone(&self.runs), self.launch, self.process.clone());
         let (finished, leftovers) =
@@ -277,11 +276,11 @@ impl Watcher {
                 "cannot maintain its output files: {error}"
             );
         }
-        // Line by line they are in the log already, where that holds such lines.
+        // If the info level is enabled, these lines have already been logged one by one.
         let is_told = tracing::enabled!(target: "activator", tracing::Level::INFO);
         let has_failed = !matches!(outcome, Outcome::Code(0) | Outcome::Unknown);
         if has_failed && !is_told && !last_lines.is_empty() {
-            // Marked, so that no line of it passes for one of ours.
+            // Prefix each line, so that it cannot be mistaken for one of the activator's own log lines.
             let marked = last_lines.replace('\n', "\n  | ");
             tracing::warn!(
                 target: "activator", app, launch, pid, "last lines of {app} on standard error:\n  | {marked}"
@@ -318,7 +317,7 @@ impl Watcher {
     }
 }
 
-/// The program's file, for telling whether a failure is the same as before.
+/// A stamp of the program's file, used to detect whether a failure is the same as the previous one.
 pub(crate) fn image_of(program: &Path) -> Option<ImageStamp> {
     platform::image_stamp(program)
 }

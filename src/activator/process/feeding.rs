@@ -1,4 +1,4 @@
-//! Runs the feed of one feed-mode handler, and reports to the event loop how it goes.
+//! Runs the feed of one feed-mode handler, and reports its progress to the event loop.
 
 use crate::activator::feed::{self, Ending, Exit, FeedResources, Signals};
 use crate::activator::inbox::{EventSender, Receipt};
@@ -77,8 +77,8 @@ impl Feeding {
 }
 
 impl RunningFeed {
-    /// Tells the feed how its handler has ended, and waits until it has settled its messages. A feed that cannot is
-    /// dropped, which closes its connection.
+    /// Passes the handler's exit to the feed, and waits until the feed has settled its messages. A feed that times out
+    /// is aborted, which closes its connection.
     pub(super) async fn finish(mut self, app: &str, exit: Exit) {
         // Nothing else sets it.
         let _ = self.signals.exit.set(exit);

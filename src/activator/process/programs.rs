@@ -28,9 +28,9 @@ const MACRO_MARK: &str = "\0";
 const MARKED_VALUES: MacroValues<'static> =
     MacroValues { server: MACRO_MARK, database: MACRO_MARK, schema: MACRO_MARK, queue: MACRO_MARK };
 
-/// What keeps the handlers of an application from starting.
+/// Returns the reason why an application's handlers cannot start, if one is found.
 ///
-/// A Windows path is reported when the configuration is read.
+/// Paths with backslashes are skipped here. A Windows path is reported when the configuration is read.
 pub(crate) fn obstacle(app: &Application) -> Option<String> {
     if app.kind.http().is_some() {
         return None;
@@ -53,7 +53,7 @@ fn program(app: &Application) -> Option<String> {
     let Some(found) = on_path(app, command) else {
         return Some(not_on_path(app));
     };
-    // A library of .NET is the first argument of the program that starts it.
+    // A .NET assembly (`.dll`) is the first argument of the program that runs it.
     let first = app.arguments_for(MARKED_VALUES).into_iter().next();
     let first = first.filter(|first| !first.contains(MACRO_MARK)).map(PathBuf::from);
     let library =
@@ -62,7 +62,7 @@ fn program(app: &Application) -> Option<String> {
     file(&found).or_else(library).or_else(|| interpreter(app, &found)).or_else(|| script(app))
 }
 
-/// Whether the interpreter in the `#!` line of a program is missing.
+/// Returns an error message if the interpreter in the program's `#!` line is missing.
 fn interpreter(app: &Application, program: &Path) -> Option<String> {
     let mut start = Vec::new();
     File::open(program).ok()?.take(LONGEST_FIRST_LINE).read_to_end(&mut start).ok()?;
@@ -78,7 +78,7 @@ fn interpreter(app: &Application, program: &Path) -> Option<String> {
         .then(|| format!("interpreter {} of program {} does not exist", name.display(), program.display()))
 }
 
-/// Whether the script is missing that a well-known interpreter is given, as in `python3 handler.py`.
+/// Returns an error message if the script passed to a well-known interpreter is missing, as in `python3 handler.py`.
 fn script(app: &Application) -> Option<String> {
     let name = app.command.file_stem()?.to_str()?.trim_end_matches(|c: char| c.is_ascii_digit());
     let (_, extensions) = SCRIPTS.iter().find(|(interpreter, _)| *interpreter == name)?;
@@ -124,7 +124,7 @@ fn folder(path: &Path) -> Option<String> {
     }
 }
 
-/// Where a bare name is found, by the `PATH` that the handler gets.
+/// Looks up a bare name on the `PATH` that the handler gets.
 fn on_path(app: &Application, name: &Path) -> Option<PathBuf> {
     let of_app = app
         .environment

@@ -11,18 +11,18 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 use tokio::time::MissedTickBehavior;
 
-/// How often strangers are looked for without a signal: signals of several children may be one.
+/// How often to check for exited orphans even without a signal, since signals from several children may be merged.
 const LOOK: Duration = Duration::from_secs(5);
 
-/// Our own children.
+/// The registry of the children that the daemon started itself.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Reaper(Arc<Mutex<RegisteredChildren>>);
 
-/// Only ever locked for one look or change.
+/// The lock is held only for a single check or update.
 #[derive(Debug, Default)]
 struct RegisteredChildren {
     pids: HashSet<u32>,
-    /// How many are being started, whose process ids are not known yet.
+    /// The number of children that are starting and whose process ids are not known yet.
     starting: usize,
 }
 
@@ -37,12 +37,12 @@ impl Reaper {
         started
     }
 
-    /// The child has been waited for.
+    /// Unregisters a child that has been reaped.
     pub(crate) fn forget(&self, pid: u32) {
         self.lock().pids.remove(&pid);
     }
 
-    /// Reaps strangers whenever a child has ended, for ever. Returns at once where no strangers can come.
+    /// Reaps orphans whenever a child exits, forever. Returns immediately if this process cannot inherit orphans.
     pub(crate) async fn reap_strangers(self) {
         if !platform::inherits_orphans() {
             return;

@@ -24,7 +24,7 @@ pub struct Run {
     pub app: String,
     /// Its launch.
     pub launch_id: LaunchId,
-    /// Its process id, if it came to run.
+    /// Its process id, if the process was started.
     pub pid: Option<u32>,
     /// When it ended, RFC 3339 in UTC.
     pub ended: String,
@@ -37,7 +37,7 @@ pub struct Run {
     pub stderr_tail: String,
 }
 
-/// The history. Cheap to clone; the lock is held for one look or one line.
+/// The run history. Cheap to clone; the lock is held only for a single query or write.
 #[derive(Debug, Clone)]
 pub(crate) struct History(Arc<Mutex<Book>>);
 
@@ -47,14 +47,14 @@ struct Book {
     runs: VecDeque<Run>,
     /// Lines in the file.
     lines: usize,
-    /// Whether the file may end within a line, which would spoil the next one.
+    /// Whether the file may end in a partial line, which would corrupt the next line.
     is_torn: bool,
     /// Whether the last write failed, which is logged once.
     is_failing: bool,
 }
 
 impl History {
-    /// Reads what earlier daemons kept. Blocks for the time of reading a file.
+    /// Loads the history that earlier daemons saved. Blocks while it reads the file.
     pub(crate) fn open(state_dir: &Path) -> Self {
         let path = state_dir.join("history.jsonl");
         let bytes = fs::read(&path).unwrap_or_default();
@@ -66,7 +66,7 @@ impl History {
         Self(Arc::new(Mutex::new(Book { path, runs, lines, is_torn, is_failing: false })))
     }
 
-    /// Adds a run, which the death of this process cannot take back. Does not wait for the disk.
+    /// Adds a run. Once written, it survives a crash of this process. Does not sync to disk.
     pub(crate) fn note(&self, run: Run) {
         lock(&self.0).note(run);
     }
@@ -117,7 +117,7 @@ impl Book {
         Ok(())
     }
 
-    /// Writes all that is kept to a new file, which then takes the place of the old one.
+    /// Writes the retained runs to a new file, which then replaces the old file.
     fn rewrite(&mut self) -> io::Result<()> {
         let fresh = self.path.with_extension("jsonl.new");
         let mut file = BufWriter::new(create(&fresh)?);

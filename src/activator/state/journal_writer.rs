@@ -11,18 +11,19 @@ use crate::activator::text::errors;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::mpsc;
 
-/// A journal that is shared with the task that syncs it, which ends with the last receipt.
+/// A journal shared with the task that syncs it. After this is dropped, the task handles the remaining receipts and
+/// ends.
 #[derive(Debug)]
 pub(crate) struct JournalWriter {
     journal: SharedJournal,
     receipts: mpsc::UnboundedSender<Receipt>,
 }
 
-/// Locked for the time of a line, and for that of some disk writes when the journal is compacted.
+/// Locked while one line is written, or for a few disk writes during compaction.
 type SharedJournal = Arc<Mutex<Journal>>;
 
 impl JournalWriter {
-    /// To be called within a runtime.
+    /// Must be called within a Tokio runtime.
     pub(crate) fn new(journal: Journal) -> Self {
         let journal = Arc::new(Mutex::new(journal));
         let (receipts, due) = mpsc::unbounded_channel();
@@ -30,7 +31,7 @@ impl JournalWriter {
         Self { journal, receipts }
     }
 
-    /// Adds one line, which the death of this process cannot take back.
+    /// Appends one line, which then survives a crash of this process.
     pub(crate) fn append(&self, entry: &Entry) -> Result<(), JournalError> {
         lock(&self.journal).append(entry)
     }
@@ -45,7 +46,7 @@ impl JournalWriter {
         }
     }
 
-    /// Gives the receipt once every earlier line is on disk, and fails it if the sync fails.
+    /// Acknowledges the receipt once every earlier line is on disk, and fails it if the sync fails.
     pub(crate) fn give_when_safe(&self, receipt: Receipt) {
         // The task ends before its sender only when the runtime shuts down, and then the receipt fails.
         let _ = self.receipts.send(receipt);
@@ -70,7 +71,7 @@ async fn give_when_safe(journal: SharedJournal, mut due: mpsc::UnboundedReceiver
     }
 }
 
-/// Forces to disk what is not there yet, on a thread for blocking work.
+/// Syncs any unsynced lines to disk, on a blocking thread.
 async fn secure(journal: &SharedJournal) -> Result<(), JournalError> {
     let Some(file) = lock(journal).unsecured() else { return Ok(()) };
     let journal = Arc::clone(journal);

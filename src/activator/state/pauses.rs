@@ -1,7 +1,6 @@
-//! Which applications a person has paused, across restarts: a restart in the middle of a deployment must
-//! launch nothing.
+//! Saves which applications an operator has paused, so that a restart during a deployment launches nothing.
 //!
-//! A JSON list of names in `paused.json` below the state folder, replaced as a whole.
+//! The file is `paused.json` in the state folder. It holds a JSON list of names, and is replaced as a whole.
 
 use crate::activator::state::state_file;
 use std::collections::BTreeSet;
@@ -17,7 +16,7 @@ pub(crate) struct Pauses {
 }
 
 impl Pauses {
-    /// Reads the pauses. A missing or unreadable file pauses nothing, and an unreadable one is logged.
+    /// Reads the pauses. A missing, unreadable or invalid file pauses nothing. Only invalid contents are logged.
     pub(crate) fn open(state_dir: &Path) -> Self {
         let path = state_dir.join("paused.json");
         let apps = match fs::read(&path) {
@@ -31,12 +30,12 @@ impl Pauses {
         Self { path, apps }
     }
 
-    /// The names.
+    /// The names of the paused applications.
     pub(crate) fn apps(&self) -> impl Iterator<Item = &str> {
         self.apps.iter().map(String::as_str)
     }
 
-    /// Adds or removes a name, and writes the file if that changes anything. Short enough to be waited for.
+    /// Adds or removes a name, and writes the file if that changes anything. It blocks, but only briefly.
     pub(crate) fn set(&mut self, app: &str, paused: bool) -> io::Result<()> {
         let changed = if paused { self.apps.insert(app.to_owned()) } else { self.apps.remove(app) };
         if !changed {

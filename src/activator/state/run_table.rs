@@ -13,18 +13,19 @@ use std::time::{Duration, Instant, SystemTime};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
-/// Runs that wait to be written.
+/// The maximum number of runs waiting to be written.
 const CAPACITY: usize = 1000;
 /// How long rows are kept.
 const KEEP: Duration = Duration::from_secs(30 * 24 * 3600);
-/// How often older ones are removed, and how many at once.
+/// How often expired rows are deleted, and how many per batch.
 const FORGET_EVERY: Duration = Duration::from_secs(3600);
 const AT_ONCE: u32 = 1000;
-/// Until the next look whether the service is listened on.
+/// How often to check whether the service has a connection, or a new one.
 const LISTENER_CHECK_INTERVAL: Duration = Duration::from_millis(100);
-/// Pauses between attempts.
+/// The backoff between attempts.
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
-/// Most characters of an application's name, each of which takes two of the 256 places in the table at most.
+/// The maximum number of characters of an application's name. The column holds 256 UTF-16 code units, and a character
+/// takes at most two.
 const LONGEST_NAME: usize = 128;
 /// How long the last runs may take to be written when the daemon stops.
 const PATIENCE: Duration = Duration::from_secs(2);
@@ -38,8 +39,8 @@ pub(crate) struct RunTable {
 }
 
 impl RunTable {
-    /// The table in the database of this notification service; `host` is the name of this machine. To be
-    /// called within a runtime.
+    /// Starts writing runs to the database of this notification service. `host` is the name of this machine. Must be
+    /// called within a Tokio runtime.
     pub(crate) fn of(service: String, links: Links, host: String) -> Self {
         let (sender, runs) = mpsc::channel(CAPACITY);
         let mut writer = JoinSet::new();
@@ -47,7 +48,7 @@ impl RunTable {
         Self { runs: Some(sender), host, writer }
     }
 
-    /// Hands in a run that has ended at this moment. Waits for nothing.
+    /// Queues a run that ended at `ended`. Never blocks.
     pub(crate) fn note(&self, run: &Run, ended: SystemTime) {
         let Some(runs) = &self.runs else { return };
         if runs.try_send(row(run, ended, &self.host)).is_err() {
@@ -60,7 +61,7 @@ impl RunTable {
         }
     }
 
-    /// Waits for the last runs to be written, for a while.
+    /// Waits up to `PATIENCE` for the remaining runs to be written.
     pub(crate) async fn finish(mut self) {
         drop(self.runs.take());
         let all = async { while self.writer.join_next().await.is_some() {} };
@@ -77,7 +78,7 @@ async fn write(service: String, links: Links, mut runs: mpsc::Receiver<HandlerRu
     let (mut health, mut forget_at) = (Health::default(), Instant::now());
     while let Some(run) = runs.recv().await {
         loop {
-            // Asked for anew each time: a changed configuration may have given it another connection.
+            // Look the connection up each time, because a reload may have replaced it.
             let Some(link) = links.of(&service) else {
                 tokio::time::sleep(LISTENER_CHECK_INTERVAL).await;
                 continue;
@@ -122,7 +123,7 @@ fn row(run: &Run, ended: SystemTime, host: &str) -> HandlerRun {
         launch_id: run.launch_id.as_uuid(),
         app: run.app.chars().take(LONGEST_NAME).collect(),
         host: host.to_owned(),
-        // The system's process ids are positive and fit.
+        // Process ids are positive and fit in an `i32`.
         pid: run.pid.and_then(|pid| i32::try_from(pid).ok()),
         ended: ended.into(),
         seconds: run.seconds,

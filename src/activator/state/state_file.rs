@@ -1,7 +1,7 @@
-//! Small files of the state folder, for the daemon's own user: replaced as a whole, so that a crash leaves
-//! the old one or the new one.
+//! Writes small files in the state folder that only the daemon's user can access. Each file is replaced atomically, so
+//! a crash leaves either the old or the new version.
 //!
-//! It does not interpret their contents.
+//! This module does not interpret their contents.
 
 use crate::activator::platform;
 use std::fs::{self, OpenOptions};

@@ -47,7 +47,8 @@ pub fn join_command_line(words: &[&str]) -> String {
     words.iter().map(|word| quoted(word)).collect::<Vec<_>>().join(" ")
 }
 
-/// Backslashes count before a quote only: there each is doubled, and so are those before the closing quote.
+/// Quotes a word if needed. Backslashes are special only before a quote, so they are doubled before each embedded quote
+/// and before the closing quote.
 fn quoted(word: &str) -> String {
     if !word.is_empty() && !word.contains(|c: char| c == '"' || c.is_whitespace()) {
         return word.to_owned();

@@ -3,7 +3,7 @@
 use std::error::Error;
 use std::fmt::Write;
 
-/// An error and everything below it, as one line.
+/// Formats an error and its chain of sources as one line.
 pub(crate) fn chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut next = error.source();

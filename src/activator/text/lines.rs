@@ -7,14 +7,14 @@ use std::time::{Duration, Instant};
 
 /// Longest line in bytes; the rest of a longer one is left out.
 const LONGEST: usize = 4 * 1024;
-/// Lines in one window.
+/// The maximum number of lines per window.
 const MOST_LINES: usize = 100;
-/// Bytes in one window.
+/// The maximum number of bytes per window.
 const MOST_BYTES: usize = 64 * 1024;
-/// The time for which the bounds hold.
+/// The length of the rate-limit window.
 const WINDOW: Duration = Duration::from_secs(1);
 
-/// Something for the log.
+/// An item to log.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Piece {
     /// A line without its end, with control characters shown as escapes.
@@ -28,7 +28,7 @@ pub(crate) enum Piece {
     },
 }
 
-/// Cuts a stream into lines.
+/// Splits a stream into lines.
 #[derive(Debug)]
 pub(crate) struct Lines {
     partial: Vec<u8>,
@@ -45,7 +45,7 @@ impl Lines {
         Self { partial: Vec::new(), is_cut: false, window: now, lines: 0, bytes: 0, left_out: (0, 0) }
     }
 
-    /// Takes in what was written.
+    /// Adds new output, and returns the pieces to log.
     pub(crate) fn push(&mut self, bytes: &[u8], now: Instant) -> Vec<Piece> {
         let mut pieces = Vec::new();
         self.turn_window(now, &mut pieces);
@@ -64,7 +64,7 @@ impl Lines {
         self.left_out.1 == 0
     }
 
-    /// Takes in one line that came whole and not as part of a stream: a line end in it does not make it two.
+    /// Adds one complete line that is not part of a stream. A line break inside it does not split it.
     pub(crate) fn push_line(&mut self, line: &[u8], now: Instant) -> Vec<Piece> {
         let mut pieces = Vec::new();
         self.turn_window(now, &mut pieces);
@@ -81,7 +81,7 @@ impl Lines {
         self.left_out.1 += bytes;
     }
 
-    /// Nothing follows: what is left is a line of its own.
+    /// Ends the stream. Any remaining partial line is returned as a line.
     pub(crate) fn finish(&mut self) -> Vec<Piece> {
         let mut pieces = Vec::new();
         if !self.partial.is_empty() {

@@ -18,7 +18,7 @@ const MAX_DEPTH: usize = 64;
 const MARKUP_IN_SECRET: &str = "a connection string contains invalid markup, or its end tag is wrong; in a \
      password, write an ampersand as &amp; and < as &lt;";
 
-/// An element, its attributes and what is in it.
+/// An element with its attributes and content.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Element {
     /// Name without prefix.
@@ -53,9 +53,9 @@ pub(crate) struct Attribute {
 /// The document is not well-formed XML.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct NotXml {
-    /// Line of the fault.
+    /// The line of the error.
     pub(crate) line: u32,
-    /// What is wrong there.
+    /// The error message.
     pub(crate) message: String,
 }
 
@@ -66,9 +66,9 @@ pub(crate) struct Document {
     pub(crate) root: Element,
     /// `encoding` of the XML declaration, if it has one.
     pub(crate) declared_encoding: Option<String>,
-    /// The processing instructions, target and all, in document order.
+    /// The processing instructions, including their targets, in document order.
     pub(crate) instructions: Vec<String>,
-    /// Whether there is a comment in it.
+    /// Whether the document contains a comment.
     pub(crate) has_comments: bool,
 }
 
@@ -293,8 +293,8 @@ impl<'t> Builder<'t> {
         NotXml { line: self.lines.line(offset), message }
     }
 
-    /// Whether the text read so far may be a connection string. What looks like markup after it may be the
-    /// rest of its password, which no message repeats.
+    /// Whether the text read so far may be a connection string. Apparent markup after it may be the rest of the
+    /// password, so no error message may quote it.
     fn is_in_secret(&self) -> bool {
         let has_text = |element: &&Element| element.text_line.is_some() && element.children.is_empty();
         self.open.last().filter(has_text).is_some_and(|element| may_contain_secret(&element.text))

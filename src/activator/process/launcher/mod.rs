@@ -35,10 +35,10 @@ pub(crate) struct Launcher {
     starter: Starter,
     /// One for each notification service, in the order of the configuration.
     endpoints: Vec<Arc<Endpoint>>,
-    /// Variables of the daemon's environment that are not for handlers. A variable once named stays one of
-    /// them: the secret is in the daemon's environment whatever its configuration says later.
+    /// Variables of the daemon's environment that handlers must not inherit. A name is never removed from this set,
+    /// because the secret stays in the daemon's environment even if a later configuration no longer uses it.
     secret_variables: BTreeSet<String>,
-    /// The others, as they were when the configuration was read.
+    /// The daemon's other variables, as they were when the configuration was read.
     inherited: Environment,
     /// Programs whose direct start has not returned yet. The loop starts one at a time, so a program that is still
     /// listed at its next launch is on an unresponsive drive. That launch uses the trampoline, which can be
@@ -51,20 +51,20 @@ pub(crate) struct Launcher {
 pub(crate) enum StartError {
     /// The order names a notification service that is not configured.
     NoListener(usize),
-    /// The application cannot run as the user or group it asks for.
+    /// The application cannot run as its configured user or group.
     Account(AccountError),
     /// A system call failed.
     System {
-        /// The step.
+        /// The step that failed.
         doing: &'static str,
-        /// The system's reason.
+        /// The operating system error.
         source: io::Error,
     },
-    /// The trampoline reported why.
+    /// The program could not be started, for this reason.
     Refused(String),
-    /// The trampoline ended without a word.
+    /// The trampoline exited without reporting a result.
     Died,
-    /// There was no word in time.
+    /// The start timed out.
     TooLate,
 }
 
@@ -92,7 +92,7 @@ impl Error for StartError {
 }
 
 impl Launcher {
-    /// A launcher for the notification services of `config`, whose connections are `links`. `program` offers
+    /// Creates a launcher for the notification services of `config`, whose connections are `links`. `program` provides
     /// the trampoline's subcommand.
     pub(crate) fn new(
         program: PathBuf,
@@ -117,12 +117,12 @@ impl Launcher {
         self.inherited = plan::inherited(platform::own_environment(), &self.secret_variables);
     }
 
-    /// A launch that was not made: its files go.
+    /// Removes the output files of a launch that failed.
     pub(crate) fn give_up(&self, launch: LaunchId) {
         self.starter.runs.discard(launch);
     }
 
-    /// The daemon ends: nothing is launched any more.
+    /// Removes the output files created in advance. Call it at shutdown, when nothing more will be launched.
     pub(crate) fn finish(&self) {
         self.starter.runs.clear_stock();
     }
@@ -158,17 +158,18 @@ fn lock(starting: &Mutex<HashSet<PathBuf>>) -> MutexGuard<'_, HashSet<PathBuf>> 
     starting.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// What is needed for a start, whatever is started. Its calls block.
+/// The state shared by all launches. Its methods block.
 #[derive(Debug, Clone)]
 struct Starter {
-    /// This program.
+    /// The program that provides the trampoline's subcommand.
     program: PathBuf,
     runs: Arc<Runs>,
     reaper: Reaper,
 }
 
 impl Starter {
-    /// Without a trampoline only if `directly` and if nothing has to be set up.
+    /// Starts the handler. It skips the trampoline if `directly` is set and the process needs no set-up, or if the
+    /// platform has no trampoline.
     fn start(&self, plan: &Plan, directly: bool) -> Result<Started, StartError> {
         let launch = plan.order.launch;
         let identity = accounts::of(&plan.order.app).map_err(StartError::Account)?;
@@ -194,7 +195,7 @@ impl Starter {
             None if !platform::HAS_HELPER => {
                 return Err(StartError::Refused(programs::not_on_path(&plan.order.app)));
             }
-            // What cannot be started this way the trampoline tries too: it says why, in words.
+            // If the direct start failed, also try the trampoline, which reports a readable reason.
             _ => {
                 let (ours, theirs) =
                     platform::helper_report().map_err(failed("create the status channel"))?;
@@ -207,7 +208,7 @@ impl Starter {
         self.started(launch, pid, status, feed)
     }
 
-    /// The process with its identity, by which it can be found again.
+    /// Records the new process's identity, so that it can be found again later.
     fn started(
         &self,
         launch: LaunchId,
@@ -216,7 +217,7 @@ impl Starter {
         feed: Option<Feed>,
     ) -> Result<Started, StartError> {
         let process = platform::identify(pid).map_err(|error| {
-            // What cannot be named later must not run.
+            // A process that cannot be identified later must not keep running.
             platform::end_child(pid);
             self.reaper.forget(pid);
             failed("find the new process")(error)

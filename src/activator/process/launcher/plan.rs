@@ -18,18 +18,19 @@ use std::sync::Arc;
 
 /// The only variable that holds a secret.
 const CONNECTION: &str = "SSBROKER_CONNECTION";
-/// How a service manager addresses the daemon: a handler that used them would speak in its name.
+/// The variables for communicating with a service manager. A handler that inherited them could send notifications in
+/// the daemon's name.
 const SERVICE_MANAGER: [&str; 6] =
     ["NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID", "LISTEN_FDNAMES"];
 
-/// What a handler learns about a server.
+/// The server details that are passed to a handler.
 #[derive(Debug)]
 pub(super) struct Endpoint {
     /// The address as the daemon itself uses it: `host,port`.
     address: String,
     options: BrokerOptions,
-    /// Exactly as configured. Its database is that of the notification service, which need not be the
-    /// queue's; that one is in `SSBROKER_DATABASE`.
+    /// The connection string exactly as configured. It names the notification service's database, which may differ from
+    /// the queue's. The queue's database is in `SSBROKER_DATABASE`.
     connection: ConnectionString,
 }
 
@@ -44,7 +45,7 @@ pub(super) fn endpoints(config: &Config, links: &[Link]) -> Vec<Arc<Endpoint>> {
     services.map(endpoint).map(Arc::new).collect()
 }
 
-/// What handlers inherit of the daemon's variables, of which those named in `secrets` are not for them.
+/// Returns the daemon's variables that handlers inherit: all except reserved ones and those named in `secrets`.
 pub(super) fn inherited(
     own: impl Iterator<Item = (OsString, OsString)>,
     secrets: &BTreeSet<String>,
@@ -53,18 +54,18 @@ pub(super) fn inherited(
     own.filter(|(name, _)| !secrets.contains(name) && !is_reserved(name)).collect()
 }
 
-/// What is to be started, and for whom.
+/// The inputs for one launch.
 #[derive(Debug)]
 pub(super) struct Plan {
     pub(super) order: LaunchOrder,
     pub(super) endpoint: Arc<Endpoint>,
-    /// What every handler has of the daemon's environment.
+    /// The part of the daemon's environment that every handler inherits.
     pub(super) inherited: Environment,
 }
 
 impl Plan {
-    /// The handler's own program, for a process that needs nothing set up. A bare name is looked up on the
-    /// handler's `PATH` with `is_there`; `None` if it is not there.
+    /// The handler's own program, for a process that needs no set-up. A bare name is looked up on the handler's `PATH`
+    /// with `is_there`. Returns `None` if it is not found.
     pub(super) fn handler(
         &self,
         environment: Environment,
@@ -99,7 +100,7 @@ impl Plan {
             path: own_program.to_owned(),
             arguments: [OsString::from(own_program)].into_iter().chain(called).collect(),
             environment,
-            // It makes the session itself.
+            // The trampoline creates the session itself.
             leads_session: false,
         }
     }
@@ -107,7 +108,7 @@ impl Plan {
     /// The handler's environment.
     pub(super) fn environment(&self, identity: Option<&Identity>) -> Environment {
         let app = &self.order.app;
-        // The daemon's own would be those of another user.
+        // The inherited `HOME`, `USER` and `LOGNAME` would describe the daemon's user, not the handler's.
         let user = identity.and_then(|identity| identity.entry.as_ref()).into_iter();
         let user =
             user.flat_map(|(name, home)| [("HOME", home), ("USER", name), ("LOGNAME", name)].map(owned));
@@ -136,7 +137,7 @@ impl Plan {
         }
     }
 
-    /// What the process is to be fed with, if it is to be fed.
+    /// The feed assignment for a feed-mode handler, or `None` for any other handler.
     pub(super) fn assignment(&self, owner: Option<(u32, u32)>) -> Option<Assignment> {
         let (app, target) = (&self.order.app, &self.order.target);
         let settings = app.kind.feed()?.clone();
@@ -179,7 +180,8 @@ fn look_up(name: &Path, environment: &Environment, is_there: impl Fn(&Path) -> b
     places.find(|place| is_bare && place.is_absolute() && is_there(place))
 }
 
-/// The daemon may have got its own connection in the variable that is a handler's.
+/// Whether only the daemon may use or set this variable. The daemon may have received its own connection string in
+/// `SSBROKER_CONNECTION`, which handlers must not inherit.
 fn is_reserved(name: &OsStr) -> bool {
     name == CONNECTION || SERVICE_MANAGER.iter().any(|reserved| name == *reserved)
 }
@@ -269,7 +271,7 @@ mod tests {
         assert_eq!(environment(app, &own, None), expected);
     }
 
-    /// Windows has the names in upper case, however the configuration spells them.
+    /// On Windows the names are upper case, however the configuration spells them.
     #[test]
     fn a_secret_is_withheld_by_the_name_that_the_system_has_for_it() {
         let own = [(platform::variable("Ea_Pw"), "s3cret".into())];

@@ -1,4 +1,4 @@
-//! A process of ours, from its start to its end.
+//! A child process of the daemon, from its start to its exit.
 //!
 //! Covers how the start and the exit are reported, but not which program was started or why.
 
@@ -20,18 +20,19 @@ pub(super) const PATIENCE: Duration = Duration::from_secs(5);
 /// Longest report that is read from a trampoline.
 const LONGEST_REPORT: u64 = 4 * 1024;
 
-/// A process that was started and is a trampoline or a handler by now. Dropping it leaves the process alone.
+/// A started process, which is either still the trampoline or already the handler. Dropping this value does not stop
+/// the process.
 #[derive(Debug)]
 pub(crate) struct Started {
     pub(super) launch: LaunchId,
     pub(super) process: Process,
-    /// Where a trampoline reports; `None` for a handler that was started without one.
+    /// The trampoline's status channel. `None` for a handler that was started directly.
     pub(super) status: Option<HelperReport>,
     pub(super) feed: Option<Feed>,
     pub(super) reaper: Reaper,
 }
 
-/// What a process is to be fed with, and the pipes for it.
+/// The assignment of a feed-mode handler, and the pipes to its stdin and stdout.
 pub(crate) type Feed = (Assignment, (ChildStdin, ChildStdout));
 
 impl Started {
@@ -43,12 +44,12 @@ impl Started {
         &self.process
     }
 
-    /// What it is to be fed with, if it is to be fed; once.
+    /// Takes the feed of a feed-mode handler. Later calls return `None`.
     pub(crate) fn take_feed(&mut self) -> Option<Feed> {
         self.feed.take()
     }
 
-    /// Waits for the handler's program to run. If it does not, nothing of it is left when this returns.
+    /// Waits until the handler's program is running. On failure, the process has been killed by the time this returns.
     pub(crate) async fn handed_over(&mut self) -> Result<(), StartError> {
         let Some(mut status) = self.status.take() else { return Ok(()) };
         let error = match tokio::time::timeout(PATIENCE, read_report(&mut status)).await {
@@ -58,16 +59,16 @@ impl Started {
             Ok(Err(source)) => StartError::System { doing: "read from the helper process", source },
             Err(_elapsed) => StartError::TooLate,
         };
-        // A program that started in the last moment is ended with its group.
+        // The program may have started at the last moment, so kill it along with its process group.
         let pid = self.process.pid;
         blocking(move || platform::end_child(pid)).await;
         self.reaper.forget(pid);
         Err(error)
     }
 
-    /// Waits for the process to end.
+    /// Waits for the process to exit.
     ///
-    /// It is reaped then, so its process id may be given to another one. Dropping the future loses nothing.
+    /// The process is then reaped, so its id may be reused. Cancel-safe: dropping the future loses nothing.
     pub(crate) async fn ended(&mut self) -> Outcome {
         platform::ended(&self.process).await;
         let outcome = platform::reap(&self.process);

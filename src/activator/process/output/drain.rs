@@ -8,7 +8,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-/// How much of its end a full file keeps, in bytes.
+/// How many bytes at the end of a full file are kept when it is shortened.
 const KEPT: u64 = 256 * 1024;
 /// The most bytes that one read takes from the pipe.
 const CHUNK: usize = 32 * 1024;
@@ -19,7 +19,7 @@ const READS_TO_EMPTY: usize = 32;
 #[derive(Debug)]
 pub(super) struct Drain {
     pipe: File,
-    /// `None` if the file is gone. The pipe is read all the same, so that the handler never waits.
+    /// `None` if the file is gone. The pipe is still read, so that the handler never blocks.
     file: Mutex<Option<File>>,
     /// Bytes that were removed from the start of the file since the last [`Drain::flush`].
     removed: AtomicU64,
@@ -94,7 +94,7 @@ impl Drain {
             Err(error) => return Err(error),
         };
         if let Some(file) = file {
-            // Output that a full disk does not take is dropped, because the handler must not wait for it.
+            // If the disk is full, drop the output, because the handler must not block on it.
             let _ = self.append(file, &chunk[..length]);
         }
         Ok(Copied::Some)

@@ -34,18 +34,18 @@ const FOLDER: &str = "runs";
 const LARGEST: u64 = 4 * 1024 * 1024;
 /// How many output files of ended launches are kept.
 const KEEP: usize = 200;
-/// For how many launches files are there beforehand.
+/// For how many launches the files are created in advance.
 const STOCK: usize = 4;
-/// How large the files of ended launches may be together.
+/// The limit on the total size of the files of ended launches.
 const KEEP_BYTES: u64 = 256 * 1024 * 1024;
 
 /// The folder of the output files.
 #[derive(Debug)]
 pub(crate) struct Runs {
     dir: PathBuf,
-    /// Launches whose files are still written to, or will be. Only ever locked for one look or change.
+    /// Launches whose files are in use, or will be. The lock is held only for a single lookup or update.
     live: Mutex<HashSet<LaunchId>>,
-    /// Launches to come whose files are there. Locked in the same way.
+    /// Future launches whose files already exist. The lock is held just as briefly.
     stock: Mutex<VecDeque<LaunchId>>,
     pipes: Option<Pipes>,
 }
@@ -55,7 +55,7 @@ pub(crate) struct Runs {
 pub(crate) struct OutputFiles {
     pub(crate) out: File,
     pub(crate) err: File,
-    /// For a process that opens it itself, once it has no more to say to the daemon.
+    /// The path of `err`, which the trampoline opens itself because its stderr is initially the status channel.
     pub(crate) err_path: PathBuf,
 }
 
@@ -73,34 +73,34 @@ impl Runs {
         Ok(Self { pipes: Some(Pipes::open(state_dir, program, reaper)?), ..runs })
     }
 
-    /// The id for a new launch: one whose files are there, if there is any left.
+    /// Returns the id for a new launch, preferring an id whose files were created in advance.
     pub(crate) fn next_id(&self) -> LaunchId {
         self.stock().pop_front().unwrap_or_else(LaunchId::random)
     }
 
-    /// Sees to it that there are files for some launches to come. Blocks for the time of creating them.
+    /// Creates the files for the next few launches in advance. Blocks while it creates them.
     pub(crate) fn fill_stock(&self) {
         while self.stock().len() < STOCK {
             let launch = LaunchId::random();
             if self.create(launch, None).is_err() {
-                // The launch that needs a file says what is wrong.
+                // The launch that needs the file will report the error.
                 return self.discard(launch);
             }
             self.stock().push_back(launch);
         }
     }
 
-    /// Removes the files of launches that will not come.
+    /// Removes the unused files that were created in advance.
     pub(crate) fn clear_stock(&self) {
         let left = std::mem::take(&mut *self.stock());
         left.into_iter().for_each(|launch| self.discard(launch));
     }
 
-    /// Creates the files of a new launch where they are not there, for a process of this user and group if
-    /// that is not the daemon's own. They count as written to from now on, also where that fails: until they
-    /// are discarded.
+    /// Opens the files of a new launch, creating them if needed. `owner` is the handler's user and group, if they
+    /// differ from the daemon's. The files count as in use until they are released or discarded, even if this call
+    /// fails.
     pub(crate) fn create(&self, launch: LaunchId, owner: Option<(u32, u32)>) -> io::Result<OutputFiles> {
-        // Before there is anything that could be taken for the empty file of an ended launch.
+        // Mark the launch as live first, or pruning could mistake its new, empty files for those of an ended launch.
         self.adopt(launch);
         let err_path = self.path(launch, "err");
         let err = create(&err_path, owner)?;
@@ -135,8 +135,8 @@ impl Runs {
         Tail::new(app, launch, pid, &files).with_drains(|file| self.pipes.as_ref()?.drain(file))
     }
 
-    /// Leaves the files of a launch alone from now on: an earlier daemon created them and its process still
-    /// runs.
+    /// Marks the files of a launch as in use, so that they are not pruned. Also used for processes adopted from an
+    /// earlier daemon.
     pub(crate) fn adopt(&self, launch: LaunchId) {
         self.live().insert(launch);
     }
@@ -146,7 +146,7 @@ impl Runs {
         self.live().remove(&launch);
     }
 
-    /// The launch has ended: removes what is empty, and the oldest files beyond those kept.
+    /// Cleans up after a launch has ended: removes its empty files, and the oldest files beyond the retention limits.
     pub(crate) fn finish(&self, launch: LaunchId) -> io::Result<()> {
         self.release(launch);
         for extension in ["out", "err"] {
@@ -155,24 +155,24 @@ impl Runs {
         self.prune()
     }
 
-    /// The launch never became a process of its application: its files say nothing.
+    /// Removes the files of a launch whose handler never started.
     pub(crate) fn discard(&self, launch: LaunchId) {
         self.release(launch);
         for extension in ["out", "err"] {
             let file = self.path(launch, extension);
             self.pipes.iter().for_each(|pipes| pipes.discard(&file));
-            // A file that stays is pruned in its turn.
+            // If this fails, the file is pruned later.
             let _ = fs::remove_file(file);
         }
     }
 
-    /// Removes empty files, which an earlier daemon may have left, and the oldest beyond those kept.
+    /// Removes empty files, which an earlier daemon may have left, and the oldest files beyond the retention limits.
     pub(crate) fn prune(&self) -> io::Result<()> {
         let mut files = Vec::new();
         for entry in fs::read_dir(&self.dir)? {
             let entry = entry?;
             if self.is_done(&entry.path()) {
-                // Without a time of change it counts as the oldest.
+                // A file without a modification time counts as the oldest.
                 let metadata = entry.metadata().ok();
                 let changed = metadata.as_ref().and_then(|metadata| metadata.modified().ok());
                 let size = metadata.map_or(0, |metadata| metadata.len());
@@ -210,9 +210,10 @@ impl Runs {
     }
 }
 
-/// Appending, so that a file which is cut by its owner while the handler writes does not get a hole. The
-/// folder is ours alone, so a file that is there is from the stock; to ask for its creation would wait for
-/// other files that are being created.
+/// Opens an output file in append mode, so that truncating it while the handler writes does not leave a hole.
+///
+/// Only the daemon uses the folder, so an existing file is one that was created in advance. A plain open is tried
+/// first, because opening with the create flag would wait for other files that are being created.
 fn create(path: &Path, owner: Option<(u32, u32)>) -> io::Result<File> {
     let stocked = OpenOptions::new().append(true).open(path);
     let file = match stocked {
@@ -228,7 +229,7 @@ fn create(path: &Path, owner: Option<(u32, u32)>) -> io::Result<File> {
     Ok(file)
 }
 
-/// The files to remove so that only the newest stay, at most `keep` with at most `bytes` together.
+/// Returns the files to remove so that only the newest remain: at most `keep` files and `bytes` bytes in total.
 fn surplus(mut files: Vec<(SystemTime, u64, PathBuf)>, keep: usize, bytes: u64) -> Vec<PathBuf> {
     files.sort_by(|one, other| other.cmp(one));
     let mut left = bytes;
@@ -250,7 +251,7 @@ fn remove_if_empty(path: &Path) -> io::Result<()> {
     }
 }
 
-/// Another task may have been quicker.
+/// Removes a file. A missing file is not an error, because another task may have removed it first.
 fn remove(path: &Path) -> io::Result<()> {
     match fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(error),

@@ -20,16 +20,16 @@ use std::time::{Duration, Instant};
 const MOST_READ: u64 = 256 * 1024;
 /// How much of the end of standard error is kept for the history.
 const RECENT: usize = 4 * 1024;
-/// Time to the next look while a handler writes.
+/// The poll interval while a handler is writing.
 const CALM: Duration = Duration::from_millis(200);
-/// The same while it writes nothing; all tails look at the same moments then.
+/// The poll interval while a handler is silent. All silent tails poll at the same instants.
 const SILENCE: Duration = Duration::from_millis(500);
-/// The same while a handler writes a lot.
+/// The poll interval while a handler writes heavily.
 const FLOOD: Duration = Duration::from_millis(20);
 /// More bytes than this since the last poll count as heavy output.
 const MUCH: u64 = 64 * 1024;
 
-/// Follows what one launch writes.
+/// Follows the output of one launch.
 #[derive(Debug)]
 pub(crate) struct Tail {
     app: String,
@@ -58,7 +58,7 @@ impl Tail {
         let streams = files.iter().map(|(name, path)| Stream {
             name,
             path: path.clone(),
-            // For writing too: that is how it is cut.
+            // Write access is needed to truncate the file.
             file: OpenOptions::new().read(true).write(true).open(path).ok(),
             drain: None,
             position: 0,
@@ -68,7 +68,7 @@ impl Tail {
         Self { app: app.to_owned(), launch, pid, streams: streams.collect() }
     }
 
-    /// Names the drain that fills each file, if one does.
+    /// Attaches the drain that fills each file, if there is one.
     pub(super) fn with_drains(mut self, drain_of: impl Fn(&Path) -> Option<Arc<Drain>>) -> Self {
         self.streams.iter_mut().for_each(|stream| stream.drain = drain_of(&stream.path));
         self
@@ -88,7 +88,7 @@ impl Tail {
         self.streams.iter().all(Stream::is_quiet)
     }
 
-    /// When to look again if it is quiet at `now`.
+    /// The time of the next poll, if there is no new output at `now`.
     pub(crate) fn next_in_silence(now: Instant) -> Instant {
         beat::after(now, SILENCE)
     }
@@ -120,7 +120,7 @@ impl Tail {
         (read > 0, pause)
     }
 
-    /// The last look, and the last lines on standard error.
+    /// Polls one last time, and returns the last lines of standard error.
     pub(crate) fn finish(mut self) -> String {
         self.look();
         for index in 0..self.streams.len() {
@@ -169,7 +169,7 @@ impl Tail {
         );
     }
 
-    /// A file that cannot be followed is left alone from here on.
+    /// Logs the error and stops following the file.
     fn give_up(&mut self, index: usize, error: &io::Error) {
         let (app, launch, pid) = (&self.app, tracing::field::display(self.launch), self.pid);
         let path = self.streams[index].path.display();
@@ -200,7 +200,7 @@ impl Stream {
         Ok((pieces, bytes, removed > 0))
     }
 
-    /// What was written since the last look, and how much that is.
+    /// Returns the output since the last poll, and its size in bytes.
     fn read_new(&mut self) -> io::Result<(Vec<Piece>, u64)> {
         let Some(file) = &mut self.file else { return Ok((Vec::new(), 0)) };
         let length = file.metadata()?.len();
@@ -224,8 +224,8 @@ impl Stream {
     }
 }
 
-/// Readable lines. Without the first line if the text is as long as is kept, since that one is cut then;
-/// unless it is the only one.
+/// Converts the end of standard error to printable lines. If the buffer is full, its first line is probably incomplete
+/// and is dropped, unless it is the only line.
 fn last_lines(bytes: &[u8]) -> String {
     let text = String::from_utf8_lossy(bytes);
     let text = text.trim_end();

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "entry", rename_all = "snake_case")]
 pub enum Entry {
-    /// A process is about to be started. Settles a kept notification of the same application.
+    /// A process is about to be started. Clears the application's pending notification, if there is one.
     Intent {
         /// The launch.
         launch: LaunchId,
@@ -32,7 +32,7 @@ pub enum Entry {
     Failed {
         /// The launch.
         launch: LaunchId,
-        /// The system's reason.
+        /// Why the start failed.
         reason: String,
     },
     /// The process has ended.
@@ -42,7 +42,7 @@ pub enum Entry {
         /// How it ended.
         outcome: Outcome,
     },
-    /// A notification is consumed and not acted on yet.
+    /// A notification was consumed but has not been acted on yet.
     Kept {
         /// Name of the application.
         app: String,
@@ -51,7 +51,8 @@ pub enum Entry {
         /// The queue.
         target: Target,
     },
-    /// What was kept for an application is acted on no more: it is gone, or is for another queue.
+    /// The application's pending notification is dropped, because the application was removed or now uses another
+    /// queue.
     Forgotten {
         /// Name of the application.
         app: String,

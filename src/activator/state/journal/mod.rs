@@ -1,5 +1,5 @@
-//! The intent journal: what was launched, what still runs and which notifications wait, kept across the
-//! daemon's death.
+//! The intent journal, which records across daemon crashes what was launched, what still runs and which notifications
+//! are pending.
 //!
 //! An append-only file of JSON lines. Each line is written before the next step: first the intent, then the process,
 //! then its exit. So a crash of the daemon loses no line. A crash of the machine loses unsynced lines, but also ends
@@ -60,7 +60,7 @@ impl Drop for FolderLock {
     }
 }
 
-/// Why the journal cannot be kept.
+/// Why the journal cannot be opened or written.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum JournalError {
@@ -68,11 +68,11 @@ pub enum JournalError {
     InUse(PathBuf),
     /// A file of the journal cannot be read or written.
     Io {
-        /// What was being done.
+        /// The operation that failed.
         doing: &'static str,
         /// The file or folder.
         path: PathBuf,
-        /// The system's reason.
+        /// The operating system error.
         source: io::Error,
     },
 }
@@ -96,13 +96,13 @@ impl Error for JournalError {
 }
 
 impl Journal {
-    /// Opens the journal in `dir`, which is created if need be; says what it holds, and compacts it.
+    /// Opens and compacts the journal in `dir`, creating the folder if needed. Also returns the journal's contents.
     ///
-    /// A last line that was cut off by a crash is tolerated, and a damaged line elsewhere is reported in the
-    /// replay; it never keeps the daemon from starting, and is set aside in a copy of the old file.
+    /// A last line that was cut off by a crash is tolerated. A damaged line elsewhere is reported in the replay, and a
+    /// copy of the old file is saved. Damaged lines never prevent the daemon from starting.
     ///
     /// # Errors
-    /// [`JournalError::InUse`] if another daemon holds the folder, else the system's reason.
+    /// [`JournalError::InUse`] if another daemon holds the folder, otherwise the I/O error.
     pub fn open(dir: &Path) -> Result<(Self, Replay), JournalError> {
         state_file::make_folder(dir).map_err(failed("create the state folder", dir))?;
         let lock = lock(dir)?;
@@ -128,10 +128,10 @@ impl Journal {
         Ok((journal, replay))
     }
 
-    /// Adds one line, which the death of this process cannot take back any more. Does not wait for the disk.
+    /// Appends one line, which then survives a crash of this process. Does not sync to disk.
     ///
     /// # Errors
-    /// The system's reason; the line is then not in the journal, and a later call may succeed.
+    /// The I/O error. The line is then not in the journal, and a later call may succeed.
     pub fn append(&mut self, entry: &Entry) -> Result<(), JournalError> {
         let line = entry.to_line();
         self.write(line.as_bytes()).map_err(failed("write to the journal", &self.dir.join(FILE_NAME)))?;
@@ -148,12 +148,12 @@ impl Journal {
         std::mem::take(&mut self.unsecured).then(|| Arc::clone(&self.file))
     }
 
-    /// The file was synced with this result. Writes the journal anew where that failed, since what the system
-    /// has dropped once it does not write any more, and where the journal has grown too long. Blocks for the
-    /// time of some disk writes then.
+    /// Records the result of a sync. If the sync failed, this rewrites the journal, because the operating system does
+    /// not retry writes that it has dropped. It also rewrites a journal that has grown too long. A rewrite blocks for a
+    /// few disk writes.
     ///
     /// # Errors
-    /// The system's reason: lines that were to be synced may not be on disk. The next sync tries again.
+    /// The I/O error. The lines that were to be synced may not be on disk. The next sync tries again.
     pub fn secured(&mut self, outcome: io::Result<()>) -> Result<(), JournalError> {
         if outcome.is_err() {
             self.unsecured = true;
@@ -162,20 +162,20 @@ impl Journal {
         } else if self.length > self.compact_at
             && let Err(error) = self.compact()
         {
-            // The lines themselves are safe; it is tried again at twice the size.
+            // The lines themselves are safe. Compaction is retried at twice the size.
             self.compact_at = 2 * self.length;
             tracing::warn!(error = &error as &dyn Error, "the journal could not be compacted");
         }
         Ok(())
     }
 
-    /// From now on no sync succeeds.
+    /// Makes every later sync fail.
     #[cfg(test)]
     pub(crate) fn break_sync(&mut self) {
         self.file = Arc::new(OpenOptions::new().append(true).open(platform::testing::NOWHERE).unwrap());
     }
 
-    /// Writes a whole line or none: what an earlier failure left half written is cut off first.
+    /// Writes a whole line. It first truncates any partial line that an earlier failure left.
     fn write(&mut self, line: &[u8]) -> io::Result<()> {
         if self.torn {
             self.file.set_len(self.length)?;
@@ -186,7 +186,8 @@ impl Journal {
         Ok(())
     }
 
-    /// From the moment the new file has the journal's name, lines must go to it and not to the old one.
+    /// Rewrites the journal in its shortest form. Once the new file has been renamed, all lines must go to it and not
+    /// to the old file.
     fn compact(&mut self) -> Result<(), JournalError> {
         let (file, length) = write_temporary(&self.dir, &self.state)?;
         take_name(&self.dir)?;
@@ -220,7 +221,7 @@ fn write_temporary(dir: &Path, state: &State) -> Result<(File, u64), JournalErro
     Ok((file, text.len() as u64))
 }
 
-/// Gives the temporary file the journal's name. A crash leaves either the old journal or the new one.
+/// Renames the temporary file over the journal. A crash leaves either the old journal or the new one.
 fn take_name(dir: &Path) -> Result<(), JournalError> {
     let path = dir.join(FILE_NAME);
     fs::rename(dir.join(TEMPORARY_NAME), &path).map_err(failed("replace the journal", &path))

@@ -6,34 +6,33 @@ use super::entry::Entry;
 use crate::activator::launch::{LaunchId, Process, Target};
 use std::collections::BTreeMap;
 
-/// What a journal says when it is opened.
+/// The contents of a journal at the time it is opened.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Replay {
-    /// Launches that ran when last heard of. Those the system confirms are adopted; for the others an
-    /// [`Entry::Ended`] with an unknown outcome is due, and the notification is to be acted on again.
+    /// Launches that were last recorded as running. The caller adopts those whose process still runs. For the others it
+    /// must write an [`Entry::Ended`] with an unknown outcome, and act on the notification again.
     pub running: Vec<RunningLaunch>,
-    /// Launches that were begun and not reported further. The process may exist, marked by its launch id in
-    /// `SSBROKER_LAUNCH_ID`; if not, an [`Entry::Failed`] is due and the notification is to be acted on
-    /// again.
+    /// Launches with an intent but no later entry. The process may exist, with its launch id in `SSBROKER_LAUNCH_ID`.
+    /// If it does not, the caller must write an [`Entry::Failed`] and act on the notification again.
     pub unfinished: Vec<UnfinishedLaunch>,
     /// Notifications that were consumed and not acted on.
     pub kept: Vec<KeptNotice>,
-    /// Lines that could not be understood, other than a last one that was cut off.
+    /// Lines that could not be parsed, except for a last line that was cut off.
     pub damaged: Vec<DamagedLine>,
 }
 
-/// A launch whose process was reported and whose end was not.
+/// A launch whose start was recorded but whose exit was not.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RunningLaunch {
     /// The launch.
     pub launch: LaunchId,
     /// The notification it was for.
     pub notice: KeptNotice,
-    /// Its process, to be compared with what the system says of that process id now.
+    /// Its process, to be compared with the process that has this id now.
     pub process: Process,
 }
 
-/// A launch of which only the intent is known.
+/// A launch for which only the intent was recorded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnfinishedLaunch {
     /// The launch.
@@ -42,7 +41,7 @@ pub struct UnfinishedLaunch {
     pub notice: KeptNotice,
 }
 
-/// A notification that is consumed and not acted on.
+/// A notification that was consumed but not yet acted on.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct KeptNotice {
     /// Name of the application.
@@ -53,7 +52,7 @@ pub struct KeptNotice {
     pub target: Target,
 }
 
-/// A line that could not be understood.
+/// A line that could not be parsed.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct DamagedLine {
     /// Line number, counted from 1.
@@ -62,7 +61,7 @@ pub struct DamagedLine {
     pub reason: String,
 }
 
-/// What is to be remembered at a point of the journal.
+/// The open launches and pending notifications at some point in the journal.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct State {
     launches: BTreeMap<LaunchId, (KeptNotice, Option<Process>)>,
@@ -87,7 +86,7 @@ impl State {
         (state, damaged)
     }
 
-    /// Takes in one entry. One that contradicts what is known changes nothing.
+    /// Applies one entry. An entry that contradicts the current state changes nothing.
     pub(super) fn apply(&mut self, entry: Entry) {
         match entry {
             Entry::Intent { launch, app, service, target } => {
@@ -111,7 +110,7 @@ impl State {
         }
     }
 
-    /// The shortest journal that leads to this state. Kept notifications come last, since an intent settles
+    /// The shortest journal that produces this state. Pending notifications come last, because an intent would clear
     /// them.
     pub(super) fn entries(&self) -> Vec<Entry> {
         let mut entries = Vec::new();
@@ -128,7 +127,7 @@ impl State {
         entries
     }
 
-    /// The state as the daemon needs it at its start.
+    /// Converts the state to the form that the daemon needs at startup.
     pub(super) fn report(&self, damaged: Vec<DamagedLine>) -> Replay {
         let kept = self.kept.values().cloned().collect();
         let mut replay = Replay { running: Vec::new(), unfinished: Vec::new(), kept, damaged };

@@ -49,7 +49,7 @@ fn replayed(entries: &[Entry]) -> Replay {
     state.report(damaged)
 }
 
-/// Launch numbers that run, that are unfinished, and applications with a kept notification.
+/// The running launches, the unfinished launches, and the applications with a pending notification.
 fn summary(replay: &Replay) -> (Vec<LaunchId>, Vec<LaunchId>, Vec<String>) {
     (
         replay.running.iter().map(|launch| launch.launch).collect(),
@@ -247,7 +247,7 @@ fn a_folder_that_cannot_be_made_is_named() {
     assert!(error.to_string().starts_with("cannot create the state folder "));
 }
 
-/// A child that another thread is starting has such a copy until its exec.
+/// A child that another thread is starting holds a copy of the descriptor until its exec.
 #[test]
 fn a_dropped_journal_is_unlocked_although_its_descriptor_has_a_copy() {
     let dir = tempfile::tempdir().unwrap();
