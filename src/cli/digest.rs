@@ -32,7 +32,7 @@ pub(super) fn request_body(id: u64, bytes: &[u8]) -> Vec<u8> {
     body
 }
 
-/// Takes a request's body apart; `None` when it is too short to be one.
+/// Splits a request's body into its id and content. `None` if it is too short.
 pub(super) fn read_request(body: &[u8]) -> Option<(u64, &[u8])> {
     let (id, bytes) = body.split_first_chunk::<ID_BYTES>()?;
     Some((u64::from_be_bytes(*id), bytes))

@@ -17,7 +17,7 @@ use crate::client::{
     MessageTypeName, OutgoingMessage, QueueName,
 };
 
-/// How long the queue stays empty before the handler goes.
+/// How long the queue must stay empty before the handler exits.
 const IDLE: Duration = Duration::from_secs(2);
 /// How many messages one transaction takes.
 const BATCH: u32 = 50;
@@ -73,8 +73,7 @@ fn stop_on_signal() -> Result<CancellationToken, CliError> {
     Ok(stop)
 }
 
-/// Answers all messages of a batch and commits; takes the next batch with the commit, unless it is time to
-/// stop.
+/// Answers all messages of a batch and commits. The commit also receives the next batch, unless a stop was requested.
 async fn answer(mut batch: Batch, work: Duration, stop: &CancellationToken) -> Result<Option<Batch>, Error> {
     let mut answers: HashMap<ConversationHandle, Responses> = HashMap::new();
     for message in batch.take_messages() {

@@ -8,7 +8,7 @@ use std::path::Path;
 use crate::activator::config::{self, Resolver};
 use crate::client::BrokerOptions;
 
-/// Old configurations log in as the account of their service, which has no counterpart here.
+/// Old configurations log in as their Windows service account, which has no equivalent here.
 const NO_KEYTAB: &str = "connection string: 'Integrated Security' logs in with a Kerberos ticket: name the \
                          keytab of the account in the variable KRB5_CLIENT_KTNAME (docs/operations/windows-login.md), \
                          or run 'kinit' as the user of the activator";
@@ -18,7 +18,7 @@ const NO_KEYTAB: &str = "connection string: 'Integrated Security' logs in with a
 pub struct Environment(HashMap<String, String>);
 
 impl Environment {
-    /// The variables; those whose name or value is not text are left out.
+    /// Collects the variables. Those whose name or value is not valid Unicode are left out.
     pub fn new(variables: impl IntoIterator<Item = (OsString, OsString)>) -> Self {
         let text =
             |(name, value): (OsString, OsString)| Some((name.into_string().ok()?, value.into_string().ok()?));

@@ -1,4 +1,4 @@
-//! How a command ends: the exit codes of the whole command line, and the error that carries one.
+//! The exit codes of all commands, and the error type that carries one.
 
 use std::error::Error as StdError;
 use std::fmt;
@@ -13,7 +13,7 @@ use crate::client::{Error, ErrorKind};
 pub enum ExitStatus {
     /// 0: done.
     Done,
-    /// 1: the thing asked about is not well: a check failed, a demo did not verify.
+    /// 1: the command found a failure, such as a failed check or a demo that did not verify.
     NotWell,
     /// 2: wrong usage, or input that cannot be read.
     Usage,
@@ -61,12 +61,12 @@ impl CliError {
         Self { status: ExitStatus::Usage, text: text.into(), cause: None }
     }
 
-    /// Something is not well.
+    /// An operation or a check failed.
     pub(super) fn not_well(text: impl Into<String>) -> Self {
         Self { status: ExitStatus::NotWell, text: text.into(), cause: None }
     }
 
-    /// Something that should answer cannot be reached.
+    /// A server or the activator cannot be reached.
     pub(super) fn unreachable(text: impl Into<String>) -> Self {
         Self { status: ExitStatus::Unreachable, text: text.into(), cause: None }
     }
@@ -76,7 +76,7 @@ impl CliError {
         Self { status: ExitStatus::Refused, text: text.into(), cause: None }
     }
 
-    /// A signal came before it was done.
+    /// A signal interrupted the command.
     pub(super) fn interrupted() -> Self {
         Self { status: ExitStatus::Interrupted, text: "interrupted".to_owned(), cause: None }
     }
@@ -93,7 +93,7 @@ impl CliError {
         self
     }
 
-    /// Marks the error as a denied permission if the operating system denied one among its causes.
+    /// Marks the error as a denied permission if one of its causes is the operating system's "permission denied".
     pub(super) fn or_refused(mut self) -> Self {
         let mut cause = StdError::source(&self);
         while let Some(error) = cause {
@@ -112,7 +112,7 @@ impl CliError {
         Self { status, ..self }
     }
 
-    /// How the command ends.
+    /// The exit status for this error.
     #[must_use]
     pub fn status(&self) -> ExitStatus {
         self.status

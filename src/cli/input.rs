@@ -77,12 +77,12 @@ pub(super) fn cannot_read(path: &Path) -> CliError {
     CliError::usage(format!("cannot read {name}"))
 }
 
-/// The end of a sentence about an input that is too large.
+/// The last part of the error message for an input that is too large.
 pub(super) fn over_limit(limit: u64) -> String {
     format!("larger than {}; raise the limit with --max-input", write_size(limit))
 }
 
-/// Adds the option that reads a legacy code page.
+/// Adds a hint about `--code-page` to the error.
 pub(super) fn suggest_code_page(error: NotText) -> NotText {
     error.suggesting("save it as UTF-8, or name its encoding with --code-page, such as --code-page 1252")
 }

@@ -10,7 +10,7 @@ pub(super) struct Listing<T> {
     has_more: bool,
 }
 
-/// How many items to fetch for a list of `max`: one more shows that it is shortened.
+/// How many items to fetch for a list of `max`. One extra item reveals whether there are more.
 pub(super) fn to_fetch(max: u32) -> u32 {
     max.saturating_add(1).min(i32::MAX.unsigned_abs())
 }
@@ -23,7 +23,7 @@ impl<T> Listing<T> {
         Self { items, has_more }
     }
 
-    /// Says that there are more `what`, if so, and that `option` shows them.
+    /// If the list is shortened, reports that there are more `what` and that `option` shows them.
     pub(super) fn note_more(&self, what: &str, option: impl Display) {
         if self.has_more {
             let shown = self.items.len();
@@ -31,7 +31,7 @@ impl<T> Listing<T> {
         }
     }
 
-    /// The same for a command that goes on `--after` an id.
+    /// Like `note_more`, for a command that pages with `--after` and an id.
     pub(super) fn note_next_page(&self, what: &str, id: impl Fn(&T) -> i64) {
         let after = self.items.last().map(|last| format!(", or --after {} for the next ones", id(last)));
         self.note_more(what, format_args!("a larger --max{}", after.unwrap_or_default()));

@@ -30,7 +30,7 @@ pub(super) fn manual(arguments: &ManualArguments) -> Result<ExitStatus, CliError
     Ok(ExitStatus::Done)
 }
 
-/// Prints the script that has a shell complete the arguments.
+/// Prints the completion script for a shell.
 pub(super) fn completions(arguments: &CompletionArguments) -> ExitStatus {
     let mut script = Vec::new();
     clap_complete::generate(arguments.shell, &mut shown(), "ssbroker", &mut script);
@@ -38,8 +38,7 @@ pub(super) fn completions(arguments: &CompletionArguments) -> ExitStatus {
     ExitStatus::Done
 }
 
-/// The command line without what the program starts for itself, which scripts for shells would offer all the
-/// same.
+/// The command line without its hidden internal subcommands, which completion scripts would otherwise offer.
 fn shown() -> clap::Command {
     let whole = super::Arguments::command();
     let subcommands = whole.get_subcommands().filter(|command| !command.is_hide_set()).cloned();

@@ -175,7 +175,7 @@ pub fn run(arguments: Arguments, environment: Environment) -> ExitStatus {
     run_and_report(arguments, &environment, &Words::default())
 }
 
-/// Prints help, version or what is wrong with the arguments.
+/// Prints the help, the version or a usage error.
 #[must_use]
 pub fn explain_usage(error: &clap::Error) -> ExitStatus {
     report_usage(error, &Words::default())
@@ -262,14 +262,14 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
     }
 }
 
-/// Commands that people watch log to standard error, warnings only.
+/// Starts logging for interactive commands: warnings only, to standard error.
 fn log_warnings() {
     let settings = LogSettings { level: LogLevel::Warn, ..LogSettings::default() };
     // Only a log file can fail, and this has none.
     let _ = crate::logging::start(&settings);
 }
 
-/// The same for work that only reads: a stop signal ends it at once.
+/// Like `block_on`, but a stop signal cancels the work immediately.
 fn block_on_until_interrupted<T>(work: impl Future<Output = Result<T, CliError>>) -> Result<T, CliError> {
     block_on(async {
         let mut signals = stop::StopSignals::listen()?;
@@ -284,7 +284,7 @@ fn block_on<T>(work: impl Future<Output = Result<T, CliError>>) -> Result<T, Cli
     let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build();
     let runtime = runtime.map_err(|error| CliError::usage("cannot start the runtime").because(error))?;
     let outcome = runtime.block_on(work);
-    // Blocking work that is still under way must not hold up the end.
+    // Blocking tasks that are still running must not delay the exit.
     runtime.shutdown_background();
     outcome
 }

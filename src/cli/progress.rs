@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use indicatif::{ProgressBar, ProgressStyle};
 
-/// Counts what is done, where the whole is not known.
+/// A spinner with a count, for work of unknown size.
 pub(super) fn counter(what: &'static str) -> ProgressBar {
     let style = ProgressStyle::with_template("{spinner} {human_pos} {msg}, {per_sec}, {elapsed}");
     let bar = ProgressBar::new_spinner().with_style(style.expect("the template is checked by a test"));
@@ -12,7 +12,7 @@ pub(super) fn counter(what: &'static str) -> ProgressBar {
     bar.with_message(what)
 }
 
-/// A bar for work whose whole is known.
+/// A progress bar for work of known size.
 pub(super) fn bar(whole: u64) -> ProgressBar {
     let style = ProgressStyle::with_template("{bar:40} {human_pos} of {human_len}, {per_sec}, {eta} left");
     ProgressBar::new(whole).with_style(style.expect("the template is checked by a test"))

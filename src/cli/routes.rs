@@ -1,4 +1,4 @@
-//! `routes explain`: which route wins, which broker new dialogs get, and what is dangerous about it.
+//! `routes explain`: shows which route is chosen, which broker new dialogs go to, and the risks of that setup.
 
 use serde::Serialize;
 
@@ -123,7 +123,7 @@ fn outcome(choice: &RouteChoice<'_>) -> String {
     format!("{broker}{by}: {end}")
 }
 
-/// What may go wrong, and what the other server has to know.
+/// Warnings about the routes, and notes on the setup that the other server needs.
 fn remarks(seen: &Snapshot, to: &str, way: &RouteExplanation<'_>) -> Vec<String> {
     let mut remarks = Vec::new();
     if let Some(split) = way.split() {

@@ -65,7 +65,7 @@ pub(in crate::cli) struct GuardArguments {
     started: u64,
 }
 
-/// Returns when the activator and its handlers are no longer running.
+/// Runs the guard. Returns once none of the activator's handlers is running.
 pub(in crate::cli) fn guard(arguments: &GuardArguments) -> ExitStatus {
     guard::run(&arguments.state, arguments.activator, arguments.started);
     ExitStatus::Done

@@ -9,7 +9,7 @@ const WINDOW: Duration = Duration::from_secs(30);
 /// There is no rate until the samples cover this time.
 const MIN_SPAN: Duration = Duration::from_secs(3);
 
-/// The recent samples of several numbers.
+/// The recent samples of several values, by key.
 pub(super) struct Rates<K>(HashMap<K, VecDeque<(Duration, i64)>>);
 
 impl<K> Default for Rates<K> {
@@ -19,12 +19,12 @@ impl<K> Default for Rates<K> {
 }
 
 impl<K: Eq + Hash> Rates<K> {
-    /// Adds the values of one poll, and forgets the numbers that it did not see.
+    /// Adds the values of one poll, and drops the keys that it did not include.
     pub(super) fn record(&mut self, now: Duration, values: impl Iterator<Item = (K, i64)>) {
         let mut previous = std::mem::take(&mut self.0);
         for (key, value) in values {
             let mut samples = previous.remove(&key).unwrap_or_default();
-            // The last sample stays for longer, so that there is a rate also when polls are slow.
+            // The last sample is kept longer, so that a rate is available even when polls are slow.
             let limit = |samples: &VecDeque<_>| if samples.len() > 1 { WINDOW } else { WINDOW * 4 };
             while samples.front().is_some_and(|(at, _)| now.saturating_sub(*at) > limit(&samples)) {
                 samples.pop_front();
@@ -34,7 +34,7 @@ impl<K: Eq + Hash> Rates<K> {
         }
     }
 
-    /// The change in a minute, rounded away from zero. `None` until there are enough samples.
+    /// The change per minute, rounded away from zero. `None` until there are enough samples.
     pub(super) fn per_minute(&self, key: &K) -> Option<i64> {
         let samples = self.0.get(key)?;
         let ((begun, first), (ended, last)) = (*samples.front()?, *samples.back()?);

@@ -2,7 +2,7 @@
 
 use axum::http::StatusCode;
 
-/// A number after one of these words names a cause, and not an order or a customer.
+/// A number after one of these words is an error code rather than, say, an order or customer id.
 const CODE_WORDS: [&str; 15] = [
     "answered",
     "code",
@@ -20,7 +20,7 @@ const CODE_WORDS: [&str; 15] = [
     "state",
     "status",
 ];
-/// These can stand between such a word and its number.
+/// Words that may appear between a code word and its number.
 const FILLERS: [&str; 4] = ["is", "number", "was", "with"];
 
 /// The line that says what went wrong: the first one, and the exception if a later line names one.
@@ -57,7 +57,7 @@ pub(super) fn pattern(summary: &str) -> String {
         // The longest codes are those of Windows, such as -2147467259.
         let is_code = (expects_code && is_number && word.len() <= 11) || is_http_status(word, rest);
         pattern.push_str(if (is_number || is_id) && !is_code { "#" } else { word });
-        // A form changes line breaks and NUL, and the pattern has to come back from one unchanged.
+        // The pattern must survive a round trip through a form, which would change line breaks and NUL.
         pattern.extend(piece[word.len()..].chars().map(|it| if it.is_control() { ' ' } else { it }));
         let word = word.to_lowercase();
         if !word.is_empty() && !FILLERS.contains(&word.as_str()) {

@@ -23,7 +23,8 @@ const ICON: &str = include_str!("assets/icon.svg");
 const POLICY: &str = "default-src 'none'; style-src 'self'; script-src 'self'; img-src 'self'; connect-src 'self'; \
     form-action 'self'; base-uri 'none'; frame-ancestors 'none'";
 
-/// Enough for the largest editable body, of which a byte can take nine characters in a form, and for the most ids.
+/// Fits the largest editable body, in which one byte can take nine characters when form-encoded, and the longest id
+/// list.
 const FORM_LIMIT: usize = 10 * body::EDITABLE_BYTES;
 
 pub(super) fn router(console: &Arc<Console>) -> Router {

@@ -1,4 +1,4 @@
-//! Dead letters and unsent messages in one form, and how they are searched and grouped.
+//! A common representation of dead letters and unsent messages, and how they are searched and grouped.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
@@ -18,7 +18,7 @@ use crate::client::{
 
 /// How many messages one page of a list reads and groups.
 const WINDOW: u32 = 1_000;
-/// The same for a search.
+/// How many messages one page of a search reads.
 const SEARCHED: u32 = 10_000;
 
 /// A table that keeps messages until an operator deals with them.
@@ -152,7 +152,7 @@ pub(super) struct Stored {
     pub(super) reason: String,
     /// The line of the reason that says what went wrong.
     pub(super) summary: String,
-    /// Whether it only waits for a consumer. It is a live message then, which lists and actions leave out.
+    /// Whether it has been requeued and waits for a consumer. Lists and actions leave such messages out.
     pub(super) is_requeued: bool,
     /// The other fields, each with its label.
     pub(super) details: Vec<(&'static str, String)>,
@@ -206,7 +206,7 @@ pub(super) struct Group<'a> {
     pub(super) count: usize,
 }
 
-/// The group with the newest message first. The messages must be in that order too.
+/// Groups messages, with the group of the newest message first. `messages` must be sorted newest first.
 pub(super) fn groups(messages: &[Stored]) -> Vec<Group<'_>> {
     let mut groups: HashMap<(&str, String), Group<'_>> = HashMap::new();
     for message in messages {
@@ -241,7 +241,7 @@ impl Filter {
         }
     }
 
-    /// All but the ids.
+    /// The filter as form fields, without the ids.
     pub(super) fn to_fields(&self) -> Vec<(&'static str, String)> {
         let Self { destination, pattern, search, .. } = self.clone();
         let fields = [("to", destination), ("reason", pattern), ("q", search)];

@@ -1,7 +1,7 @@
 //! The progress and outcome of recent actions.
 //!
-//! An action runs as a task, so closing its tab does not stop it halfway. The page that follows names the action by
-//! its number, so no address can put a text of its own on a page.
+//! An action runs as a task, so closing its tab does not stop it halfway. The next page refers to the action only by
+//! number, so a crafted URL cannot inject text into a page.
 
 use std::collections::VecDeque;
 use std::sync::Mutex;

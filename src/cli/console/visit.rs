@@ -17,9 +17,9 @@ use crate::cli::exit::CliError;
 use crate::cli::terminal;
 use crate::client::Broker;
 
-/// The time limit for all that one part of a page reads.
+/// The time limit for the reads of one part of a page.
 const READ_TIMEOUT: Duration = Duration::from_secs(20);
-/// The header with which the script asks for the parts of a page that update by themselves.
+/// The header that the page's script sends when it refreshes the live parts.
 const REFRESH_HEADER: &str = "x-console-refresh";
 /// The parameter that names a database other than that of the connection. It is in every address and not in a
 /// cookie, so that a switch in one tab cannot redirect the actions of another.
@@ -90,7 +90,8 @@ pub(super) struct Visit {
     pub(super) poll: Arc<Poll>,
     pub(super) polled: Polled,
     pub(super) query: Fields,
-    /// The state of the action that led here. It is read first, so a page that reports an outcome shows its result.
+    /// The progress of the action that led here. It is read before the snapshot, so a page that reports an outcome also
+    /// shows its effect.
     pub(super) progress: Option<Progress>,
     pub(super) path: String,
     is_refresh: bool,
@@ -146,7 +147,7 @@ impl Visit {
         address(&self.path, path, self.database_field())
     }
 
-    /// The same with parameters.
+    /// Like `to`, with query parameters.
     pub(super) fn link(&self, path: &str, fields: &[(&str, impl AsRef<str>)]) -> String {
         let fields = fields.iter().map(|(name, value)| (*name, value.as_ref()));
         address(&self.path, path, fields.chain(self.database_field()))

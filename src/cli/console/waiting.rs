@@ -1,4 +1,5 @@
-//! The messages that have left their queue and are in a table, in one form: jobs, retries and requeued letters.
+//! A common representation of the messages that have moved from their queue to a table: jobs, retries and requeued dead
+//! letters.
 
 use std::time::SystemTime;
 
@@ -7,8 +8,8 @@ use crate::cli::terminal;
 use crate::client::inspect::{ScheduledRetry, Snapshot};
 use crate::client::{Broker, Error, QueueName, RetryCount, SqlDateTime};
 
-/// No index finds the requeued letters, and new ones are only marked while there is no retry table. So a larger
-/// dead-letter table is not searched for them if that table exists.
+/// No index covers requeued dead letters, and new ones are only marked as requeued while there is no retry table. So if
+/// the retry table exists, a dead-letter table with more rows than this is not searched.
 const SEARCHED_LETTERS: i64 = 10_000;
 /// The rows that one request reads.
 const PAGE: u32 = 1_000;
@@ -160,7 +161,7 @@ pub(super) struct Counts {
     pub(super) unread: Vec<(Source, String)>,
 }
 
-/// A table that the server does not let this login read is not an error.
+/// Counts the waiting messages. A table that this login cannot read is recorded in `unread` and is not an error.
 pub(super) async fn count(broker: &Broker, snapshot: &Snapshot) -> Result<Counts, Error> {
     let mut counts = Counts::default();
     for source in Source::ALL.into_iter().filter(|source| source.may_have_rows(snapshot)) {

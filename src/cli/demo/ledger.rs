@@ -10,30 +10,30 @@ struct Request<T> {
     name: String,
     sha256: String,
     answered: bool,
-    /// Kept as long as the request is under way, and dropped with its reply.
+    /// Kept while the request is in flight, and dropped when its reply arrives.
     held: Option<T>,
 }
 
-/// What the replies proved so far.
+/// The verification results so far.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Counts {
-    /// Requests the server took.
+    /// Requests that the server accepted.
     pub(super) sent: u64,
-    /// Bytes of their files.
+    /// The total size of their contents, in bytes.
     pub(super) bytes: u64,
     /// Replies that arrived, of whatever kind.
     pub(super) replied: u64,
     /// Replies with the right digest.
     pub(super) verified: u64,
-    /// The same by the process that answered.
+    /// Verified replies by the id of the process that answered.
     pub(super) verified_by: BTreeMap<u32, u64>,
-    /// Replies with a wrong digest, or from nowhere.
+    /// Replies with a wrong digest or an unknown origin.
     pub(super) mismatched: u64,
     /// Replies to a request that had one already.
     pub(super) duplicated: u64,
     /// Conversations that failed.
     pub(super) failed: u64,
-    /// The first few faults, for people.
+    /// Descriptions of the first few errors.
     pub(super) faults: Vec<String>,
 }
 
@@ -51,7 +51,7 @@ impl<T> Ledger<T> {
         Self { requests: HashMap::new(), counts: Counts::default() }
     }
 
-    /// Enters a request before it is sent, so that its reply cannot come too early.
+    /// Records a request. Call it before sending, so that the reply cannot arrive first.
     pub(super) fn enter(&mut self, id: u64, name: &str, sha256: String, bytes: u64, held: T) {
         let request = Request { name: name.to_owned(), sha256, answered: false, held: Some(held) };
         self.requests.insert(id, request);
@@ -59,7 +59,7 @@ impl<T> Ledger<T> {
         self.counts.bytes += bytes;
     }
 
-    /// A request that the server rejected was not sent after all.
+    /// Records that the server rejected a request, which then no longer counts as sent.
     pub(super) fn refused(&mut self, id: u64, bytes: u64, reason: &str) {
         if let Some(request) = self.requests.remove(&id) {
             self.counts.sent -= 1;
@@ -90,7 +90,7 @@ impl<T> Ledger<T> {
         *self.counts.verified_by.entry(reply.pid).or_default() += 1;
     }
 
-    /// A message on the reply queue that is not a reply.
+    /// Records a message on the reply queue that is not a reply.
     pub(super) fn strange(&mut self, what: String) {
         self.counts.mismatched += 1;
         self.fault(what);
@@ -117,8 +117,8 @@ impl<T> Ledger<T> {
 }
 
 impl Counts {
-    /// Takes back what was verified of processes that the activator did not launch. To be asked when the
-    /// activator has reported all its launches, because a handler may answer before its launch is reported.
+    /// Recounts replies from processes that the activator did not launch as mismatched. Call it after the activator has
+    /// reported all its launches, because a handler may answer before its launch is reported.
     pub(super) fn only_from(&mut self, launched: &HashSet<u32>) {
         let strangers: Vec<(u32, u64)> = self
             .verified_by

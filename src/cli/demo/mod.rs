@@ -1,10 +1,9 @@
-//! `demo`: the whole product at work on the emulator.
+//! `demo`: runs the whole product end to end on the emulator.
 //!
-//! Requests go out over a pool of dialogs; the activator hears of them through event notifications and
-//! launches handler processes; their replies are checked one by one. The scenario is that of the sample
-//! activated application of Microsoft's team blog, with SHA-256 in place of MD5. `stage` sets everything up,
-//! `source` says what is sent, `traffic` sends and collects, `ledger` checks, and `report`
-//! prints the result. `shop` is what keeps running with `--keep`.
+//! Requests are sent over a dialog pool. Event notifications wake the activator, which launches handler processes, and
+//! each reply is verified. The scenario follows the sample activated application on Microsoft's team blog, with SHA-256
+//! in place of MD5. `stage` sets everything up, `source` chooses the data to send, `traffic` sends and collects,
+//! `ledger` verifies, and `report` prints the result. `shop` keeps running afterwards with `--keep`.
 
 mod ledger;
 mod report;
@@ -27,7 +26,8 @@ use stage::Stage;
 
 /// How long to wait for the next reply before the remaining ones count as missing.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// Synthetic messages at most, and bytes of one: all are counted in memory, and some lie there.
+/// The maximum number and size of synthetic messages. Every message is tracked in memory, and some bodies are held
+/// there.
 const MOST_MESSAGES: u64 = 10_000_000;
 const LARGEST_MESSAGE: u64 = 64 << 20;
 /// How many messages are sent from a folder without a readable file.
@@ -65,7 +65,7 @@ pub(super) struct Arguments {
     keep: bool,
 }
 
-/// Durations as people write them: `20ms`, `1s`, `5m`.
+/// Parses a duration such as `20ms`, `1s` or `5m`.
 pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
     let digits = text.find(|c: char| !c.is_ascii_digit()).unwrap_or(text.len());
     let (number, unit) = text.split_at(digits);
@@ -115,7 +115,7 @@ fn interrupted() -> ExitStatus {
     ExitStatus::Interrupted
 }
 
-/// What there is to send. A tree is looked at where blocking is allowed, so that a signal ends that too.
+/// Finds the data to send. A directory tree is scanned on a blocking thread, so that a signal can interrupt the wait.
 async fn source(arguments: &Arguments) -> Result<Source, CliError> {
     if let Some(count) = arguments.messages {
         return Ok(Source::synthetic(count, arguments.size));

@@ -1,4 +1,4 @@
-//! What the demo tells: a summary for people, one JSON object for programs.
+//! The demo's result, as a text summary or as one JSON object.
 
 use std::fmt;
 use std::time::Duration;
@@ -15,7 +15,7 @@ pub(super) struct HandlerRun {
     pub(super) lasted: Option<Duration>,
 }
 
-/// What the activator did.
+/// The activator's activity during the demo.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Handlers {
     pub(super) runs: Vec<HandlerRun>,

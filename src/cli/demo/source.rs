@@ -1,8 +1,7 @@
-//! What the demo sends: the files of a tree, or synthetic messages.
+//! The data that the demo sends: the files of a directory tree, or synthetic messages.
 //!
-//! A tree may be anything: a folder for temporary files where others write and delete, or one that tools have
-//! filled. So the demo takes no more of it than it can send in good time, says what it leaves out, and waits
-//! for nothing that is no file.
+//! The tree may be huge, or change while it is read, as a temp folder does. So the demo limits how much it sends,
+//! reports what it leaves out, and never blocks on anything that is not a regular file.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -14,9 +13,9 @@ use crate::activator::platform;
 use crate::cli::exit::CliError;
 use crate::cli::terminal;
 
-/// Folders that hold what tools made.
+/// Folders with tool-generated content, which are skipped.
 const LEFT_OUT: [&str; 2] = ["target", ".git"];
-/// The most unreadable entries that are named.
+/// The maximum number of unreadable entries that are reported by name.
 const MOST_NAMED: u64 = 10;
 /// How often the search for files reports its progress.
 const PACE: Duration = Duration::from_secs(5);
@@ -24,13 +23,13 @@ const PACE: Duration = Duration::from_secs(5);
 /// How much of a tree is sent.
 #[derive(Clone, Copy, Debug)]
 struct Limits {
-    /// Files at most.
+    /// The maximum number of files.
     files: usize,
-    /// Bytes of all of them.
+    /// The maximum total size, in bytes.
     bytes: u64,
-    /// Bytes of one.
+    /// The maximum size of one file, in bytes.
     file: u64,
-    /// Entries looked at to find them.
+    /// The maximum number of directory entries to scan.
     entries: u64,
 }
 
@@ -41,7 +40,7 @@ const LIMITS: Limits = Limits { files: 10_000, bytes: 128 << 20, file: 20 << 20,
 pub(super) struct Item {
     /// Its identifier, counted from 0.
     pub(super) id: u64,
-    /// Its name, for people.
+    /// Its display name.
     pub(super) name: String,
     /// Its size when it was found.
     pub(super) size: u64,
@@ -64,8 +63,8 @@ impl Item {
     }
 }
 
-/// Reads a file that may have become anything since it was found: a pipe that nobody writes to, or one that
-/// grows for ever.
+/// Reads a file of at most `most` bytes. Since it was found, it may have been replaced by a pipe with no writer, or may
+/// be growing without end.
 fn read_file(path: &Path, most: u64) -> io::Result<Vec<u8>> {
     let file = platform::open_without_waiting(path)?;
     if !file.metadata()?.is_file() {
@@ -79,7 +78,7 @@ fn read_file(path: &Path, most: u64) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Everything to send, and how much is not sent.
+/// The items to send, and the number that were skipped.
 #[derive(Debug, Default)]
 pub(super) struct Source {
     /// The items in order.
@@ -89,14 +88,14 @@ pub(super) struct Source {
 }
 
 impl Source {
-    /// This many messages of that size, each with different bytes.
+    /// `count` messages of `size` bytes, each with different content.
     pub(super) fn synthetic(count: u64, size: u64) -> Self {
         let item = |id| Item { id, name: format!("message {id}"), size, content: Content::Synthetic };
         Self { items: (0..count).map(item).collect(), skipped: 0 }
     }
 
-    /// The regular files below a folder, in order of their names; links are not followed. Or the one file of
-    /// that path. Looks at the tree; call it where blocking is allowed.
+    /// The regular files below a folder, in name order and without following links. If `root` is a file, only that
+    /// file. Scans the tree, so call it where blocking is allowed.
     pub(super) fn files(root: &Path) -> Result<Self, CliError> {
         Self::files_within(root, LIMITS)
     }
@@ -114,7 +113,7 @@ impl Source {
     }
 }
 
-/// A walk through a tree, and what it has found.
+/// The state of a directory scan.
 struct Search {
     limits: Limits,
     source: Source,
@@ -133,7 +132,7 @@ impl Search {
         Self { limits, source, bytes: 0, entries: 0, unreadable: 0, beyond: (0, 0), told }
     }
 
-    /// Depth first, in the order of names, until there is enough.
+    /// Scans depth first, in name order, until the entry limit is reached.
     fn walk(&mut self, root: &Path) {
         let mut ahead = vec![root.to_owned()];
         while let Some(path) = ahead.pop() {
@@ -146,14 +145,14 @@ impl Search {
             match fs::symlink_metadata(&path) {
                 Ok(kind) if kind.is_dir() || path == root => self.open(&path, &mut ahead),
                 Ok(kind) if kind.is_file() => self.find(path, kind.len()),
-                // Sockets, pipes, devices and links are no files.
+                // Skip sockets, pipes, devices and links.
                 Ok(_) => {}
                 Err(error) => self.skip(&path, &error),
             }
         }
     }
 
-    /// Puts what is in a folder at the head of what is ahead.
+    /// Pushes a folder's entries onto the stack `ahead`, so that they are visited next.
     fn open(&mut self, folder: &Path, ahead: &mut Vec<PathBuf>) {
         let entries = match fs::read_dir(folder) {
             Ok(entries) => entries,
@@ -198,7 +197,7 @@ impl Search {
         }
     }
 
-    /// Says what is left out.
+    /// Reports the skipped entries and returns the result.
     fn finish(mut self) -> Source {
         if self.unreadable > MOST_NAMED {
             terminal::remark(format_args!(
@@ -305,7 +304,7 @@ mod tests {
         let limits = Limits { files: 9, bytes: 10, file: 10, entries: 100 };
         assert_eq!(names(limits), ("acef".to_owned(), 2));
         assert_eq!(names(Limits { files: 2, ..limits }), ("ac".to_owned(), 4));
-        // Which entries a folder gives first is the system's choice; the folder itself is one of the three.
+        // The operating system decides the order of a folder's entries. The folder itself counts as one of the three.
         let (taken, skipped) = names(Limits { entries: 3, ..limits });
         assert_eq!(taken.len() + usize::try_from(skipped).unwrap(), 2);
     }

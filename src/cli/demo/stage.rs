@@ -1,5 +1,5 @@
-//! The stage of the demo: emulator, database with its objects, activator with the handler, all in one
-//! process except the handlers.
+//! The demo's environment: the emulator, the database with its objects, and the activator. Only the handlers run in
+//! separate processes.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -124,11 +124,11 @@ impl Stage {
         }
     }
 
-    /// Stops the activator gracefully, and returns what it did.
+    /// Stops the activator gracefully, and returns its statistics.
     pub(super) async fn stop_activator(&self) -> Handlers {
         let activator = self.activator.lock().unwrap_or_else(PoisonError::into_inner).take();
         if let Some(RunningActivator { stop, task }) = activator {
-            // Whether it is gone already or stops now, its task ends.
+            // The task ends whether the activator has already exited or stops now.
             let _ = stop.send(()).await;
             let _ = task.await;
         }
@@ -163,7 +163,7 @@ async fn create_database(emulator: &Emulator) -> Result<Broker, CliError> {
     let server = format!("{},{}", address.ip(), address.port());
     let options =
         BrokerOptions::new(&server, "sa", emulator.password())?.with_encryption(Encryption::LoginOnly);
-    // The server is in this process: it is slow where the machine is, and never gone.
+    // The server runs in this process. It can be slow on a slow machine but never unreachable, so no timeout is needed.
     let options = options.with_command_timeout(None);
     let master = Broker::with_options(options.clone()).await?;
     master.batch(&format!("CREATE DATABASE [{DATABASE}];")).await?;

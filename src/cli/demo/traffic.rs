@@ -23,25 +23,25 @@ use crate::client::{
     OutgoingMessage, PoolOptions, Receiver, ServiceName,
 };
 
-/// Dialogs side by side, and tasks that send on them.
+/// The number of concurrent dialogs, and of tasks that send on them.
 const WIDTH: usize = 8;
-/// Messages of one request to the server.
+/// The maximum number of messages in one request to the server.
 const CHUNK_MESSAGES: usize = 100;
-/// Bytes of one request to the server, unless one file is larger.
+/// The maximum size of one request to the server, unless a single file is larger.
 const CHUNK_BYTES: u64 = 4 << 20;
-/// Kilobytes under way at most, so that a large tree does not end up in memory as a whole.
+/// The maximum kilobytes in flight, so that a large tree is not held in memory all at once.
 const MOST_UNDER_WAY: u32 = 256 << 10;
-/// What one request to the server counts at most, so that all tasks together stay below the limit.
+/// The largest share of that limit that one request takes, so that all tasks together stay below it.
 const MOST_OF_ONE: u32 = MOST_UNDER_WAY / (2 * WIDTH as u32);
 /// How often progress is printed without a progress bar.
 const PACE: Duration = Duration::from_secs(10);
 /// How long the targets may take to end the dialogs after the last reply.
 const FAREWELL: Duration = Duration::from_secs(15);
 
-/// Requests under way, with their share of the memory limit.
+/// Requests in flight, with their share of the memory limit.
 type Requests = Ledger<Arc<OwnedSemaphorePermit>>;
 
-/// What the traffic came to.
+/// The result of sending and verifying.
 pub(super) struct Outcome {
     pub(super) counts: Counts,
     pub(super) received: u64,
@@ -49,10 +49,10 @@ pub(super) struct Outcome {
     pub(super) skipped: u64,
 }
 
-/// What senders and collector share.
+/// The state shared by the senders and the collector.
 struct TrafficState {
     ledger: Mutex<Requests>,
-    /// Counts what arrived, so that waiting for it can see progress.
+    /// Counts arrivals, so that the wait for replies can detect progress.
     progress: watch::Sender<u64>,
     under_way: Arc<Semaphore>,
     pool: DialogPool,
@@ -61,13 +61,13 @@ struct TrafficState {
 }
 
 impl TrafficState {
-    /// Held for one entry; what a panicking task left is whole.
+    /// The lock is held for one update at a time, so the ledger is still consistent after a task panics.
     fn ledger(&self) -> std::sync::MutexGuard<'_, Requests> {
         self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-/// Sends everything, waits for the replies, takes leave of the dialogs.
+/// Sends everything, waits for the replies, and closes the dialogs.
 pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<Outcome, CliError> {
     let options = PoolOptions::default()
         .width(WIDTH)
@@ -106,7 +106,7 @@ pub(super) async fn run(stage: &Stage, source: &Source, quiet: bool) -> Result<O
     Ok(Outcome { counts, received, lost, skipped: skipped + source.skipped })
 }
 
-/// Where no bar is drawn, a line from time to time says that it goes on.
+/// Prints a progress line periodically when no progress bar is drawn.
 async fn tell_progress(shared: &TrafficState) -> Infallible {
     let mut pace = tokio::time::interval_at(Instant::now() + PACE, PACE);
     loop {
@@ -126,7 +126,7 @@ fn collector_error(ended: Result<Result<(), CliError>, tokio::task::JoinError>) 
     }
 }
 
-/// Sends in parallel; answers how many items could not be read.
+/// Sends in parallel. Returns how many items could not be read.
 async fn send_all(shared: &Arc<TrafficState>, source: &Source) -> Result<u64, CliError> {
     let mut chunks = chunks(&source.items).into_iter();
     let mut senders = JoinSet::new();
@@ -146,7 +146,7 @@ async fn send_all(shared: &Arc<TrafficState>, source: &Source) -> Result<u64, Cl
     }
 }
 
-/// Cuts the items into requests by number and by bytes.
+/// Splits the items into requests, limited by count and by size.
 fn chunks(items: &[Item]) -> Vec<&[Item]> {
     let mut chunks = Vec::new();
     let (mut start, mut bytes) = (0, 0);
@@ -163,7 +163,7 @@ fn chunks(items: &[Item]) -> Vec<&[Item]> {
     chunks
 }
 
-/// Reads, enters and sends one request's worth of items; answers how many could not be read.
+/// Reads, records and sends one request's worth of items. Returns how many could not be read.
 async fn send_chunk(shared: Arc<TrafficState>, items: Vec<Item>) -> Result<u64, CliError> {
     let kilobytes = items.iter().map(|item| item.size).sum::<u64>() / 1024 + 1;
     let share = u32::try_from(kilobytes).unwrap_or(MOST_OF_ONE).min(MOST_OF_ONE);
@@ -193,7 +193,7 @@ struct Read {
     skipped: u64,
 }
 
-/// An item that cannot be read is named and left out; the rest goes on.
+/// Reads the items. An unreadable item is reported and skipped.
 fn read_items(items: Vec<Item>) -> Read {
     let mut read = Read { readable: Vec::with_capacity(items.len()), skipped: 0 };
     for item in items {
@@ -208,7 +208,7 @@ fn read_items(items: Vec<Item>) -> Read {
     read
 }
 
-/// Waits until nothing is open, or nothing has come for too long.
+/// Waits until every request has a reply, or until no reply has arrived for `PATIENCE`.
 async fn wait_for_replies(shared: &TrafficState) {
     let mut progress = shared.progress.subscribe();
     while shared.ledger().open() > 0 {
@@ -285,7 +285,7 @@ fn check_reply(shared: &TrafficState, message: &Message) {
     }
 }
 
-/// A bar on a terminal, nothing elsewhere.
+/// A progress bar that is only drawn on a terminal.
 fn progress_bar(length: u64, quiet: bool) -> ProgressBar {
     let target = if quiet { ProgressDrawTarget::hidden() } else { ProgressDrawTarget::stderr() };
     let style = ProgressStyle::with_template("{bar:40} {pos} of {len} verified, {per_sec}, {eta} left");

@@ -1,4 +1,4 @@
-//! `doctor`: why messages do not arrive, with the statement that fixes it.
+//! `doctor`: diagnoses why messages do not arrive, and prints the statement that fixes it.
 //!
 //! It takes a snapshot of a server, or reads a saved one. `crate::diagnosis` evaluates it.
 

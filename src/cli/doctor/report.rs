@@ -1,5 +1,4 @@
-//! A diagnosis as text for people. Colours only where a terminal shows them; all other control characters
-//! are escaped.
+//! Formats a diagnosis as text. Colours are used only on a terminal, and all other control characters are escaped.
 
 use std::fmt::Write;
 
@@ -11,7 +10,7 @@ use crate::diagnosis::watching::other_ids;
 use crate::diagnosis::{Check, Diagnosis, Finding, Severity};
 use crate::printable;
 
-/// The findings, the worst first, what was not seen, and a summary.
+/// The findings, worst first, then the parts that the login could not read, and a summary.
 pub(super) fn diagnosis(snapshot: &Snapshot, diagnosis: &Diagnosis) -> String {
     let mut text = String::new();
     for finding in &diagnosis.findings {
@@ -41,7 +40,7 @@ pub(super) fn checks(checks: &[Check]) -> String {
     format!("{}\n{}", table(&rows), table(&others))
 }
 
-/// What it is about and what is wrong; what shows it; the statement on lines of its own, to be copied.
+/// Formats a finding: its subject and problem, the evidence, and the fix on separate lines for copying.
 pub(in crate::cli) fn describe(finding: &Finding) -> String {
     let word = finding.severity.word();
     let head = format!("{word}: {}: {} [{}]", finding.subject, finding.seen, finding.id);
@@ -52,7 +51,7 @@ pub(in crate::cli) fn describe(finding: &Finding) -> String {
         Severity::Warning => style(word).yellow(),
         Severity::Info => style(word).cyan(),
     };
-    // The first line begins at the margin; the colour comes last, since it takes no room.
+    // The first line is not indented. Colour is added after wrapping, because its escape codes have no width.
     let head = head.trim_start().strip_prefix(word).unwrap_or(&head);
     format!("{coloured}{head}{evidence}    {}\n", style(printable::lines(&finding.cure)).bold())
 }

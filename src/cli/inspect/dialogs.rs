@@ -7,7 +7,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
 use crate::client::inspect::snapshot::CONVERSATIONS;
 
-/// What the look needs to see.
+/// The snapshot parts that this command needs.
 pub(super) const PARTS: &[&str] = &["services", "conversations"];
 
 pub(in crate::cli) async fn run(

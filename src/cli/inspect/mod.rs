@@ -35,7 +35,7 @@ impl Arguments {
     }
 }
 
-/// Shows rows: as JSON, as a table, or says that there are none.
+/// Prints rows as JSON or as a table. An empty table is replaced by the text `nothing`.
 pub(super) fn show<T: Serialize, const N: usize>(
     is_json: bool,
     rows: &[T],
@@ -72,7 +72,7 @@ fn in_columns<T, const N: usize>(
     table(&all)
 }
 
-/// Says what this login does not see, beside the rows.
+/// Reports on standard error which data this login cannot see, and the permission it needs.
 fn remark_hidden(is_hidden: bool, what: &str, right: &str) {
     if is_hidden {
         terminal::remark(format_args!("{what}: not visible to this login without {right}"));

@@ -9,7 +9,7 @@ use crate::cli::terminal;
 use crate::client::inspect::snapshot::HELD_MESSAGES;
 use crate::diagnosis::age;
 
-/// What the look needs to see.
+/// The snapshot parts that this command needs.
 pub(super) const PARTS: &[&str] = &["held", "outgoing"];
 
 pub(in crate::cli) async fn run(

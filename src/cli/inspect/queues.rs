@@ -6,7 +6,7 @@ use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::diagnosis::age;
 
-/// What the look needs to see.
+/// The snapshot parts that this command needs.
 pub(super) const PARTS: &[&str] = &["queues", "notifications", "monitors", "contents", "kept", "jobs"];
 
 pub(in crate::cli) async fn run(

@@ -15,7 +15,7 @@ use crate::cli::stop::StopSignals;
 use crate::cli::terminal;
 use crate::client::inspect::snapshot::Snapshot;
 
-/// Rows of each table: a page has to hold them all.
+/// The maximum number of rows per table, so that all tables fit on one screen.
 const ROWS: usize = 12;
 
 #[derive(Debug, clap::Args)]
@@ -31,7 +31,7 @@ pub(in crate::cli) struct Arguments {
     rounds: Option<u32>,
 }
 
-/// One look as JSON.
+/// One refresh as JSON.
 #[derive(Serialize)]
 struct Round<'a> {
     server: &'a str,
@@ -110,8 +110,8 @@ fn json(seen: &Snapshot) -> Result<String, CliError> {
         .map_err(|error| CliError::usage("cannot write the output as JSON").because(error))
 }
 
-/// The page: the longest queues with what came and went, dialogs by state, the oldest messages that wait, and
-/// waits that mean trouble.
+/// The page: the longest queues with their rate of change, dialogs by state, the oldest pending messages, and waits
+/// that indicate a problem.
 fn page(seen: &Snapshot, before: Option<&Snapshot>, every: Duration) -> String {
     let time = seen.server.taken.get(..19).unwrap_or_default().replace('T', " ");
     let mut text = format!("{}  {}  {time} UTC\n\n", seen.server.name, seen.server.database);

@@ -9,17 +9,17 @@ use crate::client::inspect::snapshot::{Conversations, Monitor, Outgoing, Queue, 
 use crate::client::quote;
 use crate::diagnosis::held_reason;
 
-/// One queue. `None` is what the login does not see.
+/// One queue. `None` means that the login cannot see the value.
 #[derive(Debug, PartialEq, Serialize)]
 pub(in crate::cli) struct QueueRow {
     pub(in crate::cli) queue: String,
     /// Whether messages can be received.
     pub(in crate::cli) receive: bool,
-    /// Messages in it, as the server counts them by itself.
+    /// The number of messages, from the count that the server maintains.
     pub(in crate::cli) messages: Option<i64>,
     /// Age of the oldest among the first messages that are ready.
     pub(in crate::cli) oldest_seconds: Option<i64>,
-    /// The procedure that the server starts.
+    /// Its activation procedure.
     pub(in crate::cli) activation: Option<String>,
     /// The services that event notifications for it go to.
     pub(in crate::cli) notifies: Vec<String>,
@@ -28,7 +28,7 @@ pub(in crate::cli) struct QueueRow {
     pub(in crate::cli) waiting: Option<i32>,
     /// Activated procedures that run.
     pub(in crate::cli) running: Option<i32>,
-    /// Its jobs that run, and those that wait for a retry or for a handler. They have left the queue.
+    /// Its running jobs, and those waiting for a retry or a handler. Jobs have already left the queue.
     pub(in crate::cli) jobs_running: Option<i64>,
     pub(in crate::cli) jobs_waiting: Option<i64>,
 }
@@ -47,7 +47,7 @@ impl QueueRow {
         }
     }
 
-    /// What starts its readers.
+    /// The activation procedure and event notifications that start its readers.
     pub(in crate::cli) fn started_by(&self) -> Vec<String> {
         let events = self.notifies.iter().map(|service| format!("event to {service}"));
         self.activation.iter().cloned().chain(events).collect()
@@ -103,13 +103,13 @@ pub(in crate::cli) struct DialogRow {
     pub(in crate::cli) side: &'static str,
     pub(in crate::cli) state: &'static str,
     pub(in crate::cli) count: i64,
-    /// Age of the oldest, where the server keeps what tells it.
+    /// The age of the oldest, if the server keeps the data to compute it.
     pub(in crate::cli) oldest_days: Option<i64>,
     /// One of them, for `doctor --conversation`.
     pub(in crate::cli) example: String,
 }
 
-/// The most first.
+/// The dialog rows, largest count first.
 pub(in crate::cli) fn dialogs(seen: &Snapshot) -> Vec<DialogRow> {
     let mut rows: Vec<DialogRow> = Vec::new();
     for it in &seen.conversations {
@@ -178,7 +178,7 @@ pub(in crate::cli) struct OutboxRow {
     pub(in crate::cli) to: String,
     pub(in crate::cli) messages: i64,
     pub(in crate::cli) oldest_seconds: i64,
-    /// Why, in a few words; `None` where only the server's own text is known.
+    /// A short explanation. `None` if only the server's own text is known.
     pub(in crate::cli) reason: Option<&'static str>,
     pub(in crate::cli) cure: Option<&'static str>,
     /// The server's text.

@@ -8,7 +8,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::client::inspect::snapshot::Snapshot;
 use crate::diagnosis::{WAIT_TYPES, is_trouble};
 
-/// What the look needs to see.
+/// The snapshot parts that this command needs.
 pub(super) const PARTS: &[&str] = &["waits"];
 
 /// One wait type since the start of the server.

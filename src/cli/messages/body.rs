@@ -55,8 +55,7 @@ enum Form {
 }
 
 impl BodyArguments {
-    /// The body as it is sent, made of this argument if there is one. `-` is standard input, which is read to
-    /// its end.
+    /// The body to send, built from `argument` if there is one. `-` is standard input, which is read to its end.
     pub(in crate::cli) fn read(&self, argument: Option<&str>) -> Result<Body, CliError> {
         let body = self.read_request(argument)?;
         let Some(charset) = self.named_charset() else { return Ok(body) };
@@ -76,7 +75,8 @@ impl BodyArguments {
         )))
     }
 
-    /// The same for a request. There `--encoding` also names the encoding of the reply, so it suits every form.
+    /// Like `read`, for a request. There `--encoding` also names the encoding of the reply, so it is accepted with
+    /// every form.
     pub(super) fn read_request(&self, argument: Option<&str>) -> Result<Body, CliError> {
         let body = match (argument, self.file.as_deref()) {
             (Some(_), Some(_)) => {

@@ -39,16 +39,16 @@ impl DialogArguments {
     }
 }
 
-/// The dialog that messages go on.
+/// The dialog on which messages are sent.
 pub(super) struct Way {
     broker: Broker,
     state: State,
 }
 
 enum State {
-    /// To be begun with the first messages, in this group.
+    /// A dialog that begins with the first messages, in this group.
     Planned(DialogBuilder, ConversationGroup),
-    /// Begun here.
+    /// A dialog that this command has begun.
     Begun(Dialog, ConversationGroup),
     /// An existing dialog that this command did not begin.
     Found(Dialog),
@@ -76,7 +76,7 @@ impl Way {
         Self { broker, state: State::Planned(planned, group) }
     }
 
-    /// A conversation that is there.
+    /// Uses an existing conversation.
     pub(super) fn go_on(broker: Broker, conversation: ConversationHandle) -> Self {
         let dialog = broker.attach(conversation);
         Self { broker, state: State::Found(dialog) }
@@ -127,7 +127,7 @@ impl Way {
         Ok(())
     }
 
-    /// Prints which conversation it was, and warns if it has already failed.
+    /// Prints the conversation's handle and group, and warns if it has already failed.
     pub(super) async fn say(&self) -> Result<ExitStatus, CliError> {
         let (conversation, group) = match &self.state {
             State::Planned(..) => return Ok(ExitStatus::Done),

@@ -16,7 +16,7 @@ use crate::client::{
 
 /// How many conversations are listed at once.
 const PAGE: u32 = 1_000;
-/// How many are ended side by side.
+/// How many conversations are ended concurrently.
 const SIDE_BY_SIDE: usize = 8;
 
 const EXAMPLES: &str = "Examples:
@@ -209,7 +209,7 @@ impl EndArguments {
                         ended += 1;
                         deleted.add(losses);
                     }
-                    // Another session was faster.
+                    // Another session ended it first.
                     Err(error) if error.kind() == ErrorKind::DialogOver => {}
                     Err(error) if error.is_unreachable() => return Err(error.into()),
                     Err(error) => {
@@ -226,7 +226,7 @@ impl EndArguments {
         Ok(if failed == 0 { ExitStatus::Done } else { ExitStatus::NotWell })
     }
 
-    /// Ends a conversation whatever that deletes.
+    /// Ends a conversation, even if that deletes messages.
     #[allow(clippy::disallowed_methods, reason = "the user has confirmed it, or nothing is deleted")]
     async fn end_one(&self, broker: &Broker, conversation: ConversationHandle) -> Result<(), Error> {
         let dialog = broker.attach(conversation);

@@ -13,7 +13,7 @@ struct Line<'a> {
     body: BodyFields,
 }
 
-/// The line without its end.
+/// Formats a message as JSON, without a trailing newline.
 pub(super) fn line(message: &Message, decoding: Decoding) -> String {
     let line = Line { header: Header::of(message), body: Content::of(&message.body, decoding).into_fields() };
     serde_json::to_string(&line).expect("texts and numbers are always JSON")

@@ -57,7 +57,7 @@ impl<'a> LossCounter<'a> {
         Self { broker, is_abrupt, only, unread: BTreeMap::new() }
     }
 
-    /// What ending a conversation of this service deletes.
+    /// Counts the messages that ending a conversation of this service would delete.
     pub(super) async fn count(
         &mut self,
         service: Option<ServiceName>,

@@ -1,6 +1,6 @@
-//! Messages from the command line: send, receive, peek, tail, request, and what is done to one conversation.
+//! The message commands: `send`, `receive`, `peek`, `tail`, `request`, `end` and `timer`.
 //!
-//! A message is one JSON object a line, with the names of the feed protocol (`Header`, `BodyFields`).
+//! Each message is one line of JSON, with the field names of the feed protocol (`Header`, `BodyFields`).
 
 mod body;
 mod body_forms;

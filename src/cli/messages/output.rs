@@ -13,9 +13,9 @@ use std::time::{Duration, Instant};
 use crate::activator::{output_pipe, unbuffered_output};
 use crate::printable;
 
-/// How often it is looked whether the reader has read on.
+/// The interval between checks of how much the reader has consumed.
 const LOOK: Duration = Duration::from_millis(1);
-/// How long a reader that is still there is waited for after an interruption.
+/// How long to wait after an interruption for a reader that is still connected.
 const GRACE: Duration = Duration::from_secs(2);
 
 /// The outcome of writing some lines.
@@ -29,20 +29,20 @@ pub(super) struct Written {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum End {
-    /// Nobody reads any more, or the disk is full.
+    /// The reader has closed the pipe, or the disk is full.
     Closed,
     /// The command was asked to stop.
     Interrupted,
 }
 
-/// What the thread that writes has done.
+/// The progress of the writer thread.
 #[derive(Debug, Default)]
 struct Progress {
     bytes: AtomicU64,
     stop: AtomicBool,
 }
 
-/// Writes lines to standard output until `interrupted` comes, and waits until they are read.
+/// Writes lines to standard output until `interrupted` completes, and waits until they are read.
 pub(super) async fn write(mut lines: Vec<String>, interrupted: impl Future<Output = ()>) -> Written {
     for line in &mut lines {
         if let Cow::Owned(escaped) = printable::line(line) {
@@ -60,7 +60,7 @@ pub(super) async fn write(mut lines: Vec<String>, interrupted: impl Future<Outpu
         outcome = &mut writing => (!matches!(outcome, Ok(Ok(())))).then_some(End::Closed),
         () = &mut interrupted => {
             progress.stop.store(true, Ordering::Relaxed);
-            // A reader that does not read on may hold up the line that is being written for ever.
+            // A stalled reader could block the current write forever.
             let _ = tokio::time::timeout(GRACE, &mut writing).await;
             Some(End::Interrupted)
         }
@@ -104,8 +104,8 @@ fn write_all(lines: &[String], progress: &Progress) -> io::Result<()> {
     Ok(())
 }
 
-/// Waits until all that was written is read or nobody is there to read it; answers how much was. A reader that
-/// is still there at `until` will read it.
+/// Waits until all written bytes are read or the reader has gone, and returns how many were read. A reader that is
+/// still connected at `until` is assumed to read the rest.
 async fn read_of(written: u64, until: Option<Instant>) -> u64 {
     loop {
         let Some(pipe) = output_pipe().filter(|pipe| pipe.unread > 0) else { return written };

@@ -1,6 +1,6 @@
 //! Turns one line of `send --lines` into a message. Pure.
 //!
-//! A line never becomes an empty message by accident: a key that means nothing here is an error.
+//! An unknown key is an error, so a line never becomes an empty message by accident.
 
 use std::fmt;
 
@@ -19,11 +19,11 @@ const BODY_FORMS: &str = r#"write {"text": "..", "encoding": "utf-8"}, {"base64"
 
 /// The keys that make the message.
 const KEYS: [&str; 3] = ["type", "body", "headers"];
-/// Keys that `receive` and `peek` print. They are ignored beside a body.
+/// Keys that `receive` and `peek` print. They are ignored if the line has a body.
 const RECEIVED_KEYS: [&str; 7] =
     ["conversation", "group", "service", "contract", "sequence", "priority", "enqueued"];
-/// Keys that `dlq show` and the feed protocol add. Users' own JSON has such keys too, so they are ignored only
-/// beside a conversation.
+/// Keys that `dlq show` and the feed protocol add. Users' own JSON has such keys too, so they are ignored only if the
+/// line has a `conversation`.
 const ADDED_KEYS: [&str; 8] = ["id", "parked", "queue", "attempts", "cause", "reason", "length", "attempt"];
 /// A body that has only these keys describes bytes. Any other object is the user's JSON.
 const BODY_KEYS: [&str; 5] = ["text", "encoding", "bom", "base64", "hex"];
@@ -31,12 +31,12 @@ const BODY_KEYS: [&str; 5] = ["text", "encoding", "bom", "base64", "hex"];
 /// The longest `headers` object, in bytes.
 const LONGEST_HEADERS: usize = 16 << 20;
 
-/// What the options say about every line.
+/// The options that apply to every line.
 #[derive(Clone, Debug)]
 pub(super) struct LineFormat {
-    /// The type of a line that names none.
+    /// The message type for lines that do not specify one.
     pub(super) message_type: MessageTypeName,
-    /// The encoding of text that names none.
+    /// The encoding for text that does not specify one.
     pub(super) encoding: Charset,
     pub(super) max_depth: usize,
 }
@@ -168,7 +168,7 @@ fn not_json(error: &serde_json::Error) -> String {
 struct Fields<'a>(Vec<(String, &'a RawValue)>);
 
 impl<'a> Fields<'a> {
-    /// No line, description of a body or envelope has more members.
+    /// The maximum number of members in a line, a body description or an envelope.
     const MOST: usize = 1_000;
 
     fn parse(json: &'a str) -> serde_json::Result<Self> {

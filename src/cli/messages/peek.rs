@@ -1,4 +1,4 @@
-//! `peek` and `tail`: the messages of a queue, which stay where they are.
+//! `peek` and `tail`: print the messages of a queue without removing them.
 
 use std::time::{Duration, Instant};
 
@@ -15,7 +15,7 @@ use crate::client::{ConversationHandle, QueueLocation, QueueName};
 const PAUSE: Duration = Duration::from_millis(200);
 /// The pause after a slow poll is this many times as long as the poll, to limit the load on a long queue.
 const REST: u32 = 20;
-/// How many messages one look of `tail` brings.
+/// The maximum number of messages that one poll of `tail` fetches.
 const AT_ONCE: u32 = 100;
 
 const PEEK_EXAMPLES: &str = "Examples:
@@ -70,7 +70,8 @@ pub(in crate::cli) async fn peek(
     Ok(ExitStatus::Done)
 }
 
-/// Prints messages as they come, until it is interrupted. What is received within a pause is missed.
+/// Prints messages as they arrive, until interrupted. It misses a message that arrives and is received between two
+/// polls.
 pub(in crate::cli) async fn tail(
     arguments: &TailArguments,
     environment: &Environment,

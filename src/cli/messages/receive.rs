@@ -31,7 +31,7 @@ use crate::client::{
 const AT_ONCE: u32 = 100;
 /// How much longer the queue is read when the connection was lost during the wait.
 const WAIT_AFTER_OUTAGE: Duration = Duration::from_secs(1);
-/// How long the server gets to take messages back after an error or an interrupt.
+/// How long the server gets to return messages to the queue after an error or an interrupt.
 const CLOSE_AFTER_ERROR: Duration = Duration::from_millis(500);
 
 const EXAMPLES: &str = "Examples:

@@ -1,4 +1,4 @@
-//! `request`: sends a message and waits for what comes back on its dialog.
+//! `request`: sends a message and waits for the reply on its dialog.
 
 use std::time::{Duration, Instant};
 
@@ -112,8 +112,8 @@ pub(in crate::cli) async fn request(
     }
 }
 
-/// Scripts give `--encoding utf-8` for the request alone, to services that reply in `nvarchar`, and the other way
-/// round. So these two encodings are only expected of the reply.
+/// Scripts pass `--encoding utf-8` for the request to services that reply in `nvarchar`, and the other way round. So
+/// for the reply, these two encodings are only a hint.
 fn decoding_of_reply(named: Option<BodyEncoding>) -> Decoding {
     match named {
         Some(BodyEncoding::Text(charset @ (Charset::Utf8 | Charset::Utf16))) => Decoding::Expected(charset),
@@ -181,7 +181,7 @@ impl Asked {
         Ok(session.commit().await?)
     }
 
-    /// Ends a dialog that nobody waits for any more, and reports the state of the request.
+    /// Ends the dialog after the wait has timed out, and reports the state of the request.
     async fn unanswered(&self, wait: Duration) -> Result<CliError, CliError> {
         let status = self.broker.delivery_status(self.conversation).await?;
         self.end().await?;

@@ -114,7 +114,7 @@ enum Places<'a> {
     On(ConversationHandle),
 }
 
-/// What the arguments without a name mean: two services and a body, or a body alone.
+/// Interprets the positional arguments: two services and a body, or only a body.
 fn read_words(
     words: &[String],
     conversation: Option<ConversationHandle>,

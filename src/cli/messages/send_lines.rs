@@ -130,7 +130,7 @@ impl Source {
     }
 }
 
-/// How far sending has come. It outlives the sending, which an error or a signal can end at any point.
+/// The progress of sending. It outlives the send future, which an error or a signal can end at any point.
 #[derive(Default)]
 pub(super) struct Progress {
     sent: u64,

@@ -82,7 +82,7 @@ pub(super) async fn run_in(
     }
 }
 
-/// The error with the place in the script: the server counts the lines of a batch.
+/// Adds the position in the script to an error. The server's line number is relative to the batch.
 fn placed(batch: &Batch, error: Error) -> CliError {
     let line = error.server().filter(|it| it.procedure.is_empty()).map_or(0, |it| it.line);
     error.during(format_args!("running {}", batch.place(line))).into()

@@ -1,7 +1,7 @@
-//! Everything that keeps the overview from being green, each with its page and the action that fixes it. Pure.
+//! The problems that the overview shows, each with its page and the action that fixes it. Pure.
 //!
-//! `findings` has the findings of `doctor`, `applications` what the activator reports, and `backlogs` the messages
-//! that wait without either of them saying why. A problem replaces those that are only its consequences.
+//! `findings` converts the findings of `doctor`, and `applications` the activator's reports. `backlogs` covers waiting
+//! messages that neither explains. A problem replaces those that are only its consequences.
 
 mod applications;
 mod backlogs;
@@ -16,7 +16,7 @@ use crate::client::counted;
 
 pub(super) use applications::health_of_application;
 
-/// How much attention something needs, the most first.
+/// How much attention something needs, most urgent first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Health {
     Stuck,
@@ -74,7 +74,7 @@ pub(super) enum Remedy {
     ResumeApplication(String),
 }
 
-/// The worst first, and among equally bad ones those that a button fixes.
+/// Collects all problems, worst first. Among equally bad ones, those with a fix button come first.
 pub(super) fn find(seen: &Observation, activator: Option<&Loaded<Arc<Status>>>) -> Vec<Problem> {
     let mut problems = findings::of_doctor(seen);
     if let Some(status) = activator {
@@ -90,7 +90,7 @@ impl Problem {
         self.queues.contains(&queue.id) || self.services.iter().any(|name| queue.services.contains(name))
     }
 
-    /// What it means for a queue. A problem of one of its services does not stop the queue itself.
+    /// The health of a queue given this problem. A problem with one of its services does not stop the queue itself.
     pub(super) fn health_of(&self, queue: &QueueView) -> Health {
         match self.concerns(queue) {
             true if self.queues.contains(&queue.id) => self.health,
@@ -99,7 +99,7 @@ impl Problem {
         }
     }
 
-    /// Sums up another database. `None` if everything is flowing there.
+    /// Summarizes another database as one problem. `None` if it is healthy.
     pub(super) fn of_database(seen: &Observation) -> Option<Self> {
         let name = seen.snapshot.database();
         let problems: Vec<&Self> = seen.problems.iter().filter(|it| it.health.is_problem()).collect();
