@@ -27,7 +27,7 @@ pub(crate) fn object_permission<'a>(object: &'a str, permission: &'a str) -> Sta
     .bind("@permission", "nvarchar(128)", Argument::Text(permission))
 }
 
-/// Who the login is in this database. Returns one row: `database_name`, `user_name`, `is_db_owner` and
+/// The login's identity in this database. Returns one row: `database_name`, `user_name`, `is_db_owner` and
 /// `sees_definitions`.
 pub(crate) const DATABASE_USER: &str = "SELECT DB_NAME() AS database_name, USER_NAME() AS user_name, \
      IS_MEMBER(N'db_owner') AS is_db_owner, \

@@ -7,17 +7,17 @@ use std::time::Duration;
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, Message, SqlValue};
 
-/// The object ids of the library's tables of messages, NULL for a missing one. `jobs` is NULL unless the work items have
-/// the columns for jobs.
+/// The object ids of the library's message tables, with NULL for a missing table. `jobs` is NULL unless
+/// `ssbroker.work_items` has the columns for jobs.
 pub(crate) const MESSAGE_TABLES: &str = "SELECT OBJECT_ID(N'ssbroker.attempts', N'U') AS attempts, \
      OBJECT_ID(N'ssbroker.dead_letters', N'U') AS dead_letters, OBJECT_ID(N'ssbroker.retries', N'U') AS \
      retries, OBJECT_ID(N'ssbroker.work_items', N'U') AS work_items, OBJECT_ID(N'ssbroker.handled_messages', \
      N'U') AS handled_messages, CAST(COL_LENGTH(N'ssbroker.work_items', N'lost_leases') AS int) AS jobs;";
 
-/// How many messages one text of [`open_ledger`] takes: the smallest that holds them is used.
+/// The batch sizes for which [`open_ledger`] has a statement text. It uses the smallest size that fits the messages.
 pub(crate) const LEDGER_SIZES: [usize; 4] = [1, 8, 40, 200];
 
-/// A message that goes to a table of the library, with what is to be kept about its failures.
+/// A message that moves to one of the library's tables, with the failure details to store.
 #[derive(Clone, Debug)]
 pub(crate) struct Failed {
     pub(crate) message: Message,
@@ -29,7 +29,7 @@ pub(crate) struct Failed {
 }
 
 impl<'a> Statement<'a> {
-    /// The parameters `@handle` and `@sequence`, which name a message.
+    /// Binds `@handle` and `@sequence`, which identify a message.
     fn bind_message(self, message: &Message) -> Self {
         self.bind_handle("@handle", message.conversation).bind(
             "@sequence",
@@ -64,16 +64,17 @@ impl<'a> Statement<'a> {
 
 /// The row of the message that `@handle` and `@sequence` name.
 const ROW: &str = "conversation_handle = @handle AND message_sequence_number = @sequence";
-/// What is read from it. `elapsed` is in milliseconds.
+/// The columns that are read from that row. `elapsed` is in milliseconds.
 const COUNTED: &str =
     "attempts, last_reason, DATEDIFF_BIG(millisecond, last_attempt, SYSUTCDATETIME()) AS elapsed";
 
-/// How often a message failed before, and how long ago: one row, or none.
+/// Reads how often a message has failed, and how long ago. Returns one row, or none.
 pub(crate) fn read_attempts(message: &Message) -> Statement<'static> {
     Statement::new(format!("SELECT {COUNTED} FROM [ssbroker].[attempts] WHERE {ROW};")).bind_message(message)
 }
 
-/// How often each message of a conversation failed: one row for each that did (`sql/05-dead-letters.sql`).
+/// Reads how often each message of a conversation has failed. Returns one row for each failed message
+/// (`sql/05-dead-letters.sql`).
 pub(crate) fn attempts_on(conversation: ConversationHandle) -> Statement<'static> {
     Statement::new(
         "SELECT message_sequence_number, attempts, last_reason FROM [ssbroker].[attempts] WHERE \
@@ -82,7 +83,7 @@ pub(crate) fn attempts_on(conversation: ConversationHandle) -> Statement<'static
     .bind_handle("@handle", conversation)
 }
 
-/// The messages that have failed at least so often and are not yet dead letters, most recent first. Rows that
+/// The messages that have failed at least `least` times and are not yet dead letters, most recent first. Rows that
 /// another transaction has locked are skipped.
 pub(crate) fn recent_attempts(least: u32) -> Statement<'static> {
     Statement::look(
@@ -103,7 +104,7 @@ pub(crate) fn count_attempt_once(message: &Message, reason: &str, number: u32) -
     add_attempt(message, reason, number, true)
 }
 
-/// Counts an attempt before it is made. [`note_reason`] starts the delay after it, if it fails.
+/// Counts an attempt before the handler runs. If the attempt fails, [`note_reason`] starts the retry delay.
 pub(crate) fn count_in_advance(message: &Message) -> Statement<'static> {
     add_attempt(message, "the attempt did not finish", u32::MAX, false)
 }
@@ -115,11 +116,11 @@ pub(crate) fn note_uncounted(message: &Message, reason: &str) -> Statement<'stat
 
 /// Adds an attempt unless the message has `limit` already, and returns its row as [`read_attempts`] does.
 ///
-/// Once an attempt is counted, `last_attempt` is the start of the delay after it. Only a counted failure may move
-/// that, or replicas that try the message early would keep it from ever becoming a dead letter.
+/// Once an attempt is counted, `last_attempt` marks the start of the retry delay. Only a counted failure may update it.
+/// Otherwise replicas that try the message early would keep it from ever becoming a dead letter.
 ///
-/// A reader that counts after a rollback holds no lock on the message, so another may make the row in between. A
-/// lock on the range would keep those who count other messages waiting.
+/// A reader that counts after a rollback holds no lock on the message, so another reader may insert the row between the
+/// UPDATE and the INSERT. A range lock would block readers that count other messages.
 fn add_attempt(message: &Message, reason: &str, limit: u32, starts_delay: bool) -> Statement<'static> {
     let update = format!(
         "UPDATE [ssbroker].[attempts] SET attempts = attempts + CASE WHEN attempts < @limit THEN 1 ELSE 0 END, \
@@ -138,7 +139,7 @@ fn add_attempt(message: &Message, reason: &str, limit: u32, starts_delay: bool) 
     .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
 
-/// Notes why the attempt that was counted before has failed, and starts the delay after it.
+/// Records why an attempt that was counted in advance has failed, and starts the retry delay.
 pub(crate) fn note_reason(message: &Message, reason: &str) -> Statement<'static> {
     Statement::new(format!(
         "UPDATE [ssbroker].[attempts] SET last_reason = @reason, last_attempt = SYSUTCDATETIME() WHERE {ROW};"
@@ -147,9 +148,9 @@ pub(crate) fn note_reason(message: &Message, reason: &str) -> Statement<'static>
     .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
 
-/// Counts the first attempt of each message before it is made, unless one of them was tried before: then the
-/// rows of those are answered (handle, sequence, attempts, last_reason) and nothing is counted. At most the
-/// last of [`LEDGER_SIZES`] messages.
+/// Counts the first attempt of each message before the handler runs. If any of the messages was tried before, it counts
+/// nothing and returns the rows of those messages (handle, sequence, attempts, last_reason). The number of messages
+/// must not exceed the last of [`LEDGER_SIZES`].
 pub(crate) fn open_ledger(messages: &[Message]) -> Statement<'static> {
     let size = LEDGER_SIZES.into_iter().find(|size| *size >= messages.len()).unwrap_or(LEDGER_SIZES[3]);
     let mut text = String::from(
@@ -180,7 +181,7 @@ pub(crate) fn open_ledger(messages: &[Message]) -> Statement<'static> {
     })
 }
 
-/// Takes back one attempt that was counted before it was made.
+/// Undoes one attempt that was counted in advance.
 pub(crate) fn uncount_attempt(message: &Message) -> Statement<'static> {
     Statement::new(
         "UPDATE [ssbroker].[attempts] SET attempts = attempts - 1 WHERE conversation_handle = @handle AND \
@@ -190,7 +191,7 @@ pub(crate) fn uncount_attempt(message: &Message) -> Statement<'static> {
     .bind_message(message)
 }
 
-/// Forgets the attempts of a message that is done with.
+/// Deletes the attempt count of a message that needs no further attempt.
 pub(crate) fn forget_attempts(message: &Message) -> Statement<'static> {
     Statement::new(
         "DELETE FROM [ssbroker].[attempts] WHERE conversation_handle = @handle AND message_sequence_number = \
@@ -209,8 +210,8 @@ pub(crate) fn forget_attempts_between(first: &Message, last: &Message) -> Statem
     .bind("@last", "bigint", Argument::Value(SqlValue::I64(last.sequence_number)))
 }
 
-/// Removes a bounded number of old rows: their messages were handled by a consumer that did not know of earlier
-/// attempts.
+/// Deletes a bounded number of old rows. Such rows are left when a consumer handles a message without knowing of its
+/// earlier attempts.
 pub(crate) fn prune_attempts(limit: u32, older_than: Duration) -> Statement<'static> {
     Statement::new(
         "DELETE TOP (@limit) FROM [ssbroker].[attempts] WHERE last_attempt < DATEADD(second, -@age, \
@@ -248,8 +249,8 @@ pub(crate) fn park_if_possible<'a>(failed: &'a Failed, cause: &'static str) -> S
 const FORGET_IF_COUNTED: &str = "IF OBJECT_ID(N'ssbroker.attempts', N'U') IS NOT NULL DELETE FROM \
      [ssbroker].[attempts] WHERE conversation_handle = @handle AND message_sequence_number = @sequence;";
 
-/// Moves a received message to the retries, to come back after `delay`, and forgets its attempts: they go
-/// with it.
+/// Moves a received message to `ssbroker.retries`, due after `delay`. Its attempt count moves from `ssbroker.attempts`
+/// into the new row.
 pub(crate) fn schedule_retry(failed: &Failed, delay: Duration) -> Statement<'_> {
     Statement::new(format!(
         "INSERT INTO [ssbroker].[retries] (queue_name, due, attempts, retries, last_reason, \
@@ -285,7 +286,7 @@ pub(crate) fn defer_retry(
     .bind_millis("@delay", delay)
 }
 
-/// The same for a job that an ordered consumer has tried.
+/// Sets the attempts and the next due time of a job that an ordered consumer has tried.
 pub(crate) fn defer_left_job(
     message: &Message,
     attempts: u32,

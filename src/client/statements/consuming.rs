@@ -1,4 +1,4 @@
-//! The queries of the delivery engine beside RECEIVE: what waits where, and which conversations are finished.
+//! The delivery engine's queries other than RECEIVE: which messages are waiting, and which conversations are finished.
 
 use super::jobs::HAS_JOB_COLUMNS;
 use super::receiving::{JOBS, REQUEUED, RETRIES};
@@ -57,8 +57,8 @@ pub(crate) fn waiting_units(
     within.into_iter().fold(statement, Statement::bind_group)
 }
 
-/// What a consumer needs to know at its start. Returns one row: `detects_poison`, which is NULL if this login cannot
-/// see the queue, and `may_count`, which is 1 if it can use `ssbroker.attempts`.
+/// Reads the facts that a consumer needs at startup. Returns one row: `detects_poison`, which is NULL if this login
+/// cannot see the queue, and `may_count`, which is 1 if it can use `ssbroker.attempts`.
 pub(crate) fn queue_facts(queue: &QueueName) -> Statement<'static> {
     let may = ["SELECT", "INSERT", "UPDATE", "DELETE"]
         .map(|permission| format!("HAS_PERMS_BY_NAME(N'ssbroker.attempts', N'OBJECT', N'{permission}') = 1"));

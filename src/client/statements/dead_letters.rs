@@ -29,7 +29,7 @@ pub(crate) fn get_dead_letter(id: i64, lock: bool) -> Statement<'static> {
     .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 
-/// Puts another body into one dead letter.
+/// Replaces the body of a dead letter.
 pub(crate) fn replace_dead_letter_body(id: i64, body: &Body) -> Statement<'_> {
     let body = if body.is_empty() { Argument::NoBytes } else { Argument::Bytes(body.as_bytes()) };
     Statement::new("UPDATE [ssbroker].[dead_letters] SET message_body = @body WHERE id = @id;")
@@ -46,13 +46,13 @@ pub(crate) fn delete_dead_letter(id: i64) -> Statement<'static> {
     )
 }
 
-/// Moves one dead letter to the retries, due at once and with its attempts forgotten. Without that table it is
-/// marked as requeued where it is.
+/// Moves one dead letter to `ssbroker.retries`, due immediately and with its attempts reset. Without that table, the
+/// row stays in the dead letters and is marked as requeued.
 pub(crate) fn hand_back_dead_letter(id: i64) -> Statement<'static> {
     hand_back_where("id = @id", id)
 }
 
-/// The same with a condition that names the row by `@id`.
+/// Like `hand_back_dead_letter`, with a custom condition that selects the row by `@id`.
 pub(super) fn hand_back_where(row: &str, id: i64) -> Statement<'static> {
     Statement::new(format!(
         "IF OBJECT_ID(N'ssbroker.retries', N'U') IS NULL UPDATE [ssbroker].[dead_letters] SET cause = \

@@ -9,13 +9,13 @@ const DUE_PAGE: usize = 100;
 /// When a message is to be sent.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Due {
-    /// This long after the server's now.
+    /// This long after the server's current time.
     After { seconds: i32, milliseconds: i32 },
     /// At this moment, in UTC.
     At(SqlDateTime),
 }
 
-/// Keeps a message until its time.
+/// Stores a message until it is due.
 pub(crate) fn delay<'a>(
     due: Due,
     spec: &'a DialogSpec,

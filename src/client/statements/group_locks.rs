@@ -1,4 +1,4 @@
-//! Application locks by which the owner of a marked conversation group shows that it is alive.
+//! Application locks with which the owner of a marked conversation group shows that it is still connected.
 //!
 //! The lock belongs to a session, so the server releases it when the owner's connection ends. Every login may
 //! take and test such a lock.

@@ -1,5 +1,5 @@
-//! Messages that were handled (`sql/12-handled-messages.sql`): recorded in the transaction that handles them, and
-//! pruned by age.
+//! The statements for handled messages (`sql/12-handled-messages.sql`). A message is recorded in the transaction that
+//! handles it, and old rows are pruned.
 
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ use uuid::Uuid;
 use super::{Argument, Statement};
 use crate::client::values::SqlValue;
 
-/// Notes a message as handled in the open transaction. One row: `noted`, 0 when it was noted before. Of two
-/// who note it at once, the second waits for the first.
+/// Records a message as handled in the open transaction. Returns one row: `noted`, which is 0 if it was already
+/// recorded. If two sessions record it at the same time, the second waits for the first.
 pub(crate) fn note_handled(queue: &str, id: Uuid) -> Statement<'_> {
     Statement::new(
         "SET XACT_ABORT OFF; DECLARE @noted int = 1; BEGIN TRY INSERT INTO [ssbroker].[handled_messages] \
@@ -21,7 +21,7 @@ pub(crate) fn note_handled(queue: &str, id: Uuid) -> Statement<'_> {
     .bind("@id", "uniqueidentifier", Argument::Value(SqlValue::Uuid(id)))
 }
 
-/// Forgets messages of a queue that were handled longer ago, a bounded number at once.
+/// Deletes up to `most` records of a queue's messages that were handled more than `older_than` ago.
 pub(crate) fn forget_handled(queue: &str, older_than: Duration, most: u32) -> Statement<'_> {
     Statement::new(
         "DELETE TOP (@most) FROM [ssbroker].[handled_messages] WHERE queue_name = @queue AND handled < \

@@ -1,11 +1,11 @@
-//! Runs of handlers (`sql/13-runs.sql`): each is stored once, and pruned by age.
+//! The statements for handler runs (`sql/13-runs.sql`). Each run is stored once, and old rows are pruned.
 
 use std::time::Duration;
 
 use super::{Argument, Statement};
 use crate::client::values::{HandlerRun, SqlValue};
 
-/// Keeps one run, unless it is kept already.
+/// Stores one run, unless it is already stored.
 pub(crate) fn keep_run(run: &HandlerRun) -> Statement<'_> {
     let or_null = |value: Option<SqlValue>| Argument::Value(value.unwrap_or(SqlValue::Null));
     Statement::new(
@@ -24,7 +24,7 @@ pub(crate) fn keep_run(run: &HandlerRun) -> Statement<'_> {
     .bind("@stderr_tail", "nvarchar(max)", Argument::Text(&run.stderr_tail))
 }
 
-/// Forgets runs that ended longer ago, a bounded number at once.
+/// Deletes up to `most` runs that ended more than `older_than` ago.
 pub(crate) fn forget_runs(older_than: Duration, most: u32) -> Statement<'static> {
     Statement::new(
         "DELETE TOP (@most) FROM [ssbroker].[runs] WHERE ended < DATEADD(second, -@seconds, \

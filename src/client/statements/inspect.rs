@@ -4,9 +4,9 @@
 //! queue does. So they read views WITH (NOLOCK) and skip locked messages, and [`Statement::look`] times out quickly
 //! if the server still blocks.
 //!
-//! None of them reads a whole queue: what is ready is the first row that is found, the age is bounded, and
-//! the depth is the row count the server keeps of its partitions. Identifiers are quoted by `names.rs`; a
-//! database that differs from the connection's is named in front of the views.
+//! None of them reads a whole queue. The check for ready messages stops at the first row, the age comes from a bounded
+//! sample, and the depth is the server's row count for the queue's partitions. Identifiers are quoted by `names.rs`.
+//! For a database other than the connection's, the views are prefixed with the database name.
 
 use std::fmt::Write as _;
 
@@ -15,7 +15,7 @@ use crate::client::values::{
     ConversationFilter, ConversationHandle, ConversationState, QueueLocation, ServiceName, SqlValue,
 };
 
-/// How many ready messages the age is taken from; a longer queue would have to be scanned.
+/// How many ready messages are sampled for the age, so that a long queue is not scanned.
 pub(crate) const AGE_SAMPLE: u32 = 1000;
 
 /// Type of the messages that carry an event.
@@ -25,7 +25,7 @@ const EVENT_NOTIFICATION: &str = "http://schemas.microsoft.com/SQL/Notifications
 pub(crate) const EVENT_NOTIFICATIONS: &str =
     "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
 
-/// The server's own name, who is logged in, and one database. No row: there is no such database.
+/// Reads the server name, the login and the state of one database. Returns no row if the database does not exist.
 pub(crate) fn database_state(database: Option<&str>) -> Statement<'_> {
     Statement::look(
         "SELECT CAST(SERVERPROPERTY(N'ServerName') AS nvarchar(256)) AS server_name, SUSER_SNAME() AS \
@@ -37,8 +37,8 @@ pub(crate) fn database_state(database: Option<&str>) -> Statement<'_> {
     .bind("@database", "nvarchar(128)", optional_text(database))
 }
 
-/// What the login may see of a queue, its database and the server. One row; NULL where the server does not know the
-/// permission or the object.
+/// The login's permissions on a queue, its database and the server. Returns one row, with NULL where the server does
+/// not know the permission or the object.
 pub(crate) fn queue_rights<'a>(location: &QueueLocation, database: &str) -> Statement<'a> {
     let (queue, database) = (location.quoted(), crate::client::values::quote(database));
     Statement::look(
@@ -68,7 +68,7 @@ pub(crate) fn queue_settings(location: &QueueLocation) -> Statement<'static> {
     .bind("@queue", "nvarchar(400)", Argument::Value(location.quoted().into()))
 }
 
-/// The queues of a database that the login sees, for finding the one that was meant.
+/// The queues of a database that the login can see. They are used to suggest the intended queue.
 pub(crate) fn queues_of(prefix: &str) -> Statement<'static> {
     Statement::look(format!(
         "SELECT s.name AS schema_name, q.name AS queue_name FROM {prefix}sys.service_queues AS q WITH \
@@ -85,7 +85,7 @@ pub(crate) fn ready(location: &QueueLocation) -> Statement<'static> {
     ))
 }
 
-/// The same for many queues in one request: the positions of those with such a message.
+/// Like `ready`, for many queues in one request. Returns the positions of the queues that have such a message.
 pub(crate) fn ready_queues<'a>(
     locations: impl Iterator<Item = (usize, &'a QueueLocation)>,
 ) -> Statement<'static> {
@@ -138,7 +138,7 @@ pub(crate) fn first_arrivals(location: &QueueLocation, after: i64, count: u32) -
     .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
 }
 
-/// Like [`peek`], for what came after a message, in the order of arrival.
+/// Like [`peek`], but returns the messages whose `queuing_order` is above `after`, in the order of arrival.
 #[cfg(feature = "cli")]
 pub(crate) fn arrivals(location: &QueueLocation, after: i64, count: u32) -> Statement<'static> {
     Statement::look(format!(
@@ -169,8 +169,7 @@ pub(crate) fn oldest(location: &QueueLocation) -> Statement<'static> {
     ))
 }
 
-/// Messages of a queue, retained and locked ones included, as the server counts them by itself; NULL if that
-/// is hidden.
+/// The server's own row count for a queue, including retained and locked messages. NULL if the login cannot see it.
 pub(crate) fn depth(location: &QueueLocation, queue_id: i32) -> Statement<'static> {
     let prefix = location.prefix();
     Statement::look(format!(
@@ -181,7 +180,7 @@ pub(crate) fn depth(location: &QueueLocation, queue_id: i32) -> Statement<'stati
     .bind_int("@queue", queue_id)
 }
 
-/// The same from the view that needs VIEW DATABASE STATE.
+/// Like `depth`, but from the view that needs VIEW DATABASE STATE.
 pub(crate) fn depth_by_state(location: &QueueLocation, queue_id: i32) -> Statement<'static> {
     let prefix = location.prefix();
     Statement::look(format!(
@@ -216,8 +215,8 @@ pub(crate) fn monitor(database: &str, queue_id: i32) -> Statement<'_> {
     .bind_int("@queue", queue_id)
 }
 
-/// The event notifications on a queue, one row for each event, and why the oldest notification for its service that
-/// waits in the transmission queue has to wait. Rows there show to db_owner only.
+/// The event notifications on a queue, one row for each event. `held` is the transmission status of the oldest
+/// notification to that service that is stuck in the transmission queue. Only db_owner can see the rows of that queue.
 pub(crate) fn event_notifications(location: &QueueLocation, queue_id: i32) -> Statement<'static> {
     let prefix = location.prefix();
     Statement::look_in_english(format!(
@@ -235,8 +234,8 @@ pub(crate) fn event_notifications(location: &QueueLocation, queue_id: i32) -> St
 /// One row: `handle` is an open conversation from the queue's database to a service, or NULL. `far_service` has no
 /// index, so the endpoints are scanned only if the conversation `known` is no longer open.
 ///
-/// A conversation is judged by the service it goes to: whether the server marks its own with is_system is not
-/// known.
+/// A conversation is identified by its far service, because it is not known whether the server marks its own
+/// conversations with `is_system`.
 pub(crate) fn open_conversation_to<'a>(
     location: &QueueLocation,
     service: &'a str,
@@ -280,8 +279,8 @@ pub(crate) fn conversations(
     .bind("@state", "char(2)", optional_text(filter.state.map(ConversationState::code)))
 }
 
-/// The queue of a service and its contracts: one row for each contract, one with NULL if it has none, none if
-/// the service does not exist or is hidden.
+/// The queue of a service and its contracts. Returns one row for each contract, one row with NULL if the service has no
+/// contract, and no row if the service does not exist or is hidden.
 pub(crate) fn service_contracts(service: &ServiceName) -> Statement<'_> {
     Statement::look(
         "SELECT s.name AS schema_name, q.name AS queue_name, c.name AS contract FROM sys.services AS v WITH \

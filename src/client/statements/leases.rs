@@ -1,4 +1,4 @@
-//! Leases (`sql/14-leases.sql`): seen, taken, renewed and released, each by one statement.
+//! The statements that read, take, renew and release leases (`sql/14-leases.sql`). Each operation is one statement.
 
 use uuid::Uuid;
 
@@ -16,7 +16,7 @@ pub(crate) fn see_lease(name: &str) -> Statement<'_> {
     .bind("@name", "nvarchar(256)", Argument::Text(name))
 }
 
-/// Takes a lease if it has not been renewed or taken since it was seen.
+/// Takes a lease if it has not been renewed or taken since it was read.
 pub(crate) fn take_lease<'a>(name: &'a str, seen_beat: i64, new: &'a NewHolder) -> Statement<'a> {
     let milliseconds = i32::try_from(new.lasts.as_millis()).unwrap_or(i32::MAX);
     Statement::new(
@@ -37,7 +37,7 @@ pub(crate) fn renew_lease(name: &str, holder: Uuid) -> Statement<'_> {
         .bind("@holder", "uniqueidentifier", Argument::Value(SqlValue::Uuid(holder)))
 }
 
-/// Gives a lease back that is still held.
+/// Releases a lease that is still held.
 pub(crate) fn release_lease(name: &str, holder: Uuid) -> Statement<'_> {
     Statement::new(
         "UPDATE [ssbroker].[leases] SET holder = NULL, beat = beat + 1 WHERE name = @name AND holder = \

@@ -1,16 +1,16 @@
-//! Whether a caller's batch may leave something behind on its connection: settings, another database, an
-//! identity, a temporary table, a cursor, a lock of the session.
+//! Detects whether a caller's batch may leave state on its connection: settings, another current database, an identity,
+//! a temporary table, a cursor or a session lock.
 //!
-//! This is a keyword search, not a parser: a suspect word counts anywhere, also in a comment or in UPDATE. A false
-//! alarm costs a connection, whereas a miss would affect the connection's next user.
+//! This is a keyword search, not a parser: a keyword counts anywhere, even in a comment or as the SET of an UPDATE. A
+//! false positive costs a connection, whereas a miss would affect the connection's next user.
 
 /// Words of statements that change a session, or run code that may.
 const ALTERING: &[&str] =
     &["SET", "USE", "EXEC", "EXECUTE", "REVERT", "DBCC", "CURSOR", "OPEN", "SETUSER", "KILL", "RECONFIGURE"];
 
-/// Words that leave something on the connection even from within `sp_executesql`, at whose end the server
-/// restores settings, database and identity: locks and values of the session, keys and global cursors, trace
-/// flags.
+/// Keywords that leave state on the connection even from within `sp_executesql`: session locks and values, open keys,
+/// global cursors and trace flags. Settings, database and identity are restored by the server when `sp_executesql`
+/// ends.
 const OUTLIVING: &[&str] = &["SP_GETAPPLOCK", "SP_SET_SESSION_CONTEXT", "CONTEXT_INFO", "OPEN", "DBCC"];
 
 /// Words that a batch may begin with; any other first word is the name of a procedure.
@@ -46,7 +46,7 @@ const BEGINNINGS: &[&str] = &[
     "THROW",
 ];
 
-/// Whether the batch may leave something behind.
+/// Whether the batch may leave state on the connection.
 pub(crate) fn may_alter_session(batch: &str) -> bool {
     // Temporary tables live as long as their session.
     if batch.contains('#') {
@@ -60,14 +60,14 @@ pub(crate) fn may_alter_session(batch: &str) -> bool {
     !is_one_of(first, BEGINNINGS) || words.any(|word| is_one_of(word, ALTERING))
 }
 
-/// Whether a statement with parameters may leave something behind. What a procedure does that it calls is not
-/// seen.
+/// Whether a statement with parameters may leave state on the connection. The effects of procedures that it calls are
+/// not detected.
 pub(crate) fn may_outlive_statement(sql: &str) -> bool {
     let mut words = sql.split(|c: char| !(c.is_alphanumeric() || c == '_'));
     words.any(|word| OUTLIVING.iter().any(|known| word.eq_ignore_ascii_case(known)))
 }
 
-/// Whether a statement may send a message, itself or through a procedure. What a trigger does is not seen.
+/// Whether a statement may send a message, itself or through a procedure. Sends from triggers are not detected.
 pub(crate) fn may_send(sql: &str) -> bool {
     let mut words = sql.split(|c: char| !(c.is_alphanumeric() || c == '_')).filter(|word| !word.is_empty());
     let is_one_of = |word: &str, list: &[&str]| list.iter().any(|known| word.eq_ignore_ascii_case(known));

@@ -152,7 +152,7 @@ impl<'a> Statement<'a> {
         Self::look(format_args!("SET LANGUAGE us_english; {text}"))
     }
 
-    /// A text of the caller's with the values `@P1`, `@P2`, ...
+    /// A statement written by the caller, with the values bound as `@P1`, `@P2`, and so on.
     pub(crate) fn with_values(text: &'a str, values: &[SqlValue]) -> Self {
         let numbered = values.iter().enumerate().map(|(at, value)| Parameter {
             name: Cow::Owned(format!("@P{}", at + 1)),
@@ -183,7 +183,7 @@ impl<'a> Statement<'a> {
         self.bind("@group", "uniqueidentifier", Argument::Value(SqlValue::Uuid(group.as_uuid())))
     }
 
-    /// Adds a whole number.
+    /// Adds an `int` parameter.
     pub(crate) fn bind_int(self, name: &'static str, value: i32) -> Self {
         self.bind(name, "int", Argument::Value(SqlValue::I32(value)))
     }
@@ -245,14 +245,14 @@ impl<'a> Statement<'a> {
 /// How long a read waits for a lock, in milliseconds. `sp_executesql` restores the option at its end.
 const PATIENCE: &str = "SET LOCK_TIMEOUT 2000; ";
 
-/// Sent once on every new connection, whatever the server's defaults: an error of one statement must not end
-/// the batch, and the rows a statement has changed must be counted.
+/// Sent once on every new connection to override the server's defaults. An error in one statement must not abort the
+/// batch, and statements must report their row counts.
 pub(crate) const SESSION_SETTINGS: &str = "SET XACT_ABORT, NOCOUNT OFF;";
 
-/// Checks a pooled connection that was idle, and rolls back what a careless user left open.
+/// Checks a pooled connection that was idle, and rolls back any transaction that its last user left open.
 pub(crate) const SESSION_CHECK: &str = "IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION;";
 
-/// Which broker answers: database name, broker instance id, whether the broker is enabled.
+/// Identifies the connected broker: database name, broker instance id, and whether the broker is enabled.
 pub(crate) const BROKER_INSTANCE: &str = "SELECT name AS database_name, service_broker_guid AS \
      broker_instance, is_broker_enabled AS is_enabled FROM sys.databases WITH (NOLOCK) WHERE database_id = \
      DB_ID();";
@@ -286,7 +286,7 @@ pub(crate) fn save_transaction(name: &str) -> String {
     format!("SAVE TRANSACTION {name};")
 }
 
-/// A text literal; doubled quotes keep it one.
+/// Returns a Unicode string literal, with single quotes escaped.
 fn quoted_text(text: &str) -> String {
     format!("N'{}'", text.replace('\'', "''"))
 }

@@ -4,7 +4,7 @@ use super::inspect::EVENT_NOTIFICATIONS;
 use super::{Argument, Statement};
 use crate::client::values::QueueName;
 
-/// Most conversations in one survey; the next survey finds the rest.
+/// The maximum number of conversations in one survey. The next survey finds the rest.
 const CONVERSATIONS: u32 = 100;
 
 /// Two result sets: the conversations that have a ready event notification for one of `services`, and the

@@ -8,13 +8,13 @@ use super::sending::push_guard;
 use super::{Argument, Opening, SEND_SIZES, Scope, Statement};
 use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 
-/// Sends up to 100 messages inside the open transaction, each unless its identifier was sent before. On a
-/// connection that is not ours ([`Scope::Guest`]) it looks first whether anything may be sent, and an error
-/// dooms nothing, whatever the connection's settings: an identifier that was sent before must not.
+/// Sends up to 100 messages inside the open transaction, and skips those whose identifier was sent before. On the
+/// caller's connection ([`Scope::Guest`]) it first checks that sending is possible. It also turns `XACT_ABORT` off
+/// there, because a duplicate identifier must not doom the caller's transaction.
 ///
-/// Parameters: `@handle`; `@count`; `@i0`, `@t0`, `@b0`, ...: identifier, type and body of each. Returns one row for
-/// each message that was not sent now (`position`, `error_number`, `error_message`), number 0 when it was sent before,
-/// and one row (`rolled_back`, `conversation_handle`) in the end.
+/// Parameters: `@handle`, `@count`, and the identifier, type and body of each message as `@i0`, `@t0`, `@b0`, and so
+/// on. Returns one row (`position`, `error_number`, `error_message`) for each message that was not sent now, with
+/// number 0 if it was sent before. A final row has `rolled_back` and `conversation_handle`.
 pub(crate) fn send_once<'a>(
     scope: Scope,
     handle: ConversationHandle,
@@ -40,8 +40,8 @@ pub(crate) fn send_once<'a>(
         .fold(statement, |statement, slot| bind_identified(statement, slot, messages.get(slot).copied()))
 }
 
-/// The identifier is noted first: of two who send it at once, the second waits and then finds it. What a
-/// failed SEND noted is taken back.
+/// The identifier is inserted before the SEND. If two sessions send it at the same time, the second waits and then
+/// finds the row. If the SEND fails, the row is deleted again.
 fn push_identified(text: &mut String, slot: usize) {
     let pushed = write!(
         text,
@@ -78,7 +78,8 @@ fn bind_identified<'a>(
         .bind(format!("@b{slot}"), "varbinary(max)", body)
 }
 
-/// Forgets identifiers of messages sent longer ago, a bounded number at once. One row: `pruned`.
+/// Deletes up to `most` identifiers of messages that were sent more than `older_than_seconds` ago. Returns one row:
+/// `pruned`.
 pub(crate) fn prune_sent(older_than_seconds: i32, most: i32) -> Statement<'static> {
     Statement::new(
         "SET NOCOUNT ON; DELETE TOP (@most) FROM [ssbroker].[sent_messages] WHERE sent < DATEADD(second, \

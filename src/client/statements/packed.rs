@@ -20,8 +20,8 @@ pub(super) const READ_RUN: &str = "IF @position = @run_end BEGIN SELECT @handle 
      @at + 20, 4) AS int); IF @length > 0 SET @type = CAST(SUBSTRING(@data, @at + 24, @length) AS nvarchar(128)); \
      SET @at += 24 + @length; END;";
 
-/// Moves `@position` on and then sends the next body of the run. A body without bytes arrives as NULL (specification
-/// section 1.2). The server runs this for every message, so it has as few statements as possible.
+/// Advances `@position` and then sends the next body of the run. An empty body arrives as NULL (specification section
+/// 1.2). The server runs this for every message, so it has as few statements as possible.
 pub(super) const SEND_NEXT: &str = "SET @body = SUBSTRING(@data, @at + 4, CAST(SUBSTRING(@data, @at, 4) AS int)); \
      SELECT @at += 4 + DATALENGTH(@body), @position += 1; SEND ON CONVERSATION @handle MESSAGE TYPE @type (@body);";
 
@@ -61,7 +61,7 @@ impl Statement<'_> {
     }
 }
 
-/// Adds bytes after their length.
+/// Appends bytes with a length prefix.
 pub(super) fn append(data: &mut Vec<u8>, bytes: &[u8]) {
     data.extend(int(bytes.len()));
     data.extend_from_slice(bytes);

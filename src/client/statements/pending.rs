@@ -30,8 +30,7 @@ pub(crate) fn delivery_status(handle: ConversationHandle) -> Statement<'static> 
     .bind_handle("@handle", handle)
 }
 
-/// Like [`delivery_status`], but `pending` leaves out the broker's own messages where this login can tell
-/// them apart.
+/// Like [`delivery_status`], but `pending` excludes system messages if this login can distinguish them.
 pub(crate) fn undelivered(handle: ConversationHandle) -> Statement<'static> {
     Statement::look(format!("DECLARE @pending bigint; {COUNT_PENDING} {SELECT_STATUS}"))
         .bind_handle("@handle", handle)
@@ -60,15 +59,14 @@ pub(crate) fn group_of(handle: ConversationHandle) -> Statement<'static> {
     .bind_handle("@handle", handle)
 }
 
-/// Whether this login may know what is pending. One row: `readable`, `lent` and `unsent_table`, which is 1
-/// when the table exists and this login may insert into it.
+/// Whether this login may read pending messages. Returns one row: `readable` (directly), `lent` (through the procedure)
+/// and `unsent_table`, which is 1 if the table exists and this login may insert into it.
 pub(crate) const PENDING_RIGHTS: &str = "SELECT IS_MEMBER(N'db_owner') AS readable, \
      HAS_PERMS_BY_NAME(N'ssbroker.pending_messages', N'OBJECT', N'EXECUTE') AS lent, \
      HAS_PERMS_BY_NAME(N'ssbroker.unsent', N'OBJECT', N'INSERT') AS unsent_table;";
 
-/// The next page of what the application sent on a conversation and what was not acknowledged, for members of
-/// db_owner. `@after`: the sequence number before the first. Rows: `message_sequence_number`,
-/// `message_type_name`, `message_body`.
+/// The next page of unacknowledged application messages on a conversation, for members of db_owner. The page starts
+/// after the sequence number `@after`. Rows: `message_sequence_number`, `message_type_name`, `message_body`.
 ///
 /// The result must be complete and committed, so this takes locks, with a timeout (1222). After a timeout the repair
 /// is rolled back and repeated.
@@ -85,7 +83,7 @@ pub(crate) fn pending_messages(handle: ConversationHandle, after: i64) -> Statem
     )
 }
 
-/// The same through the procedure that a login outside db_owner can use.
+/// Like `pending_messages`, but through the procedure that a login outside db_owner can use.
 pub(crate) fn pending_messages_lent(handle: ConversationHandle, after: i64) -> Statement<'static> {
     Statement::look("EXEC [ssbroker].[pending_messages] @handle, @after;")
         .bind_handle("@handle", handle)
@@ -113,9 +111,9 @@ pub(crate) fn count_pending(handles: &[ConversationHandle]) -> Statement<'static
         .fold(Statement::look(text), |statement, (name, handle)| statement.bind_handle(name, *handle))
 }
 
-/// The endpoint of a conversation and the route of its dialog: one row (`state`, `is_initiator`,
-/// `from_service`, `to_service`, `broker_instance`, `contract`), or none. The broker instance is the one that
-/// was named, or that has acknowledged a message; NULL before.
+/// The endpoint of a conversation and the destination of its dialog. Returns one row (`state`, `is_initiator`,
+/// `from_service`, `to_service`, `broker_instance`, `contract`), or none. The broker instance is NULL unless the dialog
+/// names one or an instance has acknowledged a message.
 pub(crate) fn endpoint(handle: ConversationHandle) -> Statement<'static> {
     Statement::look(
         "SELECT e.state, CAST(e.is_initiator AS int) AS is_initiator, s.name AS from_service, e.far_service \
@@ -127,7 +125,7 @@ pub(crate) fn endpoint(handle: ConversationHandle) -> Statement<'static> {
     .bind_handle("@handle", handle)
 }
 
-/// Notes a message that will not be sent.
+/// Records a message that will not be sent in `ssbroker.unsent`.
 pub(crate) fn note_unsent<'a>(
     spec: &'a DialogSpec,
     origin: Option<(ConversationHandle, i64)>,

@@ -4,8 +4,8 @@ use super::sending::bind_dialog;
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{ContractName, MessageTypeName};
 
-/// Begins a dialog, sends an empty message of this type and rolls both back. It fails as they would. Returns
-/// one row: `is_visible`, 0 if the catalog does not show the dialog to this login.
+/// Begins a dialog, sends an empty message of this type and rolls both back. It fails with the same error as a real
+/// send. Returns one row: `is_visible`, 0 if the catalog does not show the dialog to this login.
 pub(crate) fn try_send<'a>(spec: &'a DialogSpec, message_type: &'a MessageTypeName) -> Statement<'a> {
     let text = format!(
         "SET NOCOUNT ON; DECLARE @handle uniqueidentifier; BEGIN TRANSACTION; BEGIN TRY {} SEND ON CONVERSATION \
@@ -21,8 +21,8 @@ pub(crate) fn try_send<'a>(spec: &'a DialogSpec, message_type: &'a MessageTypeNa
     )
 }
 
-/// Returns one row (`accepts_contract`) if the target is certain to be a service of this database.
-/// That takes a login that sees all routes and contracts.
+/// Returns one row (`accepts_contract`) if the target is certain to be a service of this database. That requires a
+/// login that can see all routes and contracts.
 pub(crate) fn local_target(spec: &DialogSpec) -> Statement<'_> {
     let statement = Statement::look(
         "IF HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') = 1 AND NOT EXISTS (SELECT 1 \

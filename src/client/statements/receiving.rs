@@ -1,10 +1,10 @@
 //! The statements for receiving: RECEIVE with and without waiting, its replacement for messages in the library's
 //! tables, and the end of a receiving transaction.
 //!
-//! A text that begins or ends the transaction goes as a plain batch, because `sp_executesql` raises error 266 if
-//! the transaction count has changed. Such a text holds only numbers of which there are few. A text that names
-//! groups, conversations or rows has parameters, so that the server keeps one plan for it. It therefore runs
-//! inside a transaction that is open already.
+//! A text that begins or ends the transaction is sent as a plain batch, because `sp_executesql` raises error 266 if the
+//! transaction count has changed. The only literals that vary in such a text are numbers with few possible values. A
+//! text that names groups, conversations or rows has parameters, so that the server caches one plan for it. It must
+//! therefore run inside a transaction that is already open.
 
 use std::time::Duration;
 
@@ -17,8 +17,8 @@ use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, Qu
 /// The savepoint before RECEIVE. Rolling back to it returns the messages to the queue without counting as a rollback.
 pub(crate) const BEFORE_RECEIVE: &str = "ssb_before_receive";
 
-/// Savepoint after RECEIVE: rolling back to it undoes a handler's work and keeps the messages received. It is
-/// set anew when something done since must stay; the server goes back to the latest of that name.
+/// The savepoint after RECEIVE. Rolling back to it undoes a handler's work and keeps the messages received. It is set
+/// again when later work must be kept, because the server rolls back to the latest savepoint with that name.
 pub(crate) const BEFORE_HANDLING: &str = "ssb_before_handling";
 
 /// Which messages are taken (specification section 2.3.2), or which rows of the library's tables.
@@ -40,11 +40,11 @@ pub(crate) enum Selection {
     Requeued,
     /// The due rows of `ssbroker.work_items` that a consumer of jobs has left.
     LeftJobs,
-    /// One of `ssbroker.work_items`, as long as this lease on it holds.
+    /// One row of `ssbroker.work_items`, provided that it still has this lease.
     WorkItem { id: i64, lease: Uuid },
 }
 
-/// What one RECEIVE asks for.
+/// The parameters of one RECEIVE.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct ReceiveSpec {
     pub(crate) queue: QueueName,
@@ -61,7 +61,7 @@ pub(crate) struct ReceiveSpec {
     pub(crate) reports_failures: bool,
 }
 
-/// What becomes of the bodies of messages taken from a queue.
+/// How the bodies of received messages are returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Bodies {
     All,
@@ -75,7 +75,7 @@ pub(crate) enum Bodies {
     Stored,
 }
 
-/// The columns of RECEIVE but for the body.
+/// The columns of RECEIVE except the body.
 pub(super) const HEADER_COLUMNS: &str = "conversation_group_id, conversation_handle, message_sequence_number, \
      service_name, service_contract_name, message_type_name, validation, message_enqueue_time, priority";
 
@@ -96,7 +96,7 @@ pub(super) const LOCKING: &str = "UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK"
 /// The only column of the result set that [`ReceiveSpec::reports_failures`] adds.
 pub(crate) const RECENT_FAILURES: &str = "has_recent_failures";
 
-/// The columns of RECEIVE, as far as a dead letter has them.
+/// The columns of RECEIVE for a dead letter, with constants for those that the table lacks.
 const REQUEUED_COLUMNS: &str = "deleted.conversation_group_id, deleted.conversation_handle, \
      deleted.message_sequence_number, deleted.service_name, deleted.service_contract_name, \
      deleted.message_type_name, N'N' AS validation, CAST(NULL AS datetime) AS message_enqueue_time, 5 AS \
@@ -131,7 +131,7 @@ impl ReceiveSpec {
         matches!(self.selection, Selection::Listed | Selection::Conversation(_) | Selection::WorkItem { .. })
     }
 
-    /// The statement that takes messages, and what else has to follow it to make them the last result set.
+    /// The statement that takes messages, followed by any statements needed to return them as the last result set.
     fn take(&self, wait: Option<Duration>) -> String {
         debug_assert!(
             !matches!(self.selection, Selection::Listed | Selection::WorkItem { .. }),
@@ -182,7 +182,8 @@ impl ReceiveSpec {
             .bind_int("@cut", int(self.body_share().unwrap_or(0)).saturating_add(1))
     }
 
-    /// Has `text` wrap the statement that takes the messages of a named selection, and adds its parameters.
+    /// Builds the statement that takes the messages of a named selection, wraps it with `text`, and binds its
+    /// parameters.
     fn take_named(&self, text: impl Fn(&str) -> String) -> Statement<'static> {
         let ids = match self.selection {
             Selection::WorkItem { id, lease } => {
@@ -196,7 +197,8 @@ impl ReceiveSpec {
         self.bind_each(text(&self.take_each()), &units, (self.max_messages, groups))
     }
 
-    /// Has `receive` write a RECEIVE from its columns and its INTO clause, and adds what the bodies need.
+    /// Calls `receive` with the columns and the INTO clause to build a RECEIVE, and appends the statements that
+    /// `self.bodies` requires.
     fn with_bodies(&self, columns: &str, receive: impl Fn(&str, &str) -> String) -> String {
         let into_variable =
             || receive(&format!("{HEADER_COLUMNS}, message_body, queuing_order"), " INTO @received");
@@ -212,7 +214,8 @@ impl ReceiveSpec {
         }
     }
 
-    /// Follows the messages. It returns a result set only if a message has failed lately.
+    /// The statement that follows the messages. It returns a result set only if a message has failed in the last
+    /// minute.
     fn report_failures(&self) -> String {
         if !self.reports_failures {
             return String::new();
@@ -272,9 +275,10 @@ impl ReceiveSpec {
 
     /// Deletes one row as RECEIVE does with a message: it is gone at the commit, and back after a rollback.
     ///
-    /// Requeued dead letters of one conversation keep their order. The loop looks for a due row, and takes the first
-    /// requeued row of that conversation instead. If that one has to wait, the later ones wait as long. The
-    /// application lock skips a conversation whose first row is in flight, because this query cannot see that row.
+    /// Requeued dead letters of one conversation keep their order. The loop finds a due row, and takes the first
+    /// requeued row of that conversation instead. If that row is not due yet, the later rows are postponed to its due
+    /// time. The application lock skips a conversation whose first row is in flight, because this query cannot see that
+    /// row.
     fn take_waiting_row(&self) -> String {
         let (table, due, counts) = match self.selection {
             Selection::Requeued => (REQUEUED, "parked", ""),
@@ -338,7 +342,7 @@ impl ReceiveSpec {
         )
     }
 
-    /// Declarations come first, since they hold for the whole batch.
+    /// The declarations, which come first because they apply to the whole batch.
     fn declarations(&self) -> &'static str {
         if matches!(self.bodies, Bodies::UpTo(_) | Bodies::Stored) { RECEIVED_TABLE } else { "" }
     }
@@ -358,8 +362,8 @@ fn take_work_item() -> String {
     )
 }
 
-/// Copies `@received` to the work items. The order of the queue becomes the order of the identity column. `queue` and
-/// `due` are expressions, `more` has further columns with theirs, and `output` is an OUTPUT clause or empty.
+/// Copies `@received` to the work items. The identity column preserves the order of the queue. `queue` and `due` are
+/// expressions, `more` holds extra columns with their expressions, and `output` is an OUTPUT clause or empty.
 pub(super) fn insert_received(queue: &str, due: &str, more: &[(&str, &str)], output: &str) -> String {
     let (columns, values): (String, String) =
         more.iter().map(|(column, value)| (format!("{column}, "), format!("{value}, "))).unzip();
@@ -379,9 +383,9 @@ fn deleted_columns() -> String {
     RECEIVE_COLUMNS.split(", ").map(|column| format!("deleted.{column}")).collect::<Vec<_>>().join(", ")
 }
 
-/// Opens a transaction unless one is open, then takes messages, or waits for some. One result set for each
-/// group. When there are no messages the transaction ends at once, so that a receiver with nothing to do holds
-/// none open.
+/// Opens a transaction unless one is open, then takes messages or waits for them. Returns one result set for each
+/// group. If there are no messages, the transaction ends immediately, so that an idle receiver holds no open
+/// transaction.
 pub(crate) fn receive(spec: &ReceiveSpec, wait: Option<Duration>) -> String {
     let count = if spec.takes_groups() {
         &format!("{} IF @first", spec.take_further_groups())
@@ -401,7 +405,7 @@ pub(crate) fn receive(spec: &ReceiveSpec, wait: Option<Duration>) -> String {
 pub(crate) const BEGIN_RECEIVING: &str =
     "IF @@TRANCOUNT = 0 BEGIN TRANSACTION; SAVE TRANSACTION ssb_before_receive;";
 
-/// Takes what is ready of a named selection. It follows [`BEGIN_RECEIVING`], and leaves the transaction open.
+/// Takes the ready messages of a named selection. It follows [`BEGIN_RECEIVING`], and leaves the transaction open.
 pub(crate) fn receive_named(spec: &ReceiveSpec) -> Statement<'static> {
     spec.take_named(|take| {
         let (declarations, report) = (spec.declarations(), spec.report_failures());
@@ -411,7 +415,7 @@ pub(crate) fn receive_named(spec: &ReceiveSpec) -> Statement<'static> {
     })
 }
 
-/// Takes what else is ready in the transaction that is open, and nothing without one.
+/// Takes further ready messages in the open transaction. Without a transaction it takes nothing.
 pub(crate) fn receive_more(spec: &ReceiveSpec) -> String {
     format!(
         "IF XACT_STATE() = 1 BEGIN SAVE TRANSACTION {BEFORE_HANDLING}; {}; END; SAVE TRANSACTION \
@@ -425,9 +429,9 @@ pub(crate) fn receive_at_most_once(spec: &ReceiveSpec, wait: Duration) -> String
     format!("{};", spec.take(Some(wait)))
 }
 
-/// Commits, then takes what is ready in a new transaction, without waiting. The first result set is that of
-/// [`COMMIT`], so it arrives whatever becomes of the second, the messages. Nothing is received while a
-/// transaction is still open: its savepoints would not be found behind those of the new one.
+/// Commits, then takes the ready messages in a new transaction, without waiting. The first result set is that of
+/// [`COMMIT`], so it arrives even if the RECEIVE fails. Nothing is received if a transaction is still open after the
+/// commit, because the new savepoints would hide its savepoints.
 pub(crate) fn commit_and_receive(spec: &ReceiveSpec) -> String {
     let further = if spec.takes_groups() { &format!(" {}", spec.take_further_groups()) } else { "" };
     commit_and(spec, &format!("{};{further}", spec.take(None)))
@@ -477,7 +481,7 @@ pub(crate) const COMMIT: &str = "IF XACT_STATE() = 1 BEGIN COMMIT TRANSACTION; S
 /// ends.
 const CLOSE_NESTED: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TRANSACTION;";
 
-/// Gives all messages back and ends the transaction.
+/// Returns all messages to the queue and ends the transaction.
 pub(crate) const GIVE_BACK: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TRANSACTION; ROLLBACK \
      TRANSACTION ssb_before_receive; COMMIT TRANSACTION;";
 
@@ -485,16 +489,16 @@ pub(crate) const GIVE_BACK: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 C
 pub(crate) const GIVE_BACK_AND_GO_ON: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TRANSACTION; \
      ROLLBACK TRANSACTION ssb_before_receive; SAVE TRANSACTION ssb_before_handling;";
 
-/// Undoes what a handler did; the messages stay received. The savepoint is set again, so that nothing hangs
-/// on whether it outlives the roll back.
+/// Undoes a handler's work and keeps the messages received. The savepoint is set again, so that it does not matter
+/// whether a savepoint survives the rollback.
 pub(crate) const UNDO_HANDLING: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TRANSACTION; \
      ROLLBACK TRANSACTION ssb_before_handling; SAVE TRANSACTION ssb_before_handling;";
 
-/// Whether a transaction is open that can go on. One row: `state`, 1 if so, 0 without one, -1 if it can only
-/// be rolled back.
+/// Whether a usable transaction is open. Returns one row: `state`, which is 1 if so, 0 without a transaction, and -1 if
+/// it can only be rolled back.
 pub(crate) const TRANSACTION_STATE: &str = "SELECT CAST(XACT_STATE() AS int) AS state;";
 
-/// Rolls everything back, whatever is open.
+/// Rolls back any open transaction.
 pub(crate) const ROLL_BACK: &str = "IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION;";
 
 /// A RECEIVE that takes no message, and fails on a read-only replica. `queue` is a quoted name.

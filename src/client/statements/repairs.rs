@@ -1,6 +1,6 @@
 //! The texts with which the console reads and changes dead letters, unsent messages, retries and jobs.
 //!
-//! An operator decides on a page that may be minutes old. So each change names the state that the row had then, and
+//! An operator acts on a page that may be minutes old. So each change includes the state that the row had then, and
 //! changes nothing if another session has requeued or edited the row since.
 
 use super::{Argument, Statement};
@@ -107,7 +107,7 @@ pub(crate) fn count_retries() -> Statement<'static> {
     )
 }
 
-/// The same for the requeued letters that wait in the dead-letter table.
+/// Like `count_retries`, for the requeued letters that wait in the dead-letter table.
 pub(crate) fn count_requeued() -> Statement<'static> {
     Statement::look(
         "SELECT queue_name, COUNT_BIG(*) AS count, MAX(reason) AS reason FROM [ssbroker].[dead_letters] WITH \
@@ -128,14 +128,14 @@ pub(crate) fn requeued(queue: Option<&str>, after: i64, limit: u32) -> Statement
     .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
 }
 
-/// Makes a retry due, unless a consumer is trying it. One that is due already keeps its place.
+/// Makes a retry due, unless a consumer is trying it. A retry that is already due keeps its position.
 pub(crate) fn run_retry_now(id: i64) -> Statement<'static> {
     let text = "UPDATE [ssbroker].[retries] WITH (READPAST, READCOMMITTEDLOCK) SET due = CASE WHEN due < \
                 SYSUTCDATETIME() THEN due ELSE SYSUTCDATETIME() END WHERE id = @id;";
     with_id(text.to_owned(), id)
 }
 
-/// The same for a requeued letter, whose column `parked` holds the time at which it is due.
+/// Like `run_retry_now`, for a requeued letter. Its column `parked` holds the time at which it is due.
 pub(crate) fn run_requeued_now(id: i64) -> Statement<'static> {
     let text = "UPDATE [ssbroker].[dead_letters] WITH (READPAST, READCOMMITTEDLOCK) SET parked = CASE WHEN parked < \
                 SYSUTCDATETIME() THEN parked ELSE SYSUTCDATETIME() END WHERE id = @id AND cause = N'requeued';";
@@ -158,7 +158,7 @@ pub(crate) fn dead_letter_requeued(id: i64) -> Statement<'static> {
 const IDLE_JOB: &str =
     "id = @id AND lost_leases IS NOT NULL AND (lease IS NULL OR leased_until <= SYSUTCDATETIME())";
 
-/// Makes a job due, unless it is running. One that is due already keeps its place.
+/// Makes a job due, unless it is running. A job that is already due keeps its position.
 pub(crate) fn run_job_now(id: i64) -> Statement<'static> {
     let text = format!(
         "UPDATE [ssbroker].[work_items] WITH (READPAST, READCOMMITTEDLOCK) SET due = CASE WHEN due < SYSUTCDATETIME() \

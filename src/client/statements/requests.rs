@@ -1,8 +1,8 @@
 //! The statements for request and reply: a request in one round trip, and the tables of remembered requests and their
 //! replies (`sql/09-waiters.sql`).
 //!
-//! The row of a request decides between its waiter and the recovery handler: storing a reply and
-//! timing out are each one statement on it, and whichever comes first wins.
+//! The row of a request resolves the race between its waiter and the recovery handler. Storing a reply and timing out
+//! are each one statement on that row, and the first one wins.
 
 use super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
 use super::sending::{bind_dialog, bind_message};
@@ -11,19 +11,19 @@ use crate::client::values::{
     Body, ConversationGroup, ConversationHandle, GroupMark, OutgoingMessage, QueueName, ServiceName, SqlValue,
 };
 
-/// What is written down of a request.
+/// The stored details of a remembered request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Remembered<'a> {
-    /// Whose request it is.
+    /// The name of the requester.
     pub(crate) requester: &'a str,
     /// The caller's own note.
     pub(crate) note: Option<&'a str>,
-    /// How long its reply is waited for.
+    /// How long to wait for the reply.
     pub(crate) timeout_seconds: i32,
 }
 
-/// Begins a dialog, sends its only message and writes the request down, all or nothing. One row:
-/// `conversation_handle`.
+/// Atomically begins a dialog, sends its only message and, if `remembered` is set, records the request. Returns one
+/// row: `conversation_handle`.
 ///
 /// Parameters: those of BEGIN DIALOG and SEND; `@requester`, `@note`, `@seconds` when it is remembered.
 pub(crate) fn request<'a>(
@@ -76,8 +76,8 @@ pub(crate) fn requests<'a>(spec: &'a DialogSpec, messages: &[&OutgoingMessage]) 
 pub(crate) const WAITERS_TABLES: &str = "SELECT OBJECT_ID(N'ssbroker.waiters', N'U') AS waiters, \
      OBJECT_ID(N'ssbroker.waiter_messages', N'U') AS waiter_messages;";
 
-/// Keeps a message with its request, behind those kept before; `ended` says that our side of the conversation
-/// ends with it. Runs in the receiving transaction. One row: `stored`, 0 when the request is not remembered.
+/// Stores a message for its request, after those stored before. `ended` means that our side of the conversation ends
+/// with it. Runs in the receiving transaction. Returns one row: `stored`, which is 0 if the request is not remembered.
 pub(crate) fn store_reply(
     handle: ConversationHandle,
     sequence: i64,
@@ -101,8 +101,8 @@ pub(crate) fn store_reply(
     .bind("@ended", "bit", Argument::Value(SqlValue::Bool(ended)))
 }
 
-/// Notes that the conversation of a request has ended, with the error it ended with, code 0 for none. One
-/// row: `stored`, 0 when the request is not remembered. A reply stored before stays.
+/// Records that the conversation of a request has ended, and its error, with code 0 for no error. Returns one row:
+/// `stored`, which is 0 if the request is not remembered. Replies that were already stored are kept.
 pub(crate) fn conclude_request(handle: ConversationHandle, code: i32, text: &str) -> Statement<'static> {
     Statement::new(
         "SET NOCOUNT ON; UPDATE [ssbroker].[waiters] SET is_ended = 1, error_code = @code, error_text = \
@@ -113,8 +113,8 @@ pub(crate) fn conclude_request(handle: ConversationHandle, code: i32, text: &str
     .bind("@text", "nvarchar(3000)", Argument::Value(SqlValue::from(text)))
 }
 
-/// What is known of a request: a row for each message kept, in order, one row with NULL for the message when
-/// there is none, no row when the request is not remembered.
+/// Reads the state of a request. Returns one row for each stored message, in order. Without messages it returns one row
+/// whose message columns are NULL, and if the request is not remembered it returns no row.
 pub(crate) fn read_request(handle: ConversationHandle) -> Statement<'static> {
     Statement::new(
         "SELECT m.message_sequence_number, m.message_type_name, m.message_body, w.is_ended, w.error_code, \
@@ -125,8 +125,8 @@ pub(crate) fn read_request(handle: ConversationHandle) -> Statement<'static> {
     .bind_handle("@handle", handle)
 }
 
-/// Forgets a request unless something came after the message with the number `seen`, -1 for none. One row:
-/// `forgotten`.
+/// Deletes a request unless its conversation has ended or a message has arrived after sequence number `seen` (-1 if
+/// none was seen). Returns one row: `forgotten`.
 pub(crate) fn give_up_waiting(handle: ConversationHandle, seen: i64) -> Statement<'static> {
     forget(
         handle,
@@ -135,12 +135,12 @@ pub(crate) fn give_up_waiting(handle: ConversationHandle, seen: i64) -> Statemen
     .bind("@seen", "bigint", Argument::Value(SqlValue::I64(seen)))
 }
 
-/// Forgets a request. One row: `forgotten`, 0 when it was forgotten before.
+/// Deletes a request. Returns one row: `forgotten`, which is 0 if it was already deleted.
 pub(crate) fn forget_request(handle: ConversationHandle) -> Statement<'static> {
     forget(handle, "")
 }
 
-/// Forgets a request on a further condition, with what was kept for it, both or neither. An error ends an
+/// Atomically deletes a request and its stored messages if the extra condition `further` holds. An error rolls back any
 /// open transaction.
 fn forget(handle: ConversationHandle, further: &str) -> Statement<'static> {
     Statement::new(format!(
@@ -153,8 +153,8 @@ fn forget(handle: ConversationHandle, further: &str) -> Statement<'static> {
     .bind_handle("@handle", handle)
 }
 
-/// Forgets requests whose time ran out longer ago, a bounded number at once, with what was kept for them. One
-/// row: `forgotten`.
+/// Deletes up to `most` requests whose deadline passed more than `older_than_seconds` ago, with their stored messages.
+/// Returns one row: `forgotten`.
 pub(crate) fn forget_old_requests(older_than_seconds: i32, most: i32) -> Statement<'static> {
     Statement::new(
         "SET NOCOUNT ON; DECLARE @old TABLE (handle uniqueidentifier); BEGIN TRY BEGIN TRANSACTION; DELETE \
@@ -177,8 +177,8 @@ pub(crate) fn unfinished_requests(requester: &str) -> Statement<'_> {
     .bind("@requester", "nvarchar(128)", Argument::Text(requester))
 }
 
-/// Whether a message still is in the queue: one row, `messages`. It waits for a transaction that is receiving it,
-/// also where READ_COMMITTED_SNAPSHOT would show it as it was before.
+/// Whether a message is still in the queue. Returns one row: `messages`. It waits for a transaction that is receiving
+/// the message, even where READ_COMMITTED_SNAPSHOT would show the earlier row version.
 pub(crate) fn still_queued(
     queue: &QueueName,
     handle: ConversationHandle,
@@ -193,8 +193,8 @@ pub(crate) fn still_queued(
     .bind("@sequence", "bigint", Argument::Value(SqlValue::I64(sequence)))
 }
 
-/// Whether our side of a conversation is open: one row, `conversations`. A login sees the conversations it
-/// may see the service of.
+/// Whether our side of a conversation is open. Returns one row: `conversations`. A login sees a conversation if it can
+/// see the service.
 pub(crate) fn conversation_exists(handle: ConversationHandle) -> Statement<'static> {
     Statement::look(
         "SELECT COUNT(*) AS conversations FROM sys.conversation_endpoints WITH (NOLOCK) WHERE \

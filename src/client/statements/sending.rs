@@ -29,13 +29,13 @@ pub(crate) enum Relation {
     None,
     /// The group of this conversation: parameter `@related`.
     Conversation(Uuid),
-    /// This group, made if it does not exist: parameter `@related`.
+    /// This group, which is created if it does not exist: parameter `@related`.
     Group(Uuid),
     /// The group of this slot of a pool: parameter `@related`. If it has a dialog, that is used instead of a new one.
     /// A dialog that has ended or failed counts too, unless `skips_finished` is set.
     ///
-    /// A group belongs to one service. If that of another destination with the same hash has it, the dialog is begun in
-    /// `overflow` instead: parameter `@overflow`.
+    /// A group belongs to one service. If the service of another destination with the same hash owns the group, the
+    /// dialog is begun in `overflow` instead: parameter `@overflow`.
     Slot { group: Uuid, overflow: Uuid, skips_finished: bool },
 }
 
@@ -53,7 +53,8 @@ impl DialogSpec {
         }
     }
 
-    /// `@handle` is declared before and assigned here; the parameters are those of [`bind_dialog`].
+    /// The BEGIN DIALOG text. It assigns `@handle`, which must already be declared. The parameters are those of
+    /// [`bind_dialog`].
     pub(super) fn begin_text(&self) -> String {
         let mut text =
             format!("BEGIN DIALOG CONVERSATION @handle FROM SERVICE {} TO SERVICE @to", self.from.quoted());
@@ -138,8 +139,8 @@ pub(super) fn bind_message<'a>(statement: Statement<'a>, message: &'a OutgoingMe
     statement.bind("@body", "varbinary(max)", Argument::Bytes(message.body.as_bytes()))
 }
 
-/// How many messages fit one request: each size is one text, and a request uses the smallest that holds its
-/// messages. The largest stays far below the 2,100 parameters of a request.
+/// The batch sizes that have a statement text. A request uses the smallest size that fits its messages. The largest
+/// stays far below the limit of 2,100 parameters in a request.
 pub(crate) const SEND_SIZES: [usize; 4] = [1, 5, 20, 100];
 
 /// Whether a request brings its own transaction or works inside one that is already open.
@@ -156,7 +157,7 @@ pub(crate) enum Scope {
 
 /// The `refused` value that a [`Scope::Guest`] request returns instead of sending when no transaction is open.
 const NO_TRANSACTION: i32 = 1;
-/// As `NO_TRANSACTION`: the dialog is over.
+/// The `refused` value for a dialog that has ended or failed.
 pub(crate) const DIALOG_OVER: i32 = 2;
 
 /// The dialog a request sends on.
@@ -192,10 +193,10 @@ impl LockWait {
 /// Sends up to 100 messages in one request, each in its own TRY, so that one failure does not hide the
 /// others.
 ///
-/// Parameters: those of the opening; `@count`: how many messages; `@t0`, `@b0`, ...: type and body of each, where a
-/// body that is NULL means none; messages that are alike have `@type` instead of `@t0`, .... Returns one row
-/// (`position`, `error_number`, `error_message`, `transaction_state`) for each message that failed, and in the end one
-/// row (`rolled_back`, `conversation_handle`).
+/// Parameters: those of the opening, `@count` for the number of messages, and the type and body of each message as
+/// `@t0`, `@b0`, and so on. A NULL body means no body. If all messages have the same type and a body, one `@type`
+/// replaces the `@t` parameters. Returns one row (`position`, `error_number`, `error_message`, `transaction_state`) for
+/// each message that failed, and a final row (`rolled_back`, `conversation_handle`).
 ///
 /// If `wait` runs out, the request fails with error 1222, or its only message does.
 pub(crate) fn send_batch<'a>(
@@ -279,9 +280,9 @@ const SEND_ALONE: &str = "BEGIN TRY BEGIN TRANSACTION; SEND ON CONVERSATION @han
      rolled_back, @handle AS conversation_handle; RETURN; END; END CATCH; COMMIT TRANSACTION; SELECT 0 AS \
      rolled_back, @handle AS conversation_handle;";
 
-/// The state is read from the catalog without a lock: two guests who each hold a dialog would wait for each
-/// other. Another who is just ending the dialog, and may not, is believed; SEND would have waited for that
-/// one.
+/// The state is read from the catalog without a lock, because two guests that each hold a dialog would wait for each
+/// other. So an uncommitted END CONVERSATION of another session counts as ended, even though it may be rolled back.
+/// SEND would have waited for that session.
 pub(super) fn push_guard(text: &mut String, opening: Opening<'_>) {
     let pushed = write!(text, " IF @@TRANCOUNT = 0 BEGIN SELECT {NO_TRANSACTION} AS refused; RETURN; END;");
     debug_assert!(pushed.is_ok(), "writing to a string cannot fail");
@@ -317,7 +318,8 @@ fn push_slot(text: &mut String, slot: usize) {
     debug_assert!(pushed.is_ok(), "writing to a string cannot fail");
 }
 
-/// A doomed transaction can only be rolled back; the answer says so.
+/// Appends the end of the request. A doomed transaction can only be rolled back, which the last row reports as
+/// `rolled_back`.
 fn push_conclusion(text: &mut String, scope: Scope) {
     text.push_str(match scope {
         Scope::Own => {

@@ -18,13 +18,13 @@ static TEXTS: LazyLock<[String; SEND_SIZES.len()]> = LazyLock::new(|| SEND_SIZES
 static BODY_NAMES: LazyLock<[String; SEND_SIZES[SEND_SIZES.len() - 1]]> =
     LazyLock::new(|| std::array::from_fn(body_name));
 
-/// Whether the text of this file can send them.
+/// Whether the messages all have the same type and a body, so that this module's statement can send them.
 pub(super) fn are_alike(messages: &[&OutgoingMessage]) -> bool {
     let is_first = |message: &&OutgoingMessage| message.message_type == messages[0].message_type;
     !messages.is_empty() && messages.iter().all(|message| is_first(message) && !message.body.is_empty())
 }
 
-/// `@position` must already be declared. Returns a row for each message that failed, as `send_batch` says.
+/// `@position` must already be declared. Returns a row for each message that failed, as described at `send_batch`.
 pub(super) fn push_slots(text: &mut String, slots: usize) {
     match SEND_SIZES.iter().position(|size| *size == slots) {
         Some(index) => text.push_str(&TEXTS[index]),
@@ -62,7 +62,8 @@ const CATCH: &str = "END TRY BEGIN CATCH SELECT";
 const ERROR: &str = "ERROR_NUMBER() AS error_number, ERROR_MESSAGE() AS error_message, XACT_STATE() AS \
      transaction_state; END CATCH;";
 
-/// `@type`: the type of all; `@b0`, ...: bodies, those before the first message NULL.
+/// Binds `@type`, which all messages share, and the bodies as `@b0` and so on. The unused slots before the first
+/// message are NULL.
 pub(super) fn bind_slots<'a>(
     statement: Statement<'a>,
     messages: &[&'a OutgoingMessage],

@@ -62,7 +62,7 @@ pub(crate) fn create_contract(name: &ContractName, messages: &[(MessageTypeName,
     format!("CREATE CONTRACT {} ({});", name.quoted(), each.collect::<Vec<_>>().join(", "))
 }
 
-/// Drops and creates a contract: there is no statement that alters one. Services must let go of it first.
+/// Drops and recreates a contract, because there is no ALTER CONTRACT. It must first be removed from all services.
 pub(crate) fn replace_contract(name: &ContractName, messages: &[(MessageTypeName, SentBy)]) -> String {
     format!("DROP CONTRACT {}; {}", name.quoted(), create_contract(name, messages))
 }
@@ -72,7 +72,7 @@ pub(crate) fn create_queue(name: &QueueName, settings: &QueueSettings) -> String
     format!("CREATE QUEUE {} WITH {};", name.quoted(), queue_settings(settings))
 }
 
-/// Gives a queue its declared settings.
+/// Applies the declared settings to a queue.
 pub(crate) fn alter_queue(name: &QueueName, settings: &QueueSettings) -> String {
     format!("ALTER QUEUE {} WITH {};", name.quoted(), queue_settings(settings))
 }
@@ -127,7 +127,7 @@ pub(crate) fn create_route(name: &str, settings: &RouteSettings) -> String {
     format!("CREATE ROUTE {} WITH {};", identifier(name), describe_route(settings))
 }
 
-/// Gives a route its declared settings.
+/// Applies the declared settings to a route.
 pub(crate) fn alter_route(name: &str, settings: &RouteSettings) -> String {
     format!("ALTER ROUTE {} WITH {};", identifier(name), describe_route(settings))
 }
@@ -145,7 +145,7 @@ pub(crate) fn describe_route(settings: &RouteSettings) -> String {
     )
 }
 
-/// The word for a sender.
+/// The T-SQL keyword for SENT BY.
 pub(crate) fn sender(by: SentBy) -> &'static str {
     match by {
         SentBy::Initiator => "INITIATOR",
@@ -172,7 +172,7 @@ fn queue_settings(settings: &QueueSettings) -> String {
     )
 }
 
-/// Names that came from the catalog or were checked before.
+/// Quotes a name that came from the catalog or was already validated.
 fn identifier(name: &str) -> String {
     crate::client::values::quote(name)
 }

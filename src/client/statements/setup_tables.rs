@@ -19,12 +19,14 @@ pub(crate) const SEND_PROCEDURE_SCRIPT: &str =
 pub(crate) const WATCHES_SCRIPT: &str = include_str!("../../../sql/17-watches.sql");
 pub(crate) const ROLES_SCRIPT: &str = include_str!("../../../sql/18-roles.sql");
 
-/// The version of the objects that these scripts create. One procedure of each script, and of each watch, states it in a
-/// comment. A table could not: a test suite may empty it, and an older script replaces procedures without a word.
+/// The version of the objects that these scripts create. One procedure of each script, and of each watch, states it in
+/// a comment. A table would be unreliable, because a test suite may empty it and an older script silently replaces
+/// procedures.
 #[cfg(feature = "json")]
 pub(crate) const SCHEMA_VERSION: i32 = 3;
 
-/// Those procedures in a database, as far as this login may read them. Rows: `name`, `version`.
+/// The schema versions of those procedures in a database, for the ones that this login may read. Rows: `name`,
+/// `version`.
 #[cfg(feature = "json")]
 pub(crate) fn installed_versions(database: &str) -> String {
     let database = crate::client::values::quote(database);
@@ -71,17 +73,17 @@ pub(crate) fn column_type(ty: &str, nullable: bool) -> String {
     format!("{ty} {}", if nullable { "NULL" } else { "NOT NULL" })
 }
 
-/// Adds a column. One that is NOT NULL needs an empty table or a default.
+/// Adds a column. A NOT NULL column needs an empty table or a default.
 pub(crate) fn add_column(table: &str, column: &str, declared: &str) -> String {
     format!("ALTER TABLE [ssbroker].[{table}] ADD [{column}] {declared};")
 }
 
-/// Gives a column its declared type.
+/// Changes a column to its declared type.
 pub(crate) fn alter_column(table: &str, column: &str, declared: &str) -> String {
     format!("ALTER TABLE [ssbroker].[{table}] ALTER COLUMN [{column}] {declared};")
 }
 
-/// Says which script makes a table.
+/// A T-SQL comment that names the script which creates a table.
 pub(crate) fn run_script(file: &str) -> String {
     format!("-- run sql/{file} or {CREATE_TABLES}")
 }

@@ -7,7 +7,7 @@
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{ConversationHandle, SqlValue};
 
-/// Which places are meant: those of one pool for one route.
+/// Identifies the slots of one pool for one route.
 #[derive(Clone, Debug)]
 pub(crate) struct PlaceKey {
     pub(crate) pool: String,
@@ -17,7 +17,7 @@ pub(crate) struct PlaceKey {
 const PLACE_COLUMNS: &str = "place, conversation_handle, sends, bytes, ISNULL(DATEDIFF_BIG(millisecond, \
      begun, SYSUTCDATETIME()), 0) AS age";
 
-/// Makes the missing rows of a route's places. Safe to run from several processes at once.
+/// Inserts the missing rows for a route's slots. Safe to run from several processes at once.
 pub(crate) fn make_places<'a>(key: &'a PlaceKey, spec: &'a DialogSpec, width: usize) -> Statement<'a> {
     let contract = spec.contract.as_ref().map_or("DEFAULT", |contract| contract.as_str());
     let statement = Statement::new(
@@ -36,7 +36,7 @@ pub(crate) fn make_places<'a>(key: &'a PlaceKey, spec: &'a DialogSpec, width: us
         .bind("@contract", "nvarchar(256)", Argument::Text(contract))
 }
 
-/// Claims one place, waiting for it. One row.
+/// Claims one slot, and waits if it is locked. Returns one row.
 pub(crate) fn claim_place(key: &PlaceKey, place: i32) -> Statement<'_> {
     let text = format!(
         "SELECT {PLACE_COLUMNS} FROM [ssbroker].[pool_dialogs] WITH (UPDLOCK, ROWLOCK) WHERE pool_name = \

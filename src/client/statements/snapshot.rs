@@ -9,12 +9,12 @@ use super::guard::IS_USER_MESSAGE;
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, quote};
 
-/// How many conversations are looked at.
+/// The maximum number of conversations that are read.
 pub(crate) const CONVERSATIONS: u32 = 10_000;
-/// How many messages of a transmission queue are looked at.
+/// The maximum number of messages that are read from a transmission queue.
 #[cfg(any(feature = "cli", test))]
 pub(crate) const HELD_MESSAGES: u32 = 2_000;
-/// How many messages of a queue are looked at.
+/// The maximum number of messages that are read from a queue.
 pub(crate) const QUEUED_MESSAGES: u32 = 1_000;
 
 /// One row with the login, the server and the login's permissions.
@@ -33,7 +33,7 @@ pub(crate) const SERVER: &str = "SELECT CAST(SERVERPROPERTY(N'ServerName') AS nv
      CAST(ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.pump_state', N'OBJECT', N'EXECUTE'), 0) AS bit) AS reads_pump_state, \
      CAST(ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.watch_states', N'OBJECT', N'EXECUTE'), 0) AS bit) AS reads_watch_states;";
 
-/// What the login sees of the catalog, one result set for each entry, with the name of its part.
+/// The catalog queries. Each entry has the name of a snapshot part and a query that returns one result set.
 pub(crate) const CATALOG: &[(&str, &str)] = &[
     (
         "databases",
@@ -201,7 +201,7 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
     ),
 ];
 
-/// What takes VIEW SERVER STATE, in the same form.
+/// The queries that need VIEW SERVER STATE, in the same form as `CATALOG`.
 pub(crate) const SERVER_STATE: &[(&str, &str)] = &[
     // `last_activated_time` is in UTC.
     (

@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::{Argument, Statement};
 use crate::client::values::{Body, SqlValue};
 
-/// A page of unsent messages without their bodies, in the order in which they were noted.
+/// A page of unsent messages without their bodies, in the order in which they were recorded.
 pub(crate) fn list_unsent(after: i64, limit: u32) -> Statement<'static> {
     Statement::look(
         "SELECT TOP (@limit) id, noted, conversation_handle, message_sequence_number, from_service_name, \
@@ -28,7 +28,7 @@ pub(crate) fn get_unsent(id: i64, lock: bool) -> Statement<'static> {
     .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 
-/// Puts another body into one unsent message.
+/// Replaces the body of an unsent message.
 pub(crate) fn replace_unsent_body(id: i64, body: &Body) -> Statement<'_> {
     let body = if body.is_empty() { Argument::NoBytes } else { Argument::Bytes(body.as_bytes()) };
     Statement::new("UPDATE [ssbroker].[unsent] SET message_body = @body WHERE id = @id;")
@@ -42,7 +42,7 @@ pub(crate) fn delete_unsent(id: i64) -> Statement<'static> {
     Statement::new("DELETE FROM [ssbroker].[unsent] WHERE id = @id;").bind("@id", "bigint", id)
 }
 
-/// Deletes a bounded number of unsent messages that were noted longer ago than `older_than`.
+/// Deletes a bounded number of unsent messages that were recorded more than `older_than` ago.
 pub(crate) fn purge_unsent(older_than: Duration, limit: u32) -> Statement<'static> {
     Statement::new(
         "DELETE TOP (@limit) FROM [ssbroker].[unsent] WHERE noted <= DATEADD(second, -@age, \

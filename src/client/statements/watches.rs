@@ -18,7 +18,7 @@ pub(super) fn resume(database: Option<&str>) -> String {
     format!(" IF HAS_PERMS_BY_NAME({}, N'OBJECT', N'EXECUTE') = 1 EXEC {procedure};", quoted_text(&procedure))
 }
 
-/// The same for a consumer, if its queue belongs to a watch.
+/// Like `resume`, for a consumer whose queue belongs to a watch.
 pub(super) fn resume_for(queue: &QueueName) -> String {
     let is_watch = queue.schema().is_some_and(|schema| schema.eq_ignore_ascii_case(WATCH_SCHEMA));
     if is_watch { resume(None) } else { String::new() }
@@ -29,7 +29,7 @@ pub(super) fn resume_for(queue: &QueueName) -> String {
 pub(crate) const PUMP_STATE: (&[&str], &str) =
     (&["pumps", "outgoing", "overdue"], "EXEC [ssbroker].[pump_state];");
 
-/// The same for `ssbroker.watch_states`.
+/// The parts of a snapshot that `ssbroker.watch_states` returns, in order.
 #[cfg(feature = "json")]
 pub(crate) const WATCH_STATES: (&[&str], &str) =
     (&["watches", "watch_queues"], "EXEC [ssbroker].[watch_states];");

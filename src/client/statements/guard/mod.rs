@@ -28,13 +28,14 @@ pub(crate) enum EndRule {
     BeforeError { description: String },
 }
 
-/// What the guard does beyond its rule.
+/// Options that the guard applies in addition to its rule.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct EndOptions {
     /// The caller has copied the pending messages in this transaction.
     pub(crate) pending_are_kept: bool,
-    /// A handler or a policy asks for the end, which must then not hit the other senders of a shared dialog. No check
-    /// could protect them, because the server also discards a SEND that commits just after the END.
+    /// Set if a handler or a policy asks for the end. A shared dialog then stays open, so that its other senders are
+    /// not affected. No check could protect them, because the server also discards a SEND that commits just after the
+    /// END.
     pub(crate) spares_shared: bool,
     /// A conversation with a message in this table of the library counts as unread.
     pub(crate) waiting_table: Option<&'static str>,
@@ -233,8 +234,8 @@ fn check_unread(queue: &str) -> String {
     format!("RECEIVE TOP (1) @found = conversation_handle FROM {queue} WHERE conversation_handle = @handle;")
 }
 
-/// Without the dead-letter table, four messages are enough to find one of the application among those of the
-/// broker.
+/// Receives the unread messages into `@unread`. Without the dead-letter table, four messages are enough to find an
+/// application message among the system messages.
 fn take_unread(queue: &str) -> String {
     format!(
         "DECLARE @keeps bit = ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'INSERT'), 0); \

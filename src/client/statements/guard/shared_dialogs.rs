@@ -1,4 +1,4 @@
-//! Recognises a dialog that many senders share, by its initiator: that of a pool's slot, or one of the pump.
+//! Recognises a dialog that many senders share. Its initiator belongs either to a slot of a pool or to the pump.
 //!
 //! `ssbroker.is_shared_dialog` in `sql/07-sending.sql` has the same rule, for a login that cannot see the initiator or
 //! the pump's table. Every lookup is a seek.

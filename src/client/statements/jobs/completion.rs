@@ -1,5 +1,5 @@
-//! What the request that commits a job does before its COMMIT: it checks the lease, deletes the row, sends the replies
-//! and ends the conversation.
+//! The steps that run before COMMIT in the request that commits a job: checking the lease, deleting the row, sending
+//! the replies and ending the conversation.
 
 use super::super::consuming::KEEP_UNDELIVERED;
 use super::super::guard::{EndOptions, EndRule, end_guarded};
@@ -11,7 +11,8 @@ use crate::client::values::{ConversationHandle, Message, OutgoingMessage, QueueN
 
 /// The number of the error by which the request reports that another process has the job.
 pub(crate) const LEASE_IS_LOST: u32 = 50_901;
-/// The same for a handler that has asked to end a shared dialog with an error.
+/// The number of the error by which the request reports that the handler has asked to end a shared dialog with an
+/// error.
 pub(crate) const DIALOG_IS_SHARED: u32 = 50_902;
 
 /// The steps that complete one job. Each is a statement with its own variables.

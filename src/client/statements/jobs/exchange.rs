@@ -70,7 +70,8 @@ pub(crate) struct Take {
     pub(crate) horizon: Duration,
 }
 
-/// Makes the changes, and then takes. `span` is the length of a lease. The first column of a row says what it is:
+/// Applies the changes, and then takes new leases. `span` is the length of a lease. The name of a row's first column
+/// identifies the kind of row:
 ///
 /// - `missed`: the index of a change that was not made, and `is_held`, which is 1 if its row was only locked.
 /// - `id`: a leased row with its message, `attempts`, `lost_leases` and `last_reason`. `stored_for` and `failing_for`
@@ -191,7 +192,7 @@ fn next_rows(count: &str, filter: &str, order: &str) -> String {
 
 /// The end of the SET clause of an UPDATE that leases rows.
 const TAKE_LEASE: &str = "lease = @lease, leased_until = @until OUTPUT inserted.id INTO @taken (id)";
-/// What follows such an UPDATE.
+/// Counts the rows that such an UPDATE has leased.
 const COUNT_LEASES: &str = "SET @got = @@ROWCOUNT; SET @left -= @got;";
 
 fn claim_in_order(order: ItemOrder) -> String {
@@ -207,11 +208,13 @@ fn claim_in_order(order: ItemOrder) -> String {
     format!("{next} UPDATE next SET attempts = attempts + 1, {TAKE_LEASE}; {COUNT_LEASES}")
 }
 
-/// Due rows get the first part of the leases, and then whatever the queue has left over.
+/// Leases jobs. Due rows get the first `@rows_first` leases, new messages come next, and due rows get any leases that
+/// remain.
 fn claim_jobs(queue: &QueueName, is_by_name: bool) -> String {
     let lost = "ISNULL(lost_leases, 0) + CASE WHEN lease IS NULL THEN 0 ELSE 1 END";
     let (order, set) = ("w.due, w.id", format!("SET lost_leases = {lost}, due = @until, {TAKE_LEASE}"));
-    // A suspect waits for its turn. Looking further would read every due row in every request.
+    // A suspect job is taken only once it is among the first due rows. Searching further would read every due row in
+    // every request.
     let suspect = format!(
         "{} UPDATE TOP (1) next {set} WHERE {lost} >= {SUSPECT_AFTER}; {COUNT_LEASES}",
         next_rows("@left", "", order)
@@ -263,7 +266,7 @@ fn leased_rows(more_columns: &str, order: &str) -> String {
     )
 }
 
-/// An item that is being completed is not waited for.
+/// Returns the leased items and the time until the next one is due. That time ignores items that are being completed.
 fn report_in_order() -> String {
     format!(
         "{} DECLARE @wait bigint; IF @left > 0 SELECT @wait = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(CASE WHEN \

@@ -1,8 +1,8 @@
 //! The statements about rows of `ssbroker.work_items` (`sql/11-work-items.sql`), for jobs and the long worker.
 //!
-//! A lease is a random identifier with an expiry time. Every statement of its holder names it, so a holder whose lease
-//! was taken over can no longer change anything. The row of a job has a value in `lost_leases`, and is due when its
-//! lease ends. The statements of a long worker use none of the columns that were added for jobs.
+//! A lease is a random identifier with an expiry time. Every statement of the holder includes that identifier, so a
+//! holder whose lease was taken over can no longer change anything. The row of a job has a value in `lost_leases`, and
+//! is due when its lease ends. The statements of a long worker use none of the columns that were added for jobs.
 
 mod completion;
 mod exchange;
@@ -30,7 +30,7 @@ pub(super) const HAS_JOB_COLUMNS: &str = "COL_LENGTH(N'ssbroker.work_items', N'l
 pub(crate) const MAX_ADOPTED: u32 = 200;
 
 impl Statement<'_> {
-    /// A span in milliseconds; more than 24 days are cut.
+    /// Binds a duration in milliseconds, capped at about 24 days.
     pub(super) fn bind_millis(self, name: &'static str, span: Duration) -> Self {
         self.bind_int(name, millis(span))
     }
@@ -77,7 +77,8 @@ pub(crate) fn wait_for_messages(queue: &QueueName, wait: Duration) -> String {
     )
 }
 
-/// Releases whatever a request whose response was lost has leased. `attempts` is added to the attempts of each row.
+/// Releases the rows that were leased by a request whose response was lost. `attempts` is added to the attempts of each
+/// row.
 pub(crate) fn release_all(queue: &QueueName, lease: Uuid, attempts: i32) -> Statement<'static> {
     Statement::new(
         "UPDATE [ssbroker].[work_items] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET lease = NULL, leased_until = \
@@ -90,7 +91,7 @@ pub(crate) fn release_all(queue: &QueueName, lease: Uuid, attempts: i32) -> Stat
 }
 
 /// Releases an item of a long worker after a failure, to be claimed again after `delay`. Claiming it counted an
-/// attempt, which is taken back unless `counts`.
+/// attempt, which is undone unless `counts` is set.
 pub(crate) fn release_work_item(
     (id, lease): LeaseKey,
     delay: Duration,
@@ -108,7 +109,7 @@ pub(crate) fn release_work_item(
     .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
 
-/// Returns one row if the queue has a row that is not just being completed.
+/// Returns one row if the queue has a work item that is not currently being completed.
 pub(crate) fn any_work_item(queue: &QueueName) -> Statement<'static> {
     Statement::new(
         "SELECT TOP (1) id FROM [ssbroker].[work_items] WITH (READPAST, READCOMMITTEDLOCK) WHERE queue_name = @queue;",

@@ -38,7 +38,8 @@ pub(crate) fn counts(database: Option<&str>) -> String {
     if_jobs_exist(&table, &query, "")
 }
 
-/// The same for a login that may lack the permission. A row with the one column `is_readable` follows if it has it.
+/// Like `counts`, for a login that may lack SELECT permission. If it has the permission, a row with the single column
+/// `is_readable` follows.
 #[cfg(feature = "activator")]
 pub(crate) fn counts_if_permitted(database: &str) -> String {
     let table = quoted_text(&format!("{}.[ssbroker].[work_items]", quote(database)));
@@ -54,7 +55,7 @@ pub(crate) fn failed(queue: Option<&str>, after: i64, limit: u32) -> Statement<'
     page(queue, after, limit, " AND last_reason IS NOT NULL")
 }
 
-/// The same for all jobs, with the column `is_running`.
+/// Like `failed`, for all jobs, with the column `is_running`.
 #[cfg(feature = "console")]
 pub(crate) fn all(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
     page(queue, after, limit, "")

@@ -15,7 +15,7 @@ use crate::client::values::{ConversationHandle, OutgoingMessage};
 pub(crate) struct DialogSends<'m> {
     pub(crate) dialog: ConversationHandle,
     pub(crate) messages: Vec<&'m OutgoingMessage>,
-    /// Whether they can use another dialog if this one is locked, and so hardly wait for it.
+    /// Whether they can use another dialog if this one is locked. If so, they wait for the lock only briefly.
     pub(crate) can_move: bool,
 }
 

@@ -32,7 +32,7 @@ impl Origin {
 pub(crate) const SHORT_LOCK_TIMEOUT: &str = super::PATIENCE;
 
 /// Locks the group of `@handle` in the open transaction and changes nothing: the lock outlives the rollback
-/// (specification section 2.10). Other errors than a lock timeout are left to the statements that follow.
+/// (specification section 2.10). Errors other than a lock timeout are left to the statements that follow.
 pub(super) const LOCK_GROUP: &str = "SAVE TRANSACTION ssb_before_lock; BEGIN TRY BEGIN CONVERSATION TIMER (@handle) \
      TIMEOUT = 1; END TRY BEGIN CATCH IF ERROR_NUMBER() = 1222 OR XACT_STATE() <> 1 THROW; END CATCH; ROLLBACK \
      TRANSACTION ssb_before_lock;";

@@ -89,7 +89,7 @@ fn an_empty_body_is_not_an_argument() {
 #[test]
 fn a_batch_uses_the_smallest_text_that_holds_it_and_its_text_does_not_depend_on_the_messages() {
     let handle = ConversationHandle::from_uuid(uuid::Uuid::nil());
-    // With an empty one among them, and without.
+    // Once with an empty message among them, and once without.
     for smallest in [0, 1] {
         let owned: Vec<_> = (smallest..21).map(|size| message(&vec![0; size * 1000])).collect();
         let messages: Vec<_> = owned.iter().collect();
@@ -105,7 +105,8 @@ fn a_batch_uses_the_smallest_text_that_holds_it_and_its_text_does_not_depend_on_
     }
 }
 
-/// Texts that read and wait for others on purpose, by what is particular to each.
+/// The read statements that wait for locks on purpose. Each entry has a fragment that identifies the statement, and the
+/// reason.
 const WAITING: [(&str, &str); 8] = [
     (
         "@after AND is_conversation_error = 0",
@@ -171,7 +172,8 @@ fn m061_what_only_looks_waits_for_nobody() {
     }
 }
 
-/// Assumption 5 of the client: with READ_COMMITTED_SNAPSHOT, READPAST alone reads what another session has taken.
+/// Assumption 5 of the client: with READ_COMMITTED_SNAPSHOT, READPAST alone returns rows that another session has
+/// taken.
 #[test]
 fn what_skips_locked_rows_says_that_it_reads_by_locks() {
     for text in every_text() {
@@ -220,7 +222,7 @@ async fn what_is_received_inside_a_transaction_is_not_received_without_one() {
     }
 }
 
-/// A batch that is returned to the queue goes to the latest savepoint of that name, which must be the one before its
+/// Returning a batch to the queue rolls back to the latest savepoint of that name, which must be the one before its
 /// RECEIVE.
 #[test]
 fn a_look_at_a_dead_dialog_in_a_batch_does_not_hide_the_savepoint_of_the_batch() {
@@ -248,8 +250,8 @@ fn a_callers_values_are_numbered_from_one() {
     assert_eq!(statement.declarations(), "@P1 int, @P2 varbinary(max)");
 }
 
-/// Assumption 4 of the client: where rows have versions, a message that is being received is still there for
-/// a plain read, and a reply would be taken for lost.
+/// Assumption 4 of the client: with row versioning, a plain read still sees a message that is being received, so a
+/// reply would be mistaken for lost.
 #[tokio::test]
 async fn with_row_versions_a_queue_is_read_as_without() {
     let emulator = ssbroker_emulator::Emulator::start().await.unwrap();
