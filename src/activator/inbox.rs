@@ -38,18 +38,17 @@ impl fmt::Display for NotHandled {
 impl Error for NotHandled {}
 
 impl EventSender {
-    /// Hands in a notification on behalf of the notification service at position `listener` of the
-    /// configuration, and waits until everything it led to is done: processes are started and journalled, or
-    /// the notification is kept.
+    /// Sends a notification on behalf of the notification service at position `listener` of the configuration. Waits
+    /// until all work that it causes is done: processes are started and journalled, or the notification is kept.
     ///
     /// # Errors
-    /// [`NotHandled`]. Dropping the future leaves it unknown whether the notification is acted on.
+    /// [`NotHandled`]. If the future is dropped, the notification may or may not be acted on.
     pub async fn notified(&self, listener: usize, notice: Notice) -> Result<(), NotHandled> {
         self.act(Event::Notified { listener, notice }).await
     }
 
-    /// Reports messages that wait in a queue without a reader, whatever notifications said; otherwise like
-    /// [`notified`](Self::notified).
+    /// Reports that messages wait in a queue without a reader, independently of notifications. Otherwise it behaves
+    /// like [`notified`](Self::notified).
     ///
     /// # Errors
     /// [`NotHandled`].

@@ -17,7 +17,7 @@ use std::fmt;
 pub struct Notice {
     /// What happened.
     pub event: QueueEvent,
-    /// The server's own name, whatever name anybody connected by.
+    /// The server's own name, which can differ from the name in the connection string.
     pub server: String,
     /// Database of the queue.
     pub database: String,
@@ -25,8 +25,7 @@ pub struct Notice {
     pub schema: String,
     /// Name of the queue.
     pub queue: String,
-    /// When the server posted it, in its local time and without a zone, as written; `None` if it does not
-    /// say.
+    /// When the server posted it, as written: in its local time, without a zone. `None` if the body does not have it.
     pub post_time: Option<String>,
 }
 
@@ -49,9 +48,9 @@ pub enum NoticeError {
     Empty,
     /// The body is not text.
     NotText(NotText),
-    /// The body is text, but no XML; the reason.
+    /// The body is text, but not valid XML, for this reason.
     NotXml(String),
-    /// The body is XML with another root element; its name.
+    /// The body is XML, but its root element has this unexpected name.
     NotAnEvent(String),
     /// These elements are absent or empty.
     Missing(Vec<&'static str>),

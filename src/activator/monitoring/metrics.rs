@@ -14,7 +14,7 @@ use prometheus_client::metrics::histogram::Histogram;
 use prometheus_client::registry::Registry;
 use std::time::UNIX_EPOCH;
 
-/// A form of the text.
+/// A text format for metrics.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Form {
     /// Prometheus text 0.0.4, which every scraper reads.
@@ -24,7 +24,7 @@ pub(crate) enum Form {
 }
 
 impl Form {
-    /// What a request wants: OpenMetrics only where `Accept` names it and prefers no plain text.
+    /// The format that a request asks for: OpenMetrics only if `Accept` names it and does not prefer plain text.
     pub(crate) fn wanted(accept: &str) -> Self {
         let quality = |types: &[&str]| {
             let ranges = accept.split(',').filter_map(media_range);
@@ -55,8 +55,8 @@ fn media_range(entry: &str) -> Option<(String, u32)> {
 
 type Labels = Vec<(&'static str, String)>;
 
-/// The text for these counts: `unmatched` notifications no application was for, `unreadable` ones that were
-/// none, and `dropped_log_lines`.
+/// Formats the metrics. `unmatched` counts notifications that matched no application, `unreadable` counts messages that
+/// were not valid notifications, and `dropped_log_lines` counts lost log lines.
 pub(crate) fn exposition(
     form: Form,
     status: &Status,

@@ -1,14 +1,13 @@
-//! The status as one page for people: warnings with their fixes, applications, processes, services, last
-//! runs.
+//! The HTML status page: warnings with their fixes, applications, processes, services and recent runs.
 //!
 //! Pure: values go in, HTML comes out. The page works without scripts, refreshes itself and is read-only. Like the
-//! other pages it shows names and numbers, and nothing that a handler wrote.
+//! other pages, it shows names and numbers, but nothing that a handler wrote.
 
 use super::status::{AppStatus, ListenerStatus, PairRole, PairStatus, Status, Warning};
 use crate::activator::state::history::Run;
 use maud::{DOCTYPE, Markup, PreEscaped, html};
 
-/// Seconds after which a browser asks again.
+/// The interval in seconds at which a browser reloads the page.
 const REFRESH: u32 = 10;
 pub(crate) const STYLE: &str = include_str!("page.css");
 
@@ -62,7 +61,7 @@ fn role(pair: &PairStatus) -> Markup {
     }
 }
 
-/// Every warning with whose it is.
+/// Every warning with its subject.
 fn warnings(status: &Status) -> impl Iterator<Item = (&str, &Warning)> {
     let apps = status.apps.iter().flat_map(|app| app.warnings.iter().map(|one| (app.name.as_str(), one)));
     let services = status.listeners.iter();

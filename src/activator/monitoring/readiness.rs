@@ -55,7 +55,7 @@ impl Problem {
 pub(crate) struct Facts {
     /// The names of the enabled applications.
     pub(crate) enabled: Vec<String>,
-    /// The applications whose queue polling has found on no server.
+    /// The applications whose queue was not found on any server by polling.
     pub(crate) without_queue: Vec<String>,
     /// The applications of kind `feed` that have handled a message within [`RECENT_SUCCESS`].
     pub(crate) working_feeds: Vec<String>,

@@ -1,7 +1,7 @@
-//! Four pages over HTTP: the status for people, and `/metrics`, `/healthz` and `/readyz` for monitoring.
+//! Serves four HTTP pages: the HTML status page, and `/metrics`, `/healthz` and `/readyz` for monitoring.
 //!
-//! The daemon is healthy while its main loop runs; [`readiness`] decides whether it is ready. Any client
-//! that reaches the address can read the names of applications and queues, but no message data.
+//! The daemon is healthy while its main loop runs; [`readiness`] decides whether it is ready. Any client that reaches
+//! the address can read the names of applications and queues, but no message data.
 
 use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::log_lines::DROPPED_LOG_LINES;
@@ -29,14 +29,14 @@ use tokio::task::JoinSet;
 
 /// How long the loop may take to answer.
 const LOOP_PATIENCE: Duration = Duration::from_secs(2);
-/// How long a client may take to say what it wants, and how long a connection is kept.
+/// How long a client may take to send its request headers, and how long a connection is kept.
 const HEADER_PATIENCE: Duration = Duration::from_secs(10);
 const CONNECTION: Duration = Duration::from_secs(300);
 /// Pause after a failure to accept.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
-/// Connections at one time.
+/// The maximum number of concurrent connections.
 const CONNECTIONS: usize = 64;
-/// Runs on the page for people.
+/// The number of runs on the status page.
 const RUNS: usize = 20;
 
 /// Serves HTTP requests.
@@ -60,7 +60,7 @@ impl Web {
                 Ok((stream, _)) => {
                     let web = self.clone();
                     connections.spawn(async move {
-                        // Who talks for ever gives way to others.
+                        // The time limit keeps a long-lived connection from occupying a slot forever.
                         let _ = tokio::time::timeout(CONNECTION, web.converse(stream)).await;
                         drop(place);
                     });
@@ -83,7 +83,7 @@ impl Web {
         });
         let mut server = http1::Builder::new();
         server.timer(TokioTimer::new()).header_read_timeout(HEADER_PATIENCE);
-        // A client that breaks off is its own affair.
+        // A client that disconnects abruptly is not worth logging.
         let _ = server.serve_connection(TokioIo::new(stream), answer).await;
     }
 

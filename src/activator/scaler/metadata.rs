@@ -10,7 +10,7 @@ use std::collections::{BTreeSet, HashMap};
 const QUEUE: &str = "queue";
 /// Its database, if it is not that of the connection.
 const DATABASE: &str = "database";
-/// How many messages one replica is there for.
+/// The target number of messages for each replica.
 const PER_REPLICA: &str = "messagesPerReplica";
 const DEFAULT_PER_REPLICA: i64 = 10;
 /// The queue is active while it has more messages than this.
@@ -39,7 +39,7 @@ const WORDS: [(&str, &str); 8] = [
     ("database", DATABASE),
 ];
 
-/// What is wanted for one ScaledObject.
+/// The settings of one ScaledObject.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Wanted {
     pub(super) queue: QueueLocation,
@@ -47,7 +47,7 @@ pub(super) struct Wanted {
     pub(super) activation_threshold: u64,
 }
 
-/// Reads the metadata, or says what is wrong with it and what to write.
+/// Parses the metadata. An error says what is wrong and how to fix it.
 pub(super) fn read(metadata: &HashMap<String, String>) -> Result<Wanted, String> {
     for written in unknown_keys(metadata) {
         check_spelling(written)?;
@@ -100,7 +100,7 @@ fn number(metadata: &HashMap<String, String>, key: &str, least: i64) -> Result<O
     })
 }
 
-/// A key without what people write differently.
+/// Normalizes a key to lowercase letters and digits.
 fn plain(key: &str) -> String {
     key.chars().filter(|c| c.is_alphanumeric()).collect::<String>().to_lowercase()
 }

@@ -22,11 +22,11 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use watcher::Watcher;
 
-/// Questions that wait until those who ask are held up.
+/// How many requests can wait for the watcher before senders block.
 const CAPACITY: usize = 64;
 /// Pause after a failure to accept.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(200);
-/// How often a client that says nothing is asked whether it is there.
+/// The interval of HTTP/2 keep-alive pings to a silent client.
 const KEEP_ALIVE: Duration = Duration::from_secs(30);
 
 /// Answers KEDA over `listener` until dropped, with one session at the server of `options`.
@@ -61,10 +61,10 @@ pub async fn serve_with(
 }
 
 async fn converse(stream: TcpStream, server: ExternalScalerServer<Scaler>) {
-    // A word of ours is small and urgent; without this it only comes later.
+    // Responses are small and urgent. If setting `TCP_NODELAY` fails, they are only delayed.
     let _ = stream.set_nodelay(true);
     let mut connection = http2::Builder::new(TokioExecutor::new());
     connection.timer(TokioTimer::new()).keep_alive_interval(KEEP_ALIVE);
-    // A client that breaks off is its own affair.
+    // A client that disconnects abruptly is not worth logging.
     let _ = connection.serve_connection(TokioIo::new(stream), TowerToHyperService::new(server)).await;
 }

@@ -62,8 +62,8 @@ impl ExternalScaler for Scaler {
         Ok(Response::new(IsActiveResponse { result }))
     }
 
-    /// The present state first, then every change. It ends when the queue is not looked at any more, so that
-    /// KEDA asks again and learns why.
+    /// Streams the current state, then every change. The stream ends when the queue is no longer polled, so that KEDA
+    /// asks again and gets the error.
     async fn stream_is_active(
         &self,
         request: Request<ScaledObjectRef>,
@@ -90,7 +90,7 @@ impl ExternalScaler for Scaler {
         let spec = MetricSpec {
             metric_name: METRIC.to_owned(),
             target_size,
-            // Far below what a float keeps exactly.
+            // The value is small enough for a float to represent it exactly.
             target_size_float: target_size as f64,
         };
         Ok(Response::new(GetMetricSpecResponse { metric_specs: vec![spec] }))

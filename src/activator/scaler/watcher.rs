@@ -15,15 +15,15 @@ use std::collections::HashMap;
 use std::time::{Duration, Instant};
 use tokio::sync::{mpsc, oneshot, watch};
 
-/// How long it is waited for notifications until the next look.
+/// How long to wait for notifications before the next poll.
 const WAIT: Duration = Duration::from_millis(500);
 /// A survey scans a shared queue, so the pause after it is this many times as long as it took.
 const REST: u32 = 10;
 /// How often the log repeats that the notification queue is shared.
 const WARN_AGAIN: Duration = Duration::from_secs(3600);
-/// How often it is looked whether a queue that had messages is empty by now.
+/// How often a queue that had messages is counted again, to see whether it is empty.
 const CLOSE_LOOK: Duration = Duration::from_secs(5);
-/// How long a queue is looked at without being asked about.
+/// How long a queue is still polled after the last request about it.
 const KEEP: Duration = Duration::from_secs(300);
 /// Pause after a failure.
 const RETRY: Duration = Duration::from_secs(1);
@@ -48,7 +48,7 @@ pub(super) struct Seen {
 /// Returns the options for each new connection.
 pub(super) type Options = Box<dyn Fn() -> client::Result<BrokerOptions> + Send + Sync>;
 
-/// The task.
+/// The task that polls the queues.
 pub(super) struct Watcher {
     options: Options,
     /// The service that gets notifications. Without one, the queues are only polled.
@@ -65,7 +65,7 @@ pub(super) struct Watcher {
 
 struct Watched {
     queue: QueueLocation,
-    /// Database, schema and name as notifications have them, in small letters.
+    /// The database, schema and name as they appear in notifications, in lowercase.
     names: [String; 3],
     /// Its database and its name as the catalog spells them, by which its jobs are found.
     in_catalog: (String, QueueName),
@@ -181,7 +181,7 @@ impl Watcher {
         }
     }
 
-    /// The same time without notifications; a question ends it.
+    /// Waits for one poll interval without receiving notifications. A client's question ends the wait.
     async fn pause(&mut self, broker: &Broker) -> client::Result<()> {
         match tokio::time::timeout(WAIT, self.questions.recv()).await {
             Ok(Some(question)) => self.answer(broker, question).await,
@@ -243,12 +243,12 @@ impl Watcher {
         let ready = match broker.ready_queues(&queues).await {
             Ok(ready) => ready,
             Err(error) if concerns_all(&error) => return Err(error),
-            // One queue is gone, or the permission to see it. The visible ones stay.
+            // A queue is gone, or the login can no longer see it. Inspect each queue, and keep the visible ones.
             Err(_) => return self.look_again(broker, queues).await,
         };
         let mut due = Vec::new();
         for (watched, is_ready) in self.queues.values().zip(ready) {
-            // Counting the queue reports an error of its database.
+            // An error of the database is ignored here, because counting the queue reports it.
             let is_ready = is_ready
                 || self.jobs.needing_handlers(broker, &watched.in_catalog).await.is_ok_and(|jobs| jobs > 0);
             if is_ready {
@@ -271,7 +271,7 @@ impl Watcher {
                     let reason = errors::chain(&error);
                     tracing::warn!(target: "scaler", "{queue} is no longer polled: {reason}");
                 }
-                // No client has asked.
+                // No client has asked, so restore the time of the last request.
                 Ok(_) => {
                     if let (Some(watched), Some(asked_at)) = (self.queues.get_mut(&key), asked_at) {
                         watched.asked_at = asked_at;
@@ -312,7 +312,7 @@ fn names(state: &QueueState) -> [String; 3] {
     [&state.database.database, schema, name.map(QueueName::name).unwrap_or_default()].map(str::to_lowercase)
 }
 
-/// The queue, if it is there and the login may look into it.
+/// Returns the state of the queue, or an error if it does not exist or the login may not read it.
 fn visible(queue: &QueueLocation, state: Option<QueueState>) -> client::Result<QueueState> {
     let missing = |what: String| Err(Error::new(ErrorKind::ObjectMissing, what));
     let Some(state) = state else {
@@ -333,7 +333,7 @@ fn visible(queue: &QueueLocation, state: Option<QueueState>) -> client::Result<Q
     }
 }
 
-/// Whether the connection is the reason, and not one of the queues.
+/// Whether the error concerns the connection rather than a single queue.
 fn concerns_all(error: &Error) -> bool {
     error.is_retryable() || error.is_connection_lost() || error.kind() == ErrorKind::LoginFailed
 }

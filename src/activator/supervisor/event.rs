@@ -1,4 +1,4 @@
-//! Everything that can wake the supervisor, and everything it can ask for: two closed sets.
+//! The events that the supervisor handles and the actions that it returns.
 //!
 //! Plain values. A log of events explains any run, because the code that executes actions makes no decisions.
 
@@ -16,39 +16,39 @@ pub enum Event {
     Started,
     /// An event notification was received.
     Notified {
-        /// Who received it.
+        /// The listener that received it.
         listener: usize,
-        /// What it says.
+        /// The parsed notification.
         notice: Notice,
     },
     /// A message was received that is not an event notification.
     Unreadable {
-        /// Who received it.
+        /// The listener that received it.
         listener: usize,
         /// What is wrong with it.
         reason: String,
     },
-    /// A process that was asked for runs.
+    /// A requested process has started.
     Launched {
         /// The launch.
         launch: LaunchId,
         /// Its process.
         pid: u32,
     },
-    /// A process that was asked for could not be started.
+    /// A requested process could not be started.
     LaunchFailed {
         /// The launch.
         launch: LaunchId,
         /// The system's reason.
         reason: String,
-        /// The program's file as it is now; `None` if there is none.
+        /// The current version of the program file; `None` if there is none.
         image: Option<ImageStamp>,
     },
     /// The task that serves a running process found that it does not work. The process is ended and counts as failed.
     Unfit {
         /// The launch.
         launch: LaunchId,
-        /// What it did.
+        /// Why the process is considered broken.
         reason: String,
     },
     /// A process has ended.
@@ -58,8 +58,8 @@ pub enum Event {
         /// How it ended.
         outcome: Outcome,
     },
-    /// A process of an earlier daemon still runs; sent at start for each that the journal names and the
-    /// system confirms.
+    /// A process of an earlier daemon is still running. Sent at startup for each process that is in the journal and
+    /// that the operating system confirms.
     Adopted {
         /// The launch.
         launch: LaunchId,
@@ -73,54 +73,54 @@ pub enum Event {
     Remembered {
         /// Name of its application.
         app: String,
-        /// The listener to name to the handler.
+        /// The listener whose connection the handler gets.
         listener: usize,
         /// The queue.
         target: Target,
     },
     /// A poll found waiting messages in a queue without a reader, regardless of notifications.
     Reconcile {
-        /// Who looked.
+        /// The listener whose server was polled.
         listener: usize,
         /// The queue.
         target: Target,
     },
-    /// A person asks for processes as a notification would, whatever processes did before.
+    /// An operator requests a launch, as a notification would, regardless of earlier failures.
     Kicked {
         /// Name of the application.
         app: String,
-        /// The listener to name to the handler, if no notification came before.
+        /// The listener whose connection the handler gets, if there was no earlier notification.
         listener: usize,
         /// The queue, if no notification came before.
         target: Target,
     },
-    /// A person wants nothing of this application launched for now, and its feeds stopped.
+    /// An operator pauses the application: no handlers are launched, and its feeds stop.
     Paused {
         /// Name of the application.
         app: String,
     },
-    /// The opposite.
+    /// An operator resumes a paused application.
     Resumed {
         /// Name of the application.
         app: String,
     },
-    /// The configuration was changed, and can be used.
+    /// The configuration has changed and is valid.
     Reconfigured {
-        /// What it says now.
+        /// The new configuration.
         config: Arc<Config>,
     },
-    /// The configuration was changed, and cannot be used; nothing follows from it but lines in the log.
+    /// The configuration has changed and is invalid. This is only logged.
     ReloadRefused {
-        /// Everything that is wrong with it.
+        /// The errors in the configuration.
         faults: Vec<String>,
     },
-    /// The daemon is to stop; a second request kills what still runs.
+    /// The daemon is asked to shut down. A second request kills the remaining processes.
     ShutdownRequested,
     /// The time that [`super::Supervisor::wake_at`] named has come.
     Tick,
 }
 
-/// Something to be done, in the order given.
+/// An action for the daemon to execute. Actions are executed in the order in which they are returned.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Action {
     /// Journal the intent and start a process, then answer with [`Event::Launched`] or
@@ -135,7 +135,7 @@ pub enum Action {
         /// The queue.
         target: Target,
     },
-    /// Journal that what is remembered of an application is acted on no more.
+    /// Journal that the remembered notification of an application is discarded.
     Forget {
         /// Name of the application.
         app: String,
@@ -156,12 +156,12 @@ pub enum Action {
     },
     /// Use this configuration from now on. Its notification services keep their positions.
     UseConfig(Arc<Config>),
-    /// Listen on a notification service; anew, if it is listened on already.
+    /// Listen on a notification service, restarting its listener if it has one.
     Listen {
         /// Its position.
         listener: usize,
     },
-    /// Listen on it no more.
+    /// Stop listening on a notification service.
     StopListening {
         /// Its position.
         listener: usize,

@@ -1,5 +1,4 @@
-//! When an application may be launched again: pauses after failures, the crash-loop breaker, and the launch
-//! rate.
+//! When an application may be launched again: backoff after failures, the crash-loop breaker, and the launch rate.
 //!
 //! Pure: the time and the jitter are passed in. The caller decides what counts as a failure.
 
@@ -7,11 +6,11 @@ use crate::activator::config::{BackoffSettings, Rate};
 use std::collections::VecDeque;
 use std::time::{Duration, Instant};
 
-/// The largest part of a pause that chance takes away, so that many applications which failed together do not
-/// come back together.
+/// The largest fraction of a backoff that jitter removes, so that applications which failed together do not restart
+/// together.
 const SPREAD: f64 = 0.25;
 
-/// What is remembered of the failures and launches of one application.
+/// The recent failures and launches of one application.
 #[derive(Debug)]
 pub(crate) struct ExitPolicy {
     backoff: BackoffSettings,
@@ -21,16 +20,16 @@ pub(crate) struct ExitPolicy {
     /// End of the pause after the last failure.
     pause_until: Option<Instant>,
     has_given_up: bool,
-    /// Until when the failures are worth telling, unless another one comes.
+    /// Until when the failures are reported, unless another failure occurs.
     told_until: Option<Instant>,
     /// The launches of the last [`Rate::per`], oldest first; never more than [`Rate::launches`].
     launches: VecDeque<Instant>,
 }
 
-/// What follows from a failure.
+/// The consequence of a failure.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Consequence {
-    /// It happened in the pause after another one, and counts with it.
+    /// The failure happened during the backoff after another one, and is not counted separately.
     Paused {
         /// What is left of the pause.
         left: Duration,
@@ -42,7 +41,7 @@ pub(crate) enum Consequence {
         /// Failures in a row.
         failures: u32,
     },
-    /// That was one too many: nothing is launched any more.
+    /// The failure limit is reached, and restarts stop.
     GiveUp {
         /// Failures in a row.
         failures: u32,
@@ -100,7 +99,7 @@ impl ExitPolicy {
         Consequence::Pause { delay, failures }
     }
 
-    /// A process ended well: the next failure is the first one again.
+    /// Records a successful exit, which resets the failure count.
     pub(crate) fn ended_well(&mut self) {
         (self.failures, self.told_until) = (0, None);
     }
@@ -112,8 +111,7 @@ impl ExitPolicy {
         self.pause_until = None;
     }
 
-    /// Other limits hold from now on, and the failures under the old ones are forgotten; the launches are
-    /// not.
+    /// Applies new limits. Earlier failures are forgotten, but earlier launches still count towards the rate.
     pub(crate) fn renew(&mut self, backoff: BackoffSettings, rate: Option<Rate>) {
         self.forgive();
         self.backoff = backoff;
@@ -122,7 +120,7 @@ impl ExitPolicy {
         self.launches.drain(..self.launches.len().saturating_sub(most));
     }
 
-    /// How many may be launched at `now`, or until when nothing may.
+    /// Returns how many processes may be launched at `now`, or why none may.
     pub(crate) fn allowance(&mut self, now: Instant) -> Result<usize, Wait> {
         if self.has_given_up {
             return Err(Wait::GivenUp);
@@ -144,14 +142,14 @@ impl ExitPolicy {
         }
     }
 
-    /// One was launched.
+    /// Records a launch.
     pub(crate) fn launched(&mut self, now: Instant) {
         if self.rate.is_some() {
             self.launches.push_back(now);
         }
     }
 
-    /// When launching is worth another look, if it may not be done at the time of the last one.
+    /// When the backoff and the launch rate next allow a launch, if either is blocking launches.
     pub(crate) fn opens_at(&self) -> Option<Instant> {
         if self.has_given_up {
             return None;
@@ -161,12 +159,12 @@ impl ExitPolicy {
         self.pause_until.max(free_at)
     }
 
-    /// How often it failed in a row, as long as that is worth telling.
+    /// The number of consecutive failures to report.
     pub(crate) fn standing_failures(&self) -> u32 {
         if self.told_until.is_some() { self.failures } else { 0 }
     }
 
-    /// When the failures are not worth telling any more, unless another one comes.
+    /// When the failures stop being reported, unless another failure occurs.
     pub(crate) fn told_until(&self) -> Option<Instant> {
         self.told_until
     }
@@ -181,7 +179,7 @@ impl ExitPolicy {
         self.has_given_up
     }
 
-    /// Doubled with each failure up to the longest, less a part that chance decides.
+    /// The backoff. It doubles with each failure up to the maximum, and jitter then shortens it.
     fn pause(&self, chance: f64) -> Duration {
         let backoff = crate::client::Backoff::new(self.backoff.first, self.backoff.max);
         let longest = backoff.longest(self.failures.saturating_sub(1));

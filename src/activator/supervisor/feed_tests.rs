@@ -1,4 +1,4 @@
-//! What the supervisor does about feed-mode handlers.
+//! Tests of how the supervisor treats feed-mode handlers.
 
 use super::super::tests::{Bench, config, notice, orders};
 use super::super::{Action, Event, FeedEvent};

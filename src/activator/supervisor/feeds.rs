@@ -16,7 +16,7 @@ use std::time::Instant;
 pub(crate) enum FeedEvent {
     /// A handler has read its first message, and the result is committed.
     Working { launch: LaunchId },
-    /// A feed has ended in order, so its handler has not failed however it exits.
+    /// A feed has ended normally, so its handler does not count as failed however it exits.
     Finished { launch: LaunchId, needs_successor: bool },
     /// Messages wait although all handlers are busy, and there should be `wanted` handlers.
     Backlog { listener: usize, target: Target, wanted: u32 },
@@ -97,7 +97,7 @@ impl Supervisor {
         }
     }
 
-    /// Has each feed-mode handler of an application finish its message, and starts another when it has exited.
+    /// Lets each feed-mode handler of an application finish its message, and starts another when it has exited.
     pub(super) fn replace_feeds(&mut self, index: usize, out: &mut Vec<Action>) {
         for id in self.ids_of_launches() {
             if let Some(launch) =
@@ -109,8 +109,8 @@ impl Supervisor {
         }
     }
 
-    /// Has a feed commit its message in flight and take no more. No kill is scheduled, because a pause lets a
-    /// long message finish; a handler that then ignores the end of its input is reported as unfit.
+    /// Tells a feed to commit its message in flight and take no more. No kill is scheduled, because a pause lets a long
+    /// message finish. A handler that then ignores the end of its input is reported as unfit.
     pub(super) fn stop_feed(&mut self, id: LaunchId, out: &mut Vec<Action>) {
         let Some(launch) = self.launches.get_mut(&id) else { return };
         let (Phase::Running { pid, .. }, true, None) = (launch.phase, launch.is_fed, launch.ending) else {

@@ -1,5 +1,4 @@
-//! What failures and limits of processes lead to: pauses, the crash-loop breaker, the launch rate, the
-//! longest run.
+//! Applies the limits on processes: backoff, the crash-loop breaker, the launch rate and the timeout.
 //!
 //! Pure, like the rest of the supervisor. The arithmetic is in
 //! [`exit_policy`](crate::activator::supervisor::exit_policy).
@@ -25,7 +24,7 @@ pub(super) struct Ended {
     /// a message.
     pub(super) is_excused: bool,
     pub(super) needs_successor: bool,
-    /// How long it ran; `None` for one of an earlier daemon.
+    /// How long it ran; `None` for a process adopted from an earlier daemon.
     pub(super) lasted: Option<Duration>,
     pub(super) outcome: Outcome,
 }
@@ -99,7 +98,7 @@ impl Supervisor {
         }
     }
 
-    /// A process could not be started: how long the pause is, if there is one.
+    /// Records that a process could not be started. Returns the backoff, or `None` if restarts are stopped.
     pub(super) fn judge_start(
         &mut self,
         index: usize,
@@ -140,7 +139,7 @@ impl Supervisor {
         self.terminate(id, now, out);
     }
 
-    /// A process that an earlier daemon fed has lost its input; it counts until it has ended.
+    /// Stops a feed-mode handler of an earlier daemon, which has lost its input. It occupies a slot until it exits.
     pub(super) fn end_orphan(&mut self, id: LaunchId, now: Instant, out: &mut Vec<Action>) {
         let Some(launch) = self.launches.get_mut(&id) else { return };
         let Phase::Running { pid, .. } = launch.phase else { return };
@@ -150,7 +149,7 @@ impl Supervisor {
         self.terminate(id, now, out);
     }
 
-    /// Asks processes to end whose time is up.
+    /// Asks the processes that have exceeded their timeout to exit.
     pub(super) fn end_overdue(&mut self, now: Instant, out: &mut Vec<Action>) {
         let overdue = |launch: &Launch| {
             matches!(launch.phase, Phase::Running { .. }) && launch.deadline.is_some_and(|at| at <= now)
@@ -172,7 +171,7 @@ impl Supervisor {
         }
     }
 
-    /// Acts on what had to wait for a pause to end, for the rate, or for a resident process to come back.
+    /// Starts the pending launches and missing resident processes that the backoff and the launch rate now allow.
     pub(super) fn act_on_waiting(&mut self, now: Instant, out: &mut Vec<Action>) {
         for index in 0..self.apps.len() {
             if self.apps[index].policy.allowance(now).is_ok() {
@@ -182,7 +181,7 @@ impl Supervisor {
         }
     }
 
-    /// The times at which something that waits may go on, or a running process has run long enough.
+    /// The times at which a waiting launch becomes allowed or a running process times out.
     pub(super) fn limit_deadlines(&self) -> impl Iterator<Item = Instant> + '_ {
         let running = self.launches.values().filter(|launch| matches!(launch.phase, Phase::Running { .. }));
         let runs = running.filter_map(|launch| launch.deadline);
@@ -191,7 +190,7 @@ impl Supervisor {
         runs.chain(opening).filter(|_| self.stage == Stage::Running)
     }
 
-    /// Whether a launch of the application is due that only time holds up.
+    /// Whether the application has a launch due that only the backoff or the launch rate can delay.
     fn waits_for_time(&self, index: usize) -> bool {
         let state = &self.apps[index];
         let is_due = state.slots.is_pending() && state.slots.occupied() < state.slots.max();
@@ -199,8 +198,9 @@ impl Supervisor {
     }
 }
 
-/// A process that was asked to end has not failed, unless it was asked because it had. A resident one is not
-/// expected to end at all: without a pause one that ends well at once would be started without end.
+/// Whether an exit counts as a failure. A process that was asked to exit has not failed, unless it had timed out or was
+/// unfit. A resident process is not expected to exit at all, so even exit code 0 is a failure. Otherwise a process that
+/// exits immediately would be restarted in a tight loop.
 fn has_failed(ending: Option<EndReason>, outcome: Outcome, is_resident: bool) -> bool {
     match ending {
         Some(EndReason::Asked) => false,

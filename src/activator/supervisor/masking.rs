@@ -3,7 +3,7 @@
 //! Pure, and a heuristic: it recognizes names, not programs. Hiding too much is harmless, because the configuration
 //! has the full text. So if the end of a value is unclear, the rest is hidden too.
 
-/// Ends of names whose value is a secret, in small letters and without anything but letters and digits.
+/// Suffixes of names whose value is a secret, reduced to lowercase letters and digits.
 const SECRETS: [&str; 12] = [
     "password",
     "passwd",
@@ -21,8 +21,8 @@ const SECRETS: [&str; 12] = [
 /// Shown in place of a secret.
 const MASK: &str = "***";
 
-/// The arguments with every value masked that its name says is a secret: `--password x`, `/pwd:x`, `token=x`,
-/// connection strings, JSON, and the password in a URL.
+/// Masks every value whose name suggests a secret: `--password x`, `/pwd:x`, `token=x`, connection strings, JSON, and
+/// the password in a URL.
 pub(super) fn masked(arguments: impl IntoIterator<Item = String>) -> Vec<String> {
     let mut is_value = false;
     let mut mask = |argument: String| {
@@ -67,7 +67,8 @@ fn without_values(argument: &str) -> String {
     shown + rest
 }
 
-/// How long a value is: as far as its quotes reach, else to the next semicolon; that of an option to its end.
+/// The length of a value. A quoted value ends at its closing quote. An unquoted value ends at the next semicolon, or at
+/// the end of the argument if that is an option.
 fn length_of(value: &str, is_option: bool) -> usize {
     let begin = value.len() - value.trim_start().len();
     let quote = value[begin..].chars().next().filter(|first| matches!(first, '"' | '\''));
@@ -75,7 +76,7 @@ fn length_of(value: &str, is_option: bool) -> usize {
         return if is_option { value.len() } else { value.find(';').unwrap_or(value.len()) };
     };
     let mut end = begin + 1;
-    // A quote within is written twice.
+    // A quote inside the value is doubled.
     while let Some(at) = value[end..].find(quote) {
         end += at + 1;
         if !value[end..].starts_with(quote) {

@@ -51,7 +51,7 @@ pub struct Supervisor {
     stage: Stage,
 }
 
-/// How far the daemon is.
+/// The lifecycle stage of the daemon.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Running,
@@ -89,11 +89,11 @@ impl Supervisor {
         }
     }
 
-    /// Takes in what happened at `now` and says what is to be done, in order. Never waits.
+    /// Processes an event that happened at `now`, and returns the actions to execute, in order. Never blocks.
     ///
-    /// Reports on launches are to be handed in after all actions of one event are done, so that the journal's
-    /// order is that of the decisions. When those of an [`Event::Notified`] are handled too, its message may
-    /// be consumed: whatever could not be started is remembered.
+    /// The caller must execute all actions of one event before it reports the results of launches, so that the journal
+    /// has the same order as the decisions. Once the results for an [`Event::Notified`] are handled too, its message
+    /// may be consumed, because any launch that could not start is remembered.
     pub fn handle(&mut self, event: Event, now: Instant) -> Vec<Action> {
         let mut actions = Vec::new();
         let out = &mut actions;
@@ -131,9 +131,8 @@ impl Supervisor {
         self.limit_deadlines().chain(self.stop_deadlines()).min()
     }
 
-    /// Processes of the application at `index` that run or are being started. Applications count in the order
-    /// in which they came, first those of the first configuration; one that is configured no more keeps its
-    /// place.
+    /// The number of running or starting processes of the application at `index`. Applications are numbered in the
+    /// order in which they were added, starting with the first configuration. A removed application keeps its index.
     #[must_use]
     pub fn running(&self, index: usize) -> u32 {
         self.apps.get(index).map_or(0, |state| state.slots.occupied())
@@ -256,8 +255,8 @@ impl Supervisor {
         }
     }
 
-    /// A launch settles what the journal remembers of its application; so what is still pending is written
-    /// after it.
+    /// Journals a notification that is still pending. Call it after launching, because a launch clears the
+    /// application's remembered notification in the journal.
     fn journal_pending(&self, index: usize, out: &mut Vec<Action>) {
         let state = &self.apps[index];
         if let (true, Some(Source { listener, target })) = (state.slots.is_pending(), state.last.clone()) {
@@ -386,7 +385,8 @@ impl Supervisor {
         self.journal_pending(index, out);
     }
 
-    /// A child that runs may be about to read; only a queue without any is helped.
+    /// Launches for a queue with waiting messages, but only if it has no process. A running process may be about to
+    /// read.
     fn reconcile(&mut self, listener: usize, target: Target, now: Instant, out: &mut Vec<Action>) {
         let Some(index) = self.route(&target, out) else { return };
         let state = &mut self.apps[index];
@@ -424,7 +424,7 @@ mod limit_tests;
 mod schedule_tests;
 #[cfg(test)]
 pub(crate) mod tests;
-/// What tests of other parts build a supervisor with.
+/// Helpers for tests in other modules that build a supervisor.
 #[cfg(test)]
 pub(crate) mod testing {
     pub(crate) use super::tests::{config, counting_ids, notice};

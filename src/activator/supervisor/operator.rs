@@ -27,7 +27,7 @@ pub enum OperatorRecord {
         /// The application.
         app: String,
     },
-    /// It is launched again.
+    /// The application is resumed.
     Resumed {
         /// The application.
         app: String,
@@ -44,13 +44,13 @@ pub struct AppCount<'a> {
     pub running: u32,
     /// Whether a notification waits to be acted on.
     pub is_pending: bool,
-    /// Whether a person has paused it.
+    /// Whether an operator has paused it.
     pub is_paused: bool,
-    /// Whether it failed so often in a row that it is launched no more.
+    /// Whether restarts have stopped after too many consecutive failures.
     pub has_given_up: bool,
-    /// How often it failed in a row; 0 once it has ended well.
+    /// The number of consecutive failures; 0 after a successful exit.
     pub failures: u32,
-    /// When those are made good unless another one comes: `backoff.reset_after` behind the last pause.
+    /// When the failures expire unless another occurs: `backoff.reset_after` after the end of the last backoff.
     pub failures_until: Option<Instant>,
     /// End of the pause after the last failure, if it has not passed.
     pub next_launch: Option<Instant>,
@@ -92,8 +92,8 @@ impl Supervisor {
         })
     }
 
-    /// As a notification, whatever waits in the queue and however often processes have failed. Where the
-    /// application has had a notification, its queue is meant.
+    /// Launches as a notification would, regardless of the queue's contents and of earlier failures. If the application
+    /// has had a notification, the launch is for that notification's queue.
     pub(super) fn kicked(&mut self, app: &str, source: Source, now: Instant, out: &mut Vec<Action>) {
         let Some(index) = self.named(app).filter(|index| self.apps[*index].app.enabled) else { return };
         self.apps[index].policy.forgive();
@@ -105,7 +105,7 @@ impl Supervisor {
         let starting = self.apps[index].slots.occupied().saturating_sub(before);
         let app = app.to_owned();
         out.push(Action::Log(Record::Operator(OperatorRecord::Kicked { app, target, starting })));
-        // What a notification would have written to the log is said above.
+        // The `Kicked` record above replaces the log lines of a notification.
         out.extend(launches.into_iter().filter(|action| !matches!(action, Action::Log(_))));
     }
 

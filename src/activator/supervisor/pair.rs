@@ -9,7 +9,7 @@ use crate::activator::launch::LaunchId;
 use std::time::Instant;
 
 impl Supervisor {
-    /// This activator is the active one from now on: it listens, and starts what waits and what always runs.
+    /// Makes this activator the active one. It starts listening, and launches pending and resident processes.
     pub(crate) fn take_turn(&mut self, now: Instant) -> Vec<Action> {
         let mut actions = Vec::new();
         if self.stage == Stage::StandingBy {
@@ -60,7 +60,7 @@ mod tests {
         Arc::new(Config { pair: Some(pair), ..Config::clone(&config(apps)) })
     }
 
-    /// What is asked for, without the log.
+    /// The actions as text, without the log records.
     fn asked(actions: &[Action]) -> Vec<String> {
         let word = |action: &Action| match action {
             Action::Launch(order) => Some(format!("launch {}", order.app.name)),

@@ -1,5 +1,4 @@
-//! What the supervisor writes to the log about limits and pauses of processes: part of
-//! [`Record`](super::Record).
+//! The log records about limits and backoff of processes: part of [`Record`](super::Record).
 //!
 //! The text is for people, and the fields are for programs.
 
@@ -9,10 +8,10 @@ use crate::client::counted;
 use std::fmt;
 use std::time::Duration;
 
-/// One line of the log about how processes are kept. `app` is always the name of an application.
+/// A log record about the supervision of processes. `app` is always the name of an application.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum ProcessRecord {
-    /// A process has run as long as it may, and is asked to end.
+    /// A process has reached its timeout, and is asked to exit.
     TimedOut {
         /// The launch.
         launch: LaunchId,
@@ -31,10 +30,10 @@ pub enum ProcessRecord {
         app: String,
         /// Its process.
         pid: u32,
-        /// What it did.
+        /// Why the process is considered broken.
         reason: String,
     },
-    /// A process that an earlier daemon fed cannot be fed by this one, and is asked to end.
+    /// A feed-mode handler of an earlier daemon cannot be adopted, and is asked to exit.
     NotAdopted {
         /// The launch.
         launch: LaunchId,
@@ -66,12 +65,11 @@ pub enum ProcessRecord {
         /// What is left of the pause.
         left: Duration,
     },
-    /// A notification came while as many processes have been launched as the rate allows, and is acted on
-    /// later.
+    /// A notification arrived while the launch rate was exhausted, and is acted on later.
     AtRate {
         /// The application.
         app: String,
-        /// How long that is.
+        /// The time until the next launch is allowed.
         left: Duration,
     },
     /// A notification arrived for an application whose restarts are stopped, and is kept.

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 impl Supervisor {
-    /// Takes over `config`. A daemon that stops has no use for it.
+    /// Applies `config`, unless the daemon is stopping.
     pub(super) fn reconfigured(&mut self, config: &Config, now: Instant, out: &mut Vec<Action>) {
         if !matches!(self.stage, Stage::Running | Stage::StandingBy) {
             return;
@@ -103,7 +103,7 @@ impl Supervisor {
         }
     }
 
-    /// One that comes back while processes of it still run keeps counting them.
+    /// Adds an application. If it was removed earlier, its remaining processes still count towards its limits.
     fn add(&mut self, application: Arc<Application>) {
         match self.apps.iter_mut().find(|state| state.app.name == application.name) {
             Some(state) => {
@@ -121,7 +121,7 @@ impl Supervisor {
         }
     }
 
-    /// What waits is for a queue that the application is not for any more.
+    /// Discards the last and the pending notification of an application, because they no longer apply to it.
     fn forget_notifications(&mut self, app: &str, out: &mut Vec<Action>) {
         if let Some(index) = self.named(app) {
             let state = &mut self.apps[index];

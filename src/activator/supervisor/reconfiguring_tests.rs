@@ -237,7 +237,7 @@ fn what_was_heard_from_a_service_that_is_gone_is_told_and_kept_as_from_another()
     assert_eq!(orders(&bench.exit(first[0]))[0].listener, 1);
 }
 
-/// The same with another name of its notification service.
+/// A copy of `config` whose notification service has another name.
 fn renamed(config: &Config) -> Arc<Config> {
     let mut config = config.clone();
     config.notifications[0].name = "//renamed".to_owned();

@@ -22,14 +22,14 @@ pub enum Record {
         starting: u32,
         /// Processes running or starting afterwards.
         running: u32,
-        /// Most that may run.
+        /// The maximum number of processes.
         max: u32,
     },
-    /// A notification came while as many processes ran as may; it is acted on when one has ended.
+    /// A notification arrived while the maximum number of processes was running. It is acted on when one exits.
     AtMax {
         /// The application.
         app: String,
-        /// Most that may run.
+        /// The maximum number of processes.
         max: u32,
     },
     /// A notification was consumed for a disabled application.
@@ -55,7 +55,7 @@ pub enum Record {
         /// The queue.
         target: Target,
     },
-    /// The server calls itself something else than the configuration says; once for each name.
+    /// The server's name differs from the configured name. Logged once for each name.
     ServerMismatch {
         /// The application.
         app: String,
@@ -64,7 +64,7 @@ pub enum Record {
         /// The name in the notification.
         received: String,
     },
-    /// The server has switched a queue off.
+    /// The server has disabled a queue.
     QueueDisabled {
         /// The queue.
         target: Target,
@@ -73,7 +73,7 @@ pub enum Record {
     OtherEvent {
         /// The event.
         event: QueueEvent,
-        /// What it names.
+        /// The queue that the event names.
         target: Target,
     },
     /// A message that is not an event notification was consumed.
@@ -102,7 +102,7 @@ pub enum Record {
         command_line: Vec<String>,
         /// Processes running or starting.
         running: u32,
-        /// Most that may run.
+        /// The maximum number of processes.
         max: u32,
     },
     /// A process could not be started; its notification is kept and tried again.
@@ -116,7 +116,7 @@ pub enum Record {
         /// The delay until the next launch. `None` while the daemon stops, or if the application's restarts are
         /// stopped.
         retry_in: Option<Duration>,
-        /// Whether the attempt before failed for the same reason, with the same file of the program.
+        /// Whether the previous attempt failed for the same reason, with the same version of the program file.
         repeated: bool,
     },
     /// A process has ended.
@@ -136,7 +136,7 @@ pub enum Record {
         /// Processes still running or starting.
         running: u32,
     },
-    /// A process of an earlier daemon is counted again.
+    /// A process of an earlier daemon is adopted.
     Adopted {
         /// The launch.
         launch: LaunchId,
@@ -145,7 +145,7 @@ pub enum Record {
         /// Its process.
         pid: u32,
     },
-    /// A process of an earlier daemon is of an application that is configured no more, and is asked to end.
+    /// A process of an earlier daemon belongs to an application that is no longer configured, and is asked to exit.
     NoSuchApplication {
         /// The launch.
         launch: LaunchId,
@@ -154,29 +154,30 @@ pub enum Record {
         /// Its process.
         pid: u32,
     },
-    /// A notification that an earlier daemon kept is acted on no more: its application is gone, or is for
-    /// another queue now.
+    /// A notification that an earlier daemon kept is discarded, because its application was removed or now has another
+    /// queue.
     NoticeDropped {
         /// The name it has in the journal.
         app: String,
         /// The queue.
         target: Target,
     },
-    /// A notification came while the daemon stops; the next start acts on it.
+    /// A notification is kept for later, because the daemon is stopping or on standby, or the application is paused or
+    /// disabled.
     Postponed {
         /// The application.
         app: String,
         /// The queue.
         target: Target,
     },
-    /// The configuration is different, and in effect.
+    /// A changed configuration is in effect.
     Reconfigured {
         /// One difference.
         change: Change,
     },
     /// The configuration was changed and cannot be used; the one before stays in effect.
     ReloadRefused {
-        /// One thing that is wrong with it.
+        /// One error in the new configuration.
         fault: String,
     },
     /// The daemon begins to stop.
@@ -192,7 +193,7 @@ pub enum Record {
         app: String,
         /// Its process.
         pid: u32,
-        /// How long it has.
+        /// Its grace period.
         grace: Duration,
     },
     /// A process did not end in time and is killed.
@@ -204,7 +205,7 @@ pub enum Record {
         /// Its process.
         pid: u32,
     },
-    /// A process did not even end when killed; the daemon stops without it.
+    /// A process did not exit even when killed, or its start was never reported. The daemon stops without it.
     LeftBehind {
         /// The launch.
         launch: LaunchId,
@@ -215,9 +216,9 @@ pub enum Record {
     },
     /// The daemon stops now.
     Stopped,
-    /// A person asked for something.
+    /// An operator's request.
     Operator(OperatorRecord),
-    /// How processes are kept.
+    /// A record about limits, backoff or restarts of processes.
     Process(ProcessRecord),
     /// Something was reported about a launch that is not known, or not in a state for it.
     StrayReport {

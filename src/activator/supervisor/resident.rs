@@ -14,8 +14,7 @@ use crate::client::BrokerOptions;
 use std::time::Instant;
 
 impl Supervisor {
-    /// The daemon begins: everything that always runs is started, but for what an earlier daemon left
-    /// running.
+    /// Starts the resident processes at startup, except for those adopted from an earlier daemon.
     pub(super) fn started(&mut self, now: Instant, out: &mut Vec<Action>) {
         for index in 0..self.apps.len() {
             self.keep_alive(index, now, out);
@@ -38,7 +37,7 @@ impl Supervisor {
         self.launch(index, permits, now, out);
     }
 
-    /// How many processes of a resident application do not run.
+    /// How many processes a resident application is missing.
     pub(super) fn missing(&self, index: usize) -> u32 {
         let state = &self.apps[index];
         let wanted = if state.is_launchable() { wanted(&state.app) } else { 0 };
@@ -46,8 +45,8 @@ impl Supervisor {
     }
 }
 
-/// How many processes of an application are to run at any time: `min`, at least one, for a resident one; none
-/// for others.
+/// How many processes of an application must always run: `min`, but at least one, for a resident application, and none
+/// for other kinds.
 pub(crate) fn wanted(app: &Application) -> u32 {
     match app.kind {
         Kind::Resident => app.min.max(1).min(app.max),

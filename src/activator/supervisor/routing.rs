@@ -13,7 +13,7 @@ use std::sync::Arc;
 /// The configured queues.
 #[derive(Debug)]
 pub(super) struct Routes {
-    /// By position; one that is configured no more has no route.
+    /// The applications by position; `None` for an application that was removed.
     apps: Vec<Option<Arc<Application>>>,
     by_queue: HashMap<String, Vec<usize>>,
 }
@@ -21,11 +21,11 @@ pub(super) struct Routes {
 /// Where a notification goes.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Route {
-    /// To this application, whose configured server is another one if `mismatch`.
+    /// To this application. `mismatch` is set if it is configured for another server.
     To { app: usize, mismatch: bool },
-    /// To none: this application has the queue, but insists on another server.
+    /// To no application. This application has the queue, but `strict_server` restricts it to another server.
     OtherServer { app: usize },
-    /// To none; the configured queue with the nearest name.
+    /// To no application. `nearest` is the configured queue with the most similar name.
     Unmatched { nearest: Option<String> },
 }
 

@@ -1,7 +1,7 @@
-//! Random schedules: whatever the order of notifications, failures, exits and time, the promises hold.
+//! Randomized tests that the supervisor's invariants hold for any order of notifications, failures, exits and time.
 //!
-//! Each schedule comes from a fixed seed and is named by it when it fails. The model beside the machine is as
-//! simple as possible: what was ordered, what runs, and when a notification was last left unanswered.
+//! Each schedule has a fixed seed, which a failure reports. The reference model is as simple as possible: it tracks the
+//! ordered launches, the running processes, and when a notification was last left unanswered.
 
 use super::tests::{config, counting_ids, notice};
 use super::{Action, Event, Record, Supervisor};
@@ -14,7 +14,7 @@ use fastrand::Rng;
 const APPS: [(&str, u32); 4] =
     [("max = 1", 1), ("min = 2\nmax = 3", 3), ("min = 0\nmax = 2", 2), ("min = 4\nmax = 4", 4)];
 
-/// A world around the supervisor: processes that start, fail and end, and a journal of what is remembered.
+/// The simulated environment of the supervisor: processes that start, fail and exit, and a journal.
 struct World {
     seed: u64,
     random: Rng,
@@ -127,8 +127,8 @@ impl World {
         }
     }
 
-    /// The daemon dies and another takes over from the journal: what runs is adopted, what was remembered or
-    /// begun and never reported is acted on.
+    /// Simulates a crash and a restart from the journal. Running processes are adopted. Remembered notifications and
+    /// launches that were never reported are acted on.
     fn crash(&mut self) {
         if self.is_stopping() {
             return;
@@ -140,7 +140,7 @@ impl World {
         self.ended += begun.len();
         let mut kept = std::mem::take(&mut self.remembered);
         begun.values().for_each(|app| kept[*app] = true);
-        // The model's checks hold again once everything is handed over, so this part goes around them.
+        // The model's invariants hold only once all processes are adopted, so this part bypasses the checks.
         for (launch, app) in self.running.clone() {
             self.supervisor.handle(Event::Adopted { launch, app: format!("app{app}"), pid: 1 }, self.now);
         }

@@ -39,13 +39,13 @@ impl Slots {
         (0..wanted.min(free)).map(|_| self.occupy()).collect()
     }
 
-    /// Occupies a slot for a process that runs already, from before a restart. It may exceed `max`, since a
-    /// process that runs cannot be wished away; nothing is started then until enough have ended.
+    /// Occupies a slot for a process that is still running from before a restart. This may exceed `max`. In that case
+    /// nothing is started until enough processes have exited.
     pub fn adopt(&mut self) -> LaunchPermit {
         self.occupy()
     }
 
-    /// Occupies slots until `count` are, for processes that always run.
+    /// Occupies slots until `count` of them, or at most `max`, are occupied.
     pub fn fill(&mut self, count: u32) -> Vec<LaunchPermit> {
         let missing = count.min(self.max).saturating_sub(self.occupied);
         (0..missing).map(|_| self.occupy()).collect()
@@ -62,7 +62,7 @@ impl Slots {
         self.pending = true;
     }
 
-    /// Forgets it again: there is nothing left to act on.
+    /// Discards the pending notification.
     pub fn forget(&mut self) {
         self.pending = false;
     }
@@ -89,7 +89,7 @@ impl Slots {
         self.occupied
     }
 
-    /// Most processes at one time.
+    /// The maximum number of concurrent processes.
     #[must_use]
     pub fn max(&self) -> u32 {
         self.max

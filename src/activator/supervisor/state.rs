@@ -11,20 +11,20 @@ use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Instant;
 
-/// What is known of one application.
+/// The state of one application.
 pub(super) struct AppState {
     pub(super) app: Arc<Application>,
     pub(super) slots: Slots,
-    /// The last notification, for whatever is started without one of its own.
+    /// The source of the last notification. Launches without a notification of their own use it too.
     pub(super) last: Option<Source>,
     pub(super) policy: ExitPolicy,
     /// Why the last launch failed, until one succeeds. The same reason is not logged again.
     pub(super) last_failure: Option<(String, Option<ImageStamp>)>,
-    /// Whether a person has asked to launch nothing for now.
+    /// Whether an operator has paused the application.
     pub(super) paused: bool,
-    /// It is configured no more; what runs of it is ending.
+    /// Whether it was removed from the configuration. Its remaining processes are being stopped.
     pub(super) is_retired: bool,
-    /// Server names that were warned of already.
+    /// Mismatched server names that have already been logged.
     pub(super) strange_servers: HashSet<String>,
 }
 
@@ -35,9 +35,9 @@ pub(super) struct Launch {
     /// Without secrets, for the log.
     pub(super) command_line: Vec<String>,
     pub(super) phase: Phase,
-    /// When it has run long enough, if it may not run for ever.
+    /// When it times out, if it has a timeout.
     pub(super) deadline: Option<Instant>,
-    /// Why it was asked to end, if not by the stop of the daemon.
+    /// Why it was asked to exit, unless the reason is the daemon's shutdown.
     pub(super) ending: Option<EndReason>,
     /// Whether this daemon feeds it. A reload may have changed the kind of its application since.
     pub(super) is_fed: bool,
@@ -52,7 +52,7 @@ pub(super) struct Launch {
 /// Why a process was asked to end.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum EndReason {
-    /// By the daemon, for reasons of its own; no fault of the process.
+    /// The daemon asked for its own reasons. The process has not failed.
     Asked,
     /// It ran too long.
     TimedOut,
@@ -60,7 +60,7 @@ pub(super) enum EndReason {
     Unfit,
 }
 
-/// How far a launch is. `since` is `None` for an adopted process.
+/// The phase of a launch. `since` is `None` for an adopted process.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Phase {
     Starting,
@@ -83,7 +83,7 @@ impl AppState {
         }
     }
 
-    /// An application of which nothing is known but its name, since it is configured no more.
+    /// A placeholder for an application that is no longer configured, of which only the name is known.
     pub(super) fn retired(name: &str) -> Self {
         Self { is_retired: true, ..Self::new(Arc::new(Application::unconfigured(name))) }
     }
@@ -99,7 +99,7 @@ impl AppState {
         self.app.enabled && !self.is_retired && !self.paused
     }
 
-    /// Whether anything of it may be launched at all.
+    /// Whether processes may be launched for it at all.
     pub(super) fn is_launchable(&self) -> bool {
         self.is_active() && self.app.kind.http().is_none()
     }

@@ -10,7 +10,7 @@ use super::{Stage, Supervisor};
 use crate::activator::launch::LaunchId;
 use std::time::{Duration, Instant};
 
-/// How long a killed process, or one whose start is not yet reported, may hold up the stop.
+/// How long the shutdown waits for a killed process, or for a process whose start is not yet reported.
 const PATIENCE: Duration = Duration::from_secs(5);
 
 impl Supervisor {
@@ -79,7 +79,7 @@ impl Supervisor {
         })
     }
 
-    /// Ends the stop when nothing is left to wait for.
+    /// Completes the shutdown when no process is left.
     pub(super) fn stop_if_done(&mut self, out: &mut Vec<Action>) {
         if matches!(self.stage, Stage::Stopping { .. }) && self.launches.is_empty() {
             self.stage = Stage::Stopped;

@@ -60,8 +60,7 @@ impl Supervisor {
         }
     }
 
-    /// A notification that was kept is acted on as one that comes now, if it is for a queue that is still
-    /// meant.
+    /// Treats a kept notification like a new one, if the application is still configured for its queue.
     pub(super) fn remembered(&mut self, app: String, source: Source, now: Instant, out: &mut Vec<Action>) {
         let Some(index) = self.named(&app).filter(|index| self.apps[*index].reads(&source.target)) else {
             out.push(Action::Forget { app: app.clone() });

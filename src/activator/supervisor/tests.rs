@@ -21,8 +21,8 @@ impl Resolver for Nothing {
     }
 }
 
-/// A configuration with the given applications; each text adds keys to one that reads queue `q0`, `q1` and so
-/// on.
+/// A configuration with the given applications. Each string adds keys to an application that reads queue `q0`, `q1` and
+/// so on.
 pub(crate) fn config(apps: &[&str]) -> Arc<Config> {
     let mut text = "[[notification]]\nname = \"//n\"\nconnection = \"server=x\"\n".to_owned();
     for (index, keys) in apps.iter().enumerate() {
@@ -34,7 +34,7 @@ pub(crate) fn config(apps: &[&str]) -> Arc<Config> {
     Arc::new(parse(Path::new("a.toml"), Path::new("/"), text.as_bytes(), &Nothing).unwrap().config)
 }
 
-/// Launch ids 1, 2, 3 and so on, different for each life of a daemon.
+/// Sequential launch ids, in a different range for each run (`life`) of a daemon.
 pub(crate) fn counting_ids(life: u128) -> impl FnMut() -> LaunchId + Send {
     let mut next = life << 64;
     move || {
@@ -54,7 +54,7 @@ pub(crate) fn notice(server: &str, queue: &str) -> Notice {
     }
 }
 
-/// A supervisor with a hand-moved clock.
+/// A supervisor with a manually advanced clock.
 pub(super) struct Bench {
     pub(super) supervisor: Supervisor,
     pub(super) now: Instant,

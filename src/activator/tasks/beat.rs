@@ -6,8 +6,8 @@
 use std::sync::OnceLock;
 use std::time::{Duration, Instant};
 
-/// The next moment of the beat with this period: after `now` by a quarter of a period at least and one and a
-/// quarter at most; from one beat to the next if what is done in between is short.
+/// The next tick of the common schedule with this period. It is between a quarter and one and a quarter periods after
+/// `now`. So a task whose work is short runs on every tick.
 pub(crate) fn after(now: Instant, period: Duration) -> Instant {
     static FIRST: OnceLock<Instant> = OnceLock::new();
     next(*FIRST.get_or_init(|| now), now, period)

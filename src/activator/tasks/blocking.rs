@@ -17,7 +17,7 @@ mod tests {
     use super::blocking;
     use std::time::Duration;
 
-    /// As an embedding program ends that does not wait for its activator.
+    /// Simulates an embedding program that exits without waiting for its activator.
     #[test]
     fn tasks_of_a_runtime_that_shuts_down_do_not_panic() {
         let observer = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();

@@ -6,7 +6,7 @@ use std::time::Duration;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-/// Time before a task is begun anew, so that one which fails at once does not fill the log.
+/// The delay before a task is restarted, so that a task that fails immediately does not fill the log.
 const PAUSE: Duration = Duration::from_secs(3);
 
 /// Runs a task until it finishes. After a panic it calls `tell`, waits, and calls `begin` again, unless it is stopped
@@ -28,7 +28,7 @@ pub(crate) async fn run_again<T>(
 
 /// Runs a task to its end; returns its panic as an error.
 pub(crate) async fn run_once(task: impl Future<Output = ()> + Send + 'static) -> Result<(), JoinError> {
-    // A set ends its tasks when it is dropped, which a handle does not.
+    // Dropping a `JoinSet` aborts its tasks, whereas dropping a `JoinHandle` does not.
     let mut tasks = JoinSet::new();
     tasks.spawn(task);
     tasks.join_next().await.unwrap_or(Ok(()))

@@ -1,7 +1,7 @@
-//! What all feeds of one application have done since the daemon started, and why they do not advance.
+//! The totals of all feeds of one application since the daemon started, and the reasons why they are stalled.
 //!
-//! The feeds write through their [`FeedProgress`](super::FeedProgress); status and metrics read. The totals
-//! outlive handler processes and reloads of the configuration.
+//! The feeds write through their [`FeedProgress`](super::FeedProgress); status and metrics read. The totals outlive
+//! handler processes and reloads of the configuration.
 
 use super::quotes::{Audience, CANNOT_CONNECT};
 use super::view::BlockingMessage;
@@ -22,10 +22,10 @@ use std::time::{Duration, Instant, SystemTime};
 const BUCKETS: [f64; 14] =
     [0.001, 0.005, 0.01, 0.025, 0.05, 0.1, 0.25, 0.5, 1.0, 2.5, 10.0, 30.0, 120.0, 600.0];
 
-/// How long a dead letter is warned of if there is no table that shows whether an operator has dealt with it.
+/// How long the warning about a dead letter lasts if no table shows whether an operator has dealt with it.
 const UNSEEN_DEAD_LETTER: Duration = Duration::from_secs(3600);
 
-/// The most messages that the status names as holding up their conversations.
+/// The maximum number of messages that the status lists as blocking their conversations.
 const MAX_BLOCKING: usize = 10;
 
 const NO_RESPONSE: &str = "none";
@@ -39,9 +39,9 @@ pub(crate) struct FeedTotals {
     pub(crate) last_success: Option<SystemTime>,
     /// HTTP requests by the class of their status, such as `2xx`, or `none` without a response.
     pub(super) requests: BTreeMap<String, u64>,
-    /// When the wait ends that the endpoint has asked for.
+    /// The end of the wait that the endpoint has asked for.
     pub(super) retry_after: Option<(Instant, SystemTime)>,
-    /// They know which messages wait on the queue for their next attempt.
+    /// The engines, which know the messages that wait on the queue for their next attempt.
     engines: Vec<Weak<Engine>>,
     /// Times that a message was deferred for another try.
     pub(crate) retried: u64,

@@ -139,21 +139,21 @@ impl FeedProgress {
         activity.is_in_batch || activity.last_batch_ended.is_some_and(|ended| ended.elapsed() < SPARE_AFTER)
     }
 
-    /// A message is in the hands of the process from now on.
+    /// Records that a message has been handed to the process.
     pub(crate) fn hand_over(&self) {
         self.handed_over.fetch_add(1, Ordering::Relaxed);
         let now = Instant::now();
         self.lock().message = Some(MessageInFlight { handed_over: now, heard: now });
     }
 
-    /// The process has said something; the message stays in its hands.
+    /// Records that the process has written a line. Its message stays in flight.
     pub(crate) fn heard(&self) {
         if let Some(message) = &mut self.lock().message {
             message.heard = Instant::now();
         }
     }
 
-    /// No message is in its hands any more.
+    /// Records that no message is in flight any more.
     pub(crate) fn take_back(&self) {
         self.lock().message = None;
     }
@@ -163,7 +163,8 @@ impl FeedProgress {
         self.handed_over.load(Ordering::Relaxed)
     }
 
-    /// Since when the process has said nothing about the message in its hands, if there is one.
+    /// When the process was handed the message in flight or last wrote a line, whichever is later. `None` if no message
+    /// is in flight.
     pub(crate) fn waits_since(&self) -> Option<Instant> {
         self.lock().message.map(|message| message.heard)
     }

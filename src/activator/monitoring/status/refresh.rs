@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
 
-/// Asks for a full look; answered when it is done.
+/// A request for a full poll. The reconciler responds when the poll is done.
 pub(crate) type LookRequest = oneshot::Sender<()>;
 
 /// Asks every reconciler for a poll. Cheap to clone.
@@ -13,7 +13,7 @@ pub(crate) type LookRequest = oneshot::Sender<()>;
 pub(crate) struct Looks(Arc<Mutex<HashMap<usize, mpsc::Sender<LookRequest>>>>);
 
 impl Looks {
-    /// The reconciler of the notification service at position `index` takes requests here.
+    /// Registers the request channel of the reconciler of the notification service at position `index`.
     pub(crate) fn add(&self, index: usize, requests: mpsc::Sender<LookRequest>) {
         self.with(|looks| looks.insert(index, requests));
     }
@@ -28,7 +28,7 @@ impl Looks {
         self.with(HashMap::clear);
     }
 
-    /// Asks all of them and waits until each has looked. One that is busy or gone is not waited for.
+    /// Asks all reconcilers to poll, and waits for them. It skips those whose request channel is full or closed.
     pub(crate) async fn now(&self) {
         let asked = self.with(|looks| looks.values().cloned().collect::<Vec<_>>());
         let mut answers = JoinSet::new();
@@ -41,7 +41,7 @@ impl Looks {
         while answers.join_next().await.is_some() {}
     }
 
-    /// Asks all of them and waits for none.
+    /// Asks all reconcilers to poll, without waiting.
     pub(crate) fn soon(&self) {
         for look in self.with(|looks| looks.values().cloned().collect::<Vec<_>>()) {
             // A reconciler with a pending request will poll anyway.

@@ -18,7 +18,7 @@ pub struct Status {
     pub apps: Vec<AppStatus>,
     /// The notification services, in the order of the configuration.
     pub listeners: Vec<ListenerStatus>,
-    /// Which one of a pair it is; `None` for a daemon that is alone.
+    /// Its role in an active/standby pair; `None` for a daemon that is not in a pair.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub pair: Option<PairStatus>,
     /// The warnings about the activator as a whole, such as a rejected configuration.
@@ -26,21 +26,21 @@ pub struct Status {
     pub warnings: Vec<Warning>,
 }
 
-/// One of two daemons of which one is active.
+/// The status of a daemon in an active/standby pair.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct PairStatus {
     /// Whether this one is active.
     pub role: PairRole,
-    /// Since when.
+    /// When it took this role.
     pub since: String,
-    /// The machine of the active one; empty if none is known.
+    /// The machine of the active daemon; empty if it is unknown.
     pub active_on: String,
-    /// Why it cannot be seen which one is active.
+    /// Why the daemon cannot determine which of the two is active.
     pub error: Option<String>,
 }
 
-/// What one of a pair does.
+/// The role of a daemon in an active/standby pair.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
@@ -78,26 +78,26 @@ pub struct AppStatus {
     pub running: u32,
     /// Processes that the first notification starts.
     pub min: u32,
-    /// Most processes at one time.
+    /// The maximum number of concurrent processes.
     pub max: u32,
     /// Whether a notification waits to be acted on.
     pub pending: bool,
-    /// Whether a person has paused it.
+    /// Whether an operator has paused it.
     pub paused: bool,
     /// Its processes.
     pub children: Vec<ChildStatus>,
     /// The last process that ended.
     pub last_exit: Option<LastExit>,
-    /// What is wrong, and what helps.
+    /// Its active warnings, with their fixes.
     pub warnings: Vec<Warning>,
     /// Notifications received for it since the daemon started.
     pub notifications: u64,
     /// Processes launched since the daemon started.
     pub launches: u64,
-    /// How often it failed in a row; 0 once that is made good.
+    /// The number of consecutive failures; 0 after a success, or once they have expired.
     #[serde(default)]
     pub failures: u32,
-    /// When it is launched again, if that waits for the pause after a failure.
+    /// The time of the next launch, if it is waiting for the backoff after a failure.
     #[serde(default)]
     pub next_launch: Option<String>,
     /// When a feed-mode handler or the endpoint last handled a message, since the daemon started.
@@ -115,14 +115,14 @@ pub struct AppStatus {
     /// The jobs of its queue that run in any process. `None` for an application without jobs.
     #[serde(default)]
     pub jobs_running: Option<u64>,
-    /// Those that wait for a retry or for a handler.
+    /// The jobs that wait for a retry or for a handler.
     #[serde(default)]
     pub jobs_waiting: Option<u64>,
     /// For kind `http`, the requests since the daemon started by the class of their status: `2xx` to `5xx`, and
     /// `none` for those without a response.
     #[serde(default)]
     pub requests: Option<BTreeMap<String, u64>>,
-    /// When the wait ends that the endpoint has asked for with `Retry-After`.
+    /// The end of the wait that the endpoint has asked for with `Retry-After`.
     #[serde(default)]
     pub retry_after: Option<String>,
     /// The first messages that have failed and wait in the queue, ahead of the rest of their conversations.
@@ -203,23 +203,23 @@ pub struct LastExit {
     /// `{"code": 0}`, `{"signal": 9}` or `"unknown"`.
     #[serde(flatten, with = "outcome_fields")]
     pub outcome: Outcome,
-    /// When.
+    /// When it ended.
     pub at: String,
     /// The last lines it wrote on standard error.
     pub stderr_tail: String,
 }
 
-/// Something that needs a person.
+/// A problem that needs an operator's attention.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Warning {
-    /// What kind of thing it is; the same text for the same kind.
+    /// A stable identifier for the kind of problem.
     pub id: String,
-    /// Since when.
+    /// When the warning began.
     pub since: String,
     /// What is wrong.
     pub text: String,
-    /// What helps, often as T-SQL.
+    /// The suggested fix, often as T-SQL.
     pub cure: String,
 }
 
@@ -229,11 +229,11 @@ pub struct Warning {
 pub struct ListenerStatus {
     /// Its name.
     pub service: String,
-    /// Where it is: the address of the connection.
+    /// The address of its server.
     pub server: String,
-    /// How it does.
+    /// The state of its listener.
     pub state: ListenerState,
-    /// Since when.
+    /// When the listener entered this state.
     pub since: String,
     /// When the last message came.
     pub last_event: Option<String>,
@@ -241,11 +241,11 @@ pub struct ListenerStatus {
     pub error: Option<String>,
     /// Messages in its queue, approximately.
     pub depth: Option<u64>,
-    /// What is wrong, and what helps.
+    /// Its active warnings, with their fixes.
     pub warnings: Vec<Warning>,
 }
 
-/// How a listener does.
+/// The state of a listener.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
@@ -256,11 +256,11 @@ pub enum ListenerState {
     Listening,
     /// Its connection was lost and it is reconnecting; `error` holds the last failure.
     Reconnecting,
-    /// It does not work, and tries again.
+    /// It has failed and is retrying.
     Failing,
     /// It is disabled in the configuration.
     Disabled,
-    /// The other daemon of the pair listens.
+    /// This daemon is the standby, and the active daemon listens.
     Standby,
 }
 

@@ -6,7 +6,7 @@ use super::view::Warning;
 use crate::activator::text::moments::rfc3339;
 use std::time::SystemTime;
 
-/// Something found wrong now.
+/// A problem that a check has just found.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Found {
     /// As [`Warning::id`].
@@ -21,7 +21,7 @@ pub(crate) struct Found {
 #[derive(Debug, Clone, Default)]
 pub(super) struct Warnings(Vec<Warning>);
 
-/// What has changed.
+/// The warnings that have begun and ended.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Changes {
     pub(super) came: Vec<Warning>,

@@ -9,15 +9,15 @@ use crate::activator::text::errors;
 use crate::activator::watch::reconcile::findings::CONTRACT;
 use crate::client::{ConversationHandle, Message, MessageKind};
 
-/// Type of the messages that carry an event. The scheme is `http`, whatever newer pages print.
+/// The message type of event notifications. The scheme is `http`, even though newer documentation shows otherwise.
 const EVENT_NOTIFICATION: &str = "http://schemas.microsoft.com/SQL/Notifications/EventNotification";
 
-/// A message, read.
+/// A parsed message.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Incoming {
     /// For the supervisor.
     Event(Event),
-    /// The server has ended the conversation of an event notification; our side is to be ended too.
+    /// The server has ended the conversation of an event notification. The listener must end its side too.
     Ended { conversation: ConversationHandle, why: String },
 }
 

@@ -28,7 +28,7 @@ pub(super) struct AppBoard {
     pub(super) reenabled: u64,
     children: Vec<ChildStatus>,
     pub(super) last_exit: Option<LastExit>,
-    /// Why it cannot be launched, until it can.
+    /// Why its last launch failed. Cleared by a successful launch.
     obstacle: Option<String>,
     /// Why a launch would fail, according to the latest check of its files.
     missing_program: Option<String>,
@@ -38,17 +38,17 @@ pub(super) struct AppBoard {
     failures: u32,
     failures_until: Option<Instant>,
     next_launch: Option<SystemTime>,
-    /// What is wrong with its processes; the supervisor's records have logged it already.
+    /// The warnings about its processes. They are not logged here, because the supervisor's records have logged them.
     own_warnings: Warnings,
     /// What each listener's server shows of the queue.
     pub(super) places: HashMap<usize, QueueOnServer>,
     /// Standard error of processes whose end is not yet recorded.
     pub(super) tails: HashMap<LaunchId, String>,
-    /// When each process wrote last; its start for one that has written nothing.
+    /// When each process last wrote output, or when it started if it has written nothing.
     wrote: HashMap<LaunchId, Instant>,
-    /// How far the feeds of its processes are.
+    /// The progress of the feed of each process.
     feeds: HashMap<LaunchId, Arc<FeedProgress>>,
-    /// What its feeds have done, including those that have ended.
+    /// The totals of its feeds, including those that have ended.
     totals: Arc<Mutex<FeedTotals>>,
 }
 
@@ -64,21 +64,21 @@ pub(super) struct QueueOnServer {
     pub(super) stored_retries: Option<u64>,
     /// Its jobs; `None` while they cannot be read.
     pub(super) jobs: Option<Jobs>,
-    /// Polled more often than the other warnings, and so kept apart from them.
+    /// These warnings are polled more often than the others, so they are stored separately.
     dead_letter_warning: Warnings,
     job_warning: Warnings,
 }
 
-/// A process, and since when it has shown no sign of work.
+/// How long a process has been silent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Silence {
     /// Its launch.
     pub(crate) launch: LaunchId,
     /// Its process id.
     pub(crate) pid: u32,
-    /// Since when it has written nothing.
+    /// When it last wrote output, or when it started if it has written nothing.
     pub(crate) since: Instant,
-    /// What it waits for, or what waits for it.
+    /// Where it gets its messages from.
     pub(crate) work: Work,
 }
 
@@ -87,20 +87,20 @@ pub(crate) struct Silence {
 pub(crate) enum Work {
     /// It receives by itself.
     Receives,
-    /// For a feed-mode handler with a message in flight, when it last wrote about that message.
+    /// It is a feed-mode handler. Holds the time of its last activity on the message in flight, if there is one.
     Fed(Option<Instant>),
 }
 
-/// The processes of an application, as reconcile needs them.
+/// The process counts of an application, as the reconciler needs them.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct Handlers {
-    /// That run or are being started.
+    /// The number of processes that are running or starting.
     pub(crate) running: u32,
-    /// Whether something waits to be launched anyway.
+    /// Whether a launch is already pending.
     pub(crate) pending: bool,
-    /// Whether a person has paused it.
+    /// Whether an operator has paused the application.
     pub(crate) paused: bool,
-    /// Launched so far.
+    /// The number of launches so far.
     pub(crate) launches: u64,
 }
 
@@ -130,7 +130,7 @@ impl AppBoard {
         }
     }
 
-    /// Takes over the supervisor's count. `at` is the same moment as `now`.
+    /// Copies the supervisor's counts. `at` is the same moment as `now`.
     pub(super) fn count(&mut self, count: &AppCount<'_>, now: SystemTime, at: Instant) {
         (self.handlers.running, self.handlers.pending) = (count.running, count.is_pending);
         self.handlers.paused = count.is_paused;
@@ -140,7 +140,7 @@ impl AppBoard {
         self.warn(now);
     }
 
-    /// Time has passed: failures may have expired, and feeds may have paused or resumed.
+    /// Updates the state to the current time: failures may have expired, and feeds may have paused or resumed.
     pub(super) fn pass(&mut self, now: SystemTime, at: Instant) {
         if self.failures_until.take_if(|until| *until <= at).is_some() {
             self.failures = 0;
@@ -148,7 +148,7 @@ impl AppBoard {
         self.warn(now);
     }
 
-    /// Notes how many dead letters the server of a listener has for the queue.
+    /// Records how many dead letters the server of a listener has for the queue.
     pub(super) fn set_dead_letters(
         &mut self,
         listener: usize,
@@ -161,7 +161,7 @@ impl AppBoard {
         place.dead_letter_warning.replace(found.into_iter().collect(), now)
     }
 
-    /// Notes the jobs that the server of a listener has for the queue.
+    /// Records the jobs that the server of a listener has for the queue.
     pub(super) fn set_jobs(&mut self, listener: usize, jobs: Option<Jobs>, now: SystemTime) -> Changes {
         let on = &self.app.on;
         let found = jobs.iter().filter(|jobs| jobs.failing > 0).map(|jobs| Found {
@@ -179,7 +179,7 @@ impl AppBoard {
         place.job_warning.replace(found, now)
     }
 
-    /// The highest of these counts of its jobs on any server, if the application runs jobs or has some left.
+    /// The highest value of `count` on any server, if the application runs jobs or has some left.
     pub(super) fn jobs(&self, count: fn(&Jobs) -> i64) -> Option<u64> {
         let runs_jobs = self.app.kind.feed().is_some_and(|feed| feed.jobs.is_some());
         let known = self.places.values().filter_map(|place| place.jobs.as_ref());
@@ -205,7 +205,7 @@ impl AppBoard {
         }
     }
 
-    /// Why the last launch failed, or that it did not.
+    /// Records why the last launch failed, or with `None` that it succeeded.
     pub(super) fn set_obstacle(&mut self, reason: Option<String>, now: SystemTime) {
         self.obstacle = reason;
         self.warn(now);
@@ -219,7 +219,7 @@ impl AppBoard {
         has_changed
     }
 
-    /// A process runs.
+    /// Records that a process has started.
     pub(super) fn begin(&mut self, launch: LaunchId, pid: u32, now: SystemTime) {
         let kind = self.app.kind.name().to_owned();
         let since = rfc3339(now);
@@ -234,7 +234,7 @@ impl AppBoard {
         });
     }
 
-    /// A process has ended.
+    /// Records that a process has ended.
     pub(super) fn end(&mut self, launch: LaunchId, outcome: Outcome, now: SystemTime) {
         self.forget(launch);
         if outcome != Outcome::Code(0) {
@@ -252,7 +252,7 @@ impl AppBoard {
         self.totals().feed_ended(launch);
     }
 
-    /// A process has written something.
+    /// Records that a process has written output.
     pub(super) fn wrote(&mut self, launch: LaunchId, at: Instant) {
         if let Some(wrote) = self.wrote.get_mut(&launch) {
             *wrote = at;
@@ -270,7 +270,7 @@ impl AppBoard {
         Handlers { running: self.handlers.running + self.totals().busy_readers, ..self.handlers }
     }
 
-    /// What its feeds have done.
+    /// The totals of its feeds.
     pub(super) fn totals(&self) -> MutexGuard<'_, FeedTotals> {
         self.totals.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -358,7 +358,7 @@ impl AppBoard {
         }
     }
 
-    /// Of several servers that have the queue the first listener's is shown.
+    /// The status of the application. If several servers have the queue, it shows the queue of the first listener.
     pub(super) fn status(&self, audience: Audience) -> AppStatus {
         let mut places: Vec<_> = self.places.iter().collect();
         places.sort_by_key(|(listener, _)| **listener);

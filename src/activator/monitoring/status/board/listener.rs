@@ -15,7 +15,7 @@ pub(super) struct ListenerBoard {
     pub(super) last_event: Option<SystemTime>,
     pub(super) error: Option<String>,
     pub(super) depth: Option<u64>,
-    /// Whether what was seen on its server is not shown any more, since the server does not answer.
+    /// Whether the values from its server are hidden because the server does not respond.
     pub(super) is_out_of_sight: bool,
     pub(super) warnings: Warnings,
     /// The listener's own warning that its queue holds messages for another reader.

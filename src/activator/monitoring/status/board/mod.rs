@@ -36,7 +36,7 @@ pub(crate) struct Board(Arc<BoardState>);
 struct BoardState {
     started: SystemTime,
     state: Mutex<State>,
-    /// Counts what changed about processes and listeners, so that others wake.
+    /// Incremented when processes or listeners change, to wake waiting tasks.
     changes: watch::Sender<u64>,
 }
 
@@ -73,22 +73,22 @@ impl Board {
         Self(Arc::new(BoardState { started: now, state: Mutex::new(state), changes: watch::channel(0).0 }))
     }
 
-    /// Changes with every change about processes, and when a listener works again.
+    /// A receiver that is notified when process counts change, and when a listener starts listening.
     pub(crate) fn changes(&self) -> watch::Receiver<u64> {
         self.0.changes.subscribe()
     }
 
-    /// Takes over a new configuration; what is known of applications and services that stay is kept.
+    /// Applies a new configuration. Applications and services that remain keep their state.
     pub(crate) fn configure(&self, config: &Config, servers: &[String]) {
         self.lock().configure(config, servers, SystemTime::now());
     }
 
-    /// Writes down what the supervisor decided.
+    /// Records a decision of the supervisor.
     pub(crate) fn record(&self, record: &Record) {
         self.lock().record(record, SystemTime::now());
     }
 
-    /// Writes down the supervisor's counts, after an event.
+    /// Records the supervisor's counts after an event.
     pub(crate) fn count(&self, supervisor: &Supervisor) {
         let (mut state, now, at) = (self.lock(), SystemTime::now(), Instant::now());
         let mut changed = false;
@@ -107,7 +107,7 @@ impl Board {
         }
     }
 
-    /// Wakes those who wait for changes.
+    /// Wakes the tasks that wait for changes.
     fn wake(&self) {
         self.0.changes.send_modify(|changes| *changes += 1);
     }
@@ -119,7 +119,7 @@ impl Board {
         }
     }
 
-    /// Shows how far the feed of a process is, from now until its end is recorded.
+    /// Shows the progress of a process's feed until the end of the process is recorded.
     pub(crate) fn follow(&self, app: &str, launch: LaunchId, feed: Arc<FeedProgress>) {
         self.lock().with(app, |board| board.follow(launch, feed));
     }
@@ -146,7 +146,7 @@ impl Board {
         self.lock().app(app).is_some_and(|board| board.are_all_feeds_occupied())
     }
 
-    /// A process has just written something.
+    /// Records that a process has just written output.
     pub(crate) fn wrote(&self, app: &str, launch: LaunchId) {
         self.lock().with(app, |board| board.wrote(launch, Instant::now()));
     }
@@ -178,8 +178,8 @@ impl Board {
         app.places.iter().find_map(|(listener, place)| Some((*listener, place.target.clone()?)))
     }
 
-    /// The queue an application is configured for, if it is enabled; the server's name is left open where it
-    /// is.
+    /// The configured queue of an application, if the application is enabled. The server name is empty if none is
+    /// configured.
     pub(crate) fn address(&self, app: &str) -> Option<Target> {
         let mut state = self.lock();
         let app = &state.app(app).filter(|app| app.app.enabled)?.app;
@@ -202,8 +202,8 @@ impl Board {
         targets.any(|target| target.server.to_lowercase() == server.to_lowercase())
     }
 
-    /// Writes down what a listener's server shows of an application's queue. `target` is `None` if the queue
-    /// is not there.
+    /// Records the result of polling an application's queue on a listener's server. `target` is `None` if the queue is
+    /// not there.
     pub(crate) fn look(
         &self,
         listener: usize,
@@ -224,22 +224,22 @@ impl Board {
         log_app_warnings(app, changes);
     }
 
-    /// Notes how many dead letters a listener's server has for an application's queue; `None` if the table
-    /// cannot be read.
+    /// Records how many dead letters a listener's server has for an application's queue; `None` if the table cannot be
+    /// read.
     pub(crate) fn set_dead_letters(&self, listener: usize, app: &str, count: Option<u64>) {
         let now = SystemTime::now();
         let changes = self.lock().app(app).map(|board| board.set_dead_letters(listener, count, now));
         log_app_warnings(app, changes.unwrap_or_default());
     }
 
-    /// Notes how many retries and requeued dead letters a listener's server has for an application's queue.
+    /// Records how many retries and requeued dead letters a listener's server has for an application's queue.
     pub(crate) fn set_stored_retries(&self, listener: usize, app: &str, count: Option<u64>) {
         if let Some(place) = self.lock().app(app).and_then(|board| board.places.get_mut(&listener)) {
             place.stored_retries = count;
         }
     }
 
-    /// Notes the jobs that a listener's server has for an application's queue; `None` if they cannot be read.
+    /// Records the jobs that a listener's server has for an application's queue; `None` if they cannot be read.
     pub(crate) fn set_jobs(&self, listener: usize, app: &str, jobs: Option<Jobs>) {
         let changes = self.lock().app(app).map(|board| board.set_jobs(listener, jobs, SystemTime::now()));
         log_app_warnings(app, changes.unwrap_or_default());
@@ -250,7 +250,7 @@ impl Board {
         self.lock().app(app).is_some_and(|board| board.jobs(|jobs| jobs.due).is_some_and(|due| due > 0))
     }
 
-    /// Has the running readers of an application take a retry or a requeued dead letter that is due.
+    /// Wakes the running readers of an application, so that they take a retry or a requeued dead letter that is due.
     pub(crate) fn wake_readers(&self, app: &str) {
         self.lock().with(app, |board| {
             board.totals().engines().for_each(|engine| engine.check_tables_in(Duration::ZERO))
@@ -264,13 +264,13 @@ impl Board {
         }
     }
 
-    /// Notes until when the endpoint of an application has asked for no requests.
+    /// Records the end of the wait that an application's endpoint has asked for with `Retry-After`.
     pub(crate) fn set_retry_after(&self, app: &str, end: Option<Instant>) {
         let end = end.map(|end| (end, SystemTime::now() + end.saturating_duration_since(Instant::now())));
         self.lock().with(app, |board| board.totals().retry_after = end);
     }
 
-    /// Writes down what is wrong with a notification service itself, and the depth of its queue.
+    /// Records the warnings about a notification service itself, and the depth of its queue.
     pub(crate) fn look_at_service(&self, listener: usize, depth: Option<u64>, mut found: Vec<Found>) {
         let mut state = self.lock();
         let Some(board) = state.listeners.get_mut(listener) else { return };
@@ -300,8 +300,8 @@ impl Board {
         self.lock().listeners.iter().map(|listener| listener.service.clone()).collect()
     }
 
-    /// Writes down how a listener does. When its connection is lost, what was seen on its server is shown no
-    /// more; with a listener that is disabled it is forgotten.
+    /// Records the state of a listener. While it is reconnecting, the values from its server are hidden. If it is
+    /// disabled or on standby, they are forgotten.
     pub(crate) fn listener(&self, index: usize, state: ListenerState, error: Option<String>) {
         let mut board = self.lock();
         match state {
@@ -326,7 +326,8 @@ impl Board {
         }
     }
 
-    /// Writes down which one of a pair this is, the machine of the active one, and why that cannot be seen.
+    /// Records this activator's role in an active/standby pair, the machine of the active activator, and any error in
+    /// determining it.
     pub(crate) fn pair(&self, role: PairRole, active_on: &str, error: Option<String>) {
         let mut state = self.lock();
         let since = state.pair.take().filter(|before| before.role == role).map(|before| before.since);
@@ -334,7 +335,7 @@ impl Board {
         state.pair = Some(PairStatus { role, since, active_on: active_on.to_owned(), error });
     }
 
-    /// The other daemon of the pair listens, on every notification service that is enabled.
+    /// Marks every enabled notification service as on standby, because the active activator listens on it.
     pub(crate) fn stand_by(&self, config: &Config) {
         for (index, service) in config.notifications.iter().enumerate().filter(|(_, one)| one.enabled) {
             tracing::debug!(target: "activator", service = service.name, "handled by the active activator");
@@ -342,32 +343,32 @@ impl Board {
         }
     }
 
-    /// Which one of a pair this is.
+    /// This activator's status in an active/standby pair.
     pub(crate) fn pair_status(&self) -> Option<PairStatus> {
         self.lock().pair.clone()
     }
 
-    /// The server of this listener does not answer polls.
+    /// Records that the server of this listener does not respond to polls.
     pub(crate) fn lose_sight(&self, index: usize) {
         self.lock().lose_sight(index);
     }
 
-    /// Everything on the server of this listener was looked at.
+    /// Records that a full poll of this listener's server has completed.
     pub(crate) fn has_looked(&self, index: usize) {
         if let Some(listener) = self.lock().listeners.get_mut(index) {
             listener.is_out_of_sight = false;
         }
     }
 
-    /// Whether the server of this listener is to be looked at before its usual time: it could not be, and now
-    /// it can.
+    /// Whether the server of this listener needs an early poll, because it was unreachable and the listener is not
+    /// reconnecting.
     pub(crate) fn wants_look(&self, index: usize) -> bool {
         let state = self.lock();
         let listener = state.listeners.get(index);
         listener.is_some_and(|one| one.is_out_of_sight && one.state != ListenerState::Reconnecting)
     }
 
-    /// An application's queue was re-enabled.
+    /// Records that an application's queue was re-enabled.
     pub(crate) fn reenabled(&self, app: &str) {
         self.lock().with(app, |board| board.reenabled += 1);
     }
@@ -377,19 +378,19 @@ impl Board {
         self.lock().listeners.get(index).map(|listener| listener.server.clone()).unwrap_or_default()
     }
 
-    /// A message came to a listener.
+    /// Records that a listener has received a message.
     pub(crate) fn heard(&self, index: usize) {
         if let Some(listener) = self.lock().listeners.get_mut(index) {
             listener.last_event = Some(SystemTime::now());
         }
     }
 
-    /// Everything, for showing.
+    /// The full status, for operators.
     pub(crate) fn status(&self) -> Status {
         self.status_for(Audience::Operator)
     }
 
-    /// The same for pages without a login: its warnings quote no handler and no response.
+    /// The status for pages without a login. Its warnings do not quote handlers or responses.
     pub(crate) fn public_status(&self) -> Status {
         self.status_for(Audience::Public)
     }
@@ -406,7 +407,8 @@ impl Board {
         }
     }
 
-    /// The counts of every application, and the notifications that no application was for or that were none.
+    /// Returns the counts of every application, the number of notifications that matched no application, and the number
+    /// of messages that were not valid notifications.
     pub(crate) fn counts(&self) -> (Vec<AppCounts>, u64, u64) {
         let state = self.current();
         let counts = |app: &AppBoard| AppCounts {
@@ -420,7 +422,7 @@ impl Board {
         (state.apps.iter().map(counts).collect(), state.unmatched, state.unreadable)
     }
 
-    /// What is known, without what is over by now.
+    /// Locks the state and removes the failures and warnings that have expired.
     fn current(&self) -> MutexGuard<'_, State> {
         let (mut state, now, at) = (self.lock(), SystemTime::now(), Instant::now());
         state.apps.iter_mut().for_each(|app| app.pass(now, at));
@@ -457,7 +459,7 @@ impl State {
             let known = before.iter().position(|board| board.app.name == app.name);
             let mut board = known.map_or_else(|| AppBoard::new(app), |at| before.swap_remove(at));
             board.app = Arc::clone(app);
-            // Positions of listeners may mean others now; the next look says.
+            // Listener positions may have changed. The next poll fills these in again.
             board.places.clear();
             self.apps.push(board);
         }

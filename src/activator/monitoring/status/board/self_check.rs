@@ -1,4 +1,4 @@
-//! What the activator has found out about itself: its configuration, its programs and, on a standby, its servers.
+//! The results of the activator's self-checks: its configuration, its programs and, on a standby, its servers.
 
 use super::Board;
 use crate::activator::monitoring::readiness::{Facts, Problem, RECENT_SUCCESS};
