@@ -1,8 +1,8 @@
 //! The guard in front of END CONVERSATION: it ends a conversation only if that deletes no message.
 //!
-//! The server deletes the unread messages of a conversation that is ended. It also deletes the pending ones
-//! in the transmission queue, unless the conversation is active and is ended without an error. Whatever this
-//! login has no permission to see counts as not empty.
+//! The server deletes the unread messages of a conversation that is ended. It also deletes the pending ones in the
+//! transmission queue, unless the conversation is active and is ended without an error. If this login lacks the
+//! permission to check for such messages, the guard assumes that there are some.
 //!
 //! The check is exact once the peer has ended the conversation or it has failed. While it is active, a
 //! message can still arrive between the check and the end. So a consumer does not end an active dialog that
@@ -31,7 +31,7 @@ pub enum Ending {
     Pending,
 }
 
-/// What the guard did.
+/// The result of the guard.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct EndReport {
     pub(crate) ending: Ending,

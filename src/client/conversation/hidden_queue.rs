@@ -7,8 +7,8 @@ use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{self, Statement};
 use crate::client::values::{ConversationHandle, QueueName};
 
-/// The queue that has unread messages of a conversation. If none has any, it returns one of the queues that
-/// this login may receive from: the guard then finds the same there as on the right one.
+/// Returns the queue that has unread messages of a conversation. If no queue has any, it returns one that this login
+/// may receive from, because the guard gets the same result there as on the correct queue.
 pub(crate) async fn find(session: &mut Session, conversation: ConversationHandle) -> Result<QueueName> {
     let rows = session.execute(&Statement::look(statements::RECEIVABLE_QUEUES)).await?.into_rows();
     let mut queues = rows

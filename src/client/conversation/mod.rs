@@ -34,7 +34,7 @@ use crate::client::values::{ConversationHandle, OutgoingMessage, QueueName, Serv
 /// The most body bytes of one request, unless a single message is larger. The driver holds a request twice in
 /// memory.
 pub(crate) const MOST_BYTES: usize = 8 << 20;
-/// The most handles of one SEND: a request takes 2,100 parameters.
+/// The maximum number of handles in one SEND. A request can have at most 2,100 parameters.
 pub(crate) const MOST_HANDLES: usize = 2_000;
 
 /// Begins a dialog.
@@ -272,7 +272,7 @@ async fn send_chunk(
     })
 }
 
-/// Reads the answer of a request that sent `count` messages, and gives the connection up if a SEND has caught a
+/// Reads the response to a request that sent `count` messages, and discards the connection if a SEND has caught a
 /// failover error. An open transaction is lost with the connection, so that error then fails the whole request.
 pub(crate) fn read_answer(
     connection: &mut impl Connection,
@@ -295,7 +295,7 @@ fn bytes_of(messages: &[&OutgoingMessage]) -> usize {
     messages.iter().map(|message| message.body.len()).sum()
 }
 
-/// Counts the messages the server took.
+/// Counts the messages that the server accepted.
 fn count_sent(chunk: &[&OutgoingMessage], answer: &SendAnswer) {
     let taken: Vec<&OutgoingMessage> = chunk
         .iter()

@@ -29,7 +29,7 @@ impl SendOutcome {
         self.index
     }
 
-    /// Whether the message was sent. Inside a transaction of the caller it leaves when that commits.
+    /// Whether the message was sent. In the caller's transaction, it is delivered only after that transaction commits.
     #[must_use]
     pub fn is_sent(&self) -> bool {
         self.error.is_none()
@@ -41,10 +41,10 @@ impl SendOutcome {
         self.error.as_ref()
     }
 
-    /// Why it was not sent, as a result.
+    /// Converts the outcome to a `Result`.
     ///
     /// # Errors
-    /// The reason.
+    /// The error for which the message was not sent.
     pub fn into_result(self) -> Result<()> {
         match self.error {
             Some(error) => Err(error),
@@ -58,17 +58,17 @@ impl SendOutcome {
     }
 }
 
-/// The answer of one request.
+/// The response to one request.
 #[derive(Debug, Default)]
 pub(crate) struct SendAnswer {
     /// One for each message, in order.
     pub(crate) outcomes: Vec<SendOutcome>,
-    /// The conversation they were sent on; `None` when it was to be begun and the transaction was rolled
+    /// The conversation that they were sent on. `None` if the request was to begin it and the transaction was rolled
     /// back.
     pub(crate) conversation: Option<ConversationHandle>,
     /// Whether the transaction can only be rolled back, or was.
     pub(crate) rolled_back: bool,
-    /// How the request got its dialog, if it looked for that of a slot.
+    /// How the request got its dialog, if it searched for the dialog of a slot.
     pub(crate) origin: Option<Origin>,
 }
 
@@ -120,7 +120,7 @@ fn read_rows(answer: &mut SendAnswer, results: Results) -> Result<bool> {
     Ok(concluded)
 }
 
-/// Why nothing was sent on a connection that is not ours.
+/// The error for a request on the caller's connection that sent nothing.
 fn refusal(reason: i32) -> Error {
     match reason {
         statements::DIALOG_OVER => {
@@ -149,7 +149,7 @@ fn read_failure(answer: &mut SendAnswer, row: &Row) -> Result<()> {
     Ok(())
 }
 
-/// What was sent before the transaction was lost has not been sent.
+/// Marks the sent messages as failed, because their transaction was rolled back.
 pub(crate) fn mark_rolled_back(outcomes: &mut [SendOutcome]) {
     for outcome in outcomes.iter_mut().filter(|outcome| outcome.is_sent()) {
         let error = Error::new(ErrorKind::TransactionDoomed, "not sent: the transaction was rolled back");
@@ -157,8 +157,8 @@ pub(crate) fn mark_rolled_back(outcomes: &mut [SendOutcome]) {
     }
 }
 
-/// Which of the failures had the transaction rolled back; those behind it only say that it was doomed. `None`
-/// without a failure.
+/// The failure that caused the rollback. Later failures only report that the transaction is doomed. `None` if nothing
+/// failed.
 pub(crate) fn cause_of_roll_back(outcomes: Vec<SendOutcome>) -> Option<Error> {
     let failures = outcomes.into_iter().filter_map(|outcome| outcome.into_result().err());
     failures.min_by_key(|error| (error.server().is_none(), error.kind() == ErrorKind::TransactionDoomed))

@@ -12,11 +12,11 @@ use crate::client::statements::slots::committing::{self, DialogSends};
 use crate::client::telemetry;
 use crate::client::values::Row;
 
-/// What such a request has done.
+/// The result of a request that sends and commits.
 #[derive(Debug)]
 pub(crate) enum CommitAttempt {
-    /// Everything is committed. The session has a new, empty transaction, which the caller must end.
-    /// It holds the rows of a job's completion.
+    /// Everything is committed. The session has a new, empty transaction, which the caller must end. The rows are those
+    /// of a job's completion.
     Committed(Vec<Row>),
     /// The transaction is nested or doomed, and nothing was done.
     Impossible,
@@ -60,7 +60,8 @@ pub(crate) fn longest_lock_wait(session: &Session) -> Option<Duration> {
     session.request_timeout().map(|timeout| timeout / 5 * 4)
 }
 
-/// The rows count before an error, which can follow the commit or repeat that the transaction is doomed.
+/// The rows take precedence over an error, because an error can follow the commit or only repeat that the transaction
+/// is doomed.
 fn read_attempt(response: Response) -> Result<CommitAttempt> {
     let (mut unusable, mut others) = (Vec::new(), Vec::new());
     for row in response.results.into_rows() {

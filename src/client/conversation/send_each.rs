@@ -19,7 +19,7 @@ pub(crate) const MOST_SHARED_MESSAGES: usize = 1_024;
 /// The most body bytes in such a request. Beyond that, the bytes cost more than the round trip.
 pub(crate) const MOST_SHARED_BYTES: usize = 512 << 10;
 
-/// Less than the CPU time that a call costs anyway.
+/// How long to wait for each answered caller to call again. It is less than the CPU time that a call costs anyway.
 const PATIENCE_FOR_EACH_CALLER: Duration = Duration::from_micros(2);
 
 /// How many of these messages, from the first, fit into one shared request. The first always does.
@@ -32,8 +32,8 @@ pub(crate) fn how_many_fit<'m>(messages: impl Iterator<Item = &'m OutgoingMessag
     messages.take(MOST_SHARED_MESSAGES).enumerate().take_while(fits).count()
 }
 
-/// Lets the callers that have just been `answered` run, so that those that call again at once share the next
-/// request. It sets no timer. It returns when the number of `waiting` calls is the `expected` one or stops growing.
+/// Yields to the callers that have just been `answered`, so that those that call again immediately share the next
+/// request. It sets no timer. It returns when the number of `waiting` calls reaches `expected` or stops growing.
 pub(crate) async fn let_callers_return(answered: usize, expected: usize, waiting: impl Fn() -> usize) {
     let patience = PATIENCE_FOR_EACH_CALLER * answered.min(100) as u32;
     let (mut count, mut since) = (waiting(), Instant::now());
@@ -52,8 +52,8 @@ pub(crate) async fn let_callers_return(answered: usize, expected: usize, waiting
 /// Sends each message on its conversation, in order and in one request, with an outcome for each. The caller
 /// has checked the sizes of the bodies, and that the messages [fit](how_many_fit).
 ///
-/// With [`Scope::Own`] the request hardly waits for a conversation that is locked. The messages for it, which
-/// must be neighbours, fail with error 1222.
+/// With [`Scope::Own`] the request waits only briefly for a locked conversation. The messages for that conversation,
+/// which must be consecutive, fail with error 1222.
 pub(crate) async fn send_each(
     session: &mut Session,
     scope: Scope,

@@ -14,7 +14,8 @@ use crate::client::values::{MessageTypeName, OutgoingMessage, Validation};
 pub(crate) struct Rejections(Vec<(usize, Error)>);
 
 impl Rejections {
-    /// It takes a request for a message type that was not used for a minute, and before a body is rejected.
+    /// Finds the messages that the target would reject. This sends a request if a message type has not been used for a
+    /// minute, and before it rejects a body.
     pub(crate) async fn find(
         connection: &mut impl Connection,
         messages: &[&OutgoingMessage],
@@ -42,7 +43,7 @@ impl Rejections {
         self.0.binary_search_by_key(&index, |(at, _)| *at).ok().map(|found| &self.0[found].1)
     }
 
-    /// The items that belong to the other messages.
+    /// Keeps the items whose messages are not rejected.
     pub(crate) fn others<T>(&self, items: impl IntoIterator<Item = T>) -> Vec<T> {
         let numbered = items.into_iter().enumerate();
         numbered.filter(|(index, _)| self.of(*index).is_none()).map(|(_, item)| item).collect()
@@ -81,7 +82,7 @@ pub(crate) async fn require_valid(
     rejections.0.into_iter().next().map_or(Ok(()), |(_, error)| Err(error))
 }
 
-/// A message type that this login cannot see has no validation.
+/// Reads the validation of a message type. A type that this login cannot see is treated as having no validation.
 async fn read_validation(
     connection: &mut impl Connection,
     message_type: &MessageTypeName,

@@ -4,7 +4,8 @@
 
 use std::fmt;
 
-/// Work in the order in which it was given; dropped undone unless [`run`](Afterwards::run).
+/// The actions, in the order in which they were added. They are dropped without running unless [`run`](Afterwards::run)
+/// is called.
 #[derive(Default)]
 pub(super) struct Afterwards {
     work: Vec<Box<dyn FnOnce() + Send + Sync>>,
@@ -17,22 +18,22 @@ impl Afterwards {
         self.work.push(Box::new(work));
     }
 
-    /// The savepoint moved here.
+    /// Records that the savepoint was set again, so a later undo keeps the actions so far.
     pub(super) fn keep(&mut self) {
         self.kept = self.work.len();
     }
 
-    /// The transaction was rolled back to the savepoint.
+    /// Drops the actions added since the savepoint, after a rollback to it.
     pub(super) fn undo(&mut self) {
         self.work.truncate(self.kept);
     }
 
-    /// Everything was undone.
+    /// Drops all actions, after all work was undone.
     pub(super) fn clear(&mut self) {
         *self = Self::default();
     }
 
-    /// The transaction was committed.
+    /// Runs the actions, after the transaction was committed.
     pub(super) fn run(self) {
         self.work.into_iter().for_each(|work| work());
     }

@@ -23,13 +23,13 @@ use crate::client::values::{
     Body, ConversationGroup, ConversationHandle, Message, MessageTypeName, OutgoingMessage, Results, SqlValue,
 };
 
-/// What runs on the batch's connection.
+/// A future that runs on the batch's connection.
 pub(crate) type Work<'s, T> = Pin<Box<dyn Future<Output = T> + Send + 's>>;
 
-/// Work on the batch's connection, or the reason why there is none.
+/// A closure that gets the batch's connection, or the error that explains why there is no connection.
 pub(crate) type Job = Box<dyn for<'s> FnOnce(Result<&'s mut Session>) -> Work<'s, ()> + Send>;
 
-/// How large the batch behind a commit may be.
+/// The size limits of a batch, such as the one that is received together with a commit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct BatchLimits {
     pub(crate) messages: u32,
@@ -45,7 +45,7 @@ pub(crate) struct NextBatch {
     pub(crate) listed: Vec<ConversationGroup>,
 }
 
-/// What a batch asks its receiver's task to do.
+/// A command from a batch to its receiver's task.
 pub(super) enum Order {
     Run(Job),
     Commit {
@@ -55,7 +55,7 @@ pub(super) enum Order {
     },
     CommitAndNext {
         next: NextBatch,
-        /// The messages of this batch, for their memory.
+        /// The messages of this batch, passed along so that their memory can be reused.
         spent: Vec<Message>,
         answer: oneshot::Sender<Result<Option<Batch>>>,
     },
@@ -93,7 +93,7 @@ impl Batch {
         )
     }
 
-    /// The messages, in the order in which the server gave them.
+    /// The messages, in the order in which the server returned them.
     ///
     /// # Examples
     /// ```no_run
@@ -157,7 +157,7 @@ impl Batch {
     /// commit.
     ///
     /// # Errors
-    /// Server errors. Cancelling is safe; the message may then leave with the commit.
+    /// Server errors. Cancelling is safe; the message may still be sent at the commit.
     pub async fn send(
         &mut self,
         conversation: ConversationHandle,
@@ -171,8 +171,8 @@ impl Batch {
         .await
     }
 
-    /// Sends many messages in few round trips; neighbours on the same conversation share one. They leave at
-    /// the commit.
+    /// Sends many messages in few round trips. Consecutive messages on the same conversation share a round trip. They
+    /// are sent at the commit.
     ///
     /// # Errors
     /// The first rejection; later messages on the same conversation may have been sent. Return the batch to
@@ -300,20 +300,20 @@ impl Batch {
     /// ```
     ///
     /// # Errors
-    /// [`ErrorKind::CommitUnknown`](crate::client::ErrorKind::CommitUnknown) when the response was lost: it
-    /// may have happened. Otherwise nothing happened and the messages are back. Cancelling does not stop the
-    /// commit.
+    /// [`ErrorKind::CommitUnknown`](crate::client::ErrorKind::CommitUnknown) if the response was lost, so the commit
+    /// may have happened. After any other error nothing was committed, and the messages return to the queue. Cancelling
+    /// does not stop the commit.
     pub async fn commit(self) -> Result<()> {
         self.commit_by(|answer| Order::Commit { outcome: BatchOutcome::Committed, answer }).await
     }
 
-    /// Commits and takes the next messages in the same round trip, without waiting for any; `None` when
-    /// nothing is ready: then call [`Receiver::next`](super::Receiver::next), which waits.
+    /// Commits and receives the next messages in the same round trip, without waiting. Returns `None` if no message is
+    /// ready; then call [`Receiver::next`](super::Receiver::next), which waits.
     ///
     /// # Errors
-    /// As [`commit`](Batch::commit); a failure to receive shows at the next
-    /// [`Receiver::next`](super::Receiver::next). Cancelling does not stop the commit, and the next batch
-    /// goes to the next caller.
+    /// As [`commit`](Batch::commit). A failure to receive is reported by the next
+    /// [`Receiver::next`](super::Receiver::next). Cancelling does not stop the commit, and the next batch goes to the
+    /// next caller.
     pub async fn commit_and_next(self) -> Result<Option<Batch>> {
         let limits = BatchLimits { messages: self.spec.max_messages, groups: 1 };
         let next = NextBatch { limits, selection: self.spec.selection, listed: Vec::new() };
@@ -356,8 +356,7 @@ impl Batch {
         self.undo_handling().await
     }
 
-    /// Whether nothing can be done in the transaction any more. Known once what was asked last has been
-    /// answered.
+    /// Whether the transaction is no longer usable. This is up to date once the last request has completed.
     pub(crate) fn is_over(&self) -> bool {
         self.transaction.state().is_over()
     }
@@ -367,7 +366,7 @@ impl Batch {
         self.transaction.state().has_timed_out()
     }
 
-    /// What is known of the first message, if it does not come from a queue.
+    /// The earlier attempts of the first message, if it comes from a table rather than a queue.
     pub(crate) fn earlier(&self) -> Earlier {
         self.earlier
     }
@@ -409,8 +408,8 @@ impl Batch {
         .await
     }
 
-    /// Does this once the transaction is known to be committed. What is given is dropped undone when the
-    /// transaction is undone, returned, or its outcome is unknown.
+    /// Runs `work` once the transaction is known to be committed. It is dropped without running if the transaction's
+    /// work is undone, the batch is returned, or the outcome is unknown.
     pub(crate) fn after_commit(&mut self, work: impl FnOnce() + Send + Sync + 'static) {
         self.afterwards.push(work);
     }
@@ -439,8 +438,8 @@ impl Batch {
         self.on_session(move |session| Box::pin(async move { session.execute(&statement).await })).await
     }
 
-    /// Does `work` and moves the savepoint behind it, so that a later [`undo_handling`](Batch::undo_handling)
-    /// keeps it.
+    /// Runs `work` and then sets the savepoint again, so that a later [`undo_handling`](Batch::undo_handling) keeps
+    /// that work.
     pub(crate) async fn kept(
         &mut self,
         work: impl for<'s> FnOnce(&'s mut Session) -> Work<'s, Result<()>> + Send + 'static,

@@ -5,15 +5,15 @@ use crate::client::connect::Response;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::values::Results;
 
-/// What one request that commits and receives has answered.
+/// The response to a request that commits and then receives.
 pub(super) struct CommitAnswer {
     pub(super) commit: Result<()>,
-    /// Of interest once the commit is known to have happened.
+    /// The next messages. They matter only if the commit succeeded.
     pub(super) received: Result<Received>,
 }
 
 impl CommitAnswer {
-    /// An error that comes behind the marker of the commit is one of the RECEIVE.
+    /// Parses the response. An error that follows the commit marker belongs to the RECEIVE.
     pub(super) fn read(response: Result<Response>) -> Self {
         let nothing = || Ok(Received::default());
         let mut response = match response {

@@ -1,7 +1,7 @@
 //! The dedicated connection of a receiver, which reconnects when it is lost.
 //!
-//! It logs one line each time it goes up or down. After a loss it checks which broker answers, so that a failover to
-//! another broker or a disabled broker is not mistaken for a network error.
+//! It logs one line each time it connects again or loses the connection. After a loss it checks the broker instance, so
+//! that a failover to another broker or a disabled broker is not mistaken for a network error.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use crate::client::statements::{self, group_locks};
 use crate::client::telemetry;
 use crate::client::values::{Backoff, ConversationGroup};
 
-/// What a request of a receiver may take beyond its wait.
+/// How much longer than its wait a request of a receiver may take.
 const ALLOWANCE: Duration = Duration::from_secs(30);
 
 /// Whether a receiver has its connection.
@@ -23,8 +23,8 @@ const ALLOWANCE: Duration = Duration::from_secs(30);
 pub enum Connectivity {
     /// The receiver is connected.
     Connected,
-    /// The connection was lost, and is made again when a caller next waits for messages. Holds the reason for
-    /// the loss, or for the last failed attempt.
+    /// The connection was lost. The receiver reconnects when a caller next waits for messages. Holds the reason for the
+    /// loss, or for the last failed attempt.
     Reconnecting(Error),
 }
 
@@ -55,13 +55,13 @@ impl ReceiverConnection {
         Ok(Self { connector, queue, instance, session: Some(session), has_failed_over: false, connectivity })
     }
 
-    /// The same for a caller that sets the timeouts of its requests itself. `queue` is quoted.
+    /// Like `open`, for a caller that sets its own request timeouts. `queue` is quoted.
     pub(crate) async fn to_queue(sessions: &SessionPool, queue: &str) -> Result<Self> {
         let connector = Connector { sessions: sessions.clone(), wait: Duration::ZERO, owned_group: None };
         Self::open(connector, queue.to_owned()).await
     }
 
-    /// Follows whether there is a connection.
+    /// Returns a channel for watching the connection state.
     pub(crate) fn connectivity(&self) -> watch::Receiver<Connectivity> {
         self.connectivity.subscribe()
     }
@@ -78,7 +78,7 @@ impl ReceiverConnection {
 
     /// Returns the connection, and reconnects if it was lost. It retries until it succeeds or the error is permanent.
     ///
-    /// Dropping the future leaves it without one.
+    /// Dropping the future leaves it disconnected.
     pub(crate) async fn connected(&mut self) -> Result<&mut Session> {
         if self.session.is_none() {
             let (session, instance) = self.reconnect().await?;
@@ -100,7 +100,7 @@ impl ReceiverConnection {
         Ok(self.session.as_mut().expect("the session was made above"))
     }
 
-    /// Gives the connection up.
+    /// Closes the connection and records it as lost.
     pub(crate) fn lose(&mut self, error: &Error) {
         if self.session.take().is_some() {
             self.has_failed_over = error.is_failover();
@@ -144,7 +144,8 @@ impl ReceiverConnection {
 }
 
 impl Connector {
-    /// Requests may last a little longer than the wait. A later answer means that the server is unreachable.
+    /// Opens a session whose request timeout is the wait plus `ALLOWANCE`. A slower response means that the server is
+    /// unreachable.
     async fn open(&self) -> Result<(Session, BrokerInstance)> {
         let mut session = self.sessions.dedicated().await?;
         let instance = instance_of(&mut session).await?;

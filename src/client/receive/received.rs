@@ -7,15 +7,15 @@ use crate::client::values::{
     ConversationGroup, ConversationHandle, Message, MessageColumns, ResultSet, Results, Row,
 };
 
-/// The column that a receiver with a limit asks for: how long the body is that was left out.
+/// The column with the length of a body that was omitted. Only a receiver with a body limit requests it.
 const WITHHELD_BYTES: &str = "withheld_bytes";
 
-/// Messages as they came, and what a table of the library knows of the first one.
+/// The received messages, and the earlier attempts of the first one if it came from a table of the library.
 #[derive(Debug, Default)]
 pub(crate) struct Received {
     pub(crate) messages: Vec<Message>,
     pub(crate) earlier: Earlier,
-    /// The message behind these, if its body is too long to be taken. What came after it is left out.
+    /// The message after these, if its body is too long to be received. Any later messages are omitted.
     pub(crate) withheld: Option<Withheld>,
 }
 
@@ -26,15 +26,15 @@ pub(crate) struct Withheld {
     bytes: i64,
 }
 
-/// What the server has said about earlier attempts. The counts are those of a message that waited in a table of the
-/// library, and are 0 for the messages of a queue.
+/// The earlier attempts that the server has reported. The counts apply to a message from a table of the library, and
+/// are 0 for messages from a queue.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Earlier {
-    /// How often it was tried before it was put there.
+    /// How often the message was tried before it moved to that table.
     pub(crate) attempts: u32,
-    /// How often it was put there before.
+    /// How often it has been scheduled for a retry.
     pub(crate) retries: u32,
-    /// Whether any consumer has counted a failure lately, which may be that of one of these messages.
+    /// Whether any consumer has recently counted a failure, which may belong to one of these messages.
     pub(crate) has_recent_failures: bool,
 }
 
@@ -85,7 +85,7 @@ impl Received {
         self.messages.windows(2).any(|pair| pair[0].group != pair[1].group)
     }
 
-    /// All of it, or the error that a message was withheld.
+    /// Returns `self`, or an error if a message was withheld.
     pub(super) fn whole(self) -> Result<Self> {
         match self.withheld {
             Some(withheld) => Err(withheld.into_error()),
@@ -98,8 +98,8 @@ impl Received {
     }
 }
 
-/// A statement with parameters ends with error 266 if it has closed a transaction that a handler left open. It has run
-/// to its end all the same.
+/// Ignores error 266, which a statement with parameters raises if it has closed a transaction that a handler left open.
+/// The statement has still run to completion.
 pub(super) fn drop_count_mismatch(response: &mut Response) {
     response.error.take_if(|error| error.server_number() == Some(server_codes::TRANSACTION_COUNT_MISMATCH));
 }
@@ -118,7 +118,7 @@ impl Withheld {
 }
 
 impl Earlier {
-    /// Reads the columns beside those of RECEIVE.
+    /// Reads the extra columns that a table adds to those of RECEIVE.
     fn from_row(row: &Row) -> Self {
         let count = |column: &str| {
             let count = row.get::<i32>(column).ok()?;

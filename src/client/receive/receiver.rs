@@ -1,7 +1,7 @@
 //! Receiving: the builder, and the receiver that hands out one batch after another.
 //!
-//! A receiver is the handle of a task (`task.rs`) that owns one connection of its own. The caller's future only waits
-//! for a channel, so dropping it never touches the wire: the wait continues, and its batch goes to the next caller.
+//! A receiver is the handle of a task (`task.rs`) that owns a dedicated connection. The caller's future only waits on a
+//! channel, so dropping it does not affect the connection. The wait continues, and its batch goes to the next caller.
 
 use std::time::Duration;
 
@@ -22,7 +22,7 @@ pub(crate) const DEFAULT_WAIT: Duration = Duration::from_secs(30);
 /// The largest `varbinary(max)`.
 pub(crate) const LARGEST_BODY: u32 = i32::MAX as u32;
 pub(crate) const DEFAULT_HOLD: Duration = Duration::from_secs(1);
-/// How often a receiver that would have stopped checks whether messages still arrive.
+/// How often `next_within` checks whether messages are still arriving after its limit has passed.
 const ARRIVING: Duration = Duration::from_millis(50);
 
 /// The builder of a receiver. Finish it with [`open`](Receive::open).
@@ -35,14 +35,15 @@ pub struct Receive {
     owned_group: Option<ConversationGroup>,
 }
 
-/// The times of a receiver.
+/// The timeouts of a receiver.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Times {
     /// Longest single WAITFOR; the wait is renewed until messages come.
     pub(super) wait: Duration,
     /// How long an unclaimed batch is kept before it returns to the queue.
     pub(super) hold: Duration,
-    /// How long a statement in a batch may take, if not as long as a wait and its slack.
+    /// How long a statement in a batch may take. `None` uses the connection's request timeout, which is the wait plus
+    /// 30 s.
     pub(super) statement: Option<Duration>,
 }
 
@@ -73,16 +74,16 @@ impl Receive {
         self
     }
 
-    /// How long one statement in a batch may take. Default: the [`wait`](Receive::wait) plus 30 s. One that
-    /// takes longer fails with [`ErrorKind::Timeout`], which ends the connection and the batch: the messages
-    /// go back.
+    /// How long one statement in a batch may take. Default: the [`wait`](Receive::wait) plus 30 s. A statement that
+    /// takes longer fails with [`ErrorKind::Timeout`]. That closes the connection and ends the batch, so the messages
+    /// return to the queue.
     pub fn statement_timeout(mut self, limit: Duration) -> Self {
         self.times.statement = Some(limit);
         self
     }
 
-    /// The largest body to receive, in bytes. Default: the server's limit of 2 GiB. A message with a longer
-    /// one stays on its queue and its body at the server: the batch ends before it, and when it is the first,
+    /// The largest body to receive, in bytes. Default: the server's limit of 2 GiB. A message with a longer body stays
+    /// on its queue, and its body is not transferred. The batch ends before that message. If it is the first message,
     /// [`Receiver::next`] fails with [`ErrorKind::BodyTooLarge`] until another receiver takes it or ends its
     /// conversation.
     ///
@@ -91,12 +92,12 @@ impl Receive {
         self.set(|spec| spec.bodies = Bodies::UpTo(bytes))
     }
 
-    /// Only messages of this conversation. Its group lock is waited for.
+    /// Receives only messages of this conversation. The receiver waits if its group is locked.
     pub fn conversation(self, handle: ConversationHandle) -> Self {
         self.set(|spec| spec.selection = Selection::Conversation(handle))
     }
 
-    /// Only messages of this conversation group. Its lock is waited for.
+    /// Receives only messages of this conversation group. The receiver waits if the group is locked.
     pub fn group(self, group: ConversationGroup) -> Self {
         self.set(|spec| spec.selection = Selection::Group(group))
     }
@@ -167,14 +168,14 @@ impl Receiver {
     /// Only one batch is open at a time, so this waits until the previous one is committed, returned or dropped.
     ///
     /// # Cancellation
-    /// Safe. The wait continues in the background and its batch goes to the next call; after
-    /// [`hold`](Receive::hold) without one the messages go back to the queue.
+    /// Safe. The wait continues in the background and its batch goes to the next call. If no call comes within
+    /// [`hold`](Receive::hold), the messages return to the queue.
     ///
     /// # Errors
-    /// Errors of RECEIVE: the queue is disabled, missing or not permitted; [`ErrorKind::BodyTooLarge`] if a
-    /// limit is set; after a lost connection a rejected login, [`ErrorKind::BrokerDisabled`], or once
-    /// [`ErrorKind::BrokerChanged`] when the server has a different broker instance. The receiver can be
-    /// asked again.
+    /// The errors of RECEIVE: the queue is disabled or missing, or a permission is denied. [`ErrorKind::BodyTooLarge`]
+    /// if a limit is set. After a lost connection: a rejected login, [`ErrorKind::BrokerDisabled`], or a single
+    /// [`ErrorKind::BrokerChanged`] if the server has a different broker instance. You can call this again after an
+    /// error.
     ///
     /// # Examples
     /// ```no_run
@@ -234,7 +235,7 @@ impl Receiver {
         while connectivity.changed().await.is_ok() {}
     }
 
-    /// Limits the batches that are waited for from now on.
+    /// Sets the size limits for later batches.
     pub(crate) fn set_limits(&mut self, limits: BatchLimits) {
         (self.spec.max_messages, self.spec.max_groups) = (limits.messages.max(1), limits.groups);
     }
@@ -249,7 +250,7 @@ impl Receiver {
         self.try_next(Selection::Conversation(conversation), max_messages).await
     }
 
-    /// What is ready of `selection`, without waiting.
+    /// Receives the ready messages of `selection`, without waiting.
     pub(crate) async fn try_next(
         &mut self,
         selection: Selection,
@@ -259,7 +260,7 @@ impl Receiver {
         self.ask(spec, Waiting::No).await
     }
 
-    /// What is ready of the first of these groups that has messages and is not locked, without waiting.
+    /// Receives from the first of these groups that has messages and is not locked, without waiting.
     pub(crate) async fn try_listed(
         &mut self,
         listed: Vec<ConversationGroup>,

@@ -7,7 +7,7 @@ use crate::client::error::Result;
 use crate::client::statements::{self, Bodies, ReceiveSpec};
 use crate::client::values::{ConversationGroup, Message, MessageKey};
 
-/// What it takes to shorten one batch, also while a handler is using its transaction.
+/// The data needed to shorten a batch, even while a handler is using its transaction.
 #[derive(Debug)]
 pub(crate) struct Shortener {
     spec: ReceiveSpec,

@@ -1,9 +1,9 @@
 //! The task behind a receiver: it owns the connection, waits at the server, and serves the batch in flight.
 //!
-//! The receive protocol: `BEGIN; SAVE before_receive; RECEIVE; SAVE before_handling`, then orders of the
-//! batch, then commit, or give-back (roll back to `before_receive`, commit). A full roll back happens only
-//! when the transaction is doomed. The task abandons a request only when it is stopped; it then cancels
-//! the request and returns what it took to the queue. `connection.rs` holds the connection.
+//! The receive protocol starts with `BEGIN; SAVE before_receive; RECEIVE; SAVE before_handling`. The batch's commands
+//! run next. Finally the task commits, or returns the messages by rolling back to `before_receive` and committing. A
+//! full rollback happens only when the transaction is doomed. The task abandons a request only when it is stopped; it
+//! then cancels the request and returns any received messages to the queue. `connection.rs` holds the connection.
 
 use std::borrow::Cow;
 use std::time::Duration;
@@ -38,7 +38,8 @@ pub(super) enum Waiting {
     No,
 }
 
-/// A batch that is out for longer is warned of in the log: its transaction keeps locks that others wait for.
+/// A batch that is open for longer causes a warning in the log, because its transaction holds locks that others wait
+/// for.
 const LONG_OUT: Duration = Duration::from_secs(30);
 
 /// How long a stopped receiver waits for the server to cancel its RECEIVE.
@@ -115,7 +116,7 @@ impl ReceiverTask {
         }
     }
 
-    /// The messages held, if they are what is asked for; otherwise they go back.
+    /// Returns the held messages if they match the requested selection. Otherwise they return to the queue.
     async fn held_for(&mut self, spec: &ReceiveSpec, held: Option<Held>) -> Option<Received> {
         let held = held?;
         if held.spec.selection == spec.selection {
@@ -150,7 +151,8 @@ impl ReceiverTask {
             };
             span.record("messages", received.as_ref().map_or(0, |received| received.messages.len()));
             match received {
-                // Several groups go back whole if one has a long body, and would do so again.
+                // A batch of several groups returns to the queue as a whole if it has a long body. That would repeat,
+                // so take one group.
                 Ok(received) if received.is_empty() && waits => spec.to_mut().max_groups = 1,
                 Ok(received) => return Ok(received),
                 Err(error) => {
@@ -165,9 +167,9 @@ impl ReceiverTask {
         }
     }
 
-    /// Shortens a batch that has a body which is too long, so that this message stays on the queue together with
-    /// those after it. If it is the first, it is received alone in a batch that is bounded in bytes, and is an
-    /// error for a receiver that limits each body. A batch of several groups goes back whole.
+    /// Shortens a batch that has a body which is too long, so that this message and those after it stay on the queue.
+    /// If it is the first message, a receiver that limits the bytes of a batch receives it alone, and a receiver that
+    /// limits each body gets an error. A batch of several groups returns to the queue as a whole.
     async fn what_fits(&mut self, spec: &ReceiveSpec, mut received: Received) -> Result<Received> {
         let mut spec = Cow::Borrowed(spec);
         while let Some((group, count)) = received.shorter(&spec) {
@@ -231,7 +233,7 @@ impl ReceiverTask {
         }
     }
 
-    /// Carries out the orders of a batch up to its decision. A batch that is dropped undecided returns to the queue.
+    /// Runs the commands of a batch until it is committed or returned. A batch that is dropped returns to the queue.
     async fn serve(&mut self, orders: &mut mpsc::Receiver<Order>) -> Served {
         while let Some(order) = orders.recv().await {
             match order {
@@ -254,7 +256,7 @@ impl ReceiverTask {
         Served::Decided
     }
 
-    /// What a batch has run may last as long as it is allowed to, which is not what a wait may last.
+    /// Runs a job of the batch with the statement timeout instead of the timeout for waits.
     async fn run_job(&mut self, job: Job) {
         let statement = self.times.statement;
         match self.connection.session() {
@@ -279,7 +281,7 @@ impl ReceiverTask {
         self.after_commit(outcome, meaning).await
     }
 
-    /// One request: commit, and what is ready without waiting. The commit's own outcome comes first.
+    /// Commits and receives the ready messages in one request. The commit's outcome is checked first.
     async fn commit_and_next(&mut self, spec: &ReceiveSpec, spent: Vec<Message>) -> Result<Received> {
         let is_listed = spec.selection == Selection::Listed;
         let session = self.connection.session().filter(|session| session.is_clean());
@@ -302,9 +304,9 @@ impl ReceiverTask {
         Ok(self.received_behind_commit(spec, received).await)
     }
 
-    /// The commit has happened: a RECEIVE that failed behind it, or too long a body, is left for the next
-    /// wait to report. What it had taken by then goes back, or it would be lost in the transaction that is
-    /// open now.
+    /// Handles the RECEIVE that followed a successful commit. If it failed or a body is too long, the next wait reports
+    /// that. Messages that it has already taken return to the queue, because they would otherwise be lost in the
+    /// transaction that is now open.
     async fn received_behind_commit(&mut self, spec: &ReceiveSpec, received: Result<Received>) -> Received {
         let fitting = match received {
             Ok(received) => self.what_fits(spec, received).await,
@@ -323,7 +325,7 @@ impl ReceiverTask {
         }
     }
 
-    /// A commit that was sent and failed leaves nothing open behind it.
+    /// Records the outcome of a commit. After a failure it makes sure that no transaction stays open.
     async fn after_commit(&mut self, outcome: Result<()>, meaning: BatchOutcome) -> Result<()> {
         match outcome {
             Ok(()) => {
@@ -348,8 +350,8 @@ impl ReceiverTask {
         telemetry::batch_decided(self.connection.queue(), outcome);
     }
 
-    /// Ends the transaction without its work. Back to the savepoint before RECEIVE, so that it does not count
-    /// as a roll back of the queue, if that is possible.
+    /// Ends the transaction and discards its work. If possible it rolls back to the savepoint before RECEIVE, which
+    /// does not count towards disabling the queue.
     async fn close(&mut self) -> BatchOutcome {
         let Some(session) = self.connection.session() else { return BatchOutcome::RolledBack };
         let Err(error) = session.batch(statements::GIVE_BACK).await else { return BatchOutcome::GivenBack };

@@ -11,8 +11,8 @@ use super::transaction_state::TransactionState;
 use crate::client::connect::Session;
 use crate::client::error::{Error, ErrorKind, Result};
 
-/// The open transaction of a batch. Every verb is an order to the receiver's task, which carries it out even
-/// if the caller's future is dropped.
+/// The open transaction of a batch. Every method sends a command to the receiver's task, which executes it even if the
+/// caller's future is dropped.
 #[derive(Clone, Debug)]
 pub(crate) struct Transaction {
     orders: mpsc::WeakSender<Order>,
@@ -41,8 +41,8 @@ impl Transaction {
         Self { orders: orders.downgrade(), state: Arc::default() }
     }
 
-    /// Lets the receiver's task run `work` on the connection and waits for its result. Once the server has
-    /// ended the transaction nothing runs any more: it would be committed at once, by itself.
+    /// Runs `work` on the connection in the receiver's task, and waits for its result. Once the server has ended the
+    /// transaction, no more work runs, because it would be autocommitted.
     pub(crate) async fn on_session<T: Send + 'static>(
         &self,
         work: impl for<'s> FnOnce(&'s mut Session) -> Work<'s, Result<T>> + Send + 'static,

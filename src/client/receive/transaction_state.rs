@@ -8,7 +8,7 @@ use super::batch::Work;
 use crate::client::connect::Session;
 use crate::client::error::{Error, ErrorKind, Result};
 
-/// What has become of the transaction of a batch. Only an error of the server or a time-out can change it.
+/// The state of a batch's transaction. Only a server error or a timeout can change it.
 #[derive(Debug, Default)]
 pub(super) struct TransactionState {
     is_over: AtomicBool,
@@ -16,17 +16,17 @@ pub(super) struct TransactionState {
 }
 
 impl TransactionState {
-    /// Whether nothing can be done in it any more.
+    /// Whether the transaction is no longer usable.
     pub(super) fn is_over(&self) -> bool {
         self.is_over.load(Ordering::Acquire)
     }
 
-    /// Whether that is because a request took longer than it may.
+    /// Whether it has ended because a request timed out.
     pub(super) fn has_timed_out(&self) -> bool {
         self.has_timed_out.load(Ordering::Acquire)
     }
 
-    /// Runs `work` unless the transaction is over, and finds out whether it is afterwards.
+    /// Runs `work` unless the transaction has ended, and afterwards checks whether it has.
     pub(super) async fn work_in<T>(
         &self,
         session: &mut Session,

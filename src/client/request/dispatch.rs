@@ -44,7 +44,7 @@ pub(super) struct Dispatcher<H> {
     pub(super) batch: BatchState,
 }
 
-/// What the dispatcher knows about the batch in progress and the one before.
+/// The dispatcher's state for the current batch and the previous one.
 #[derive(Default)]
 pub(super) struct BatchState {
     claimed: HashMap<ConversationHandle, Claimed>,
@@ -52,7 +52,7 @@ pub(super) struct BatchState {
     recovered: Vec<usize>,
     /// Requests that were being sent when the batch came. It may hold their replies.
     awaited: Vec<WaiterId>,
-    /// Conversations for which such requests have been waited for already.
+    /// Conversations for which the dispatcher has already waited for such requests.
     checked: HashSet<ConversationHandle>,
     /// Conversations whose caller has its reply, and on which further messages are still to be read.
     answered: HashSet<ConversationHandle>,
@@ -69,8 +69,8 @@ struct Claimed {
 }
 
 impl<H: Handler> Consumer for Dispatcher<H> {
-    /// A reply can arrive before its sender has learned the conversation handle. The batch then goes back until
-    /// the requests that are being sent have finished, because they need the lock on the group.
+    /// A reply can arrive before its sender has learned the conversation handle. The batch then returns to the queue
+    /// until the requests that are being sent have finished, because they need the lock on the group.
     async fn begin(&mut self, messages: &[Message]) -> usize {
         let sending = self.waiters.sending();
         let mut is_ambiguous = false;
@@ -103,7 +103,8 @@ impl<H: Handler> Consumer for Dispatcher<H> {
         if let (Some(_), EndRule::Failed(error)) = (&waiting, &request.rule) {
             request.rule = EndRule::RequestFailed(error.clone());
         }
-        // Its row is complete, and its caller may be deleting it. Updating it could deadlock with that.
+        // The row of an answered request is complete, and its caller may be deleting it. An update could deadlock with
+        // that.
         let is_answered = self.batch.answered.contains(&conversation);
         let report = request.run().await?;
         match report.ending {
@@ -122,7 +123,8 @@ impl<H: Handler> Consumer for Dispatcher<H> {
     }
 
     async fn settled(&mut self, outcome: &engine::Outcome<'_>) {
-        // The broker's own messages also leave the queue when another session ends their conversation.
+        // Prefer an application message as evidence, because system messages also leave the queue when another session
+        // ends their conversation.
         let held = &outcome.messages[..outcome.committed];
         let committed = match held.iter().find(|message| message.is_user_message()).or(held.first()) {
             Some(witness) if outcome.is_unknown && !self.was_received(witness).await => 0,
@@ -214,8 +216,8 @@ impl<H: Handler> Dispatcher<H> {
         self.batch.claimed.get_mut(&conversation)
     }
 
-    /// Whether a message has left the queue. It asks until the server answers, and meanwhile keeps other
-    /// consumers away from the requester's group.
+    /// Whether a message has left the queue. It retries until the server responds, and meanwhile keeps other consumers
+    /// away from the requester's group.
     async fn was_received(&self, message: &Message) -> bool {
         let statement = statements::still_queued(&self.queue, message.conversation, message.sequence_number);
         let is_queued = async || {

@@ -31,8 +31,7 @@ impl Handler for KeepLateReplies {
     }
 }
 
-/// Moves a reply to the dead letters that has left the queue already, because its caller stopped waiting during
-/// the commit.
+/// Dead-letters a reply that has already left the queue, because its caller stopped waiting during the commit.
 pub(super) async fn keep_received(sessions: &SessionPool, queue: &QueueName, reply: &Message) {
     let failed = late(reply, &queue.quoted());
     let kept = async { log_kept(reply, &sessions.get().await?.execute(&keep(&failed)).await?) };

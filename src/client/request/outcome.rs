@@ -19,13 +19,13 @@ pub(super) enum Outcome {
     Ended,
 }
 
-/// A message as it came, or as the table kept it.
+/// A message as it was received, or as it was stored in the table.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) struct Arrived {
     pub(super) sequence_number: i64,
     pub(super) message_type: String,
     pub(super) body: Body,
-    /// What the table kept behind it.
+    /// The later messages that were stored in the table.
     pub(super) behind: Vec<Arrived>,
 }
 
@@ -39,8 +39,8 @@ impl Outcome {
     }
 }
 
-/// A predicate that panics must not stop the reader of the queue, nor lose the message: it counts as the
-/// reply.
+/// Whether a message is the reply. If the predicate panics, the message counts as the reply, so that the reader keeps
+/// running and the message is not lost.
 pub(super) fn is_reply(until: &Until, message_type: &str, body: &Body) -> bool {
     catch_unwind(AssertUnwindSafe(|| until(message_type, body))).unwrap_or_else(|_panic| {
         tracing::error!(

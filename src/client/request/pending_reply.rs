@@ -30,7 +30,7 @@ pub struct PendingReply {
     subscription: Subscription,
     conversation: ConversationHandle,
     wait: Wait,
-    /// `None` once the time has run out and the reader has the last word.
+    /// `None` once the time has run out and the reader decides the outcome.
     deadline: Option<Instant>,
     /// Whether the reply may have come before the subscription.
     may_be_late: bool,
@@ -52,7 +52,8 @@ impl PendingReply {
         Self { may_be_late: true, ..Self::sent(subscription, conversation, wait, Instant::now()) }
     }
 
-    /// Our side of the request's conversation: what [`Requester::attach`](super::Requester::attach) takes.
+    /// Our side of the request's conversation. Pass it to [`Requester::attach`](super::Requester::attach) to resume the
+    /// request.
     #[must_use]
     pub fn conversation(&self) -> ConversationHandle {
         self.conversation
@@ -132,7 +133,7 @@ impl PendingReply {
         }
     }
 
-    /// What the reader says next; `None` when the time has run out.
+    /// The next notice from the reader, or `None` if the time has run out.
     async fn next_notice(&mut self) -> Option<Notice> {
         let next_look = self.subscription.shared.look_every.and_then(deadline);
         let until = [self.deadline, next_look].into_iter().flatten().min();
@@ -156,7 +157,7 @@ impl PendingReply {
         self.subscription.shared.waiters.expire(self.subscription.id)
     }
 
-    /// Where is the reply that may have come before the subscription? `None`: still to come.
+    /// Checks for a reply that may have arrived before the subscription. `None` means that it is still to come.
     async fn look(&mut self) -> Result<Option<Outcome>> {
         let shared = Arc::clone(&self.subscription.shared);
         if let Some(outcome) = shared.waiters.take_kept(self.conversation) {
@@ -221,8 +222,8 @@ impl PendingReply {
     }
 }
 
-/// A request that failed has nothing to settle. If forgetting fails the failure is reported again after a
-/// restart.
+/// Deletes a failed request from the table, because it has nothing to settle. If that fails, the request's failure is
+/// reported again after a restart.
 async fn forget(shared: &RequesterState, conversation: ConversationHandle) {
     if !shared.remembers() {
         return;
@@ -234,8 +235,9 @@ async fn forget(shared: &RequesterState, conversation: ConversationHandle) {
     }
 }
 
-/// Ends our side after a reply that the table kept, unless further messages are waiting for the reader. If that
-/// fails, the caller still gets its reply, and the reader ends the conversation after its peer or its lifetime.
+/// Ends our side after a reply that was stored in the table, unless further messages are waiting for the reader. If
+/// that fails, the caller still gets its reply, and the reader ends the conversation once the peer has ended it or its
+/// lifetime has expired.
 async fn end(shared: &RequesterState, conversation: ConversationHandle) {
     let ended = async {
         let mut session = shared.sessions.get().await?;

@@ -28,7 +28,7 @@ impl PlainRequesters {
         Ok(opened)
     }
 
-    /// Lets go of the requesters and their connections.
+    /// Drops the requesters and their connections.
     pub(crate) fn clear(&self) {
         // A caller that holds the lock is opening one on a closed broker, which fails.
         if let Ok(mut requesters) = self.0.try_lock() {

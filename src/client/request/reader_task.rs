@@ -1,4 +1,5 @@
-//! Keeps the task of a requester's reader running. It ends with its runtime, and a broker in a static outlives that.
+//! Keeps the task of a requester's reader running. The task ends with its runtime, but a broker in a `static` outlives
+//! the runtime.
 
 use std::pin::Pin;
 use std::sync::Arc;

@@ -1,5 +1,5 @@
-//! The tables of remembered requests, `ssbroker.waiters` and `ssbroker.waiter_messages`
-//! (`sql/09-waiters.sql`), read and written.
+//! Reads and writes the tables of remembered requests, `ssbroker.waiters` and `ssbroker.waiter_messages`
+//! (`sql/09-waiters.sql`).
 
 use std::time::Duration;
 
@@ -16,28 +16,28 @@ use crate::client::values::{Body, ConversationHandle, ErrorBody, Message, Result
 pub struct UnfinishedRequest {
     /// Its conversation, for [`Requester::attach`](super::Requester::attach).
     pub conversation: ConversationHandle,
-    /// What the caller noted with it.
+    /// The note that the caller stored with it.
     pub note: Option<String>,
     /// When it was sent, in UTC.
     pub created: SqlDateTime,
-    /// Until when its reply was to be waited for, in UTC.
+    /// The deadline for its reply, in UTC.
     pub deadline: SqlDateTime,
-    /// Whether a message or an end has come already.
+    /// Whether a message has arrived or the conversation has ended.
     pub is_answered: bool,
 }
 
-/// What the tables know of one request.
+/// The stored state of one request.
 #[derive(Clone, Debug)]
 pub(super) struct Record {
-    /// In the order in which they came. What the waiter consumed itself is not among them.
+    /// The stored messages in the order of arrival, without those that the waiter consumed itself.
     messages: Vec<Arrived>,
     pub(super) is_ended: bool,
     error: Option<ErrorBody>,
 }
 
 impl Record {
-    /// How the request ended, if it did: the first message that counts as the reply decides, those before it
-    /// are progress.
+    /// The outcome of the request, if it has one. The first message that counts as the reply decides, and those before
+    /// it are progress.
     pub(super) fn outcome(self, until: &Until) -> Option<Outcome> {
         let mut messages = self.messages.into_iter();
         let reply = messages.find(|message| is_reply(until, &message.message_type, &message.body));
@@ -71,12 +71,13 @@ pub(super) async fn verify(sessions: &SessionPool) -> Result<()> {
     Ok(())
 }
 
-/// What the table knows of a request.
+/// Reads the stored state of a request.
 pub(super) async fn read(sessions: &SessionPool, conversation: ConversationHandle) -> Result<Option<Record>> {
     record(&execute(sessions, &statements::read_request(conversation)).await?.into_rows())
 }
 
-/// Forgets a request unless something newer than `seen` has come; true when it was there.
+/// Deletes a request unless a message after `seen` has arrived or its conversation has ended. Returns whether it was
+/// deleted.
 pub(super) async fn give_up(
     sessions: &SessionPool,
     conversation: ConversationHandle,
@@ -85,7 +86,7 @@ pub(super) async fn give_up(
     count(&execute(sessions, &statements::give_up_waiting(conversation, seen)).await?, "forgotten")
 }
 
-/// Forgets a request; true when it was there.
+/// Deletes a request. Returns whether it existed.
 pub(super) async fn forget(sessions: &SessionPool, conversation: ConversationHandle) -> Result<bool> {
     count(&execute(sessions, &statements::forget_request(conversation)).await?, "forgotten")
 }
@@ -104,7 +105,7 @@ async fn execute(sessions: &SessionPool, statement: &Statement<'_>) -> Result<Re
     }
 }
 
-/// Forgets up to `most` requests whose timeout ran out longer ago than this. Returns how many.
+/// Deletes up to `most` requests whose deadline passed more than `older_than` ago. Returns how many were deleted.
 pub(crate) async fn forget_old_requests(
     sessions: &SessionPool,
     older_than: Duration,
@@ -136,7 +137,7 @@ pub(super) fn outcome_statement(conversation: ConversationHandle, outcome: &Outc
     }
 }
 
-/// Stores a message whose waiter is not here. Returns false if its request is not remembered. The end of a
+/// Stores a message that has no waiter in this process. Returns false if its request is not remembered. The end of a
 /// conversation is stored later, when nothing else is left to read.
 pub(super) async fn store_unattended(delivery: &DeliveryRef<'_>) -> Result<bool> {
     let Message { conversation, sequence_number, message_type, body, .. } = delivery.message;
@@ -168,7 +169,7 @@ fn record(rows: &[Row]) -> Result<Option<Record>> {
     }))
 }
 
-/// The message of a row; a request without messages has one row with none.
+/// Parses the message of a row. A request without messages has one row with NULL columns, which gives `None`.
 fn arrived(row: &Row) -> Result<Option<Arrived>> {
     let Some(sequence_number) = row.get("message_sequence_number")? else { return Ok(None) };
     let body: Option<Vec<u8>> = row.get("message_body")?;
@@ -187,8 +188,8 @@ fn unfinished_request(row: &Row) -> Result<UnfinishedRequest> {
     })
 }
 
-/// As much of a text as its column of 3,000 UTF-16 units surely holds. The broker's own limit is the same, so
-/// only a body of another layout is longer.
+/// Truncates a text to 3,000 bytes, which always fit its column of 3,000 UTF-16 units. The broker limits a description
+/// to 3,000 characters, so this shortens only a long non-ASCII description or an error body in another format.
 fn fitting(text: &str) -> &str {
     let mut end = text.len().min(3_000);
     while !text.is_char_boundary(end) {

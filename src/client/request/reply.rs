@@ -67,7 +67,7 @@ impl Reply {
         Envelope::read(&self.body)
     }
 
-    /// Forgets the request: its reply has been used. Without effect when it was not remembered.
+    /// Marks the reply as used by deleting the remembered request. Does nothing if the request was not remembered.
     ///
     /// ```compile_fail,E0382
     /// # async fn example(reply: ssbroker::Reply) -> Result<(), ssbroker::Error> {
@@ -92,9 +92,8 @@ impl Reply {
             .map_err(|error| error.on_conversation(self.conversation))
     }
 
-    /// Uses the reply with a statement of the caller's and forgets the request, both in one transaction: the
-    /// statement takes effect exactly once, however often the program dies and starts again. The values are
-    /// `@P1`, `@P2`, and so on.
+    /// Runs the caller's statement and deletes the remembered request in one transaction. The statement takes effect
+    /// exactly once, however often the program crashes and restarts. The values are `@P1`, `@P2`, and so on.
     ///
     /// # Errors
     /// Server errors; `NoReply` when another caller has settled the request: the statement is then undone.

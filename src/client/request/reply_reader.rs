@@ -21,7 +21,8 @@ const WHILE_ATTACHED: Duration = Duration::from_millis(250);
 const MOST_ATTACHED: usize = 500;
 
 pub(super) struct ReplyReader<H> {
-    /// The requester opens the first reader, so that its caller gets the error. The loop takes it from here.
+    /// The first reader. The requester opens it, so that its caller gets any error, and the loop then takes it from
+    /// this field.
     pub(super) opened: Option<Reader>,
     pub(super) engine: Arc<Engine>,
     pub(super) dispatcher: Dispatcher<H>,
@@ -96,7 +97,7 @@ impl<H: Handler> Host for ReplyReader<H> {
         processed
     }
 
-    /// A queue that cannot be read, for a reason that retrying does not fix, fails every waiting request.
+    /// Fails every waiting request if the queue cannot be read for a reason that retrying does not fix.
     fn react(&mut self, error: &Error, _earlier: ErrorRun) -> Reaction {
         // The receiver's task has ended with the runtime that opened it.
         if error.kind() == ErrorKind::Closed {

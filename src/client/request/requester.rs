@@ -20,8 +20,8 @@ use crate::client::values::{
     Body, ConversationGroup, ConversationHandle, MessageTypeName, OutgoingMessage, QueueName, ServiceName,
 };
 
-/// Sends requests and waits for their replies; made by [`Broker::requester`](crate::Broker::requester), cheap to clone, shared by
-/// tasks.
+/// Sends requests and waits for their replies. [`Broker::requester`](crate::Broker::requester) creates it. It is cheap
+/// to clone, and tasks can share it.
 ///
 /// Every request is a dialog of its own. A service that replies should end its side after the reply; ours is
 /// ended with the receipt of the reply. Each requester receives by a conversation group of its own, so other
@@ -35,7 +35,7 @@ pub struct Requester {
     pub(super) shared: Arc<RequesterState>,
 }
 
-/// What all clones, requests and pending replies have in common.
+/// The state that all clones, requests and pending replies share.
 pub(super) struct RequesterState {
     pub(super) sessions: SessionPool,
     pub(super) service: ServiceName,
@@ -96,8 +96,8 @@ impl Requester {
         }
     }
 
-    /// Forgets a remembered request that has no reply yet, so that a late reply goes to the recovery handler.
-    /// False when it has one, or is not known.
+    /// Deletes a remembered request that has no reply yet, so that a late reply goes to the recovery handler. Returns
+    /// false if the request has a reply or is unknown.
     ///
     /// # Errors
     /// Server errors. Dropping the future leaves it unknown whether the request was forgotten.
@@ -108,7 +108,7 @@ impl Requester {
         }
     }
 
-    /// Begins to read the queue, if that has not begun: for programs that only have late replies to recover.
+    /// Starts reading the queue, unless reading has already started. Use it in programs that only recover late replies.
     pub fn start(&self) {
         self.shared.start();
     }

@@ -51,26 +51,26 @@ impl<H: Handler> RequesterBuilder<H> {
         Self { sessions, service, handler, poison, remembered_as: None, look_every: None }
     }
 
-    /// Remembers each request in the table `ssbroker.waiters` (script `sql/09-waiters.sql`) under this name,
-    /// from its sending until [`Reply::settle`](super::Reply::settle). A program that starts again under the
-    /// same name finds what is unfinished with [`Requester::unfinished`]. Replies that come while no caller
-    /// waits for them are kept in the table. Default: requests are remembered by this process only.
+    /// Remembers each request under this name in the table `ssbroker.waiters` (script `sql/09-waiters.sql`), from when
+    /// it is sent until [`Reply::settle`](super::Reply::settle). A program that restarts under the same name finds its
+    /// unfinished requests with [`Requester::unfinished`]. Replies that arrive while no caller waits for them are
+    /// stored in the table. Default: requests are remembered by this process only.
     pub fn remember_as(mut self, name: impl Into<String>) -> Self {
         self.remembered_as = Some(name.into());
         self
     }
 
-    /// Has each waiter check the table of remembered requests so often. Requesters share a queue without this.
-    /// It only matters for a request that is attached to after a restart, when another process has already
-    /// stored its reply; without this setting such a reply may be found only when the wait has timed out.
+    /// Makes each waiter poll the table of remembered requests at this interval. Requesters can share a queue without
+    /// this setting. It only matters when a caller attaches to a request after a restart and another process has
+    /// already stored the reply. Without it, such a reply may be found only when the wait times out.
     pub fn share_queue(mut self, look_every: Duration) -> Self {
         self.look_every = Some(look_every);
         self
     }
 
-    /// What happens to messages whose recovery handler fails; by default their conversation is ended with an
-    /// error after three attempts. Attempts are counted in this process; a policy that uses `with_ledger` or with later
-    /// attempts is rejected.
+    /// What happens to messages whose recovery handler fails. By default their conversation is ended with an error
+    /// after three attempts. Attempts are counted in this process. A policy that uses `with_ledger` or `with_retries`
+    /// is rejected.
     pub fn poison(mut self, policy: PoisonPolicy) -> Self {
         self.poison = policy;
         self
@@ -167,7 +167,8 @@ impl<H> fmt::Debug for RequesterBuilder<H> {
     }
 }
 
-/// A requester counts attempts when they have failed, and puts nothing off.
+/// The tables that the policy needs. A requester counts attempts only after they have failed and schedules no retries,
+/// so it rejects policies that need either.
 fn needed_tables(poison: PoisonPolicy) -> Result<&'static [&'static str]> {
     if poison.has_ledger() || poison.retries().is_some() {
         return Err(Error::config(

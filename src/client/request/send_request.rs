@@ -1,4 +1,4 @@
-//! One request before it is sent: where it goes, how long its reply is waited for, what counts as the reply.
+//! Builds a request: its destination, its timeout, and which message counts as the reply.
 
 use std::fmt;
 use std::pin::Pin;
@@ -22,14 +22,14 @@ use crate::client::statements::{DialogSpec, Relation, Remembered};
 use crate::client::telemetry::{self, Publishing};
 use crate::client::values::{Body, ContractName, OutgoingMessage, ServiceName};
 
-/// How much longer than its reply is waited for a dialog lives, if not set.
+/// By default, a dialog's lifetime is the reply timeout plus this.
 const DEFAULT_REST_OF_LIFE: Duration = Duration::from_secs(24 * 3600);
-/// The least time that sending a request may take, however short its timeout is.
+/// Sending a request gets at least this long, however short its timeout is.
 const MIN_SEND_TIMEOUT: Duration = Duration::from_secs(1);
 /// The longest note, in UTF-16 units.
 const LONGEST_NOTE: usize = 400;
 
-/// How long a reply is waited for, and what counts as the reply.
+/// How long to wait for a reply, and which message counts as the reply.
 #[derive(Clone)]
 pub struct Wait {
     pub(super) timeout: Duration,
@@ -43,7 +43,7 @@ impl Wait {
         Self { timeout, until: Arc::new(|_, _| true) }
     }
 
-    /// What counts as the reply, by message type and body; messages before it are progress. See
+    /// Decides by message type and body which message is the reply. Earlier messages are progress. See
     /// [`Request::until`].
     #[must_use]
     pub fn until(mut self, is_reply: impl Fn(&str, &Body) -> bool + Send + Sync + 'static) -> Self {
@@ -65,12 +65,12 @@ impl fmt::Debug for Wait {
     }
 }
 
-/// Who reads the reply.
+/// The requester that reads the reply.
 #[derive(Debug)]
 enum Via {
     /// A requester that is open.
     Requester(Arc<RequesterState>),
-    /// The one that the broker opens for the service when it is first needed.
+    /// The requester that the broker opens for the service when it is first needed.
     Plain(SessionPool, PlainRequesters),
 }
 
@@ -147,8 +147,8 @@ impl Request {
         })
     }
 
-    /// How long the dialog may live if it is not ended. Default: a day longer than the reply is waited for,
-    /// so that even a request that is never answered leaves nothing behind.
+    /// How long the dialog may live if it is not ended. Default: the reply timeout plus one day, so that even an
+    /// unanswered request is eventually cleaned up.
     pub fn lifetime(self, lifetime: Duration) -> Self {
         self.set(|spec| {
             spec.lifetime_seconds = Some(lifetime_seconds(lifetime)?);
@@ -156,7 +156,7 @@ impl Request {
         })
     }
 
-    /// Whether the dialog is encrypted, which takes a master key in the database; see
+    /// Whether the dialog is encrypted, which requires a master key in the database; see
     /// [`DialogBuilder::encryption`](super::super::DialogBuilder::encryption). Default: no.
     pub fn encryption(self, required: bool) -> Self {
         self.set(|spec| {
@@ -183,8 +183,8 @@ impl Request {
         self
     }
 
-    /// What counts as the reply, by message type and body. Messages before it are progress: each is shown to
-    /// `is_reply` as it comes, and consumed. Default: the first message is the reply.
+    /// Decides by message type and body which message is the reply. Earlier messages are progress: each is passed to
+    /// `is_reply` when it arrives, and is then consumed. Default: the first message is the reply.
     ///
     /// The task that reads the queue calls the closure, so keep it quick. It is called again for the same message if
     /// a transaction is repeated. If it panics, the message counts as the reply.
@@ -201,8 +201,8 @@ impl Request {
         self
     }
 
-    /// A note of at most 400 characters that is remembered with the request: whatever the program needs to go
-    /// on with the reply after a restart. Without effect unless the requester remembers.
+    /// A note of at most 400 characters that is stored with the request. Use it for data that the program needs to
+    /// process the reply after a restart. It has no effect unless the requester remembers its requests.
     pub fn note(mut self, note: impl Into<String>) -> Self {
         self.note = Some(note.into());
         self
@@ -216,8 +216,8 @@ impl Request {
         self
     }
 
-    /// Sends the request and waits for its reply: one round trip, and those of the reader. Concurrent requests
-    /// share them, unless they are remembered.
+    /// Sends the request and waits for its reply. This takes one round trip plus those of the reader. Concurrent
+    /// requests share round trips, unless they are remembered.
     ///
     /// # Errors
     /// Those of [`post`](Request::post) and of [`PendingReply::reply`].

@@ -22,8 +22,8 @@ pub struct SharedReply {
 }
 
 impl PendingReply {
-    /// Lets several tasks wait for this reply: each gets it, or the error. The time runs from the sending, as
-    /// for one.
+    /// Lets several tasks wait for this reply. Each gets the reply or the error. The timeout still counts from when the
+    /// request was sent.
     pub fn share(self) -> SharedReply {
         let conversation = self.conversation();
         let reply = async move { self.reply().await.map(Arc::new) };

@@ -27,7 +27,7 @@ impl Subscription {
         Ok(Self { shared, id, notices })
     }
 
-    /// The server has answered with the conversation of the request.
+    /// Records the conversation that the server has returned for the request.
     pub(super) fn learn_conversation(&self, conversation: ConversationHandle) {
         self.shared.waiters.learn_conversation(self.id, conversation);
     }

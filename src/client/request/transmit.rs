@@ -130,7 +130,7 @@ impl Transmitter {
             .unwrap_or_else(|| Err(limit.unconfirmed()))
     }
 
-    /// Returns false if the request has left the queue, so that it may be on its way.
+    /// Removes a waiting request. Returns false if the task has already taken it, so it may have been sent.
     fn withdraw(&self, waiter: WaiterId) -> bool {
         let mut state = self.state();
         let position = state.waiting.iter().position(|request| request.waiter == waiter);
@@ -148,7 +148,7 @@ impl Transmitter {
         std::mem::replace(&mut state.has_task, true)
     }
 
-    /// Returns true, and the task has to end, if no request is waiting.
+    /// Returns true if no request is waiting, in which case the task must end.
     fn finish_if_empty(&self) -> bool {
         let mut state = self.state();
         state.has_task = !state.waiting.is_empty();
@@ -172,7 +172,8 @@ impl Transmitter {
         taken
     }
 
-    /// The connection comes first, so that a request whose time runs out meanwhile is certain not to be sent.
+    /// Gets the connection before it takes the requests, so that a request that times out in the meantime is certain
+    /// not to be sent.
     async fn send_next(&self) {
         let session = self.sessions.get().await;
         drop(self.waiters.answering.lock().await);

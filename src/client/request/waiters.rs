@@ -1,9 +1,9 @@
-//! The callers in this process that wait for a reply, and the messages that the reader has found for them. No IO and
-//! no clock.
+//! Tracks the callers in this process that wait for a reply, and the messages that the reader has found for them. It
+//! uses no I/O and no clock.
 //!
-//! Their mutex decides between the reader and a waiter that times out. The reader *claims* a waiter
-//! before it commits what it received, and *delivers* or *releases* afterwards; a claimed waiter that runs
-//! out of time waits briefly for that decision. So a reply has exactly one taker, whatever the timing.
+//! A mutex resolves the race between the reader and a waiter that times out. The reader *claims* a waiter before it
+//! commits the received messages, and afterwards *delivers* the outcome or *releases* the waiter. A claimed waiter that
+//! times out waits briefly for that decision. So a reply has exactly one recipient, whatever the timing.
 
 use std::collections::VecDeque;
 use std::fmt;
@@ -16,14 +16,14 @@ use crate::client::error::{Error, Result};
 use crate::client::runtime::{HashMap, HashSet};
 use crate::client::values::ConversationHandle;
 
-/// How many replies are kept whose waiter went away while they were being committed.
+/// The maximum number of replies that are kept because their waiter was dropped during the commit.
 pub(crate) const MOST_KEPT: usize = 1_000;
 
 /// All waiters of a requester.
 #[derive(Debug, Default)]
 pub(super) struct Waiters {
     state: Mutex<State>,
-    /// A request is no longer being sent.
+    /// Notified when a request is no longer being sent.
     sent: Notify,
     /// Held while the callers of a batch get their replies. Their next requests wait for it, and then go together.
     pub(super) answering: tokio::sync::Mutex<()>,
@@ -35,12 +35,12 @@ pub(super) struct Waiters {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(super) struct WaiterId(u64);
 
-/// What the reader says to a waiter.
+/// A notice from the reader to a waiter.
 #[derive(Debug)]
 pub(super) enum Notice {
     /// How the request on this conversation ended.
     Outcome(ConversationHandle, Outcome),
-    /// The reply came before the waiter did: look where it is now.
+    /// The reply may have arrived before the waiter attached, so the waiter must check for it itself.
     Look,
     /// The reader could not commit the reply after the waiter's time had run out.
     TimedOut,
@@ -93,7 +93,7 @@ enum Phase {
     Claimed,
     /// Claimed, and its time has run out meanwhile.
     Expired,
-    /// Claimed, and it has gone meanwhile.
+    /// Claimed, and the waiter has been dropped in the meantime.
     Gone,
 }
 
@@ -108,7 +108,7 @@ impl Waiters {
             let (notice, notices) = mpsc::unbounded_channel();
             let known = attached.and_then(|conversation| state.by_conversation.get(&conversation)).copied();
             let id = match known.and_then(|id| state.waiters.get_mut(&id).map(|waiter| (id, waiter))) {
-                // Its predecessor went while its message was in the open transaction: the new one gets
+                // The previous waiter was dropped while its message was in the open transaction, so the new waiter gets
                 // the outcome.
                 Some((id, waiter)) if waiter.phase == Phase::Gone => {
                     (waiter.phase, waiter.until, waiter.notice) = (Phase::Claimed, until, notice);
@@ -182,7 +182,7 @@ impl Waiters {
         })
     }
 
-    /// The message of a claimed waiter went back to the queue, or was only progress.
+    /// Releases a claimed waiter whose message has returned to the queue or was only progress.
     pub(super) fn release(&self, id: WaiterId) {
         self.with(|state| match state.waiters.get_mut(&id) {
             Some(waiter) if waiter.phase == Phase::Claimed => waiter.phase = Phase::Waiting,
@@ -195,7 +195,7 @@ impl Waiters {
         });
     }
 
-    /// The message of a claimed waiter is received and committed. If the waiter has gone, `keep` says whether its
+    /// Delivers the outcome to a claimed waiter after the commit. If the waiter was dropped, `keep` says whether the
     /// outcome is kept for a caller that resumes the conversation. Returns whether the waiter got it.
     pub(super) fn deliver(
         &self,
@@ -219,7 +219,7 @@ impl Waiters {
         })
     }
 
-    /// Keeps what a waiter did not take out of its subscription before it went.
+    /// Keeps an outcome that a waiter had not read from its subscription when it was dropped.
     pub(super) fn keep(&self, conversation: ConversationHandle, outcome: Outcome) {
         self.with(|state| state.keep(conversation, outcome));
     }
@@ -232,23 +232,25 @@ impl Waiters {
         })
     }
 
-    /// Tells a waiter that may have attached after the reader took its message to check for the reply itself.
+    /// Notifies a waiter to check for the reply itself, because it may have attached after the reader took its message.
     pub(super) fn tell_to_look(&self, conversation: ConversationHandle) {
         self.with(|state| {
             let waiter = state.by_conversation.get(&conversation).and_then(|id| state.waiters.get(id));
             if let Some(waiter) = waiter.filter(|waiter| waiter.is_attached) {
-                // A waiter that has gone has nothing to look for.
+                // A waiter that was dropped needs no notice.
                 let _ = waiter.notice.send(Notice::Look);
             }
         });
     }
 
-    /// A waiter stops waiting. False when its reply is being received: then a notice will come.
+    /// Removes a waiter that stops waiting. Returns false if its reply is being received, in which case a notice
+    /// follows.
     pub(super) fn withdraw(&self, id: WaiterId) -> bool {
         self.with(|state| state.withdraw(id))
     }
 
-    /// A waiter's time has run out. False when its reply is being received: then a notice will come.
+    /// Removes a waiter that has timed out. Returns false if its reply is being received, in which case a notice
+    /// follows.
     pub(super) fn expire(&self, id: WaiterId) -> bool {
         self.with(|state| {
             let withdrawn = state.withdraw(id);
@@ -260,7 +262,7 @@ impl Waiters {
         })
     }
 
-    /// A waiter goes away.
+    /// Removes a dropped waiter, or marks it as gone if it is claimed.
     pub(super) fn leave(&self, id: WaiterId) {
         self.with(|state| {
             state.withdraw(id);
@@ -297,7 +299,7 @@ impl Waiters {
         self.with(|state| RequesterStats { waiting: state.waiters.len(), ..state.stats })
     }
 
-    /// The lock is held for a few look-ups; what a panicking thread left is still whole.
+    /// Runs `work` under the lock. A poisoned lock is ignored, because the data stays consistent after a panic.
     fn with<T>(&self, work: impl FnOnce(&mut State) -> T) -> T {
         work(&mut self.state.lock().unwrap_or_else(PoisonError::into_inner))
     }
@@ -343,7 +345,7 @@ impl State {
     }
 }
 
-/// The outcome of a message to a waiter that has gone.
+/// Recovers the outcome from a notice that could not be sent because its waiter was dropped.
 fn untaken(sent: Result<(), mpsc::error::SendError<Notice>>) -> Option<Outcome> {
     match sent {
         Err(mpsc::error::SendError(Notice::Outcome(_, outcome))) => Some(outcome),

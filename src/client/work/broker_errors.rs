@@ -1,4 +1,5 @@
-//! What a worker does about an error that is not its handler's: try again, wait until an operator has fixed it, or end.
+//! Decides how a worker reacts to an error that does not come from its handler: retry, wait for an operator to fix it,
+//! or stop.
 
 use std::time::Duration;
 
@@ -6,32 +7,32 @@ use crate::client::engine::{ErrorRun, Reaction};
 use crate::client::error::{Error, ErrorKind};
 use crate::client::values::Backoff;
 
-/// What a worker does when its queue is disabled or gone, or the broker disabled, after it had worked before.
+/// What a worker does when, after it has been working, its queue is disabled or dropped, or the broker is disabled.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WhenUnavailable {
-    /// Wait until it is back, asking every few seconds.
+    /// Wait until it is available again, checking every few seconds.
     #[default]
     Wait,
-    /// End with the error.
+    /// Stop with the error.
     Stop,
 }
 
-/// What a worker does when it finds another broker behind the same name after a lost connection.
+/// What a worker does when it reconnects and finds a different broker under the same name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum WhenBrokerChanges {
-    /// Log it and go on with the new one.
+    /// Log it and continue with the new broker.
     #[default]
     GoOn,
-    /// End with [`StopReason::BrokerChanged`](super::StopReason::BrokerChanged).
+    /// Stop with [`StopReason::BrokerChanged`](super::StopReason::BrokerChanged).
     Stop,
 }
 
 /// The pauses while an operator has to fix something.
 const UNAVAILABLE_BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(2));
 
-/// What to do about an error that follows the `earlier` ones.
+/// Chooses the reaction to an error, given the `earlier` errors.
 pub(super) fn reaction(
     error: &Error,
     earlier: ErrorRun,
@@ -73,7 +74,8 @@ mod tests {
         assert_eq!(stop, Reaction::Fail);
     }
 
-    /// A secondary replica is neither poison nor fatal, and the pauses stay below two seconds.
+    /// An error from a secondary replica neither counts against a message nor stops the worker, and the pauses stay
+    /// below two seconds.
     #[test]
     fn c031_a_database_that_moved_is_tried_again_with_pauses_below_two_seconds() {
         let mut errors = ErrorRun::default();

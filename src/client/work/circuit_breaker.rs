@@ -1,5 +1,5 @@
-//! Keeps a handler that only fails from being called again and again, with one circuit for each message type.
-//! Pure but for its mutex: the time is passed in.
+//! Stops calling a handler that keeps failing, with one circuit for each message type. Pure except for its mutex: the
+//! time is passed in.
 
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
@@ -8,7 +8,7 @@ use crate::client::engine::Circuit;
 use crate::client::runtime::{HashMap, Instant};
 use crate::client::values::Backoff;
 
-/// After how many failures in a row, and for how long.
+/// How many consecutive failures open a breaker, and how long it pauses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct BreakerPolicy {
     failures: u32,
@@ -21,7 +21,7 @@ impl BreakerPolicy {
     }
 }
 
-/// The breakers of all message types a worker has met failing.
+/// The circuits of all message types that have failed in a worker.
 #[derive(Debug)]
 pub(super) struct Breaker {
     policy: BreakerPolicy,
@@ -33,8 +33,8 @@ impl Breaker {
         Self { policy, by_type: Mutex::default() }
     }
 
-    /// How long messages of this type have to wait; `None` when this one may be tried. While the breaker is
-    /// open one message is let through after each pause.
+    /// How long messages of this type have to wait, or `None` if this message may be tried. An open breaker lets one
+    /// message through after each pause.
     pub(super) fn wait(&self, message_type: &str, now: Instant) -> Option<Duration> {
         self.with(|by_type| by_type.get_mut(message_type)?.admit(now).err()).map(|until| until - now)
     }
@@ -51,7 +51,7 @@ impl Breaker {
         self.with(|by_type| by_type.entry(message_type.to_owned()).or_insert(closed).failed(now))
     }
 
-    /// The lock is held for one look; what a panicking thread left is still whole.
+    /// Runs `look` under the lock. A poisoned lock is ignored, because the data stays consistent after a panic.
     fn with<T>(&self, look: impl FnOnce(&mut HashMap<String, Circuit>) -> T) -> T {
         look(&mut self.by_type.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -1,6 +1,6 @@
 //! Removes rows of the library's tables that are no longer needed, a bounded number at a time.
 //!
-//! A row of attempts outlives its message when another process handled that one and did not know of earlier
+//! A row of `ssbroker.attempts` outlives its message if another process handled the message without knowing of earlier
 //! attempts.
 
 use std::time::Duration;
@@ -13,24 +13,24 @@ use crate::client::runtime::Instant;
 use crate::client::statements;
 use crate::client::values::QueueName;
 
-/// How long a row of attempts may be of use: a message that waits longer is simply tried as often again.
+/// How long a row of `ssbroker.attempts` is kept. A message that waits longer starts counting its attempts again.
 const KEEP: Duration = Duration::from_secs(7 * 24 * 3600);
 /// Rows removed in one statement.
 const AT_ONCE: u32 = 1000;
-/// How long one go may take.
+/// The time limit for one round of pruning.
 const BUDGET: Duration = Duration::from_secs(2);
-/// How often there is a go.
+/// The interval between rounds.
 const EVERY: Duration = Duration::from_secs(3600);
 
 /// Which rows are removed when they are old.
 pub(super) enum OldRows {
     /// The attempts, of all queues.
     Attempts,
-    /// The handled messages of a queue, as long as they are remembered.
+    /// The handled messages of a queue, and how long they are kept.
     Handled(QueueName, Duration),
 }
 
-/// Prunes at once and every hour until `stop`. A failure is logged and changes nothing else.
+/// Prunes immediately and then every hour until `stop`. A failure is only logged.
 pub(super) async fn remove_old_rows(sessions: SessionPool, rows: OldRows, stop: CancellationToken) {
     loop {
         if let Err(error) = rows.prune(&sessions).await {

@@ -1,4 +1,4 @@
-//! The handle of a running worker, to pause, resume and stop it, and what its tasks share for that.
+//! The handle that pauses, resumes and stops a running worker, and the state that the worker's tasks share for that.
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -11,7 +11,7 @@ use super::running_handlers::RunningHandlers;
 use crate::client::engine::{Counters, Engine, WorkerHealth, WorkerStats};
 use crate::client::runtime::Instant;
 
-/// Controls a worker from outside; made by [`Worker::handle`](super::Worker::handle). Clones control the same worker.
+/// Controls a running worker. [`Worker::handle`](super::Worker::handle) returns it. Clones control the same worker.
 #[derive(Clone, Debug)]
 pub struct WorkerHandle(Arc<Control>);
 
@@ -53,7 +53,7 @@ impl WorkerHandle {
         self.0.stop.cancel();
     }
 
-    /// What the worker has done so far.
+    /// The worker's statistics so far.
     ///
     /// # Examples
     /// ```no_run
@@ -84,14 +84,14 @@ impl WorkerHandle {
     }
 }
 
-/// What all parts of a worker share to be steered and counted.
+/// The control signals and counters that all tasks of a worker share.
 #[derive(Debug)]
 pub(super) struct Control {
-    /// No new messages any more.
+    /// Signals that no new messages may be taken.
     pub(super) stop: CancellationToken,
-    /// Handlers are cancelled.
+    /// Signals that running handlers must be cancelled.
     pub(super) cut: CancellationToken,
-    /// The queue is drained: helpers end when they have nothing left to do.
+    /// Signals that the queue is drained, so helper tasks exit when they have nothing left to do.
     pub(super) drained: CancellationToken,
     pub(super) paused: watch::Sender<bool>,
     activity: Mutex<Activity>,
@@ -125,39 +125,40 @@ impl Control {
         !self.stop.is_cancelled() && !*self.paused.borrow()
     }
 
-    /// Time that was lost to an error is not time in which nothing came.
+    /// Restarts the idle timer, because time lost to an error does not count as idle time.
     pub(super) fn restart_idle_time(&self) {
         self.with_activity(|activity| activity.last = Instant::now());
     }
 
-    /// How long a reader waits for a message before it asks whether the worker is idle: until that can be so.
+    /// How long a reader waits for a message before it checks whether the worker is idle. That is the earliest time at
+    /// which the worker can be idle.
     pub(super) fn time_until_idle(&self, idle: Duration) -> Duration {
         let rest = self.quiet_since().map_or(idle, |since| idle.saturating_sub(since.elapsed()));
         if rest.is_zero() { idle } else { rest }
     }
 
-    /// Since when no reader has had a message, if that is at least this long.
+    /// The time since which no reader has had a message, if that was at least `idle` ago.
     pub(super) fn quiet_for(&self, idle: Duration) -> Option<Instant> {
         self.quiet_since().filter(|since| since.elapsed() >= idle)
     }
 
-    /// Since when no message is in flight; `None` while one is.
+    /// The time since which no message has been in flight, or `None` while one is.
     fn quiet_since(&self) -> Option<Instant> {
         self.with_activity(|activity| (activity.in_flight == 0).then_some(activity.last))
     }
 
-    /// The lock is held for one look; what a panicking thread left is still whole.
+    /// Runs `look` under the lock. A poisoned lock is ignored, because the data stays consistent after a panic.
     fn with_activity<T>(&self, look: impl FnOnce(&mut Activity) -> T) -> T {
         look(&mut self.activity.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Ready when the worker is paused.
+    /// Waits until the worker is paused.
     pub(super) async fn until_paused(&self) {
-        // The sender lives as long as this does.
+        // This cannot fail, because `self` owns the sender.
         let _ = self.paused.subscribe().wait_for(|paused| *paused).await;
     }
 
-    /// Ready when the worker is not paused, or is to stop.
+    /// Waits until the worker is resumed or asked to stop.
     pub(super) async fn until_resumed(&self) {
         let mut paused = self.paused.subscribe();
         tokio::select! {
@@ -168,14 +169,14 @@ impl Control {
     }
 }
 
-/// How many batches or items are in flight, and when the last one was.
+/// How many batches or items are in flight, and when the last one finished.
 #[derive(Debug)]
 struct Activity {
     in_flight: usize,
     last: Instant,
 }
 
-/// Something that is in flight, until this is dropped.
+/// Counts a batch or item as in flight until it is dropped.
 pub(super) struct Busy(Arc<Control>);
 
 impl Busy {

@@ -66,8 +66,8 @@ impl DeadLetters {
         Self { sessions }
     }
 
-    /// The next dead letters after the one with number `after`, oldest first, without their bodies; of one
-    /// queue or of all. Begin with 0, and go on with the last number of the page before.
+    /// Lists dead letters with an id above `after`, oldest first and without their bodies, for one queue or for all.
+    /// Pass 0 for the first page, and then the last id of the previous page.
     ///
     /// # Errors
     /// Server errors, such as a missing table (`ObjectMissing`) or permission. Cancelling is safe.
@@ -131,9 +131,9 @@ impl DeadLetters {
     /// it in the same transaction. Returns our side of the new dialog, which the caller must end eventually.
     ///
     /// # Errors
-    /// [`ErrorKind::ObjectMissing`] when there is no such letter, service or contract; what SEND rejects;
-    /// [`ErrorKind::CommitUnknown`] when the response was lost. Dropping the future leaves it unknown whether
-    /// it happened.
+    /// [`ErrorKind::ObjectMissing`] if there is no such letter, service or contract; the errors of SEND;
+    /// [`ErrorKind::CommitUnknown`] if the response was lost. Dropping the future leaves it unknown whether it
+    /// happened.
     pub async fn resurrect<F>(&self, id: i64, from: F) -> Result<ConversationHandle>
     where
         F: TryInto<ServiceName>,
@@ -173,8 +173,8 @@ impl DeadLetters {
         Ok(results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>() > 0)
     }
 
-    /// Removes all dead letters that were dead-lettered at least this long ago, of one queue or of all, a
-    /// thousand in a statement. Returns how many there were. [Requeued](DeadLetterCause::Requeued) letters stay.
+    /// Removes all dead letters that were dead-lettered at least this long ago, for one queue or for all, 1,000 per
+    /// statement. Returns how many were removed. [Requeued](DeadLetterCause::Requeued) letters stay.
     ///
     /// # Errors
     /// As [`list`](Self::list); those removed so far stay removed. Cancelling stops between two statements.
@@ -247,7 +247,7 @@ async fn get(session: &mut Session, id: i64, lock: bool) -> Result<Option<DeadLe
     results.into_rows().into_iter().next().map(DeadLetter::from_row).transpose()
 }
 
-/// Within a transaction: the letter is read and locked, sent, and removed.
+/// Reads and locks the letter, sends it and deletes it, all in the open transaction.
 async fn send_again(session: &mut Session, id: i64, from: ServiceName) -> Result<ConversationHandle> {
     let letter = get(session, id, true).await?;
     let letter =

@@ -66,8 +66,8 @@ impl Delivery {
         &self.message
     }
 
-    /// Which attempt this is, from 1, as far as it is known. Above 1 effects outside the transaction may have
-    /// happened already.
+    /// The number of this attempt, starting at 1, as far as it is known. If it is above 1, effects outside the
+    /// transaction may already have happened.
     #[must_use]
     pub fn attempt(&self) -> u32 {
         self.attempt
@@ -241,7 +241,8 @@ impl Drop for WhileHandled {
     }
 }
 
-/// A closure that takes its message by value. The broker's own messages are treated as [`Handler`] says.
+/// Implements the trait for a closure that takes its message by value. System messages get the default handling of
+/// [`Handler`].
 impl<F, Fut> Handler for F
 where
     F: Fn(Delivery) -> Fut + Send + Sync + 'static,

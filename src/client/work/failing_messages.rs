@@ -22,7 +22,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(200);
 pub(crate) struct FailingMessage {
     pub(crate) conversation: ConversationHandle,
     pub(crate) sequence: i64,
-    /// Those that count towards its limit.
+    /// The attempts that count towards its limit.
     pub(crate) attempts: i32,
     /// How many later messages of its conversation are waiting.
     pub(crate) behind: i32,

@@ -1,9 +1,9 @@
-//! Handling each message once although it arrives twice: its id is noted in the transaction that handles it
+//! Handles each message once even if it arrives twice, by recording its id in the transaction that handles it
 //! (`sql/12-handled-messages.sql`).
 //!
-//! A message arrives again when its sender sends it again without knowing that it had arrived: after a lost
-//! acknowledgement, an unknown commit, a restart. Ids come with envelopes; programs without them choose their
-//! own.
+//! A message arrives twice when its sender resends it without knowing that it was delivered, for example after a lost
+//! acknowledgement, an unknown commit outcome or a restart. Envelopes carry ids; programs without envelopes choose
+//! their own.
 
 use std::time::Duration;
 
@@ -13,7 +13,8 @@ use crate::client::error::{Error, Result};
 use crate::client::values::QueueName;
 use crate::client::{statements, telemetry};
 
-/// Forgets up to `most` messages of a queue that were handled longer ago than this. Returns how many.
+/// Deletes up to `most` records of a queue's messages that were handled more than `older_than` ago. Returns how many
+/// were deleted.
 pub(crate) async fn forget_handled(
     sessions: &SessionPool,
     queue: &QueueName,

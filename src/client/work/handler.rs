@@ -10,14 +10,13 @@ use crate::client::values::ErrorBody;
 
 /// Handles the messages of a queue.
 ///
-/// A handler runs in the receiving transaction: what it does through its [`DeliveryRef`] is committed together
-/// with the receipt of the message, or undone with it. It may be cancelled at any await by a shutdown whose
-/// budget is spent; the message then goes back to the queue and nothing is counted. A panic counts as a
-/// failure. Delivery is at least once: a message is handled again if its transaction is not committed, so
-/// effects outside the transaction must be idempotent.
+/// A handler runs in the receiving transaction. Its work through the [`DeliveryRef`] is committed or undone together
+/// with the receipt of the message. A shutdown that exceeds its budget may cancel the handler at any await; the message
+/// then returns to the queue and no attempt is counted. A panic counts as a failure. Delivery is at least once: a
+/// message is handled again if its transaction is not committed, so effects outside the transaction must be idempotent.
 pub trait Handler: Send + Sync + 'static {
-    /// Treats one message of the application. An error counts an attempt; what then becomes of the message
-    /// the worker's [`PoisonPolicy`](crate::client::PoisonPolicy) says.
+    /// Handles one application message. An error counts as an attempt, and the worker's
+    /// [`PoisonPolicy`](crate::client::PoisonPolicy) decides what happens to the message.
     fn handle(&self, delivery: &mut DeliveryRef<'_>)
     -> impl Future<Output = Result<(), HandlerError>> + Send;
 
@@ -44,7 +43,7 @@ pub trait Handler: Send + Sync + 'static {
         async { Ok(()) }
     }
 
-    /// Treats a conversation timer that ran out; does nothing if not implemented.
+    /// Called when a conversation timer expires; does nothing if not implemented.
     fn on_timer(
         &self,
         delivery: &mut DeliveryRef<'_>,

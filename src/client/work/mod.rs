@@ -1,11 +1,11 @@
-//! Working on a queue: a worker hands each message to a handler, in the transaction that received it.
+//! Workers, which pass each message of a queue to a handler in the transaction that received it.
 //!
-//! `worker.rs` starts the readers, and `reader.rs` runs each of them on the delivery engine. `running.rs` is what they
-//! share. `handlers.rs` calls the handler that `routes.rs` picks for a message;
-//! `handler.rs` and `delivery.rs` are what a program implements and gets.
-//! `long_worker` is for handlers that run too long for an open transaction.
+//! `worker.rs` starts the readers, `reader.rs` runs each of them on the delivery engine, and `running.rs` holds their
+//! shared state. `handlers.rs` calls the handler that `routes.rs` picks for a message. `handler.rs` has the trait that
+//! a program implements, and `delivery.rs` has the value that its handlers receive. `long_worker` is for handlers that
+//! run too long for an open transaction.
 //!
-//! What is committed, retried, dead-lettered or ended is decided by `engine`.
+//! `engine` decides which messages are committed, retried or dead-lettered, and which conversations are ended.
 
 mod adapters;
 mod broker_errors;

@@ -6,9 +6,9 @@ use crate::client::setup::Table;
 use crate::client::statements::{self, Statement};
 use crate::client::values::QueueName;
 
-/// The queue with its schema and in the catalog's spelling: rows of the library's tables are found by its
-/// name, so all who work on a queue have to spell it alike. A queue that this login cannot see keeps the name
-/// it was given.
+/// Returns the queue name with its schema, spelled as in the catalog. Rows of the library's tables are found by this
+/// name, so all consumers of a queue must spell it the same way. If this login cannot see the queue, the name is
+/// returned unchanged.
 pub(crate) async fn as_in_catalog(sessions: &SessionPool, queue: QueueName) -> Result<QueueName> {
     let mut session = sessions.get().await?;
     let found = session.execute(&statements::queue_in_catalog(&queue.quoted())).await?;
@@ -20,11 +20,11 @@ pub(crate) async fn as_in_catalog(sessions: &SessionPool, queue: QueueName) -> R
     }
 }
 
-/// What [`verify_tables`] has to find for jobs.
+/// The names that [`verify_tables`] must find for jobs.
 #[cfg(feature = "activator")]
 pub(crate) const JOB_TABLES: [&str; 3] = ["work_items", "jobs", "dead_letters"];
 
-/// Missing tables are found before the first message fails, not after.
+/// Checks that the needed tables exist, so that a missing table is reported before the first message fails.
 pub(crate) async fn verify_tables(sessions: &SessionPool, needed: &[&str]) -> Result<()> {
     if needed.is_empty() {
         return Ok(());

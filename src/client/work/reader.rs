@@ -1,5 +1,5 @@
-//! One reader of a worker or long worker, as the host of the engine's loop. It adds what the worker's handle asks
-//! for, and lets all readers exit together when the worker is idle.
+//! One reader of a worker or long worker, as the host of the engine's loop. It applies the pause and stop requests of
+//! the worker's handle, and lets all readers exit together when the worker is idle.
 
 use std::future::{Future, ready};
 use std::sync::Arc;

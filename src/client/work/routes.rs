@@ -1,4 +1,5 @@
-//! Selects the handler for a message: that of its service, that of its type, or the worker's main handler.
+//! Selects the handler for a message: the handler for its service, the handler for its type, or the worker's main
+//! handler.
 
 use std::sync::Arc;
 
@@ -27,8 +28,8 @@ use crate::client::values::{MessageKind, MessageTypeName, ServiceName};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum UnknownType {
-    /// The message becomes a dead letter, or its conversation is ended, as the poison policy says, without
-    /// another try.
+    /// The message is rejected without a retry. Depending on the poison policy, it is dead-lettered or its conversation
+    /// is ended.
     Refuse,
     /// Its conversation is ended with an error that names the type, as by [`DeliveryRef::end_with_error`].
     EndWithError,
@@ -58,11 +59,11 @@ impl Handler for UnknownType {
     }
 }
 
-/// A handler whose type is forgotten.
+/// A type-erased handler.
 trait AnyHandler: Send + Sync {
     fn handle<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a>;
 
-    /// Calls the hook for a message of the broker's own.
+    /// Calls the hook for a system message.
     fn call_hook<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a>;
 }
 
@@ -76,7 +77,7 @@ impl<H: Handler> AnyHandler for H {
     }
 }
 
-/// Calls the hook for a message of the broker's own.
+/// Calls the hook for a system message.
 pub(crate) async fn call_hook<H: Handler>(
     handler: &H,
     delivery: &mut DeliveryRef<'_>,
@@ -139,8 +140,8 @@ impl<H: Handler> Routes<H> {
         }
     }
 
-    /// Ends a conversation. If there is a pool, that repairs the dialogs which this side began. Returns `None` if
-    /// a call of the pool is using the dialog.
+    /// Ends a conversation. If there is a pool, the pool repairs the dialogs that this side began. Returns `None` if a
+    /// call of the pool is using the dialog.
     pub(super) async fn end(&self, mut request: EndRequest<'_>) -> Result<Option<EndReport>, Error> {
         let (Some(pool), Some(last_message)) = (&self.pool, request.last_message) else {
             return request.run().await.map(Some);

@@ -1,4 +1,4 @@
-//! What the tasks of a running worker or long worker share: how they start, and what they do about errors.
+//! The state that the tasks of a running worker or long worker share, including their startup and error handling.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -19,13 +19,13 @@ pub(super) struct Running {
     pub(super) control: Arc<Control>,
     /// The queue is still spelled as the user has written it.
     pub(super) for_engine: EngineSettings,
-    /// The library's tables that the worker cannot do without.
+    /// The library's tables that the worker requires.
     pub(super) needed_tables: Vec<&'static str>,
 }
 
 impl Running {
-    /// The engine, which the first call creates. Each task calls this inside its own loop, so a worker retries at its
-    /// start as it does later, and can be stopped meanwhile.
+    /// Returns the engine, which the first call creates. Each task calls this inside its own loop, so a worker retries
+    /// startup errors like later ones, and can be stopped in the meantime.
     pub(super) async fn engine(&self) -> Result<&Arc<Engine>> {
         let engine = self.control.engine.get_or_try_init(|| Box::pin(self.start())).await?;
         self.control.started.cancel();
@@ -74,7 +74,8 @@ impl Running {
         self.control.handlers.report(&self.for_engine.queue.quoted(), self.settings.runs_jobs).await;
     }
 
-    /// Decides about an error that is not a handler's. Only the first of a run of errors is logged, for all readers.
+    /// Chooses the reaction to an error that does not come from a handler. Only the first of consecutive errors is
+    /// logged, once for all readers.
     pub(super) fn react(&self, error: &Error, earlier: ErrorRun) -> Reaction {
         count(&self.control.counters.troubles);
         let reaction = reaction(error, earlier, self.settings.unavailable, self.settings.broker_changes);

@@ -1,4 +1,4 @@
-//! The handlers that are running, so that a worker notices one that hangs.
+//! Tracks the running handlers, so that a worker can detect a handler that hangs.
 //!
 //! The handler's own task is not involved, because a handler that blocks its thread would stop a timer there.
 
@@ -12,7 +12,8 @@ use crate::client::values::{Message, MessageKey};
 /// A handler counts as hanging after this time.
 const HANGING_AFTER: Duration = Duration::from_secs(600);
 
-/// Each call by its start and its message, the oldest first, and whether it has been reported.
+/// The running calls, keyed by start time and message with the oldest first. The value says whether the call has been
+/// reported.
 #[derive(Debug, Default)]
 pub(super) struct RunningHandlers(Mutex<BTreeMap<Call, bool>>);
 
@@ -52,7 +53,8 @@ impl RunningHandlers {
         }
     }
 
-    /// The message of a hanging handler that has not been reported, or else the earliest time at which there can be one.
+    /// Returns the message of a hanging handler that has not been reported yet. Otherwise returns `Err` with the
+    /// earliest time at which a handler can count as hanging.
     fn take_hanging(&self, now: Instant) -> Result<MessageKey, Instant> {
         match self.calls().iter_mut().find(|(_, is_reported)| !**is_reported) {
             Some(((begun, message), is_reported)) if now >= *begun + HANGING_AFTER => {

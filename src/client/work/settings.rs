@@ -1,4 +1,4 @@
-//! The settings of a worker, and which of them go together.
+//! The settings of a worker, and the checks that they are compatible.
 
 use std::time::Duration;
 
@@ -14,11 +14,11 @@ use crate::client::values::{MessageTypeName, QueueName, ServiceName};
 
 /// Defaults of a worker.
 pub(crate) const DEFAULT_READERS: usize = 1;
-/// Each job that runs at once has a task.
+/// The maximum number of concurrent jobs. Each of them needs a task.
 pub(crate) const MAX_JOBS: usize = 10_000;
 pub(crate) const DEFAULT_SHUTDOWN_BUDGET: Duration = Duration::from_secs(30);
 
-/// What all readers of a worker share.
+/// The settings that all readers of a worker share.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Settings {
     pub(super) readers: usize,
@@ -26,11 +26,11 @@ pub(super) struct Settings {
     pub(super) runs_jobs: bool,
     pub(super) max_messages: Option<u32>,
     pub(super) poison: PoisonPolicy,
-    /// Whether the caller chose that policy; the default one does without tables where there are none.
+    /// Whether the caller chose that policy. The default policy also works if the tables are missing.
     pub(super) poison_is_chosen: bool,
     pub(super) idle: Option<Duration>,
     pub(super) shutdown_budget: Duration,
-    /// The longest a shutdown may take for those around this program.
+    /// How long a shutdown may take before the service manager kills the process.
     pub(super) stopped_within: Option<Duration>,
     pub(super) unavailable: WhenUnavailable,
     pub(super) broker_changes: WhenBrokerChanges,
@@ -38,7 +38,7 @@ pub(super) struct Settings {
     pub(super) remembers_handled: Option<Duration>,
     /// How long one call of a handler may take.
     pub(super) handler_timeout: Option<Duration>,
-    /// How long one statement of a handler may take, if not as long as a receiver allows.
+    /// How long one statement of a handler may take. `None` uses the receiver's default.
     pub(super) statement_timeout: Option<Duration>,
     pub(super) breaker: Option<BreakerPolicy>,
 }
@@ -65,7 +65,7 @@ impl Default for Settings {
 }
 
 impl Settings {
-    /// Contradictions are found at the start, not when they hurt.
+    /// Rejects contradictory settings at startup.
     pub(super) fn check(&self) -> Result<()> {
         if self.runs_jobs && self.max_messages.is_some() {
             return Err(Error::config(
@@ -91,7 +91,7 @@ impl Settings {
         }
     }
 
-    /// The same settings for the engine.
+    /// Converts these settings to those of the engine.
     pub(super) fn for_engine(&self, queue: QueueName) -> EngineSettings {
         let defaults = EngineSettings::new(queue);
         EngineSettings {
@@ -109,7 +109,7 @@ impl Settings {
         }
     }
 
-    /// The library's tables it cannot work without.
+    /// The library's tables that these settings require.
     pub(super) fn needed_tables(&self) -> Vec<&'static str> {
         let policy = self.poison;
         let (parks, is_ordered) =
@@ -129,7 +129,7 @@ impl Settings {
 }
 
 impl<H: Handler> Worker<H> {
-    /// Gives one message type its own handler. The hooks for the broker's own messages stay with the main handler.
+    /// Gives one message type its own handler. System messages still go to the hooks of the main handler.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
@@ -151,8 +151,8 @@ impl<H: Handler> Worker<H> {
         Ok(self)
     }
 
-    /// Gives one service of the queue its own handler, which also gets the broker's own messages for that service. It
-    /// takes precedence over the handlers of message types.
+    /// Gives one service of the queue its own handler, which also gets the system messages for that service. It takes
+    /// precedence over the handlers of message types.
     ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name.
@@ -165,10 +165,10 @@ impl<H: Handler> Worker<H> {
         Ok(self)
     }
 
-    /// For a queue of the sending side: Error and EndDialog messages go to this pool after the hooks, so that
-    /// what is pending on a failed dialog is sent again or kept, as [`DialogPool::on_error`] says, before our
-    /// side of the conversation is ended. Without it, pending messages move to `ssbroker.unsent`, or keep their
-    /// dialog open if that table does not exist.
+    /// Repairs the dialogs of this pool. Use it on a queue of the sending side. After the hooks have run, Error and
+    /// EndDialog messages go to the pool. The pool resends or stores the pending messages of a failed dialog, as
+    /// described at [`DialogPool::on_error`], before our side of the conversation is ended. Without this setting,
+    /// pending messages move to `ssbroker.unsent`, or keep their dialog open if that table does not exist.
     pub fn repairs(mut self, pool: &DialogPool) -> Self {
         self.routes.set_pool(pool.clone());
         self
@@ -245,10 +245,10 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// Stops the worker when the queue is empty, no message has come for this long and none is deferred, as a
-    /// program that an activator starts should. By default the worker never stops for idleness. All readers
-    /// stop together. While a message is deferred, even for hours and even by another process, the worker
-    /// keeps reading, because no other program may be started for it.
+    /// Stops the worker when the queue is empty, no message has arrived for this long and none is deferred. Use it in a
+    /// program that an activator starts. By default the worker never stops when idle. All readers stop together. While
+    /// a message is deferred, even for hours and even by another process, the worker keeps reading, because another
+    /// program might not be started for that message.
     ///
     /// # Examples
     /// ```no_run
@@ -276,10 +276,10 @@ impl<H: Handler> Worker<H> {
         self
     }
 
-    /// How long one call of a handler may take. Then it is cancelled, which counts as a failed attempt, and
-    /// the message becomes a dead letter with the cause
-    /// [`TimedOut`](crate::client::DeadLetterCause::TimedOut) in the end. Code that does not await anything
-    /// cannot be cancelled, and a statement it has sent still runs to its end or to the
+    /// How long one call of a handler may take. After that it is cancelled, which counts as a failed attempt. If the
+    /// last attempt times out, the message is dead-lettered with the cause
+    /// [`TimedOut`](crate::client::DeadLetterCause::TimedOut). Code that does not await anything cannot be cancelled,
+    /// and a statement that the handler has sent still runs until it finishes or reaches the
     /// [`statement_timeout`](Self::statement_timeout). By default there is no limit.
     pub fn handler_timeout(mut self, limit: Duration) -> Self {
         self.settings.handler_timeout = Some(limit);
@@ -321,9 +321,9 @@ impl<H: Handler> Worker<H> {
     /// the id of a message that was already handled on this queue. Duplicates arise when a sender does not learn that
     /// its message was sent. Messages without an envelope are always handled.
     ///
-    /// The id is noted in the transaction that handles the message, in the table of `sql/12-handled-messages.sql`,
-    /// and remembered for `remember`. Choose more than the longest time a sender may be disconnected. Costs one
-    /// request more for each message, and counts as a statement of the handler (see
+    /// The id is recorded in the transaction that handles the message, in the table of `sql/12-handled-messages.sql`,
+    /// and is kept for `remember`. Choose a duration above the longest time that a sender may be disconnected. This
+    /// costs one extra request for each message, and counts as a statement of the handler (see
     /// [`max_messages`](Self::max_messages)). By default nothing is skipped.
     pub fn skip_repeated(mut self, remember: Duration) -> Self {
         self.settings.remembers_handled = Some(remember);

@@ -1,4 +1,5 @@
-//! The tasks of a running worker. It waits for all of them, or for the shutdown and then for them to finish.
+//! Supervises the tasks of a running worker. It waits until they all end, or until a shutdown is requested and they
+//! have finished.
 
 use std::future::Future;
 use std::time::Duration;
@@ -18,10 +19,9 @@ pub(super) const GIVING_BACK: Duration = Duration::from_secs(5);
 pub enum StopReason {
     /// The caller asked for it.
     Shutdown,
-    /// There was nothing to do for as long as [`Worker::drain_then_exit`](super::Worker::drain_then_exit)
-    /// says.
+    /// The worker was idle for the time set with [`Worker::drain_then_exit`](super::Worker::drain_then_exit).
     Idle,
-    /// The server has a different broker instance, and the worker was to stop then; see
+    /// The server has a different broker instance, and the worker is configured to stop in that case; see
     /// [`WhenBrokerChanges`](super::WhenBrokerChanges).
     BrokerChanged,
 }
@@ -29,11 +29,11 @@ pub enum StopReason {
 /// The tasks of a worker; dropping it ends them.
 #[derive(Default)]
 pub(super) struct Tasks {
-    /// They decide when the worker is idle.
+    /// The tasks that decide when the worker is idle.
     pub(super) readers: JoinSet<Result<Exit>>,
-    /// They end when the readers have ended and nothing is left for them.
+    /// The tasks that end once the readers have ended and no work is left.
     pub(super) helpers: JoinSet<Result<Exit>>,
-    /// They remove old rows and watch the handlers, and end with the others.
+    /// The tasks that remove old rows and watch for hanging handlers. They end with the other tasks.
     pub(super) cleanups: JoinSet<()>,
 }
 
@@ -54,7 +54,7 @@ impl Tasks {
             match ended.map_err(died)? {
                 Ok(Exit::Stopped) => reason = StopReason::Shutdown,
                 Ok(Exit::Idle | Exit::Done) => {}
-                // A task ends with this error only if the worker is to stop for it.
+                // A task ends with this error only if the worker is configured to stop when the broker changes.
                 Err(error) if error.kind() == ErrorKind::BrokerChanged => {
                     return Ok(StopReason::BrokerChanged);
                 }

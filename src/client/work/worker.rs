@@ -38,7 +38,7 @@ impl<H: Handler> Worker<H> {
         Self { sessions, queue, routes, settings: Settings::default(), control }
     }
 
-    /// The handle of this worker, to pause, resume or stop it while it runs and to see what it has done.
+    /// Returns a handle to pause, resume or stop this worker while it runs, and to read its statistics.
     ///
     /// # Examples
     /// ```no_run
@@ -54,19 +54,18 @@ impl<H: Handler> Worker<H> {
         WorkerHandle::new(Arc::clone(&self.control))
     }
 
-    /// Works until `shutdown` is ready or [`WorkerHandle::stop`] is called, the queue stays idle, or
-    /// something fails that retrying does not fix. A server that is unreachable is waited for, also at the start.
+    /// Runs until `shutdown` is ready, [`WorkerHandle::stop`] is called, the queue stays idle, or an error occurs that
+    /// retrying does not fix. If the server is unreachable, the worker waits for it, even at startup.
     ///
     /// # Errors
-    /// [`ErrorKind::Handler`](crate::ErrorKind::Handler) for a message that can be neither handled nor
-    /// dead-lettered; it stays on the queue. [`ErrorKind::Config`](crate::ErrorKind::Config) for settings
-    /// that contradict each other. Otherwise the first such failure: the queue is disabled or missing at the
-    /// start, a permission or a table is missing, the login is rejected. Messages in flight return to the
-    /// queue.
+    /// [`ErrorKind::Handler`](crate::ErrorKind::Handler) for a message that can be neither handled nor dead-lettered;
+    /// it stays on the queue. [`ErrorKind::Config`](crate::ErrorKind::Config) for settings that contradict each other.
+    /// Otherwise the first error that retrying does not fix: the queue is disabled or missing at startup, a permission
+    /// or a table is missing, or the login is rejected. Messages in flight return to the queue.
     ///
     /// # Cancellation
-    /// Dropping the future cancels handlers; their messages return to the queue. Attempts that `with_ledger` has
-    /// counted stay counted; a shutdown takes them back.
+    /// Dropping the future cancels the handlers, and their messages return to the queue. Attempts that `with_ledger`
+    /// has counted stay counted, whereas a graceful shutdown undoes them.
     ///
     /// # Examples
     /// ```no_run
@@ -115,7 +114,7 @@ impl<H: Handler> Worker<H> {
         self.run(async { drop(shutdown.await) }).await
     }
 
-    /// Works until something fails that retrying does not fix, or [`WorkerHandle::stop`] is called.
+    /// Runs until an error occurs that retrying does not fix, or [`WorkerHandle::stop`] is called.
     ///
     /// # Errors
     /// As [`run`](Worker::run).

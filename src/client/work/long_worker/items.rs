@@ -1,5 +1,5 @@
-//! Works off stored messages, one at a time: it does the work under the item's lease, and has the delivery engine
-//! complete or fail the item in a transaction.
+//! Processes stored messages one at a time. It does the work under the item's lease, and then the delivery engine
+//! completes or fails the item in a transaction.
 
 use std::sync::Arc;
 
@@ -64,7 +64,7 @@ impl<H: LongHandler> Duty<JobReader> for ItemWorker<H> {
         self.receiver(engine).await.map(drop)
     }
 
-    /// The reader that stores the messages does that.
+    /// The reader that stores the messages watches the idle time instead.
     fn watches_idle_time(&self) -> bool {
         false
     }

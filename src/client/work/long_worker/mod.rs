@@ -1,9 +1,9 @@
 //! The long worker, for handlers that run too long for an open transaction.
 //!
-//! Messages move from the queue into the table `ssbroker.work_items` and that is committed at once, so no
-//! conversation group stays locked and no transaction open. Work happens under a lease, which a heartbeat
-//! extends; when the holder dies the lease runs out and another worker takes the item over. `storing.rs` fills
-//! the table, and `items.rs` works it off. The leases are those of jobs (`engine/jobs`).
+//! Messages move from the queue into the table `ssbroker.work_items`, and that move is committed immediately. So no
+//! conversation group stays locked and no transaction stays open. The work runs under a lease, which a heartbeat
+//! extends. If the holder dies, the lease expires and another worker takes over the item. `storing.rs` fills the table,
+//! and `items.rs` processes it. Leases work as they do for jobs (`engine/jobs`).
 
 mod items;
 mod storing;
@@ -27,7 +27,7 @@ use crate::client::values::{Backoff, Message, QueueName};
 use items::ItemWorker;
 use storing::Storer;
 
-/// The pauses after failures where the policy has no delay.
+/// The backoff after failures if the policy has no delay.
 const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
 /// Handles messages in two steps: long work without a transaction, and then a short transaction.
@@ -35,15 +35,15 @@ const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs
 /// The work happens at least once: when a process dies or loses its lease, it is done again elsewhere with
 /// [`WorkItem::attempt`] above 1. What `complete` does in the database happens exactly once.
 pub trait LongHandler: Send + Sync + 'static {
-    /// What the work hands on to its completion.
+    /// The value that `work` passes to `complete`.
     type Output: Send;
 
-    /// Does the work, as long as it takes. No transaction is open. Dropped when the lease is lost or a
-    /// shutdown's budget is spent.
+    /// Does the work, which may take any amount of time. No transaction is open. The future is dropped if the lease is
+    /// lost or a shutdown exceeds its budget.
     fn work(&self, item: &WorkItem) -> impl Future<Output = Result<Self::Output, HandlerError>> + Send;
 
-    /// Ends the work in a transaction that also removes the message from the table: replies, business data,
-    /// the end of the conversation.
+    /// Completes the work in a transaction that also removes the message from the table. Use it to reply, write
+    /// business data or end the conversation.
     fn complete(
         &self,
         output: Self::Output,
@@ -60,13 +60,13 @@ pub struct WorkItem {
 }
 
 impl WorkItem {
-    /// The message: one of the application or a conversation timer.
+    /// The message, which is an application message or a conversation timer.
     #[must_use]
     pub fn message(&self) -> &Message {
         &self.message
     }
 
-    /// Which attempt this is, from 1. Above 1 the work may have been done before, in part or whole.
+    /// The number of this attempt, starting at 1. If it is above 1, some or all of the work may already have been done.
     #[must_use]
     pub fn attempt(&self) -> u32 {
         self.attempt
@@ -81,7 +81,7 @@ impl WorkItem {
         self.message.read_body(crate::client::values::Body::to_json)
     }
 
-    /// Why the last attempt failed, if it said so.
+    /// Why the last attempt failed, if a reason was recorded.
     #[must_use]
     pub fn last_reason(&self) -> Option<&str> {
         self.last_reason.as_deref()
@@ -128,15 +128,15 @@ impl<H: LongHandler> LongWorker<H> {
         self
     }
 
-    /// Stop when the queue had no message for this long and no item is left. Until then the queue is read,
-    /// however long an item waits for its next attempt.
+    /// Stops the worker once the queue has had no message for this long and no item is left. Until then the worker
+    /// keeps reading the queue, however long an item waits for its next attempt.
     pub fn drain_then_exit(mut self, idle: Duration) -> Self {
         self.settings.idle = Some(idle);
         self
     }
 
-    /// How long the work in flight may take after a shutdown was asked for (default: 30 s). Then it is
-    /// cancelled and its items are free at once, without an attempt counted.
+    /// How long the work in flight may take after a shutdown is requested (default: 30 s). After that it is cancelled,
+    /// and its items are released immediately without counting an attempt.
     pub fn shutdown_budget(mut self, budget: Duration) -> Self {
         self.settings.shutdown_budget = budget;
         self
@@ -163,27 +163,27 @@ impl<H: LongHandler> LongWorker<H> {
         self
     }
 
-    /// Does not complete messages again that were completed before, as
-    /// [`Worker::skip_repeated`](super::Worker::skip_repeated) does; their work may be done twice.
+    /// Skips the completion of messages that were already completed, as
+    /// [`Worker::skip_repeated`](super::Worker::skip_repeated) does. Their work may still be done twice.
     pub fn skip_repeated(mut self, remember: Duration) -> Self {
         self.settings.remembers_handled = Some(remember);
         self
     }
 
-    /// The handle of this worker, to pause, resume or stop it while it runs and to see what it has done.
+    /// Returns a handle to pause, resume or stop this worker while it runs, and to read its statistics.
     #[must_use]
     pub fn handle(&self) -> WorkerHandle {
         WorkerHandle::new(Arc::clone(&self.control))
     }
 
-    /// Works until `shutdown` is ready or [`WorkerHandle::stop`] is called, nothing is left to do, or
-    /// something fails that retrying does not fix.
+    /// Runs until `shutdown` is ready, [`WorkerHandle::stop`] is called, nothing is left to do, or an error occurs that
+    /// retrying does not fix.
     ///
     /// # Errors
     /// As [`Worker::run`](super::Worker::run).
     ///
     /// # Cancellation
-    /// Dropping the future drops the work in flight; its items are free when their leases have run out.
+    /// Dropping the future drops the work in flight. Its items become available again when their leases expire.
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
         if self.settings.poison.action() != PoisonAction::Park {
             return Err(missing_table("dead_letters")

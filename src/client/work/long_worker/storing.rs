@@ -1,5 +1,4 @@
-//! Moves messages from the queue into the table of work items, as they come. The bodies never leave the
-//! server.
+//! Moves messages from the queue into the table of work items as they arrive. The bodies never leave the server.
 
 use std::sync::Arc;
 
