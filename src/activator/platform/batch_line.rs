@@ -1,9 +1,9 @@
 //! Quotes arguments so that a Windows batch file receives them unchanged. Pure.
 
-/// The line by which the command interpreter of Windows runs a batch file with exactly these arguments.
+/// Builds the `cmd.exe` command line that runs a batch file with exactly these arguments.
 ///
-/// The interpreter reads a line in its own way before the file gets its arguments. Between quotes only `%` means
-/// something to it; that is kept from naming a variable by an empty piece of one that always exists.
+/// `cmd.exe` parses the line by its own rules before the file gets its arguments. Inside quotes only `%` is special. To
+/// stop it from starting a variable name, an empty substring of `%cd%`, which always exists, is inserted.
 pub(crate) fn batch_line(script: &str, words: &[&str]) -> Result<String, String> {
     if script.contains('"') || script.contains('%') {
         return Err(format!("a batch file cannot be run by a path with quotes or percent signs: {script}"));

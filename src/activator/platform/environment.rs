@@ -1,4 +1,4 @@
-//! The variables of a new process: many that all processes share, and a few of its own.
+//! The environment of a new process: a large shared set of variables, plus a few of its own.
 //!
 //! The shared variables are not copied for each launch. Pure.
 
@@ -7,7 +7,7 @@ use std::ffi::{OsStr, OsString};
 use std::fmt;
 use std::sync::Arc;
 
-/// Variables by their names. Values may be secrets, so only names are shown.
+/// Environment variables by name. Values may be secrets, so `Debug` shows only the names.
 #[derive(Clone, Default)]
 pub(crate) struct Environment {
     shared: Arc<BTreeMap<OsString, OsString>>,
@@ -15,7 +15,7 @@ pub(crate) struct Environment {
 }
 
 impl Environment {
-    /// The same with these variables, which take the place of earlier ones of their names.
+    /// Returns a copy with these variables added. They replace existing variables with the same names.
     pub(crate) fn with(&self, variables: impl IntoIterator<Item = (OsString, OsString)>) -> Self {
         let mut extended = self.clone();
         extended.own.extend(variables);
@@ -27,7 +27,7 @@ impl Environment {
         self.own.get(name).or_else(|| self.shared.get(name)).map(OsString::as_os_str)
     }
 
-    /// Names and values in the order of the names, as Windows wants them.
+    /// Names and values sorted by name, as Windows requires.
     pub(crate) fn variables(&self) -> Vec<(&OsString, &OsString)> {
         let mut all = Vec::with_capacity(self.shared.len() + self.own.len());
         let mut shared = self.shared.iter().peekable();

@@ -35,7 +35,7 @@ pub(crate) use system::standard_input;
 #[cfg(test)]
 pub(crate) use system::testing;
 
-// For an activator that starts with the system.
+// For running the activator as a system service.
 pub(crate) use system::{
     has_event_log, install_service, log_event, remove_service, run_service, service_report, start_service,
     stop_service,
@@ -50,25 +50,25 @@ pub(crate) use system::{ignore_polite_signals, kill, kill_group, spawn_guard, up
 use std::ffi::OsString;
 use std::path::PathBuf;
 
-/// The pipe that standard output is.
+/// The state of the pipe that standard output is connected to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct OutputPipe {
     /// Bytes that have been written but not yet read.
     pub(crate) unread: u64,
-    /// Whether anybody could still read them.
+    /// Whether the read end is still open.
     pub(crate) has_reader: bool,
 }
 
-/// A program and all that its process begins with; nothing is inherited but the working folder, the mask for
-/// new files, limits and the user.
+/// A program to start, with its arguments and environment. The process inherits only the working directory, umask,
+/// resource limits and user.
 #[derive(Debug)]
 pub(crate) struct Program {
-    /// A path; it is not looked up.
+    /// The program's path. It is not looked up on `PATH`.
     pub(crate) path: PathBuf,
     /// The program name that the process sees, followed by its arguments.
     pub(crate) arguments: Vec<OsString>,
     pub(crate) environment: Environment,
-    /// Whether it leads a session of its own. On Windows each does what comes nearest.
+    /// Whether the process leads a new session. Ignored on Windows, where every process gets the nearest equivalent.
     #[cfg_attr(windows, allow(dead_code, reason = "there are no sessions to choose from"))]
     pub(crate) leads_session: bool,
 }
@@ -84,38 +84,38 @@ pub(crate) struct Streams {
 /// The state that is reported to a service manager.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ServiceState {
-    /// It does its work.
+    /// The activator has started and is working.
     Ready,
-    /// It still does.
+    /// The activator is still working (a watchdog heartbeat).
     Alive,
-    /// It reads its configuration again.
+    /// The activator is reloading its configuration.
     Reloading,
-    /// It comes to its end.
+    /// The activator is shutting down.
     Stopping,
 }
 
-/// An activator that is to start with the system.
+/// The definition of a system service that starts the activator at boot.
 #[cfg_attr(unix, allow(dead_code, reason = "launchd needs no password, and systemd nothing of this"))]
 pub(crate) struct Service {
-    /// By which it is started, stopped and removed.
+    /// The name used to start, stop and remove the service.
     pub(crate) name: String,
     pub(crate) program: PathBuf,
     pub(crate) arguments: Vec<OsString>,
     /// The account that runs the service. `None` means the system's default.
     pub(crate) account: Option<String>,
-    /// Of the account, where it has one.
+    /// The account's password, if it has one.
     pub(crate) password: Option<String>,
 }
 
-/// How a service does.
+/// The status of a service.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct ServiceReport {
     pub(crate) is_running: bool,
-    /// What follows its name in a sentence.
+    /// The status as a phrase that follows the service's name, such as "is stopped".
     pub(crate) text: String,
 }
 
-/// How much a line in the system's log matters.
+/// The severity of an entry in the system's event log.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Severity {
     Warning,

@@ -15,9 +15,9 @@ pub(super) struct Daemon<'a> {
     pub(super) log: &'a str,
 }
 
-/// The list of a daemon that starts with the system, and again when it ends.
+/// The property list for a daemon that starts at boot and restarts when it exits.
 ///
-/// It has time for an orderly stop, and handlers outlive its death, as under systemd.
+/// The daemon gets time for a graceful shutdown, and its handlers survive its crash, as under systemd.
 pub(super) fn property_list(daemon: &Daemon<'_>) -> String {
     let mut entries = format!("  <key>Label</key>\n  <string>{}</string>\n", escaped(daemon.label));
     entries.push_str("  <key>ProgramArguments</key>\n  <array>\n");

@@ -22,37 +22,37 @@ pub const SUBCOMMAND: &str = "launch-handler";
 /// Exit code of the subcommand when the handler could not be started, as shells use it.
 pub const EXIT_CODE: u8 = 127;
 
-/// Written when nothing but the start of the program itself is left to do.
+/// Written when set-up is complete and only the exec remains.
 pub(super) const BEFORE_EXEC: &str = "starting\n";
 /// Written before the reason of a failure.
 pub(super) const FAILED: &str = "failed: ";
 
-/// What a handler finds when it begins; `None` leaves what the daemon has.
+/// The process settings that a handler starts with. `None` inherits the daemon's setting.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Surroundings {
     /// File to which standard error is appended.
     pub standard_error: PathBuf,
     /// Working folder.
     pub work_dir: Option<PathBuf>,
-    /// User number.
+    /// User id.
     pub uid: Option<u32>,
-    /// Group number.
+    /// Group id.
     pub gid: Option<u32>,
-    /// All groups; set together with `uid` and `gid`, an empty list only without them.
+    /// All groups. Set together with `uid` and `gid`, and empty only if those are not set.
     pub groups: Vec<u32>,
     /// File mode creation mask.
     pub umask: Option<u32>,
-    /// Most bytes of private memory (RLIMIT_DATA), which unlike the address space leaves room for what a
-    /// run-time environment reserves and never uses.
+    /// The limit on private memory in bytes (`RLIMIT_DATA`). Unlike an address space limit, it does not count memory
+    /// that a language runtime reserves but never uses.
     pub memory: Option<u64>,
-    /// Most seconds of processor time (RLIMIT_CPU).
+    /// The limit on CPU time in seconds (`RLIMIT_CPU`).
     pub cpu: Option<u64>,
-    /// Most open files (RLIMIT_NOFILE).
+    /// The limit on open files (`RLIMIT_NOFILE`).
     pub files: Option<u64>,
 }
 
 impl Surroundings {
-    /// Whether there is nothing to set up but what every start of a process can.
+    /// Whether a direct spawn is enough, with no set-up by the trampoline.
     pub(crate) fn are_plain(&self) -> bool {
         let Self { standard_error: _, work_dir, uid, gid, groups, umask, memory, cpu, files } = self;
         let ids = uid.is_none() && gid.is_none() && groups.is_empty();
@@ -60,7 +60,7 @@ impl Surroundings {
         ids && limits && umask.is_none() && work_dir.is_none()
     }
 
-    /// The arguments with which the trampoline is to be called, subcommand included.
+    /// The trampoline's command-line arguments, including the subcommand.
     pub(crate) fn call(&self, program: &Path, arguments: impl IntoIterator<Item = String>) -> Vec<OsString> {
         let mut all = vec![OsString::from(SUBCOMMAND), "--standard-error".into()];
         all.push(self.standard_error.clone().into());
@@ -107,30 +107,29 @@ impl Error for HandoverError {
     }
 }
 
-/// Turns this process into the handler: `command` is its program, a path or a bare name that is looked up on
-/// `PATH`, and its arguments, which are passed on exactly. Standard input and output are the handler's
-/// already.
+/// Turns this process into the handler. `command` starts with the program, which is a path or a bare name to look up on
+/// `PATH`. The remaining items are its arguments, which are passed on unchanged. Standard input and output must already
+/// be those of the handler.
 ///
-/// Returns only on failure, after reporting it to the daemon. The caller must then exit with [`EXIT_CODE`]. It
-/// changes the session, user and working directory of the process, so only the subcommand calls it, on a single
-/// thread.
+/// Returns only on failure, after reporting it to the daemon. The caller must then exit with [`EXIT_CODE`]. It changes
+/// the session, user and working directory of the process, so only the subcommand calls it, on a single thread.
 pub fn exec_handler(surroundings: &Surroundings, command: &[OsString]) -> HandoverError {
     super::system::exec_handler(surroundings, command)
 }
 
-/// What the daemon reads from the status channel, up to its end.
+/// The outcome that the daemon reads from the status channel.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Handover {
     /// The handler's program runs.
     Done,
     /// It could not be started, for this reason.
     Failed(String),
-    /// The trampoline ended without a word.
+    /// The trampoline exited without reporting a result.
     Died,
 }
 
 impl Handover {
-    /// Reads the whole report.
+    /// Parses a complete report.
     pub(crate) fn read(report: &[u8]) -> Self {
         let text = String::from_utf8_lossy(report);
         let rest = text.strip_prefix(BEFORE_EXEC);

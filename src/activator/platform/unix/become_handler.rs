@@ -34,7 +34,8 @@ pub(crate) fn exec_handler(surroundings: &Surroundings, command: &[OsString]) ->
     error
 }
 
-/// The status channel as a descriptor of its own, which the system closes when the handler's program starts.
+/// Duplicates the status channel from stderr. The copy is close-on-exec, so it closes when the handler's program
+/// starts.
 fn take_status() -> io::Result<UnixStream> {
     let status = UnixStream::from(io::stderr().as_fd().try_clone_to_owned()?);
     // Fails for anything that is not a socket, such as a terminal.
@@ -54,7 +55,7 @@ fn become_handler(
         Ok(errors) => errors,
         Err(error) => return error,
     };
-    // The system would have a shell read it.
+    // Reject a Windows program here. Otherwise exec would fall back to running it as a shell script.
     if let Some(reason) = foreign(Path::new(program)) {
         let doing = format!("start {}", Path::new(program).display());
         return failed(doing)(io::Error::other(reason));
@@ -100,7 +101,7 @@ fn set_limits(surroundings: &Surroundings) -> Result<(), HandoverError> {
     Ok(())
 }
 
-/// A hard limit that is lower already stays, where it leaves room for the soft one.
+/// Sets a resource limit. An existing lower hard limit is kept, as long as it is not below `soft`.
 fn set_limit(resource: Resource, soft: u64, hard: u64) -> rustix::io::Result<()> {
     let present = getrlimit(resource).maximum.filter(|present| (soft..hard).contains(present));
     let maximum = Some(present.unwrap_or(hard));
@@ -113,7 +114,7 @@ fn switch_user(surroundings: &Surroundings) -> Result<(), HandoverError> {
         .map_err(|(doing, source)| HandoverError { doing: doing.to_owned(), source })
 }
 
-/// "No such file" for a file that is plainly there means the interpreter it names.
+/// If exec reports "No such file" for a file that exists, the missing file is probably its interpreter.
 fn hint(program: &OsStr, error: &io::Error) -> &'static str {
     let is_there = Path::new(program).is_absolute() && Path::new(program).exists();
     match error.kind() {

@@ -9,19 +9,19 @@ use tokio::net::{UnixListener, UnixStream};
 /// A client's connection, on the daemon's side.
 pub(crate) type Caller = UnixStream;
 
-/// A socket that is removed with its server.
+/// The listening socket. Dropping it removes the socket file.
 #[derive(Debug)]
 pub(crate) struct ControlChannel {
     listener: UnixListener,
     path: PathBuf,
 }
 
-/// Where the channel of a daemon with this state folder is.
+/// The socket path of the daemon that uses this state folder.
 pub(crate) fn control_path(state_dir: &Path) -> PathBuf {
     state_dir.join("activator.sock")
 }
 
-/// Reaches the daemon that listens there.
+/// Connects to the daemon that listens on `path`.
 pub(crate) async fn call(path: &Path) -> io::Result<UnixStream> {
     UnixStream::connect(path).await
 }
@@ -38,7 +38,8 @@ impl ControlChannel {
         Ok(Self { listener, path: path.to_owned() })
     }
 
-    /// The next client that is root or this user: the mode of the socket came after its making.
+    /// Accepts the next client, and rejects it unless it is root or this user. The check is needed because the socket's
+    /// permissions are set only after it is created.
     pub(crate) async fn accept(&mut self) -> io::Result<UnixStream> {
         let (stream, _) = self.listener.accept().await?;
         let client = stream.peer_cred()?.uid();
@@ -54,7 +55,7 @@ impl ControlChannel {
 
 impl Drop for ControlChannel {
     fn drop(&mut self) {
-        // One that stays is removed by the next daemon.
+        // If this fails, the next daemon removes the socket.
         let _ = fs::remove_file(&self.path);
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::activator::platform::Severity;
 
-/// No.
+/// Always false on Unix.
 pub(crate) fn has_event_log() -> bool {
     false
 }

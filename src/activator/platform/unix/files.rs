@@ -8,7 +8,7 @@ use std::path::Path;
 
 const PRIVATE_FILE: u32 = 0o600;
 const PRIVATE_FOLDER: u32 = 0o700;
-/// Others may pass through to what is theirs, and list nothing.
+/// Other users may traverse the folder to reach their own files, but cannot list it.
 const PASSABLE_FOLDER: u32 = 0o711;
 
 /// The default state folder.
@@ -32,12 +32,12 @@ pub(crate) fn make_private_folder(dir: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(PRIVATE_FOLDER).create(dir)
 }
 
-/// As [`make_private_folder`], but a handler with an account of its own can open what is its own in there.
+/// Like [`make_private_folder`], but a handler that runs as another user can open its own files in the folder.
 pub(crate) fn make_passable_folder(dir: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(PASSABLE_FOLDER).create(dir)
 }
 
-/// Forces to disk which files a folder has.
+/// Syncs a folder's entries to disk.
 pub(crate) fn sync_folder(dir: &Path) -> io::Result<()> {
     File::open(dir)?.sync_all()
 }
@@ -57,7 +57,7 @@ pub(crate) fn unlock(file: &File) -> io::Result<()> {
     Ok(flock(file, FlockOperation::Unlock)?)
 }
 
-/// Gives a file to a user and a group.
+/// Changes a file's owner and group.
 pub(crate) fn give_to(file: &File, (uid, gid): (u32, u32)) -> io::Result<()> {
     fchown(file, Some(uid), Some(gid))
 }

@@ -8,8 +8,8 @@ use std::io::Read;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-/// The program's file as it is now. `None` if there is none, or for a bare name that is looked up on the
-/// `PATH`.
+/// A stamp of the program file's current version. `None` if the file is missing or the path is not absolute, such as a
+/// bare name that is looked up on `PATH`.
 pub(crate) fn image_stamp(program: &Path) -> Option<ImageStamp> {
     let metadata = program.is_absolute().then(|| fs::metadata(program).ok())??;
     Some(ImageStamp { inode: metadata.ino(), changed: (metadata.ctime(), metadata.ctime_nsec()) })
@@ -29,7 +29,7 @@ pub(crate) fn unfit_program(path: &Path) -> Option<String> {
     }
 }
 
-/// Why this system cannot run a file that is a program for another one.
+/// Returns an explanation if the file is a Windows program, which this system cannot run.
 pub(crate) fn foreign(program: &Path) -> Option<String> {
     if !program.is_file() {
         return None;
@@ -53,12 +53,12 @@ pub(crate) fn foreign(program: &Path) -> Option<String> {
     })
 }
 
-/// The files that a bare name may mean, in the folders of a `PATH`.
+/// The candidate files for a bare program name, in the folders of a `PATH`.
 pub(crate) fn program_files(folders: &OsStr, name: &Path) -> impl Iterator<Item = PathBuf> {
     std::env::split_paths(folders).map(move |folder| folder.join(name))
 }
 
-/// The name of a variable of the environment, as the system compares it.
+/// Normalizes the name of an environment variable for comparison. Unix names are case-sensitive, so it is unchanged.
 pub(crate) fn variable(name: &str) -> OsString {
     name.into()
 }

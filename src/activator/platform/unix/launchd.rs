@@ -7,11 +7,11 @@ use std::io;
 use std::path::PathBuf;
 use std::process::{Command, Output};
 
-/// Those of the system itself, which only root may change.
+/// The folder for system-wide daemons, which only root may change.
 const FOLDER: &str = "/Library/LaunchDaemons";
 const LOGS: &str = "/Library/Logs";
 
-/// Has the activator start with the system; it is not started yet.
+/// Registers the activator to start at boot. Does not start it now.
 pub(crate) fn install_service(service: &Service) -> io::Result<()> {
     let words =
         std::iter::once(service.program.as_os_str()).chain(service.arguments.iter().map(AsRef::as_ref));
@@ -43,7 +43,7 @@ pub(crate) fn stop_service(name: &str) -> io::Result<()> {
     done(&launchctl(&["bootout", &target(name)])?)
 }
 
-/// Stops the activator if it runs, and forgets it.
+/// Stops the service if it is running, and unregisters it.
 pub(crate) fn remove_service(name: &str) -> io::Result<()> {
     let file = file(name);
     fs::metadata(&file)?;
@@ -60,7 +60,7 @@ pub(crate) fn service_report(name: &str) -> io::Result<ServiceReport> {
     Ok(ServiceReport { is_running, text: text.to_owned() })
 }
 
-/// Does `work`: launchd starts the activator as any other program, and has it stop by SIGTERM.
+/// Just calls `work`, because launchd starts the activator like any other program and stops it with SIGTERM.
 pub(crate) fn run_service(_name: &str, work: impl FnOnce() -> u8 + Send + 'static) -> io::Result<()> {
     // The program reports its own outcome.
     let _ = work();

@@ -20,8 +20,8 @@ use super::processes::{is_running, raw, unless_gone};
 /// musl, with this number in both; nix has no name for it.
 pub(super) const SPAWN_SETSID: i32 = 0x80;
 
-/// The program this process runs. The link stays good when the file is replaced by a newer version meanwhile,
-/// so a daemon always launches through the trampoline it was built with.
+/// The path of this process's program. The link stays valid when the file is replaced by a newer version, so a daemon
+/// always uses the trampoline it was built with.
 pub(crate) fn own_program() -> io::Result<PathBuf> {
     Ok(PathBuf::from("/proc/self/exe"))
 }
@@ -32,20 +32,20 @@ pub(crate) fn host_name() -> String {
     name.trim_end().to_owned()
 }
 
-/// Time since the machine was started, with the time in which it slept.
+/// Time since boot, including time spent suspended.
 pub(crate) fn uptime() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::Boottime);
-    // Both are positive, and the second part is below a second.
+    // Both fields are non-negative, and `tv_nsec` is less than a second.
     Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap_or_default())
 }
 
-/// Whether orphans become children of this process: it is the first of its container, or asked for them.
+/// Whether orphans become children of this process, because it is process 1 of a container or a subreaper.
 pub(crate) fn inherits_orphans() -> bool {
     std::process::id() == 1 || rustix::process::child_subreaper().is_ok_and(|reaper| reaper.is_some())
 }
 
-/// Gives this process, which has one thread, another user; with an error comes what failed. Groups first, since
-/// the user that is switched to may not change them any more.
+/// Switches this single-threaded process to another user. An error names the step that failed. Groups are set first,
+/// because the new user may not be allowed to change them.
 pub(super) fn become_user(uid: u32, gid: u32, groups: &[u32]) -> Result<(), (&'static str, io::Error)> {
     let groups: Vec<Gid> = groups.iter().map(|gid| Gid::from_raw(*gid)).collect();
     set_thread_groups(&groups).map_err(|error| ("set the groups", error.into()))?;
@@ -54,7 +54,7 @@ pub(super) fn become_user(uid: u32, gid: u32, groups: &[u32]) -> Result<(), (&'s
     set_thread_res_uid(uid, uid, uid).map_err(|error| ("set the user", error.into()))
 }
 
-/// Sets the mask for new files.
+/// Sets the umask.
 pub(super) fn set_mask(mask: u32) {
     rustix::process::umask(Mode::from_raw_mode(mask));
 }
@@ -63,7 +63,7 @@ pub(super) fn set_mask(mask: u32) {
 /// forbids them.
 pub(super) async fn waited_for(process: &Process) -> bool {
     let opened = raw(process.pid).and_then(|pid| Ok(pidfd_open(pid, PidfdFlags::empty())?));
-    // Looked at after the descriptor is open: from here on the id cannot pass to another process unnoticed.
+    // Check after opening the pidfd, so that reuse of the process id cannot go unnoticed.
     if !is_running(process) {
         return true;
     }
@@ -111,14 +111,14 @@ impl Stat {
     }
 }
 
-/// What the system knows of the process that has this id now.
+/// Reads the status of the process that currently has this id.
 pub(super) fn stat(pid: u32) -> io::Result<Stat> {
     let text = fs::read(format!("/proc/{pid}/stat"))?;
     Stat::parse(&String::from_utf8_lossy(&text))
         .ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "/proc/PID/stat has an unexpected format"))
 }
 
-/// Read once: it is the same for as long as anything can ask.
+/// The id of the current boot. It is cached, because it cannot change while this process runs.
 pub(super) fn boot_id() -> io::Result<&'static str> {
     static READ: OnceLock<String> = OnceLock::new();
     if let Some(read) = READ.get() {
@@ -128,14 +128,15 @@ pub(super) fn boot_id() -> io::Result<&'static str> {
     Ok(READ.get_or_init(|| text.trim_end().to_owned()))
 }
 
-/// Whether a process was started with this variable, `name=value`. Only those of the same user can be seen.
+/// Whether a process was started with this variable, given as `name=value`. Only processes of the same user can be
+/// inspected.
 pub(super) fn has_variable(pid: u32, variable: &[u8]) -> bool {
     let environment = fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
     environment.split(|byte| *byte == 0).any(|one| one == variable)
 }
 
-/// Kills a process that still is what it was taken for. The descriptor is opened first, so the id cannot pass
-/// to another process between the look and the signal.
+/// Kills a process if `is_it` confirms its identity. The pidfd is opened first, so the signal cannot reach another
+/// process that reuses the id after the check.
 pub(super) fn kill_if(pid: u32, is_it: impl Fn(u32) -> bool) -> io::Result<()> {
     let Ok(descriptor) = pidfd_open(raw(pid)?, PidfdFlags::empty()) else { return Ok(()) };
     if !is_it(pid) {
@@ -144,13 +145,13 @@ pub(super) fn kill_if(pid: u32, is_it: impl Fn(u32) -> bool) -> io::Result<()> {
     unless_gone(pidfd_send_signal(&descriptor, Signal::KILL))
 }
 
-/// Every process there is.
+/// The ids of all processes.
 pub(super) fn pids() -> impl Iterator<Item = u32> {
     let entries = fs::read_dir("/proc").into_iter().flatten();
     entries.filter_map(|entry| entry.ok()?.file_name().to_str()?.parse::<u32>().ok())
 }
 
-/// Whether a process is about to become a handler, by its first argument.
+/// Whether a process is still the trampoline, judging by its first argument.
 pub(super) fn is_trampoline(pid: u32) -> bool {
     let command_line = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
     command_line.split(|byte| *byte == 0).nth(1) == Some(SUBCOMMAND.as_bytes())

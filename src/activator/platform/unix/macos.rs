@@ -15,7 +15,7 @@ use sysinfo::{Pid, ProcessRefreshKind, ProcessStatus, ProcessesToUpdate, System,
 /// Makes the process that posix_spawn starts the leader of a new session (`POSIX_SPAWN_SETSID` in `spawn.h`).
 pub(super) const SPAWN_SETSID: i32 = 0x0400;
 
-/// The program this process runs. A file that is replaced by a newer version meanwhile is started as that.
+/// The path of this process's program. If the file is replaced by a newer version, later launches run the new version.
 pub(crate) fn own_program() -> io::Result<PathBuf> {
     std::env::current_exe()
 }
@@ -25,14 +25,14 @@ pub(crate) fn host_name() -> String {
     System::host_name().unwrap_or_default()
 }
 
-/// Time since the machine was started.
+/// Time since boot.
 pub(crate) fn uptime() -> Duration {
     let time = rustix::time::clock_gettime(rustix::time::ClockId::Monotonic);
-    // Both are positive, and the second part is below a second.
+    // Both fields are non-negative, and `tv_nsec` is less than a second.
     Duration::new(time.tv_sec.unsigned_abs(), u32::try_from(time.tv_nsec).unwrap_or_default())
 }
 
-/// Orphans go to launchd.
+/// Always false: launchd inherits orphans.
 pub(crate) fn inherits_orphans() -> bool {
     false
 }
@@ -42,8 +42,8 @@ pub(super) async fn waited_for(_process: &Process) -> bool {
     false
 }
 
-/// Gives this process another user; with an error comes what failed. Groups first, since the user that is
-/// switched to may not change them any more.
+/// Switches this process to another user. An error names the step that failed. Groups are set first, because the new
+/// user may not be allowed to change them.
 pub(super) fn become_user(uid: u32, gid: u32, groups: &[u32]) -> Result<(), (&'static str, io::Error)> {
     set_groups(groups).map_err(|error| ("set the groups", error))?;
     setgid(Gid::from_raw(gid)).map_err(|error| ("set the group", error.into()))?;
@@ -53,20 +53,20 @@ pub(super) fn become_user(uid: u32, gid: u32, groups: &[u32]) -> Result<(), (&'s
 #[expect(unsafe_code, reason = "no crate has this call for macOS")]
 fn set_groups(groups: &[u32]) -> io::Result<()> {
     let count = groups.len().try_into().map_err(|_| io::Error::from(io::ErrorKind::InvalidInput))?;
-    // SAFETY: the numbers are as many as is said.
+    // SAFETY: `groups` has exactly `count` elements.
     match unsafe { nix::libc::setgroups(count, groups.as_ptr()) } {
         0 => Ok(()),
         _ => Err(io::Error::last_os_error()),
     }
 }
 
-/// Sets the mask for new files.
+/// Sets the umask.
 pub(super) fn set_mask(mask: u32) {
-    // It has nine bits.
+    // A umask has only nine bits, so the cast loses nothing.
     rustix::process::umask(Mode::from_raw_mode(mask as u16));
 }
 
-/// What matters here of a process.
+/// The process details that this module needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Stat {
     has_ended: bool,
@@ -83,7 +83,7 @@ impl Stat {
     }
 }
 
-/// What the system knows of the process that has this id now.
+/// Reads the status of the process that currently has this id.
 pub(super) fn stat(pid: u32) -> io::Result<Stat> {
     let system = look(ProcessesToUpdate::Some(&[Pid::from_u32(pid)]), ProcessRefreshKind::nothing());
     let process =
@@ -103,7 +103,8 @@ pub(super) fn boot_id() -> io::Result<&'static str> {
     Ok("")
 }
 
-/// Whether a process was started with this variable, `name=value`. Only those of the same user can be seen.
+/// Whether a process was started with this variable, given as `name=value`. Only processes of the same user can be
+/// inspected.
 pub(super) fn has_variable(pid: u32, variable: &[u8]) -> bool {
     let pid = Pid::from_u32(pid);
     let kind = ProcessRefreshKind::nothing().with_environ(UpdateKind::Always);
@@ -112,13 +113,13 @@ pub(super) fn has_variable(pid: u32, variable: &[u8]) -> bool {
     environment.iter().any(|one| one.as_encoded_bytes() == variable)
 }
 
-/// Every process there is.
+/// The ids of all processes.
 pub(super) fn pids() -> impl Iterator<Item = u32> {
     let system = look(ProcessesToUpdate::All, ProcessRefreshKind::nothing());
     system.processes().keys().map(|pid| pid.as_u32()).collect::<Vec<_>>().into_iter()
 }
 
-/// Whether a process is about to become a handler, by its first argument.
+/// Whether a process is still the trampoline, judging by its first argument.
 pub(super) fn is_trampoline(pid: u32) -> bool {
     let pid = Pid::from_u32(pid);
     let kind = ProcessRefreshKind::nothing().with_cmd(UpdateKind::Always);
@@ -126,8 +127,8 @@ pub(super) fn is_trampoline(pid: u32) -> bool {
     system.process(pid).is_some_and(|process| process.cmd().get(1).is_some_and(|first| first == SUBCOMMAND))
 }
 
-/// Kills a process that still is what it was taken for. It is looked at immediately before, since no descriptor
-/// keeps its id from passing to another one.
+/// Kills a process if `is_it` confirms its identity. The check comes immediately before the signal, because macOS has
+/// no pidfd to protect against reuse of the id.
 pub(super) fn kill_if(pid: u32, is_it: impl Fn(u32) -> bool) -> io::Result<()> {
     if is_it(pid) { unless_gone(kill_process(raw(pid)?, Signal::KILL)) } else { Ok(()) }
 }

@@ -6,7 +6,7 @@ mod channel;
 mod event_log;
 mod files;
 mod image;
-// With the tests of Linux, too, where the compiler can look at it.
+// Also built for tests on Linux, so that the compiler checks it there.
 #[cfg(any(not(target_os = "linux"), test))]
 #[cfg_attr(target_os = "linux", allow(dead_code, reason = "systemd is used there"))]
 mod launchd;
@@ -68,7 +68,7 @@ use crate::activator::launch::LaunchId;
 use crate::activator::platform::trampoline::Surroundings;
 use crate::activator::platform::{Program, Streams};
 
-/// Starts a program and returns its process id. A helper process has set up its surroundings.
+/// Starts a program and returns its process id. `_surroundings` is unused, because on Unix the trampoline applies it.
 pub(crate) fn spawn(
     program: &Program,
     _launch: LaunchId,

@@ -10,7 +10,7 @@ use rustix::stdio::stdout;
 
 use crate::activator::platform::OutputPipe;
 
-/// Returns `None` if it is not a pipe, or the system cannot say.
+/// The state of the pipe on standard output. Returns `None` if it is not a pipe, or its state cannot be queried.
 pub(crate) fn output_pipe() -> Option<OutputPipe> {
     let output = stdout();
     let kind = FileType::from_raw_mode(fstat(output).ok()?.st_mode);
@@ -29,7 +29,7 @@ pub(crate) fn standard_input() -> io::Result<File> {
     io::stdin().as_fd().try_clone_to_owned().map(File::from)
 }
 
-/// Standard output, where each write says how much of it was taken.
+/// Unbuffered standard output, so that each write returns how many bytes were really written.
 pub(crate) fn unbuffered_output() -> io::Result<impl io::Write> {
     io::stdout().as_fd().try_clone_to_owned().map(File::from)
 }

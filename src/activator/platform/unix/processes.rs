@@ -1,7 +1,7 @@
-//! Processes by their identity: signals to process groups, the whole tree of a launch, and the end of each.
+//! Identifies processes, signals process groups, kills the process tree of a launch, and waits for exits.
 //!
-//! Process ids are reused, so every function here also compares the start time. An identity that must survive a
-//! reboot includes the boot too. `system` supplies the facts about processes.
+//! Process ids are reused, so functions that take a `Process` also compare the start time. An identity that must
+//! survive a reboot includes the boot id too. `system` supplies the facts about processes.
 
 use super::system::{self, boot_id, has_variable, is_trampoline, kill_if, pids, stat};
 use crate::activator::launch::{LaunchId, Outcome, Process};
@@ -14,7 +14,7 @@ use tokio::signal::unix::{SignalKind, signal};
 /// How often a process is polled where the system does not report its exit.
 const POLL: Duration = Duration::from_secs(1);
 
-/// How often a killed process tree is looked at for more to kill.
+/// The maximum number of times a killed process tree is searched for survivors.
 const KILL_ROUNDS: u32 = 20;
 
 /// The identity of the process that has `pid` now.
@@ -22,7 +22,7 @@ pub(crate) fn identify(pid: u32) -> io::Result<Process> {
     Ok(Process { pid, start_time: stat(pid)?.start_time, boot_id: boot_id()?.to_owned() })
 }
 
-/// Whether exactly this process still runs. One that has ended and is not yet reaped does not.
+/// Whether this exact process is still running. A zombie does not count as running.
 pub(crate) fn is_running(process: &Process) -> bool {
     let same_boot = boot_id().is_ok_and(|boot_id| boot_id == process.boot_id);
     same_boot
@@ -39,13 +39,13 @@ pub(crate) fn find_launched(launch: LaunchId) -> Option<Process> {
     launched.filter_map(|pid| identify(pid).ok()).min_by_key(|process| process.start_time)
 }
 
-/// Asks a handler and what it has started to end, by SIGTERM to its process group.
+/// Asks a handler and its children to exit, by sending SIGTERM to its process group.
 pub(crate) fn ask_to_end(process: &Process, _launch: LaunchId) -> io::Result<()> {
     signal_group(process, Signal::TERM)
 }
 
-/// Signals the process group led by `process`, and with it whatever the handler has started. Does nothing
-/// when the id belongs to another process by now, and nothing when the group is empty.
+/// Signals the process group led by `process`, which includes the handler's children. Does nothing if the id now
+/// belongs to another process, or if the group is empty.
 fn signal_group(process: &Process, signal: Signal) -> io::Result<()> {
     if stat(process.pid).is_ok_and(|stat| stat.start_time != process.start_time) {
         return Ok(());
@@ -53,9 +53,9 @@ fn signal_group(process: &Process, signal: Signal) -> io::Result<()> {
     unless_gone(kill_process_group(raw(process.pid)?, signal))
 }
 
-/// Kills everything that a launch has started and that can be found: its process group, what left the group
-/// and stayed in the session, and what left both but still bears the launch id in its environment. Looks
-/// again until nothing is left, since what is to be killed may be starting something.
+/// Kills every process of a launch that can be found: its process group, other processes in its session, and any
+/// process that has the launch id in its environment. Those processes may be starting others, so the search repeats
+/// until it finds none, at most `KILL_ROUNDS` times.
 pub(crate) fn kill_tree(process: &Process, launch: LaunchId) -> io::Result<()> {
     signal_group(process, Signal::KILL)?;
     let mark = mark(launch);
@@ -72,7 +72,7 @@ pub(crate) fn kill_tree(process: &Process, launch: LaunchId) -> io::Result<()> {
     Ok(())
 }
 
-/// What a process that has ended leaves running in its session.
+/// The processes still running in the session of a process that has exited.
 pub(crate) fn leftovers(process: &Process, _launch: LaunchId) -> Vec<u32> {
     pids().filter(|pid| is_member(*pid, process)).collect()
 }
@@ -82,21 +82,21 @@ pub(crate) fn kill_group(process: &Process) -> io::Result<()> {
     signal_group(process, Signal::KILL)
 }
 
-/// Kills exactly this process, and nothing of its group.
+/// Kills only this process, not its group.
 pub(crate) fn kill(process: &Process) {
     // It has already exited, or belongs to another user.
     let _ = kill_if(process.pid, |_| is_running(process));
 }
 
-/// Waits for the end of a child on the calling thread.
+/// Blocks the calling thread until a child exits.
 pub(crate) fn wait_for_child(pid: u32) {
     let _ = raw(pid).map(|pid| waitpid(Some(pid), WaitOptions::empty()));
 }
 
-/// Kills a child with its process group, if it leads one, and waits for its end.
+/// Kills a child with its process group, if it leads one, and waits for it to exit.
 pub(crate) fn end_child(pid: u32) {
     let Ok(pid) = raw(pid) else { return };
-    // Not reaped yet, so the number is still its own.
+    // The child is not reaped yet, so its id cannot have been reused.
     let _ = kill_process_group(pid, Signal::KILL);
     let _ = kill_process(pid, Signal::KILL);
     let _ = waitpid(Some(pid), WaitOptions::empty());
@@ -104,7 +104,7 @@ pub(crate) fn end_child(pid: u32) {
 
 /// Reaps a child that has ended. `None` if it still runs, or is not a child of this process.
 pub(crate) fn reap(process: &Process) -> Option<Outcome> {
-    // Of one that was reaped elsewhere the id may be that of another child by now.
+    // If the process was reaped elsewhere, its id may now belong to another child.
     stat(process.pid).ok().filter(|stat| stat.start_time == process.start_time)?;
     let (_, status) = waitpid(Some(raw(process.pid).ok()?), WaitOptions::NOHANG).ok()??;
     let code = status.exit_status().map(Outcome::Code);
@@ -136,9 +136,8 @@ pub(crate) async fn ended(process: &Process) {
     }
 }
 
-/// Whether a process belongs to the session that `leader` led, and runs. While a session has members the
-/// system gives its number to no new process; a leader that started at another time shows that ours has none
-/// any more.
+/// Whether a process is running in the session that `leader` led. The kernel does not reuse a session's id while the
+/// session has members. So if the id now belongs to a process with another start time, our session is empty.
 fn is_member(pid: u32, leader: &Process) -> bool {
     let led_by_other = stat(leader.pid).is_ok_and(|stat| stat.start_time != leader.start_time);
     !led_by_other && stat(pid).is_ok_and(|stat| stat.session == leader.pid && !stat.has_ended())
@@ -160,7 +159,7 @@ pub(super) fn unless_gone(signalled: rustix::io::Result<()>) -> io::Result<()> {
     }
 }
 
-/// The id as the system calls take it.
+/// Converts a process id to the type that the system calls take.
 pub(super) fn raw(pid: u32) -> io::Result<Pid> {
     let pid = i32::try_from(pid).ok().and_then(Pid::from_raw);
     pid.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidInput, "not a process id"))
@@ -181,8 +180,8 @@ mod tests {
         assert!(!is_running(&Process { boot_id: "another boot".to_owned(), ..own }));
     }
 
-    /// A script with the subcommand's name, which leads no group; its child has the mark too and is not the
-    /// one.
+    /// Runs a script that has the subcommand's name and leads no group. Its child also has the launch id, but must not
+    /// match.
     #[test]
     fn a_trampoline_that_leads_no_group_yet_is_found_and_what_it_starts_is_not_taken_for_it() {
         let (folder, launch) = (tempfile::tempdir().unwrap(), LaunchId::random());

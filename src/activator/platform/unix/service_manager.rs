@@ -7,7 +7,7 @@ use sd_notify::NotifyState;
 use std::io;
 use std::time::Duration;
 
-/// How long the service manager waits for a sign of life, if it waits for one.
+/// The service manager's watchdog timeout, if the watchdog is enabled.
 pub(crate) fn watchdog() -> Option<Duration> {
     sd_notify::watchdog_enabled()
 }

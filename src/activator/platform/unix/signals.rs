@@ -3,14 +3,14 @@
 use std::io;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// The wish to stop: SIGTERM and SIGINT (Ctrl-C).
+/// Shutdown requests: SIGTERM and SIGINT (Ctrl-C).
 #[derive(Debug)]
 pub(crate) struct StopSignals {
     terminate: Signal,
     interrupt: Signal,
 }
 
-/// The wish to have the configuration read again: SIGHUP.
+/// Requests to reload the configuration: SIGHUP.
 #[derive(Debug)]
 pub(crate) struct ReloadSignals(Signal);
 
@@ -19,12 +19,12 @@ pub(crate) struct ReloadSignals(Signal);
 pub(crate) struct ChildSignals(Signal);
 
 impl StopSignals {
-    /// Hears them from now on. To be called within a runtime, as for the others.
+    /// Starts listening. Like the other `listen` functions, it must be called within a Tokio runtime.
     pub(crate) fn listen() -> io::Result<Self> {
         Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
     }
 
-    /// Waits for the next one. Cancelling loses none.
+    /// Waits for the next signal. Cancel-safe: no signal is lost.
     pub(crate) async fn next(&mut self) {
         tokio::select! {
             _ = self.terminate.recv() => {}
@@ -34,30 +34,30 @@ impl StopSignals {
 }
 
 impl ReloadSignals {
-    /// Hears them from now on.
+    /// Starts listening.
     pub(crate) fn listen() -> io::Result<Self> {
         signal(SignalKind::hangup()).map(Self)
     }
 
-    /// Waits for the next one; `None` if there will be none.
+    /// Waits for the next signal. Returns `None` if no more can arrive.
     pub(crate) async fn next(&mut self) -> Option<()> {
         self.0.recv().await
     }
 }
 
 impl ChildSignals {
-    /// Hears them from now on.
+    /// Starts listening.
     pub(crate) fn listen() -> io::Result<Self> {
         signal(SignalKind::child()).map(Self)
     }
 
-    /// Waits for the next one; `None` if there will be none.
+    /// Waits for the next signal. Returns `None` if no more can arrive.
     pub(crate) async fn next(&mut self) -> Option<()> {
         self.0.recv().await
     }
 }
 
-/// Signals that ask to end are for others: this thread, and those it starts from now on, do not get them.
+/// Blocks SIGTERM, SIGINT and SIGHUP in this thread and in the threads that it starts later.
 pub(crate) fn ignore_polite_signals() {
     let signals = [nix::sys::signal::SIGTERM, nix::sys::signal::SIGINT, nix::sys::signal::SIGHUP];
     // This fails only for an invalid signal number.

@@ -14,7 +14,7 @@ use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-/// The environment of this process, for those it starts.
+/// The environment of this process, for its children to inherit.
 pub(crate) fn own_environment() -> impl Iterator<Item = (OsString, OsString)> {
     std::env::vars_os()
 }
@@ -38,9 +38,8 @@ pub(crate) fn spawn(program: &Program, streams: &Streams) -> io::Result<u32> {
     Ok(pid.as_raw().unsigned_abs())
 }
 
-/// Starts a process that watches over this one, in a session of its own, so that no signal to the group of this one
-/// reaches it. Returns its process id and the pipe to its stdin. When that pipe closes, the guard assumes that this
-/// process has ended.
+/// Starts the guard process in a new session, so that signals to this process's group do not reach it. Returns its
+/// process id and the pipe to its stdin. When that pipe closes, the guard assumes that this process has ended.
 pub(crate) fn spawn_guard(program: &Path, arguments: &[OsString]) -> io::Result<(u32, File)> {
     let name = [program.as_os_str().to_owned()];
     let guard = Program {
@@ -50,7 +49,7 @@ pub(crate) fn spawn_guard(program: &Path, arguments: &[OsString]) -> io::Result<
         leads_session: true,
     };
     let (input, pipe) = io::pipe()?;
-    // One that does not read must not hold up its writer.
+    // A guard that stops reading must not block the activator.
     rustix::fs::fcntl_setfl(&pipe, rustix::fs::OFlags::NONBLOCK)?;
     let output = File::options().write(true).open("/dev/null")?.into();
     let errors = io::stderr().as_fd().try_clone_to_owned()?;
@@ -58,7 +57,8 @@ pub(crate) fn spawn_guard(program: &Path, arguments: &[OsString]) -> io::Result<
     Ok((pid, OwnedFd::from(pipe).into()))
 }
 
-/// Rust programs ignore SIGPIPE, which a handler does not expect; and no signal is blocked.
+/// Unblocks all signals, and resets SIGPIPE to its default. Rust programs ignore SIGPIPE, which a handler does not
+/// expect.
 fn attributes(leads_session: bool) -> io::Result<PosixSpawnAttr> {
     let mut attributes = PosixSpawnAttr::init()?;
     let mut flags = PosixSpawnFlags::POSIX_SPAWN_SETSIGDEF | PosixSpawnFlags::POSIX_SPAWN_SETSIGMASK;
@@ -69,7 +69,7 @@ fn attributes(leads_session: bool) -> io::Result<PosixSpawnAttr> {
     Ok(attributes)
 }
 
-/// Each as `NAME=value`, all of them written into `block`.
+/// Writes each variable into `block` as `NAME=value`, and returns the C strings.
 fn variables<'b>(environment: &Environment, block: &'b mut Vec<u8>) -> io::Result<Vec<&'b CStr>> {
     let variables = environment.variables();
     block.reserve(variables.iter().map(|(name, value)| name.len() + value.len() + 2).sum());

@@ -5,21 +5,21 @@ use std::io;
 use std::os::fd::OwnedFd;
 use tokio::net::UnixStream;
 
-/// Whether there is a helper process, for handlers that cannot be started as they are.
+/// Whether this platform has a helper process (the trampoline) for handlers that need set-up.
 pub(crate) const HAS_HELPER: bool = true;
 
-/// An end that a process is given.
+/// The end of a stream that is passed to a child process.
 pub(crate) type StreamEnd = OwnedFd;
 
-/// Where a helper process reports, up to the end of the stream.
+/// The daemon's end of the helper process's status channel, which is read to EOF.
 pub(crate) type HelperReport = UnixStream;
 
-/// Input that is at its end.
+/// Opens the null device, which returns EOF immediately.
 pub(crate) fn no_input() -> io::Result<StreamEnd> {
     Ok(File::open("/dev/null")?.into())
 }
 
-/// Our end and that of the helper process.
+/// Creates the status channel. Returns the daemon's end and the helper process's end.
 pub(crate) fn helper_report() -> io::Result<(HelperReport, StreamEnd)> {
     let (ours, theirs) = std::os::unix::net::UnixStream::pair()?;
     ours.set_nonblocking(true)?;

@@ -5,7 +5,7 @@ use crate::activator::platform::{Service, ServiceReport};
 use std::io;
 use std::path::Path;
 
-/// Where the packages put it.
+/// Where the packages install the unit file.
 const UNIT: &str = "/usr/lib/systemd/system/ssbroker-activator.service";
 
 pub(crate) fn install_service(_service: &Service) -> io::Result<()> {

@@ -19,13 +19,13 @@ pub(crate) fn set_mode(path: &Path, mode: u32) -> bool {
     true
 }
 
-/// Makes a link at `path`.
+/// Creates a symbolic link at `path`.
 pub(crate) fn link(target: impl AsRef<Path>, path: &Path) -> bool {
     symlink(target, path).unwrap();
     true
 }
 
-/// Makes a pipe with a name.
+/// Creates a named pipe.
 pub(crate) fn make_pipe(path: &Path) -> bool {
     assert!(Command::new("mkfifo").arg(path).status().unwrap().success());
     true
@@ -37,7 +37,7 @@ pub(crate) fn make_socket(path: &Path) -> bool {
     true
 }
 
-/// A name that need not be text.
+/// A file name from bytes that need not be valid UTF-8.
 pub(crate) fn name_of(bytes: &[u8]) -> OsString {
     OsStr::from_bytes(bytes).to_owned()
 }
@@ -47,22 +47,22 @@ pub(crate) fn replaces_open_files() -> bool {
     true
 }
 
-/// A program that has nothing to do for a long time.
+/// A command that sleeps for a long time.
 pub(crate) fn idler() -> Command {
     let mut idler = Command::new("sleep");
     idler.arg("300");
     idler
 }
 
-/// A file that takes everything, and whose content no sync brings to a disk.
+/// A file that accepts every write, but cannot be synced to disk.
 pub(crate) const NOWHERE: &str = "/dev/null";
 
-/// Whether this process may give files away.
+/// Whether this process is root, and so may change the owner of files.
 pub(crate) fn is_root() -> bool {
     rustix::process::geteuid().is_root()
 }
 
-/// Gives a file or folder to a user.
+/// Changes the owner of a file or folder.
 pub(crate) fn give(path: &Path, user: u32) {
     chown(path, Some(user), None).unwrap();
 }

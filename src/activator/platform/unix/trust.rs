@@ -13,7 +13,7 @@ const WRITABLE_BY_OTHERS: u32 = 0o002;
 const READABLE_BY_OTHERS: u32 = 0o004;
 const STICKY: u32 = 0o1000;
 
-/// Why a daemon that runs as root must not act on a file; `None` for any other daemon.
+/// Returns why a daemon that runs as root must not trust this file. Always `None` if the daemon is not root.
 pub(crate) fn unsafe_reason(path: &Path, file: &Metadata) -> io::Result<Option<String>> {
     if !rustix::process::geteuid().is_root() {
         return Ok(None);
@@ -21,7 +21,7 @@ pub(crate) fn unsafe_reason(path: &Path, file: &Metadata) -> io::Result<Option<S
     let real = path.canonicalize()?;
     let folder = real.parent().unwrap_or(Path::new("/"));
     let folder_metadata = std::fs::metadata(folder)?;
-    // Mounted configuration maps have open modes, but they are read-only.
+    // Mounted Kubernetes ConfigMaps have permissive modes, but they are read-only.
     let is_read_only = |at: &Path| {
         let filesystem = rustix::fs::statvfs(at);
         filesystem.is_ok_and(|it| it.f_flag.contains(rustix::fs::StatVfsMountFlags::RDONLY))
@@ -60,7 +60,7 @@ fn shown(mode: u32) -> String {
 enum Writer {
     Everybody,
     Group,
-    /// By user number.
+    /// The owner, with its user id.
     Owner(u32),
 }
 
@@ -83,13 +83,13 @@ struct AccessRules {
 }
 
 impl AccessRules {
-    /// Who besides root may write. An owner who may not now can change that.
+    /// A user or group other than root that can write. A non-root owner always counts, because it can change the mode.
     fn writers(&self) -> Option<Writer> {
         self.others().or_else(|| self.owner())
     }
 
-    /// Who besides root may put another file in the place of `file` within this folder. In a sticky folder
-    /// (such as /tmp) only the owners may, of the file and of the folder.
+    /// A user or group other than root that can replace `file` in this folder. In a sticky folder (such as `/tmp`),
+    /// only the owners of the file and of the folder can.
     fn replacers(&self, file: &AccessRules) -> Option<Writer> {
         let is_protected = self.mode & STICKY != 0 && (file.owner == 0 || file.owner == self.owner);
         self.others().filter(|_| !is_protected).or_else(|| self.owner())

@@ -17,7 +17,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 /// A client's connection, on the daemon's side.
 pub(crate) type Caller = NamedPipeServer;
 
-/// A pipe that is gone with its server.
+/// The named pipe server. The pipe disappears when this is dropped.
 #[derive(Debug)]
 pub(crate) struct ControlChannel {
     name: PathBuf,
@@ -45,7 +45,7 @@ fn instance(name: &Path, is_first: bool) -> io::Result<NamedPipeServer> {
     system_calls::create_pipe(&options, name, Rights::OwnAccountAndAdministrators)
 }
 
-/// Where the channel of a daemon with this state folder is: the path of the folder is in the name of the pipe.
+/// The pipe name of the daemon that uses this state folder. The name contains the folder's path.
 pub(crate) fn control_path(state_dir: &Path) -> PathBuf {
     let folder = std::path::absolute(state_dir).unwrap_or_else(|_| state_dir.to_owned());
     let folder = folder.to_string_lossy().to_lowercase().replace(['\\', '/', ':'], "-");
@@ -54,7 +54,7 @@ pub(crate) fn control_path(state_dir: &Path) -> PathBuf {
     PathBuf::from(format!(r"\\.\pipe\ssbroker-{}", folder.trim_end_matches('-')))
 }
 
-/// Reaches the daemon that listens there.
+/// Connects to the daemon that listens on `name`.
 pub(crate) async fn call(name: &Path) -> io::Result<NamedPipeClient> {
     for _ in 1..TRIES {
         match ClientOptions::new().open(name) {

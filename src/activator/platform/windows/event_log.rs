@@ -12,20 +12,20 @@ use windows_registry::LOCAL_MACHINE;
 
 const SOURCES: &str = r"SYSTEM\CurrentControlSet\Services\EventLog\Application";
 const MESSAGES: &str = r"%SystemRoot%\System32\EventCreate.exe";
-/// Errors, warnings and informations.
+/// The bit mask for error, warning and information events.
 const ALL_KINDS: u32 = 7;
 
-/// What this process writes as, once it is a service.
+/// The event source of this process. Set only when it runs as a service.
 static SOURCE: OnceLock<EventSource> = OnceLock::new();
 
-/// Makes a source of events known to the system.
+/// Registers an event source with Windows.
 pub(super) fn register(source: &str) -> io::Result<()> {
     let key = LOCAL_MACHINE.create(format!(r"{SOURCES}\{source}")).map_err(system_error)?;
     key.set_expand_string("EventMessageFile", MESSAGES).map_err(system_error)?;
     key.set_u32("TypesSupported", ALL_KINDS).map_err(system_error)
 }
 
-/// The reverse of [`register`]. What was written stays in the log.
+/// The reverse of [`register`]. Existing events stay in the log.
 pub(super) fn forget(source: &str) -> io::Result<()> {
     match LOCAL_MACHINE.remove_tree(format!(r"{SOURCES}\{source}")).map_err(system_error) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
@@ -33,14 +33,14 @@ pub(super) fn forget(source: &str) -> io::Result<()> {
     }
 }
 
-/// Has [`log_event`] write to the log from now on.
+/// Opens the event source, so that [`log_event`] writes to the log from now on.
 pub(super) fn open(source: &str) {
     if let Some(opened) = EventSource::open(source) {
         let _ = SOURCE.set(opened);
     }
 }
 
-/// Whether this process is a service, which has no other place for what people have to see.
+/// Whether this process is a service with an open event log. A service has no other place to show messages.
 pub(crate) fn has_event_log() -> bool {
     SOURCE.get().is_some()
 }

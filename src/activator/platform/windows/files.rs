@@ -39,12 +39,12 @@ pub(crate) fn make_private_folder(dir: &Path) -> io::Result<()> {
     }
 }
 
-/// The same: handlers run as the daemon's own account.
+/// The same as a private folder, because handlers run as the daemon's own account.
 pub(crate) fn make_passable_folder(dir: &Path) -> io::Result<()> {
     make_private_folder(dir)
 }
 
-/// Which files a folder has NTFS notes in a journal of its own; no folder can be synced.
+/// Does nothing: Windows cannot sync a folder, and NTFS records folder entries in its own journal.
 pub(crate) fn sync_folder(_dir: &Path) -> io::Result<()> {
     Ok(())
 }
@@ -54,7 +54,7 @@ pub(crate) fn lock(file: &File) -> io::Result<bool> {
     system_calls::lock(file)
 }
 
-/// Releases the lock of a file. After closing the file, the system may take its time to do that.
+/// Releases the lock of a file. Just closing the file may release the lock only after a delay.
 pub(crate) fn unlock(file: &File) -> io::Result<()> {
     system_calls::unlock(file)
 }
@@ -64,12 +64,12 @@ pub(crate) fn give_to(_file: &File, _owner: (u32, u32)) -> io::Result<()> {
     Err(io::ErrorKind::Unsupported.into())
 }
 
-/// Opens a file for reading; none makes its reader wait here.
+/// Opens a file for reading. On Windows this never waits for a writer.
 pub(crate) fn open_without_waiting(path: &Path) -> io::Result<File> {
     File::open(path)
 }
 
-/// Returns which non-administrator could change a file that this process uses as an administrator.
+/// If this process is an administrator and a non-administrator could change the file, returns the reason and the fix.
 pub(crate) fn unsafe_reason(path: &Path, _file: &Metadata) -> io::Result<Option<String>> {
     if !system_calls::is_administrator() {
         return Ok(None);

@@ -7,8 +7,8 @@ use std::io::Read;
 use std::os::windows::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-/// The program's file as it is now. `None` if there is none, or for a bare name that is looked up on the `PATH`. The
-/// file size takes the place of the inode number.
+/// A stamp of the program file's current version. `None` if the file is missing or the path is not absolute, such as a
+/// bare name that is looked up on `PATH`. The file size is used instead of the inode number.
 pub(crate) fn image_stamp(program: &Path) -> Option<ImageStamp> {
     let metadata = program.is_absolute().then(|| fs::metadata(program).ok())??;
     let changed = (metadata.last_write_time().cast_signed(), metadata.creation_time().cast_signed());
@@ -18,7 +18,7 @@ pub(crate) fn image_stamp(program: &Path) -> Option<ImageStamp> {
 /// Returns why an existing file cannot be executed, and the fix, if the cause is detectable.
 pub(crate) fn unfit_program(path: &Path) -> Option<String> {
     let mut begin = [0; 2];
-    // One that cannot be read can be started all the same.
+    // An unreadable file may still be executable, so report nothing for it.
     File::open(path).and_then(|mut file| file.read_exact(&mut begin)).ok()?;
     (&begin != b"MZ" && !is_batch_file(path)).then(|| {
         format!(
@@ -29,13 +29,13 @@ pub(crate) fn unfit_program(path: &Path) -> Option<String> {
     })
 }
 
-/// Whether the command interpreter has to run it.
+/// Whether this is a batch file, which `cmd.exe` has to run.
 pub(super) fn is_batch_file(path: &Path) -> bool {
     path.extension().is_some_and(|kind| kind.eq_ignore_ascii_case("bat") || kind.eq_ignore_ascii_case("cmd"))
 }
 
-/// The files that a bare name may mean, in the folders of a `PATH`: without an extension it is that of a program
-/// or a batch file.
+/// The candidate files for a bare program name, in the folders of a `PATH`. A name without an extension is tried with
+/// the extensions of programs and batch files.
 pub(crate) fn program_files(folders: &OsStr, name: &Path) -> impl Iterator<Item = PathBuf> {
     let kinds: &[&str] = if name.extension().is_some() { &[""] } else { &[".exe", ".com", ".cmd", ".bat"] };
     std::env::split_paths(folders).flat_map(move |folder| {
@@ -47,7 +47,7 @@ pub(crate) fn program_files(folders: &OsStr, name: &Path) -> impl Iterator<Item 
     })
 }
 
-/// The name of a variable of the environment, as the system compares it: without regard to case.
+/// Normalizes the name of an environment variable for comparison. Windows names are case-insensitive.
 pub(crate) fn variable(name: &str) -> OsString {
     name.to_ascii_uppercase().into()
 }

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::io;
 use std::os::windows::io::AsHandle;
 
-/// Whether anybody reads is not known here.
+/// Always `None`: the state of the pipe is not available on Windows.
 pub(crate) fn output_pipe() -> Option<OutputPipe> {
     None
 }
@@ -16,12 +16,12 @@ pub(crate) fn standard_input() -> io::Result<File> {
     io::stdin().as_handle().try_clone_to_owned().map(File::from)
 }
 
-/// Standard output, where each write says how much of it was taken.
+/// Unbuffered standard output, so that each write returns how many bytes were really written.
 pub(crate) fn unbuffered_output() -> io::Result<impl io::Write> {
     io::stdout().as_handle().try_clone_to_owned().map(File::from)
 }
 
-/// How much of its standard input a child process has read is not known here.
+/// Always `None`: the number of unread bytes in a child's standard input is not available on Windows.
 pub(crate) fn unread_input(_input: &tokio::process::ChildStdin) -> Option<u64> {
     None
 }

@@ -20,17 +20,18 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::sync::{LazyLock, Mutex, MutexGuard, PoisonError};
 
-/// The exit code of a process that was ended by force, the system's own for that (`ERROR_PROCESS_ABORTED`).
+/// The exit code of a killed process: Windows' own `ERROR_PROCESS_ABORTED`.
 const ABORTED: u32 = 1067;
 
-/// The children of this daemon. Only ever locked for one look or change.
+/// The children of this daemon. The lock is held only for a single operation.
 static CHILDREN: LazyLock<Mutex<HashMap<LaunchId, Child>>> = LazyLock::new(Mutex::default);
 
 struct Child {
     pid: u32,
-    /// Keeps the process id and the exit code; `None` once that is known.
+    /// The handle that keeps the process id reserved and the exit code available. `None` once the exit code has been
+    /// read.
     process: Option<OwnedHandle>,
-    /// Ends what is left in it when it is dropped.
+    /// Closing the job's last handle kills the processes that remain in it.
     job: Job,
 }
 
@@ -38,7 +39,7 @@ fn children() -> MutexGuard<'static, HashMap<LaunchId, Child>> {
     CHILDREN.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// The program this process runs.
+/// The path of this process's program.
 pub(crate) fn own_program() -> io::Result<PathBuf> {
     std::env::current_exe()
 }
@@ -54,10 +55,10 @@ pub(crate) fn host_name() -> String {
     system_calls::host_name()
 }
 
-/// Starts `program` in a job of its own and returns its process id.
+/// Starts `program` in a new job object and returns its process id.
 ///
 /// # Errors
-/// The system's reason; also for surroundings that Windows does not have.
+/// The operating system error. Also fails if `surroundings` has a setting that Windows does not support.
 pub(crate) fn spawn(
     program: &Program,
     launch: LaunchId,
@@ -89,7 +90,7 @@ fn limits(surroundings: &Surroundings) -> io::Result<JobLimits> {
     }
 }
 
-/// The file that is started, and the one line in which it finds its arguments.
+/// Returns the executable to start and its command line.
 fn command_line(program: &Program) -> io::Result<(PathBuf, String)> {
     let invalid = |reason: String| io::Error::new(io::ErrorKind::InvalidInput, reason);
     let words: Option<Vec<&str>> = program.arguments.iter().skip(1).map(|one| one.to_str()).collect();
@@ -110,7 +111,7 @@ fn job_name(launch: LaunchId) -> String {
     format!(r"Global\ssbroker-{launch}")
 }
 
-/// Does something with the job of a launch, if there still is one.
+/// Calls `act` with the job object of a launch, if the job still exists.
 fn with_job<T>(launch: LaunchId, act: impl FnOnce(&Job) -> T) -> Option<T> {
     if let Some(child) = children().get(&launch) {
         return Some(act(&child.job));
@@ -124,25 +125,25 @@ pub(crate) fn identify(pid: u32) -> io::Result<Process> {
     Ok(Process { pid, start_time: system_calls::start_time(&process)?, boot_id: String::new() })
 }
 
-/// Whether exactly this process still runs.
+/// Whether this exact process is still running.
 pub(crate) fn is_running(process: &Process) -> bool {
     open(process).is_some_and(|handle| !system_calls::has_ended(&handle))
 }
 
-/// Exactly this process, if the system still knows it.
+/// Opens a handle to this exact process, if it still exists.
 fn open(process: &Process) -> Option<OwnedHandle> {
     let handle = system_calls::open_process(process.pid).ok()?;
     (system_calls::start_time(&handle).ok()? == process.start_time).then_some(handle)
 }
 
-/// The process that was launched under this id: the first in its job.
+/// Finds the process that was launched with this id, which is the oldest process in its job.
 pub(crate) fn find_launched(launch: LaunchId) -> Option<Process> {
     let members = Job::open(&job_name(launch))?.members();
     members.into_iter().filter_map(|pid| identify(pid).ok()).min_by_key(|process| process.start_time)
 }
 
-/// Asks a handler and what it has started to end, as Ctrl-Break does. This takes a process that enters their
-/// console, which the daemon cannot: the hidden subcommand, on its own.
+/// Asks a handler and its children to exit, by sending Ctrl-Break. The sender must attach to their console, which the
+/// daemon cannot do. So it runs the hidden subcommand in a separate process.
 pub(crate) fn ask_to_end(process: &Process, launch: LaunchId) -> io::Result<()> {
     let members = with_job(launch, Job::members).unwrap_or_default();
     if members.is_empty() {
@@ -155,8 +156,8 @@ pub(crate) fn ask_to_end(process: &Process, launch: LaunchId) -> io::Result<()> 
     system_calls::without_console(&mut helper).spawn().map(drop)
 }
 
-/// The hidden subcommand here, where no handler needs it to begin: asks one to end. `command` is the number of
-/// its process group and those of the processes in whose console it may be.
+/// The hidden subcommand on Windows. Handlers need no trampoline here, so it sends Ctrl-Break to a handler instead.
+/// `command` is the process group id, followed by the ids of the processes whose console it may attach to.
 pub(crate) fn exec_handler(_surroundings: &Surroundings, command: &[OsString]) -> HandoverError {
     let numbers: Vec<u32> = command.iter().filter_map(|one| one.to_str()?.parse().ok()).collect();
     let asked = match numbers.split_first() {
@@ -167,7 +168,7 @@ pub(crate) fn exec_handler(_surroundings: &Surroundings, command: &[OsString]) -
     HandoverError { doing: "do more than ask a handler to end".to_owned(), source }
 }
 
-/// Ends everything that a launch has started.
+/// Kills all processes of a launch.
 pub(crate) fn kill_tree(process: &Process, launch: LaunchId) -> io::Result<()> {
     let ended = with_job(launch, |job| job.terminate(ABORTED));
     children().retain(|one, child| *one != launch || child.process.is_some());
@@ -178,24 +179,24 @@ pub(crate) fn kill_tree(process: &Process, launch: LaunchId) -> io::Result<()> {
     }
 }
 
-/// Nothing: [`kill_tree`] ends all at once.
+/// Does nothing, because [`kill_tree`] kills the whole job at once.
 pub(crate) fn kill_group(_process: &Process) -> io::Result<()> {
     Ok(())
 }
 
-/// Ends exactly this process, and nothing that it has started.
+/// Kills only this process, not its descendants.
 pub(crate) fn kill(process: &Process) {
     // It has already exited, or belongs to another user.
     let _ = open(process).map(|handle| system_calls::terminate(&handle, ABORTED));
 }
 
-/// Waits for the end of a process on the calling thread.
+/// Blocks the calling thread until a process exits.
 pub(crate) fn wait_for_child(pid: u32) {
     let _ = system_calls::open_process(pid).map(|handle| system_calls::wait(&handle));
 }
 
-/// Starts a process that watches over this one. It has no console, because closing that would end it. Returns its
-/// process id and the pipe to its stdin. When that pipe closes, the guard assumes that this process has ended.
+/// Starts the guard process. It has no console, because closing the console would end it. Returns its process id and
+/// the pipe to its stdin. When that pipe closes, the guard assumes that this process has ended.
 pub(crate) fn spawn_guard(program: &Path, arguments: &[OsString]) -> io::Result<(u32, File)> {
     let mut guard = Command::new(program);
     guard.args(arguments).stdin(Stdio::piped()).stdout(Stdio::null());
@@ -204,7 +205,7 @@ pub(crate) fn spawn_guard(program: &Path, arguments: &[OsString]) -> io::Result<
     Ok((guard.id(), OwnedHandle::from(input).into()))
 }
 
-/// What a process that has ended leaves running.
+/// The processes still running in the job of a process that has exited.
 pub(crate) fn leftovers(process: &Process, launch: LaunchId) -> Vec<u32> {
     let mut left = with_job(launch, Job::members).unwrap_or_default();
     left.retain(|pid| *pid != process.pid);
@@ -224,7 +225,7 @@ pub(crate) fn reap_children(_is_stranger: impl Fn(u32) -> bool) -> usize {
     0
 }
 
-/// Ends a child with all it has started, and waits for its end.
+/// Kills a child and its descendants, and waits for the child to exit.
 pub(crate) fn end_child(pid: u32) {
     let ended = |child: &Child| child.pid == pid && child.process.is_some();
     let launch = children().iter().find(|(_, child)| ended(child)).map(|(launch, _)| *launch);
@@ -238,7 +239,7 @@ pub(crate) fn end_child(pid: u32) {
     }
 }
 
-/// How a child has ended. `None` if it still runs, or is not a child of this process.
+/// The exit status of a child. `None` if it still runs, or is not a child of this process.
 pub(crate) fn reap(process: &Process) -> Option<Outcome> {
     let mut children = children();
     let child = children.values_mut().find(|child| child.pid == process.pid && child.process.is_some())?;

@@ -14,18 +14,18 @@ use windows_service::service::{
 use windows_service::service_manager::{ServiceManager, ServiceManagerAccess};
 
 const DESCRIPTION: &str = "Launches handlers when messages arrive in queues of SQL Server Service Broker.";
-/// How long the system waits before it starts a service again that has failed: the first time, the second, and from
-/// then on. A day without a failure resets the count.
+/// The delays before Windows restarts a failed service: after the first failure, the second, and every later one. A day
+/// without a failure resets the count.
 const RESTARTS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(10), Duration::from_secs(60)];
 const DAY: Duration = Duration::from_secs(24 * 60 * 60);
-/// How long the end of the system waits for the service, as systemd does for that of the packages.
+/// How long a system shutdown waits for the service. The packaged systemd unit has the same timeout.
 const TIME_TO_STOP: Duration = Duration::from_secs(90);
-/// `ERROR_INVALID_LEVEL`: every Windows has this setting, Wine does not.
+/// `ERROR_INVALID_LEVEL`, which Wine returns for a setting that every Windows version supports.
 const UNKNOWN_TO_WINE: i32 = 124;
-/// How often a service is looked at that starts or stops.
+/// The poll interval while a service starts or stops.
 const PACE: Duration = Duration::from_millis(100);
 
-/// Registers a service that starts with the system, and its source of events.
+/// Registers a service that starts at boot, and its event source.
 pub(crate) fn install_service(wanted: &Service) -> io::Result<()> {
     let manager = manager(ServiceManagerAccess::CREATE_SERVICE)?;
     if let Some(account) = wanted.account.as_deref().filter(|account| !is_of_system(account)) {
@@ -42,7 +42,7 @@ pub(crate) fn install_service(wanted: &Service) -> io::Result<()> {
         executable_path: wanted.program.clone(),
         launch_arguments: wanted.arguments.clone(),
         dependencies: Vec::new(),
-        // An account of the service's own, which the system makes and keeps.
+        // The default is the service's virtual account, which Windows creates and manages.
         account_name: Some(wanted.account.clone().unwrap_or(format!(r"NT SERVICE\{}", wanted.name)).into()),
         account_password: wanted.password.as_ref().map(Into::into),
     };
@@ -57,7 +57,7 @@ pub(crate) fn install_service(wanted: &Service) -> io::Result<()> {
     completed
 }
 
-/// Accounts that are there for services.
+/// Whether this is a built-in or virtual service account.
 fn is_of_system(account: &str) -> bool {
     let domain = account.split_once('\\').map_or("", |(domain, _)| domain);
     let name_alone = account.eq_ignore_ascii_case("LocalSystem");
@@ -75,14 +75,14 @@ fn complete(registered: &service::Service) -> io::Result<()> {
     };
     registered.update_failure_actions(actions).map_err(reason)?;
     registered.set_preshutdown_timeout(TIME_TO_STOP).map_err(reason)?;
-    // An end with an error counts as well as a crash.
+    // Treat an exit with an error code as a failure too, not only a crash.
     match registered.set_failure_actions_on_non_crash_failures(true).map_err(reason) {
         Err(error) if error.raw_os_error() == Some(UNKNOWN_TO_WINE) => Ok(()),
         outcome => outcome,
     }
 }
 
-/// Starts a service, and waits until it works.
+/// Starts a service, and waits until it is running.
 pub(crate) fn start_service(name: &str) -> io::Result<()> {
     let service = open(name, ServiceAccess::START | ServiceAccess::QUERY_STATUS)?;
     service.start::<&OsStr>(&[]).map_err(reason)?;
@@ -93,14 +93,14 @@ pub(crate) fn start_service(name: &str) -> io::Result<()> {
     }
 }
 
-/// Stops a service, and waits for its end.
+/// Stops a service, and waits until it has stopped.
 pub(crate) fn stop_service(name: &str) -> io::Result<()> {
     let service = open(name, ServiceAccess::STOP | ServiceAccess::QUERY_STATUS)?;
     service.stop().map_err(reason)?;
     settled(&service, ServiceState::StopPending).map(drop)
 }
 
-/// Stops a service if it runs, and forgets it with its source of events.
+/// Stops a service if it is running, and removes it and its event source.
 pub(crate) fn remove_service(name: &str) -> io::Result<()> {
     let service = open(name, ServiceAccess::STOP | ServiceAccess::QUERY_STATUS | ServiceAccess::DELETE)?;
     if service.query_status().map_err(reason)?.current_state != ServiceState::Stopped {
@@ -125,7 +125,7 @@ pub(crate) fn service_report(name: &str) -> io::Result<ServiceReport> {
 
 fn ended(code: ServiceExitCode) -> String {
     match code {
-        // The system's word for a service that has not run since it was started.
+        // 1077 is `ERROR_SERVICE_NEVER_STARTED`: the service has not run since boot.
         ServiceExitCode::Win32(0 | 1077) => "is stopped".to_owned(),
         ServiceExitCode::Win32(code) => {
             format!("has ended: {}", io::Error::from_raw_os_error(code.cast_signed()))
@@ -134,8 +134,8 @@ fn ended(code: ServiceExitCode) -> String {
     }
 }
 
-/// Waits until a service is no longer in this state. How long that takes is up to the service, and the system ends it when
-/// its process is gone.
+/// Waits until a service leaves the state `passing`. There is no timeout: the service decides how long it takes, and
+/// Windows changes the state if its process exits.
 fn settled(service: &service::Service, passing: ServiceState) -> io::Result<ServiceStatus> {
     loop {
         let status = service.query_status().map_err(reason)?;
@@ -154,7 +154,7 @@ fn open(name: &str, access: ServiceAccess) -> io::Result<service::Service> {
     manager(ServiceManagerAccess::CONNECT)?.open_service(name, access).map_err(reason)
 }
 
-/// The system's reason, where there is one.
+/// Converts the error, preserving the operating system error if there is one.
 pub(super) fn reason(error: windows_service::Error) -> io::Error {
     match error {
         windows_service::Error::Winapi(error) => error,
@@ -162,9 +162,9 @@ pub(super) fn reason(error: windows_service::Error) -> io::Error {
     }
 }
 
-/// An error of the registry as one of the system.
+/// Converts a registry error to an operating system error.
 pub(super) fn system_error(error: impl Into<io::Error>) -> io::Error {
-    // What begins with this is the number of the system's error in another form.
+    // An `HRESULT` with this prefix wraps a Win32 error code.
     const SYSTEM: i32 = 0x8007_0000_u32.cast_signed();
     let error = error.into();
     match error.raw_os_error() {

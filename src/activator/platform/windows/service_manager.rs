@@ -22,10 +22,10 @@ use windows_service::service_dispatcher;
 /// How often progress is reported, and how long the system waits for a report.
 const PACE: Duration = Duration::from_secs(2);
 const PATIENCE: Duration = Duration::from_secs(20);
-/// What a service ends with whose work has panicked.
+/// The service's exit code after a panic.
 const PANICKED: u8 = 101;
 
-/// What a service does, from its start to its exit code.
+/// The service's main function, which returns its exit code.
 type Work = Box<dyn FnOnce() -> u8 + Send>;
 
 enum Event {
@@ -34,11 +34,11 @@ enum Event {
     Ended(u8),
 }
 
-/// The name of this service and its work, from the call that begins it to the thread that the system makes for it.
+/// Passes the service's name and main function from `run_service` to the thread that Windows creates for the service.
 static BEGINNING: Mutex<Option<(String, Work)>> = Mutex::new(None);
 static EVENTS: OnceLock<Sender<Event>> = OnceLock::new();
 
-/// No sign of life is waited for.
+/// Always `None`: Windows has no service watchdog.
 pub(crate) fn watchdog() -> Option<Duration> {
     None
 }
@@ -52,7 +52,7 @@ pub(crate) fn tell(state: ServiceState) -> io::Result<()> {
     Ok(())
 }
 
-/// Does `work` as the service of this name, up to its end. Only the service manager can start a process for that.
+/// Runs `work` as the named service, until it finishes. Fails unless the service manager started this process.
 pub(crate) fn run_service(name: &str, work: impl FnOnce() -> u8 + Send + 'static) -> io::Result<()> {
     event_log::open(name);
     *BEGINNING.lock().unwrap_or_else(PoisonError::into_inner) = Some((name.to_owned(), Box::new(work)));
@@ -61,7 +61,7 @@ pub(crate) fn run_service(name: &str, work: impl FnOnce() -> u8 + Send + 'static
 
 windows_service::define_windows_service!(service_main, serve);
 
-/// Where the system lets a service begin, on a thread of its own.
+/// The service's entry point, which Windows calls on a new thread.
 fn serve(_arguments: Vec<OsString>) {
     let begun = BEGINNING.lock().unwrap_or_else(PoisonError::into_inner).take();
     let Some((name, work)) = begun else { return };

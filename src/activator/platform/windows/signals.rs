@@ -13,7 +13,7 @@ pub(super) fn ask_to_stop() {
     STOP_ASKED.notify_one();
 }
 
-/// The wish to stop: Ctrl-C, Ctrl-Break, a console that is closed, the service manager's, and the end of the system.
+/// Shutdown requests: Ctrl-C, Ctrl-Break, a closed console, a stop from the service manager, and a system shutdown.
 #[derive(Debug)]
 pub(crate) struct StopSignals {
     interrupt: CtrlC,
@@ -22,7 +22,7 @@ pub(crate) struct StopSignals {
     shutdown: CtrlShutdown,
 }
 
-/// No signal asks for the configuration to be read again; `ssbroker activator reload` does.
+/// Windows has no reload signal; use `ssbroker activator reload` instead.
 #[derive(Debug)]
 pub(crate) struct ReloadSignals;
 
@@ -31,7 +31,7 @@ pub(crate) struct ReloadSignals;
 pub(crate) struct ChildSignals;
 
 impl StopSignals {
-    /// Hears them from now on. To be called within a runtime.
+    /// Starts listening. Must be called within a Tokio runtime.
     pub(crate) fn listen() -> io::Result<Self> {
         Ok(Self {
             interrupt: ctrl_c()?,
@@ -41,7 +41,7 @@ impl StopSignals {
         })
     }
 
-    /// Waits for the next one. Cancelling loses none.
+    /// Waits for the next request. Cancel-safe: no request is lost.
     pub(crate) async fn next(&mut self) {
         tokio::select! {
             _ = self.interrupt.recv() => {}
@@ -54,24 +54,24 @@ impl StopSignals {
 }
 
 impl ReloadSignals {
-    /// There is nothing to hear.
+    /// Does nothing: Windows has no such signal.
     pub(crate) fn listen() -> io::Result<Self> {
         Ok(Self)
     }
 
-    /// There will be none.
+    /// Always returns `None`.
     pub(crate) async fn next(&mut self) -> Option<()> {
         None
     }
 }
 
 impl ChildSignals {
-    /// There is nothing to hear.
+    /// Does nothing: Windows has no such signal.
     pub(crate) fn listen() -> io::Result<Self> {
         Ok(Self)
     }
 
-    /// There will be none.
+    /// Always returns `None`.
     pub(crate) async fn next(&mut self) -> Option<()> {
         None
     }

@@ -4,16 +4,16 @@ use std::fs::File;
 use std::io;
 use std::os::windows::io::OwnedHandle;
 
-/// The system sets up what it can, and [`spawn`](super::spawn) rejects the rest.
+/// Windows has no helper process. [`spawn`](super::spawn) applies the supported settings and rejects the rest.
 pub(crate) const HAS_HELPER: bool = false;
 
-/// An end that a process is given.
+/// The end of a stream that is passed to a child process.
 pub(crate) type StreamEnd = OwnedHandle;
 
-/// Nothing reports here: a handler is started as it is, whatever has to be set up for it.
+/// A placeholder: handlers always start directly on Windows, so there is no status channel.
 pub(crate) type HelperReport = tokio::io::Empty;
 
-/// Input that is at its end.
+/// Opens the null device, which returns EOF immediately.
 pub(crate) fn no_input() -> io::Result<StreamEnd> {
     Ok(File::open("NUL")?.into())
 }

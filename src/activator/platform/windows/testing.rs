@@ -20,17 +20,17 @@ pub(crate) fn link(_target: impl AsRef<Path>, _path: &Path) -> bool {
     false
 }
 
-/// No: pipes are not among the files.
+/// Returns false: Windows has no named pipes in the file system.
 pub(crate) fn make_pipe(_path: &Path) -> bool {
     false
 }
 
-/// No: sockets are not among the files.
+/// Returns false: socket files are not used on Windows.
 pub(crate) fn make_socket(_path: &Path) -> bool {
     false
 }
 
-/// Names are text here, nearly always.
+/// Converts the bytes lossily, because Windows file names are nearly always valid Unicode.
 pub(crate) fn name_of(bytes: &[u8]) -> OsString {
     String::from_utf8_lossy(bytes).into_owned().into()
 }
@@ -44,17 +44,17 @@ pub(crate) fn replaces_open_files() -> bool {
     fs::rename(new, old).is_ok()
 }
 
-/// A program that has nothing to do for a long time.
+/// A command that idles for a long time.
 pub(crate) fn idler() -> Command {
     let mut idler = Command::new("ping");
     idler.args(["-n", "300", "127.0.0.1"]).stdout(Stdio::null());
     idler
 }
 
-/// A file that takes everything, and whose content no sync brings to a disk.
+/// A file that accepts every write, but cannot be synced to disk.
 pub(crate) const NOWHERE: &str = "NUL";
 
-/// No.
+/// Always false on Windows.
 pub(crate) fn is_root() -> bool {
     false
 }

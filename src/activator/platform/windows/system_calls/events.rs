@@ -8,14 +8,14 @@ use windows_sys::Win32::System::EventLog::{
     EVENTLOG_ERROR_TYPE, EVENTLOG_WARNING_TYPE, RegisterEventSourceW, ReportEventW,
 };
 
-/// The most characters that the log takes of one text.
+/// The maximum length of one string in an event, in characters.
 const LONGEST_TEXT: usize = 31_839;
 
-/// A name under which this process writes to the event log, open until its end.
+/// An event source handle, which stays open until this process exits.
 #[derive(Debug)]
 pub(in super::super) struct EventSource(HANDLE);
 
-// SAFETY: the system itself keeps the calls with one handle apart.
+// SAFETY: Windows synchronizes concurrent calls that use the same handle.
 unsafe impl Send for EventSource {}
 // SAFETY: as above.
 unsafe impl Sync for EventSource {}
@@ -23,13 +23,13 @@ unsafe impl Sync for EventSource {}
 impl EventSource {
     /// Returns `None` on failure, for example when the event log is disabled.
     pub(in super::super) fn open(name: &str) -> Option<Self> {
-        // SAFETY: the name has its zero and lives until the call returns.
+        // SAFETY: the name is null-terminated and lives until the call returns.
         let source = unsafe { RegisterEventSourceW(null(), wide(name).as_ptr()) };
         (!source.is_null()).then_some(Self(source))
     }
 
-    /// Writes one event, whose text is `text`; `number` names its kind in the message file of the source. What the
-    /// log does not take is lost.
+    /// Writes one event with this text. `number` is the event id in the source's message file. Write errors are
+    /// ignored, and text that is too long is truncated.
     pub(in super::super) fn report(&self, severity: Severity, number: u32, text: &str) {
         let kind = match severity {
             Severity::Warning => EVENTLOG_WARNING_TYPE,
@@ -41,7 +41,7 @@ impl EventSource {
             text.push(0);
         }
         let texts = [text.as_ptr()];
-        // SAFETY: the handle is open; the one text has its zero and lives until the call returns.
+        // SAFETY: the handle is open. The single string is null-terminated and lives until the call returns.
         unsafe { ReportEventW(self.0, kind, 0, number, null_mut(), 1, 0, texts.as_ptr(), null()) };
     }
 }

@@ -12,10 +12,10 @@ use windows_sys::Win32::Security::Authentication::Identity::{
 use windows_sys::Win32::Security::{LookupAccountNameW, SID_NAME_USE};
 
 const RIGHT: &str = "SeServiceLogonRight";
-/// The longest security id there is, in bytes.
+/// The maximum size of a security identifier (SID), in bytes.
 const LONGEST_SID: usize = 68;
 
-/// The rules of this machine, closed when it is dropped.
+/// A handle to this machine's local security policy, closed on drop.
 struct Policy(LSA_HANDLE);
 
 impl Drop for Policy {
@@ -25,20 +25,22 @@ impl Drop for Policy {
     }
 }
 
-/// Gives an account, `DOMAIN\NAME` or `.\NAME`, the right to log on as a service. It may have it already.
+/// Grants an account, `DOMAIN\NAME` or `.\NAME`, the right to log on as a service. Also succeeds if it already has the
+/// right.
 pub(in super::super) fn allow_service_logon(account: &str) -> io::Result<()> {
     let mut sid = security_id(account.strip_prefix(r".\").unwrap_or(account))?;
     let policy = policy()?;
     let mut text = wide(RIGHT);
     let bytes = u16::try_from(RIGHT.len() * 2).expect("the name is short");
     let right = LSA_UNICODE_STRING { Length: bytes, MaximumLength: bytes + 2, Buffer: text.as_mut_ptr() };
-    // SAFETY: the handle is open; id and name live until the call returns.
+    // SAFETY: the handle is open. The SID and the right's name live until the call returns.
     outcome(unsafe { LsaAddAccountRights(policy.0, sid.as_mut_ptr().cast(), &raw const right, 1) })
 }
 
 fn policy() -> io::Result<Policy> {
     let access = u32::try_from(POLICY_LOOKUP_NAMES | POLICY_CREATE_ACCOUNT).expect("these are two bits");
-    // SAFETY: all zero is a value of this type, the one that is asked for; the places live until the call returns.
+    // SAFETY: all zeros is valid for these types, and the call requires zeroed attributes. Both variables live until
+    // the call returns.
     unsafe {
         let (attributes, mut handle): (LSA_OBJECT_ATTRIBUTES, LSA_HANDLE) = (zeroed(), zeroed());
         outcome(LsaOpenPolicy(null(), &raw const attributes, access, &raw mut handle))?;
@@ -50,7 +52,7 @@ fn security_id(account: &str) -> io::Result<[u32; LONGEST_SID / 4]> {
     let (mut sid, mut sid_size) = ([0; LONGEST_SID / 4], 68);
     let (mut domain, mut domain_size) = ([0; 256], 256);
     let mut kind: SID_NAME_USE = 0;
-    // SAFETY: the name has its zero; the system writes at most the sizes that it is given.
+    // SAFETY: the name is null-terminated, and Windows writes no more than the given buffer sizes.
     check(unsafe {
         LookupAccountNameW(
             null_mut(),
@@ -69,6 +71,6 @@ fn outcome(status: NTSTATUS) -> io::Result<()> {
     if status == 0 {
         return Ok(());
     }
-    // SAFETY: it takes a number only.
+    // SAFETY: the call takes only an integer.
     Err(io::Error::from_raw_os_error(unsafe { LsaNtStatusToWinError(status) }.cast_signed()))
 }

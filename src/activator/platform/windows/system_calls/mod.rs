@@ -1,9 +1,9 @@
 //! Safe functions around the Windows calls that no crate wraps.
 //!
-//! All unsafe code of the activator is here. It relies on these rules:
+//! All unsafe code of the activator on Windows is here. It relies on these rules:
 //!
-//! - Every handle is owned by one value, which closes it when it is dropped; a borrowed one outlives the call.
-//! - Texts are passed as UTF-16 with a zero at their end, and live until the call returns.
+//! - Every handle is owned by one value, which closes it when it is dropped. A borrowed handle outlives the call.
+//! - Strings are passed as null-terminated UTF-16, and live until the call returns.
 //! - Memory that the system allocates (`LocalFree`) also has one owner, or is freed immediately.
 #![expect(unsafe_code, reason = "no crate offers these calls")]
 
@@ -43,12 +43,12 @@ fn wide(text: impl AsRef<OsStr>) -> Vec<u16> {
     text.as_ref().encode_wide().chain([0]).collect()
 }
 
-/// The outcome of a call that returns zero when it has failed.
+/// Converts the result of a call that returns zero on failure.
 fn check(answer: i32) -> io::Result<()> {
     if answer == 0 { Err(io::Error::last_os_error()) } else { Ok(()) }
 }
 
-/// Takes over a handle that a call has answered, null or invalid when it has failed.
+/// Takes ownership of a handle that a call has returned. A null or invalid handle means that the call failed.
 fn own(handle: HANDLE) -> io::Result<OwnedHandle> {
     if handle.is_null() || handle == INVALID_HANDLE_VALUE {
         return Err(io::Error::last_os_error());
@@ -63,7 +63,7 @@ fn u32_size<T>() -> u32 {
 
 /// Locks a file until it is closed. Returns false if it is already locked elsewhere.
 pub(super) fn lock(file: &File) -> io::Result<bool> {
-    // SAFETY: the handle is open, and without overlapped operations the call returns with its outcome.
+    // SAFETY: the handle is open and not in overlapped mode, so the operation completes before the call returns.
     let answer = unsafe {
         let flags = LOCKFILE_EXCLUSIVE_LOCK | LOCKFILE_FAIL_IMMEDIATELY;
         let mut from_the_start: OVERLAPPED = zeroed();
@@ -81,10 +81,10 @@ pub(super) fn unlock(file: &File) -> io::Result<()> {
     check(unsafe { UnlockFile(file.as_raw_handle(), 0, 0, 1, 0) })
 }
 
-/// The folder of the system's own programs.
+/// The Windows system directory.
 pub(super) fn system_folder() -> io::Result<PathBuf> {
     let mut text = [0; 300];
-    // SAFETY: the system writes at most the length that it is given.
+    // SAFETY: Windows writes no more than the given buffer length.
     let length = unsafe { GetSystemDirectoryW(text.as_mut_ptr(), 300) };
     match length {
         1..300 => Ok(OsString::from_wide(&text[..length as usize]).into()),
@@ -94,13 +94,13 @@ pub(super) fn system_folder() -> io::Result<PathBuf> {
 
 pub(super) fn host_name() -> String {
     let (mut text, mut length) = ([0; 256], 256);
-    // SAFETY: the system writes at most the length that it is given.
+    // SAFETY: Windows writes no more than the given buffer length.
     let answer =
         unsafe { GetComputerNameExW(ComputerNamePhysicalDnsHostname, text.as_mut_ptr(), &raw mut length) };
     if answer == 0 { String::new() } else { String::from_utf16_lossy(&text[..length as usize]) }
 }
 
-/// A path as people write it, without the mark of its long form.
+/// Formats a path for display, without the extended-length prefix `\\?\`.
 pub(super) fn plain(path: &Path) -> String {
     let text = path.to_string_lossy();
     match text.strip_prefix(r"\\?\UNC\") {
@@ -109,8 +109,8 @@ pub(super) fn plain(path: &Path) -> String {
     }
 }
 
-/// Time since the machine was started, with the time in which it slept.
+/// Time since boot, including time spent suspended.
 pub(crate) fn uptime() -> Duration {
-    // SAFETY: it takes nothing and cannot fail.
+    // SAFETY: the call takes no arguments and cannot fail.
     Duration::from_millis(unsafe { GetTickCount64() })
 }

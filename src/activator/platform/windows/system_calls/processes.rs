@@ -38,7 +38,7 @@ const JOB_ALL_ACCESS: u32 = 0x001F_003F;
 /// The maximum number of a job's processes that one query returns.
 const MOST_MEMBERS: usize = 1024;
 
-/// What the processes of a job may use, each of them.
+/// The resource limits for each process in a job.
 #[derive(Debug, Clone, Copy, Default)]
 pub(in super::super) struct JobLimits {
     pub(in super::super) memory: Option<u64>,
@@ -53,7 +53,7 @@ impl Job {
     pub(in super::super) fn create(name: &str, limits: JobLimits) -> io::Result<Self> {
         // SAFETY: without attributes the job gets this process's default security; the name is null-terminated.
         let job = Self(own(unsafe { CreateJobObjectW(null(), wide(name).as_ptr()) })?);
-        // SAFETY: all zero is a value of this type.
+        // SAFETY: all zeros is a valid value of this type.
         let mut information: JOBOBJECT_EXTENDED_LIMIT_INFORMATION = unsafe { zeroed() };
         let basic = &mut information.BasicLimitInformation;
         basic.LimitFlags = JOB_OBJECT_LIMIT_KILL_ON_JOB_CLOSE;
@@ -68,7 +68,7 @@ impl Job {
             information.ProcessMemoryLimit = usize::try_from(bytes).unwrap_or(usize::MAX);
         }
         let size = u32_size::<JOBOBJECT_EXTENDED_LIMIT_INFORMATION>();
-        // SAFETY: the structure is the one that belongs to this kind, and of that size.
+        // SAFETY: the structure matches the information class, and `size` is its size.
         check(unsafe {
             SetInformationJobObject(
                 job.0.as_raw_handle(),
@@ -80,9 +80,9 @@ impl Job {
         Ok(job)
     }
 
-    /// `None` if no process has it open.
+    /// Opens an existing job. Returns `None` if no process has it open.
     pub(in super::super) fn open(name: &str) -> Option<Self> {
-        // SAFETY: the name is a text with its zero.
+        // SAFETY: the name is null-terminated.
         own(unsafe { OpenJobObjectW(JOB_ALL_ACCESS, 0, wide(name).as_ptr()) }).ok().map(Self)
     }
 
@@ -93,9 +93,9 @@ impl Job {
             head: JOBOBJECT_BASIC_PROCESS_ID_LIST,
             more: [usize; MOST_MEMBERS - 1],
         }
-        // SAFETY: all zero is a value of this type.
+        // SAFETY: all zeros is a valid value of this type.
         let mut list: List = unsafe { zeroed() };
-        // SAFETY: the system writes at most the size that it is given.
+        // SAFETY: Windows writes no more than the given buffer size.
         let answer = unsafe {
             QueryInformationJobObject(
                 self.0.as_raw_handle(),
@@ -105,7 +105,7 @@ impl Job {
                 null_mut(),
             )
         };
-        // A list that is too long for it is filled as far as it goes, and the call counts as failed.
+        // If the job has too many processes, the call reports failure but still fills the list.
         let _ = answer;
         let count = (list.head.NumberOfProcessIdsInList as usize).min(MOST_MEMBERS);
         let ids = list.head.ProcessIdList.iter().chain(&list.more).take(count);
@@ -122,7 +122,7 @@ impl Job {
 /// A process that is to be started.
 pub(in super::super) struct NewProcess<'a> {
     pub(in super::super) image: &'a Path,
-    /// Its name and its arguments in one text.
+    /// The command line: the program name and its arguments in one string.
     pub(in super::super) line: &'a str,
     pub(in super::super) folder: Option<&'a Path>,
     pub(in super::super) environment: &'a [(&'a OsString, &'a OsString)],
@@ -132,8 +132,8 @@ pub(in super::super) struct NewProcess<'a> {
 /// Starts a process in `job`, which it keeps open, and returns its id. The process inherits its three streams and
 /// nothing else, has a console of its own without a window, and leads a process group.
 ///
-/// It is in the job from its first moment, and runs no instruction before it has the job open. Whenever this
-/// process dies meanwhile, the system ends it.
+/// The process is created inside the job, and stays suspended until it has its own handle to the job. If the daemon
+/// dies before that, Windows kills the process.
 pub(in super::super) fn start(new: &NewProcess<'_>, job: &Job) -> io::Result<(u32, OwnedHandle)> {
     let streams = new.streams.map(|stream| duplicate(stream, true));
     let [input, output, errors] = streams;
@@ -143,7 +143,7 @@ pub(in super::super) fn start(new: &NewProcess<'_>, job: &Job) -> io::Result<(u3
     let mut attributes = Attributes::new(2)?;
     attributes.set(PROC_THREAD_ATTRIBUTE_HANDLE_LIST, &handles)?;
     attributes.set(PROC_THREAD_ATTRIBUTE_JOB_LIST, &jobs)?;
-    // SAFETY: all zero is a value of these types.
+    // SAFETY: all zeros is a valid value of these types.
     let (mut start, mut started): (STARTUPINFOEXW, PROCESS_INFORMATION) = unsafe { (zeroed(), zeroed()) };
     start.StartupInfo.cb = u32_size::<STARTUPINFOEXW>();
     start.StartupInfo.dwFlags = STARTF_USESTDHANDLES;
@@ -159,8 +159,7 @@ pub(in super::super) fn start(new: &NewProcess<'_>, job: &Job) -> io::Result<(u3
         | CREATE_NO_WINDOW
         | CREATE_UNICODE_ENVIRONMENT
         | EXTENDED_STARTUPINFO_PRESENT;
-    // SAFETY: all texts have their zero and live until the call returns, as do the attributes and what they
-    // point to.
+    // SAFETY: all strings are null-terminated and live until the call returns, as do the attributes and their values.
     check(unsafe {
         CreateProcessW(
             image.as_ptr(),
@@ -194,10 +193,10 @@ fn duplicate(handle: &OwnedHandle, is_inherited: bool) -> io::Result<OwnedHandle
     own(copy)
 }
 
-/// Gives a process a handle of its own for the job it is in. Those it starts do not inherit it.
+/// Gives a process its own handle to its job. Its children do not inherit the handle.
 fn keep_open(job: &Job, process: &OwnedHandle) -> io::Result<()> {
     let mut theirs = null_mut();
-    // SAFETY: both handles are open. The copy belongs to the other process, which closes it by ending.
+    // SAFETY: both handles are open. The copy belongs to the other process, and is closed when that process exits.
     check(unsafe {
         DuplicateHandle(
             GetCurrentProcess(),
@@ -219,7 +218,7 @@ fn resume(thread: &OwnedHandle) -> io::Result<()> {
     }
 }
 
-/// `NAME=value` one after the other, each with its zero, and one more at the end.
+/// Builds an environment block: null-terminated `NAME=value` strings, followed by one more null.
 fn environment_block(variables: &[(&OsString, &OsString)]) -> Vec<u16> {
     let mut block: Vec<u16> = Vec::new();
     for (name, value) in variables {
@@ -232,7 +231,7 @@ fn environment_block(variables: &[(&OsString, &OsString)]) -> Vec<u16> {
     block
 }
 
-/// Attributes of a process that is to be started. What they point to has to outlive them.
+/// The attribute list for a new process. The values that it points to must outlive it.
 struct Attributes {
     memory: Vec<usize>,
 }
@@ -243,7 +242,7 @@ impl Attributes {
         // SAFETY: without a list it only returns the size, and reports failure.
         unsafe { InitializeProcThreadAttributeList(null_mut(), count, 0, &raw mut size) };
         let mut memory = vec![0; size.div_ceil(size_of::<usize>())];
-        // SAFETY: the memory is as large as was asked for.
+        // SAFETY: the buffer has the size that the first call returned.
         check(unsafe {
             InitializeProcThreadAttributeList(memory.as_mut_ptr().cast(), count, 0, &raw mut size)
         })?;
@@ -255,7 +254,7 @@ impl Attributes {
     }
 
     fn set(&mut self, attribute: u32, handles: &[HANDLE]) -> io::Result<()> {
-        // SAFETY: the list is initialised, and the handles are as many as their size says.
+        // SAFETY: the list is initialised, and the size passed is that of `handles`.
         check(unsafe {
             UpdateProcThreadAttribute(
                 self.list(),
@@ -277,15 +276,15 @@ impl Drop for Attributes {
     }
 }
 
-/// Has a helper begin without any console, so that it can enter another one.
+/// Makes a helper process start without a console, so that it can attach to another process's console.
 pub(in super::super) fn without_console(command: &mut Command) -> &mut Command {
     command.creation_flags(DETACHED_PROCESS)
 }
 
-/// Sends Ctrl-Break to a process group, in the console of the first of `members` that has one. This process must
-/// have none.
+/// Sends Ctrl-Break to a process group, using the console of the first of `members` that has one. This process must not
+/// have a console of its own.
 pub(in super::super) fn send_ctrl_break(group: u32, members: &[u32]) -> io::Result<()> {
-    // SAFETY: these take numbers only.
+    // SAFETY: these calls take only integers.
     unsafe {
         FreeConsole();
         if !members.iter().any(|pid| AttachConsole(*pid) != 0) {
@@ -295,10 +294,10 @@ pub(in super::super) fn send_ctrl_break(group: u32, members: &[u32]) -> io::Resu
     }
 }
 
-/// A process by its id, to be looked at, waited for and ended.
+/// Opens a process with the access needed to query it, wait for it and terminate it.
 pub(in super::super) fn open_process(pid: u32) -> io::Result<OwnedHandle> {
     let access = PROCESS_QUERY_LIMITED_INFORMATION | PROCESS_SYNCHRONIZE | PROCESS_TERMINATE;
-    // SAFETY: it takes numbers only.
+    // SAFETY: the call takes only integers.
     own(unsafe { OpenProcess(access, 0, pid) })
 }
 
@@ -306,7 +305,7 @@ pub(in super::super) fn open_process(pid: u32) -> io::Result<OwnedHandle> {
 pub(in super::super) fn start_time(process: &OwnedHandle) -> io::Result<u64> {
     let none = FILETIME { dwLowDateTime: 0, dwHighDateTime: 0 };
     let (mut created, mut exited, mut kernel, mut user) = (none, none, none, none);
-    // SAFETY: the handle is open, and the four places live until the call returns.
+    // SAFETY: the handle is open, and the four output variables live until the call returns.
     check(unsafe {
         GetProcessTimes(
             process.as_raw_handle(),
@@ -324,17 +323,17 @@ pub(in super::super) fn has_ended(process: &OwnedHandle) -> bool {
     unsafe { WaitForSingleObject(process.as_raw_handle(), 0) == WAIT_OBJECT_0 }
 }
 
-/// Waits for the end of a process, and holds up the thread meanwhile.
+/// Blocks the calling thread until a process exits.
 pub(in super::super) fn wait(process: &OwnedHandle) {
     // SAFETY: the handle is open.
     unsafe { WaitForSingleObject(process.as_raw_handle(), INFINITE) };
 }
 
-/// `None` while it runs.
+/// The exit code, or `None` while the process is running.
 pub(in super::super) fn exit_code(process: &OwnedHandle) -> Option<u32> {
     let mut code = 0;
     let has_ended = has_ended(process);
-    // SAFETY: the handle is open, and the place lives until the call returns.
+    // SAFETY: the handle is open, and the output variable lives until the call returns.
     (has_ended && unsafe { GetExitCodeProcess(process.as_raw_handle(), &raw mut code) } != 0).then_some(code)
 }
 
@@ -343,7 +342,7 @@ pub(in super::super) fn terminate(process: &OwnedHandle, code: u32) -> io::Resul
     check(unsafe { TerminateProcess(process.as_raw_handle(), code) })
 }
 
-/// Waits for the end of a process. Dropping the future ends the waiting.
+/// Waits for a process to exit. Dropping the future cancels the wait.
 pub(in super::super) async fn ended(process: OwnedHandle) {
     let (told, hears) = oneshot::channel::<()>();
     let Some(_wait) = RegisteredWait::new(process, told) else { return };
@@ -351,7 +350,7 @@ pub(in super::super) async fn ended(process: OwnedHandle) {
     let _ = hears.await;
 }
 
-/// A wait that the system does for us on a thread of its own.
+/// A wait that is registered with the Windows thread pool.
 struct RegisteredWait {
     wait: RawHandle,
     sender: *mut Option<oneshot::Sender<()>>,
@@ -387,7 +386,7 @@ impl RegisteredWait {
 
 impl Drop for RegisteredWait {
     fn drop(&mut self) {
-        // SAFETY: with this event the call returns only when `tell` is not running and will not be called.
+        // SAFETY: with `INVALID_HANDLE_VALUE`, the call returns only when `tell` is not running and will not be called.
         unsafe {
             UnregisterWaitEx(self.wait, INVALID_HANDLE_VALUE);
             drop(Box::from_raw(self.sender));
@@ -396,7 +395,7 @@ impl Drop for RegisteredWait {
 }
 
 unsafe extern "system" fn tell(sender: *mut c_void, _timed_out: bool) {
-    // SAFETY: it is the sender of `RegisteredWait::new`, and this is called once.
+    // SAFETY: the pointer is the sender from `RegisteredWait::new`, and this callback runs only once.
     let sender = unsafe { &mut *sender.cast::<Option<oneshot::Sender<()>>>() };
     if let Some(sender) = sender.take() {
         let _ = sender.send(());

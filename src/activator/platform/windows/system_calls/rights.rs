@@ -24,7 +24,7 @@ use windows_sys::Win32::Storage::FileSystem::{
 const ALLOWED: u8 = 0;
 const DENIED: u8 = 1;
 
-/// Who may use what is made.
+/// The access permissions for a new folder or pipe.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum Rights {
     /// Access for the system, administrators and the owner, inherited by everything in the folder.
@@ -32,8 +32,8 @@ pub(in super::super) enum Rights {
 }
 
 impl Rights {
-    /// In the language of security descriptors: protected from what the folder above gives; full access for
-    /// the system, administrators and the owner.
+    /// The permissions in SDDL: no inheritance from the parent folder, and full access for the system, administrators
+    /// and the owner.
     fn text(self) -> &'static str {
         match self {
             Self::OwnAccountAndAdministrators => "D:P(A;OICI;FA;;;SY)(A;OICI;FA;;;BA)(A;OICI;FA;;;OW)",
@@ -46,7 +46,7 @@ struct SecurityDescriptor(PSECURITY_DESCRIPTOR);
 impl SecurityDescriptor {
     fn new(rights: Rights) -> io::Result<Self> {
         let mut descriptor = null_mut();
-        // SAFETY: the text has its zero, and the place lives until the call returns.
+        // SAFETY: the string is null-terminated, and the output variable lives until the call returns.
         check(unsafe {
             ConvertStringSecurityDescriptorToSecurityDescriptorW(
                 wide(rights.text()).as_ptr(),
@@ -69,7 +69,7 @@ impl SecurityDescriptor {
 
 impl Drop for SecurityDescriptor {
     fn drop(&mut self) {
-        // SAFETY: the system has allocated it for us.
+        // SAFETY: Windows allocated the descriptor, and this value owns it.
         unsafe { LocalFree(self.0) };
     }
 }
@@ -77,7 +77,7 @@ impl Drop for SecurityDescriptor {
 pub(in super::super) fn create_folder(dir: &Path, rights: Rights) -> io::Result<()> {
     let descriptor = SecurityDescriptor::new(rights)?;
     let attributes = descriptor.attributes();
-    // SAFETY: the path has its zero; the attributes live until the call returns.
+    // SAFETY: the path is null-terminated, and the attributes live until the call returns.
     check(unsafe { CreateDirectoryW(wide(dir).as_ptr(), &raw const attributes) })
 }
 
@@ -88,11 +88,11 @@ pub(in super::super) fn create_pipe(
 ) -> io::Result<NamedPipeServer> {
     let descriptor = SecurityDescriptor::new(rights)?;
     let mut attributes = descriptor.attributes();
-    // SAFETY: the attributes are of the type that is expected, and live until the call returns.
+    // SAFETY: the attributes have the expected type, and live until the call returns.
     unsafe { options.create_with_security_attributes_raw(name, (&raw mut attributes).cast()) }
 }
 
-/// Groups that hold more than administrators, by their well-known ids.
+/// Well-known groups that include non-administrators.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in super::super) enum Others {
     Everybody,
@@ -135,7 +135,7 @@ pub(in super::super) fn others_who_read(path: &Path) -> io::Result<Option<Others
 
 fn others_with(path: &Path, rights: u32) -> io::Result<Option<Others>> {
     let (mut list, mut descriptor): (*mut ACL, PSECURITY_DESCRIPTOR) = (null_mut(), null_mut());
-    // SAFETY: the path has its zero, and the places live until the call returns.
+    // SAFETY: the path is null-terminated, and the output variables live until the call returns.
     let code = unsafe {
         GetNamedSecurityInfoW(
             wide(path).as_ptr(),
@@ -171,7 +171,7 @@ struct Sid(PSID);
 impl Sid {
     fn new(text: &str) -> io::Result<Self> {
         let mut sid = null_mut();
-        // SAFETY: the text has its zero, and the place lives until the call returns.
+        // SAFETY: the string is null-terminated, and the output variable lives until the call returns.
         check(unsafe { ConvertStringSidToSidW(wide(text).as_ptr(), &raw mut sid) })?;
         Ok(Self(sid))
     }
@@ -179,23 +179,24 @@ impl Sid {
 
 impl Drop for Sid {
     fn drop(&mut self) {
-        // SAFETY: the system has allocated it for us.
+        // SAFETY: Windows allocated the SID, and this value owns it.
         unsafe { LocalFree(self.0) };
     }
 }
 
-/// What a list gives to exactly this group: what it allows, without what it denied before that.
+/// The permissions that the list grants directly to this group: those allowed, minus those that an earlier entry
+/// denied.
 fn effective_rights(list: *const ACL, others: Others) -> io::Result<u32> {
     let sid = Sid::new(others.sid())?;
     let (mut allowed, mut denied) = (0, 0);
-    // SAFETY: the list belongs to a descriptor that its caller keeps.
+    // SAFETY: the list belongs to a descriptor that the caller keeps alive.
     let count = u32::from(unsafe { (*list).AceCount });
     for index in 0..count {
         let mut entry = null_mut();
         // SAFETY: the list has that many entries, and the output variable lives until the call returns.
         check(unsafe { GetAce(list, index, &raw mut entry) })?;
-        // SAFETY: every entry begins with a header. Those of the two types that are looked at have the layout of
-        // the first: a mask and a security id.
+        // SAFETY: every entry begins with a header. Allow and deny entries both have the layout of
+        // `ACCESS_ALLOWED_ACE`: a mask and a security id.
         let (header, mask, is_theirs) = unsafe {
             let header = *entry.cast::<ACE_HEADER>();
             if !matches!(header.AceType, ALLOWED | DENIED) {
