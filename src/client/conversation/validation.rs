@@ -14,8 +14,8 @@ use crate::client::values::{MessageTypeName, OutgoingMessage, Validation};
 pub(crate) struct Rejections(Vec<(usize, Error)>);
 
 impl Rejections {
-    /// Finds the messages that the target would reject. This sends a request if a message type has not been used for a
-    /// minute, and before it rejects a body.
+    /// Finds the messages that the target would reject. This sends a request if the validation of a message type has
+    /// not been read in the last minute, and before it rejects a body.
     pub(crate) async fn find(
         connection: &mut impl Connection,
         messages: &[&OutgoingMessage],

@@ -2,9 +2,9 @@
 //! tables, and the end of a receiving transaction.
 //!
 //! A text that begins or ends the transaction is sent as a plain batch, because `sp_executesql` raises error 266 if the
-//! transaction count has changed. The only literals that vary in such a text are numbers with few possible values. A
-//! text that names groups, conversations or rows has parameters, so that the server caches one plan for it. It must
-//! therefore run inside a transaction that is already open.
+//! transaction count has changed. The numbers in such a text have only a few possible values. A text that names groups,
+//! conversations or rows has parameters, so that the server caches one plan for it. It must therefore run inside a
+//! transaction that is already open.
 
 use std::time::Duration;
 
