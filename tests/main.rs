@@ -1,6 +1,7 @@
-//! The one integration test binary: each folder a subject, `support` what they share.
+//! The only integration test binary. Each folder covers one subject, and `support` has the shared helpers.
 //!
-//! What starts shell scripts, reads `/proc` or makes sockets in folders is for Unix; the groups say which of their files that is.
+//! Tests that start shell scripts, read `/proc` or create Unix sockets run only on Unix. Each folder's module marks
+//! those files.
 
 #![allow(clippy::disallowed_methods, reason = "tests act as users, who may end any conversation")]
 #![cfg_attr(windows, allow(dead_code, unused_imports, reason = "what only tests for Unix need"))]

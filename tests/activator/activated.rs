@@ -1,4 +1,4 @@
-//! `samples/activated` and `docs/activator/migration.md`: the commands of the pages, run as they stand there, one block after the other.
+//! Runs the commands of `samples/activated` and `docs/activator/migration.md` as printed, block by block.
 
 use super::daemon::{program, signal, within};
 use ssbroker::client::{Broker, Message};
@@ -7,15 +7,14 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
 use tempfile::TempDir;
 
-/// The port the page gives to its server; somebody else may have it here.
+/// The server port on the page. It may be in use on this machine, so the test replaces it.
 const PORT: &str = "14330";
 
-/// A copy of the samples and the scripts in which the page is followed. Dropped, nothing that it started goes
-/// on.
+/// A copy of the samples and scripts in which the page's commands run. Dropping it stops everything they started.
 struct Place {
     root: TempDir,
     port: String,
-    /// What the blocks so far have exported, as in one shell.
+    /// The variables that earlier blocks exported, so that all blocks behave as if they ran in one shell.
     exports: String,
 }
 
@@ -25,7 +24,7 @@ impl Place {
         for folder in ["samples/activated", "samples/python", "sql"] {
             copy(&from.join(folder), &root.path().join(folder));
         }
-        // A port that is free now; should somebody take it first, the block that needs it fails.
+        // The port is free now. If another process takes it first, the block that needs it fails.
         let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
         Self { root, port: port.to_string(), exports: String::new() }
     }
@@ -46,7 +45,7 @@ impl Place {
         let mut command = Command::new("sh");
         let script = format!("{}{block}", self.exports);
         command.args(["-e", "-c", &script]).current_dir(&folder).env("PATH", path);
-        // What a block leaves running must not hold up the test.
+        // Processes that a block leaves running must not hold up the test.
         let (out, err) = (folder.join("out"), folder.join("err"));
         command.stdout(fs::File::create(&out).unwrap()).stderr(fs::File::create(&err).unwrap());
         let status = command.status().unwrap();
@@ -71,7 +70,7 @@ impl Drop for Place {
     }
 }
 
-/// What a page shows in one language, block by block.
+/// The code blocks of a page that are in the given language.
 fn blocks(page: &str, language: &str) -> impl Iterator<Item = String> {
     let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(page)).unwrap();
     let begin = format!("```{language}\n");
@@ -121,7 +120,7 @@ async fn the_commands_of_the_page_lead_to_a_running_daemon() {
 async fn the_day_of_moving_goes_as_its_page_says_and_back() {
     let mut place = Place::new();
     let setting = place.blocks();
-    // The server that is there, and the login of the activator.
+    // Sets up the existing server and the activator's login.
     place.run(&setting[2]);
     place.run(setting[3].lines().next().unwrap());
     let day: Vec<_> = blocks("docs/activator/migration.md", "sh").collect();
@@ -134,7 +133,8 @@ async fn the_day_of_moving_goes_as_its_page_says_and_back() {
     assert!(said.contains("//orders/Notifications") && said.contains("listening"), "{said}");
     assert_eq!(receipt(&place.port).await, "TEN CHAIRS");
     place.run(stop);
-    // An order that comes while nobody listens: its notification is taken, as the new activator would have, and is lost.
+    // An order arrives while no activator listens. The test receives its notification, as the new activator would have,
+    // so the notification is lost.
     let server = connect(&place.port).await;
     let lost = "WAITFOR (RECEIVE * FROM [NotificationQueue]), TIMEOUT 20000";
     server

@@ -1,5 +1,5 @@
-//! How handlers end on every system: asked first, then as a whole tree. The handlers here are embedded brokers, which end well
-//! when they are asked.
+//! Stopping handlers on every operating system: the activator first asks them to exit, then kills the whole process
+//! tree. The handlers here are emulators, which exit cleanly when asked.
 
 use super::daemon::{Daemon, config, eventually, outcomes, program};
 use ssbroker::activator::launch::Outcome;

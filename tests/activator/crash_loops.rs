@@ -1,5 +1,4 @@
-//! Handlers that fail again and again: ever longer pauses, then an alert and an end of it, and a bound on
-//! launches.
+//! Handlers that keep failing: exponential backoff, then an alert and no more restarts, and a limit on launches.
 
 use super::daemon::{Daemon, config, pids, shell};
 use ssbroker::activator::{ProcessRecord, Record};

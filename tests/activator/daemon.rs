@@ -1,4 +1,4 @@
-//! A daemon inside the test, its records, and conditions to wait for.
+//! Runs an activator daemon inside the test process, collects its records, and waits for conditions on them.
 
 use ssbroker::activator::config::{self, Config, ConfigFile, Reading, Resolver};
 use ssbroker::activator::launch::{LaunchId, Outcome};
@@ -13,16 +13,17 @@ use tokio::task::JoinHandle;
 use crate::support::DEADLINE;
 pub(crate) use crate::support::within;
 
-/// The program with the subcommand through which handlers are started. Built for Windows on another system, its path lacks the
-/// drive.
+/// The `ssbroker` binary, which has the subcommand that starts handlers. When it is cross-compiled for Windows, Cargo's
+/// path lacks the drive letter.
 pub(crate) fn program() -> PathBuf {
     std::path::absolute(env!("CARGO_BIN_EXE_ssbroker")).unwrap()
 }
 
-/// The connection string of the only notification service, which is not listened on.
+/// The connection string of the only notification service. The daemon does not listen on that service.
 pub(crate) const CONNECTION: &str = "server=tcp:db1,14330;database=Sales;user id=ea;password=s3cret";
 
-/// The keys of an application whose failed handler is not launched again during a test. The default is about a second.
+/// Application keys that keep a failed handler from being relaunched during a test. The default backoff is about a
+/// second.
 #[cfg(unix)]
 pub(crate) const NO_RELAUNCH: &str = "backoff = { first = \"1h\", max = \"1h\" }";
 
@@ -58,7 +59,7 @@ pub(crate) fn parse(text: &str) -> Config {
 
 /// One application that reads `queue` and runs `script` in a shell; `keys` are further TOML keys.
 ///
-/// The shell of Windows knows `exit` as well; what sleeps elsewhere is a program there that has nothing to do.
+/// On Windows, `cmd.exe` runs scripts such as `exit 0`, and an idle emulator replaces `exec sleep 300`.
 pub(crate) fn shell(queue: &str, script: &str, keys: &str) -> String {
     let own = program().display().to_string();
     let (command, arguments) = match script {
@@ -74,7 +75,7 @@ pub(crate) fn shell(queue: &str, script: &str, keys: &str) -> String {
     )
 }
 
-/// A running daemon. Dropped, it leaves no process behind.
+/// A running daemon. Dropping it leaves no process behind.
 pub(crate) struct Daemon {
     events: EventSender,
     stop: mpsc::Sender<()>,
@@ -91,7 +92,8 @@ impl Daemon {
         Self::of(Activator::new(config).program(program))
     }
 
-    /// A daemon that reads its configuration from `path`, and again when that changes; and how to ask for it.
+    /// Starts a daemon that reads its configuration from `path` and reloads it when the file changes. Also returns a
+    /// handle for requesting a reload.
     pub(crate) fn of_file(path: &Path) -> (Self, ReloadHandle) {
         let file = ConfigFile::new(path, Reading::default(), NoReferences);
         let activator = Activator::new(file.load().unwrap().config).reload_from(file).program(program());
@@ -108,7 +110,7 @@ impl Daemon {
         Self { events: activator.event_sender(), stop, records, task: tokio::spawn(activator.run(shutdown)) }
     }
 
-    /// Hands in a notification for a queue and waits until the daemon says that it may be committed.
+    /// Passes the daemon a notification for a queue, and waits until the daemon reports that it may be committed.
     pub(crate) async fn notify(&self, queue: &str) -> Result<(), NotHandled> {
         let notice = Notice {
             event: QueueEvent::QueueActivation,
@@ -130,23 +132,23 @@ impl Daemon {
     pub(crate) async fn until<T>(&self, find: impl Fn(&[Record]) -> Option<T>) -> T {
         let mut records = self.records.clone();
         let waiting = tokio::time::timeout(DEADLINE, records.wait_for(|records| find(records).is_some()));
-        // What is found is borrowed, and must not be when the records are looked at again.
+        // The result of the wait borrows the records, so drop it before reading them again.
         let found = matches!(waiting.await, Ok(Ok(_)));
         assert!(found, "waited in vain: {:#?}", self.records());
         find(&self.records.borrow()).unwrap()
     }
 
-    /// Waits until so many processes have been launched or adopted, and answers their ids in that order.
+    /// Waits until `count` processes have been launched or adopted, and returns their ids in that order.
     pub(crate) async fn launched(&self, count: usize) -> Vec<u32> {
         self.until(|records| Some(pids(records)).filter(|pids| pids.len() >= count)).await
     }
 
-    /// Waits until so many processes have ended, and answers how.
+    /// Waits until `count` processes have exited, and returns their outcomes.
     pub(crate) async fn outcomes(&self, count: usize) -> Vec<Outcome> {
         self.until(|records| Some(outcomes(records)).filter(|outcomes| outcomes.len() >= count)).await
     }
 
-    /// Waits for a launch that failed, and answers it with its reason.
+    /// Waits for a failed launch, and returns its id and the reason.
     pub(crate) async fn failure(&self) -> (LaunchId, String) {
         self.until(|records| records.iter().find_map(failure)).await
     }
@@ -155,7 +157,7 @@ impl Daemon {
         self.stop.send(()).await.unwrap();
     }
 
-    /// Waits for the end of a daemon that was asked to stop.
+    /// Waits for a daemon that was asked to stop to exit.
     pub(crate) async fn stopped(mut self) -> Vec<Record> {
         within(&mut self.task).await.unwrap().unwrap();
         self.records()
@@ -166,17 +168,17 @@ impl Daemon {
         self.stopped().await
     }
 
-    /// Ends the daemon as its death would: handlers stay, and nothing more is written.
+    /// Simulates a crash of the daemon: its handlers keep running, and it writes nothing more.
     pub(crate) async fn crash(mut self) -> Vec<Record> {
         self.task.abort();
         assert!(within(&mut self.task).await.unwrap_err().is_cancelled());
         let records = self.records();
-        // What still runs is the test's business now.
+        // The test must now clean up the handlers that are still running.
         self.records = watch::channel(Vec::new()).1;
         records
     }
 
-    /// Waits for the end of a daemon that does not start.
+    /// Waits for a daemon that fails to start, and returns its error.
     pub(crate) async fn refused(mut self) -> ActivatorError {
         within(&mut self.task).await.unwrap().unwrap_err()
     }
@@ -221,7 +223,8 @@ fn failure(record: &Record) -> Option<(LaunchId, String)> {
     }
 }
 
-/// Sends a signal to a process, or to a group if `to` begins with a minus. Windows knows no signal but the end by force.
+/// Sends a signal to a process, or to a process group if `to` begins with a minus. Windows has no signals and can only
+/// kill the process.
 pub(crate) fn signal(to: &str, name: &str) {
     if cfg!(windows) {
         let _ = Command::new("taskkill").args(["/f", "/pid", to.trim_start_matches('-')]).output();
@@ -231,18 +234,18 @@ pub(crate) fn signal(to: &str, name: &str) {
     Command::new("sh").args(["-c", &kill]).status().unwrap();
 }
 
-/// Whether a process runs; one that is not yet reaped does not.
+/// Whether a process is running. A zombie (exited but not yet reaped) does not count.
 pub(crate) fn is_running(pid: u32) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(')').is_some_and(|(_, fields)| !fields.trim_start().starts_with(['Z', 'X']))
 }
 
-/// Looks until `find` finds something, for what announces itself to nobody.
+/// Polls until `find` returns a value. Use it for conditions that have no event to wait for.
 pub(crate) async fn eventually<T>(what: &str, find: impl Fn() -> Option<T>) -> T {
     crate::support::eventually(|| std::future::ready(find().ok_or(what))).await
 }
 
-/// The number a handler has written to a file, once its line is whole.
+/// Waits until a handler has written a complete line to a file, and returns the number on it.
 pub(crate) async fn number_in(path: &Path) -> u32 {
     let read = || std::fs::read_to_string(path).ok()?.strip_suffix('\n')?.parse().ok();
     eventually(&format!("a number in {}", path.display()), read).await

@@ -151,7 +151,7 @@ impl Endpoint {
         self.seen().iter().map(|seen| seen.text().to_owned()).collect()
     }
 
-    /// Waits for at least so many requests, and returns all.
+    /// Waits for at least `count` requests, and returns all of them.
     pub(crate) async fn requests(&self, count: usize) -> Vec<Seen> {
         crate::support::until(&format!("{count} requests"), || {
             self.shared.seen.lock().unwrap().len() >= count

@@ -1,5 +1,4 @@
-//! How many handlers run: one more for each notification, never more than allowed, and no notification
-//! forgotten.
+//! How many handlers run: each notification starts one more, up to the limit, and no notification is forgotten.
 
 use super::daemon::{Daemon, config, eventually, outcomes, pids, shell, signal};
 use super::site::Site;
@@ -77,8 +76,8 @@ async fn the_notifications_of_many_queues_share_one_commit() {
     assert_eq!(daemon.launched(4).await.len(), 4);
 }
 
-/// Case C116: all messages are on one conversation, so a second reader is of no use. One is tried, since the
-/// server cannot know; it waits for what it may not have, and as long as it does no other is started.
+/// Case C116: all messages are on one conversation, so a second reader cannot help. The server cannot know that, so one
+/// is started. It waits for the locked conversation, and no further reader is started while it waits.
 #[tokio::test(flavor = "multi_thread")]
 async fn c116_readers_that_cannot_help_are_not_started_one_after_another() {
     let (state, site) =
@@ -91,8 +90,8 @@ async fn c116_readers_that_cannot_help_are_not_started_one_after_another() {
     .await;
     let daemon = site.daemon(state.path(), &shell("Orders", "exec sleep 300", "max = 16"));
     daemon.launched(1).await;
-    // The first handler receives one message per second. It stays in one transaction: at a commit the waiting
-    // reader could take the conversation, and for that moment nobody would wait, which calls for another reader.
+    // The first handler receives one message per second, all in one transaction. At a commit, the waiting reader could
+    // take the conversation. No reader would be waiting for that moment, so the server would ask for another one.
     let mut first = site.owner.begin().await.unwrap();
     let clock = site.embedded.manual_clock().unwrap();
     let mut work_for = async |seconds: u32| {
@@ -104,13 +103,13 @@ async fn c116_readers_that_cannot_help_are_not_started_one_after_another() {
     };
     work_for(6).await;
     daemon.launched(2).await;
-    // The second handler waits. One long wait: between two, it would miss many of these quick seconds.
+    // The second handler uses one long wait. Between two waits, it would miss many seconds of the fast manual clock.
     let queue = QueueName::in_schema("dbo", "Orders").unwrap();
     let mut second = site.owner.receive(queue).wait(Duration::from_secs(120)).open().await.unwrap();
     begin_waiting(&site, &mut second).await;
     work_for(60).await;
     site.drained("Notifications").await;
-    // This one is handled after all that the server may have sent.
+    // The daemon handles this notification after any that the server has sent.
     daemon.notify("Orders").await.unwrap();
     assert_eq!(pids(&daemon.records()).len(), 3, "two, and the one for this test's own notification");
 }

@@ -1,4 +1,4 @@
-//! What a handler is given, and how its start and its end are told.
+//! What a handler receives from the activator, and how its start and exit are reported.
 
 use super::daemon::{CONNECTION, Daemon, NO_RELAUNCH, config, eventually, shell};
 use nix::libc;
@@ -29,7 +29,7 @@ impl Place {
         self.folder.path().join(name)
     }
 
-    /// Keys of an application that give its script `$OUT`, a file of that name here.
+    /// Application keys that set `$OUT` to the path of the file `name` in this folder.
     fn out(&self, name: &str) -> String {
         format!("env = {{ OUT = {:?} }}", self.file(name).display().to_string())
     }
@@ -38,7 +38,7 @@ impl Place {
         Daemon::start(config(&self.state(), apps))
     }
 
-    /// Those that hold anything: empty ones stand ready for launches to come.
+    /// The output files that are not empty. Empty ones are prepared for future launches.
     fn output_files(&self) -> Vec<PathBuf> {
         let files = fs::read_dir(self.state().join("runs")).unwrap().map(|entry| entry.unwrap().path());
         files.filter(|file| file.metadata().is_ok_and(|metadata| metadata.len() > 0)).collect()
@@ -129,7 +129,7 @@ async fn a_handler_runs_in_its_folder_in_its_own_session_with_nothing_to_read() 
     assert_eq!(read("ids").trim_end(), format!("{pid} {pid} {pid}"), "process, group and session are one");
 }
 
-/// The helper is a program that cannot be started, so the handler can only have been started without it.
+/// The helper's path does not exist, so a handler that runs must have been started without the helper.
 #[tokio::test]
 async fn a_handler_for_which_nothing_is_set_up_is_started_without_a_helper_and_finds_the_same() {
     let place = Place::new();
@@ -146,8 +146,8 @@ async fn a_handler_for_which_nothing_is_set_up_is_started_without_a_helper_and_f
     assert_eq!(written, [format!("{pid} {pid} {pid}\nsh orders\n"), "sorry\n".to_owned()]);
 }
 
-/// Keeps programs from opening a file: what a dead network drive does. The kernel waits for 45 seconds at
-/// most.
+/// A file lease that blocks programs from opening a file, as an unresponsive network drive does. The kernel blocks them
+/// for at most 45 seconds.
 struct Lease(fs::File);
 
 impl Lease {
@@ -155,8 +155,8 @@ impl Lease {
         /// The same number on every kind of Linux.
         const F_SETSIG: i32 = 10;
         let lease = Self(fs::File::open(path).unwrap());
-        // The signal for "somebody waits" would end this process; the one that is asked for instead is
-        // ignored.
+        // The default signal for a lease break (another process wants the file) would kill this process. SIGURG is
+        // ignored by default.
         lease.control(F_SETSIG, libc::SIGURG);
         lease.control(libc::F_SETLEASE, libc::F_WRLCK);
         lease
@@ -186,8 +186,8 @@ fn runs(script: &Path) -> bool {
     commands.into_iter().any(named)
 }
 
-/// While a start hangs, the new process has a copy of every descriptor of this one, also of those whose end another test
-/// waits for. So the test is a process of its own.
+/// While a start hangs, the new process holds a copy of every file descriptor of this process, including descriptors
+/// that another test is waiting to see closed. So the test runs in a separate process.
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_program_whose_start_does_not_come_back_is_given_up_and_ended_when_it_does() {
@@ -209,7 +209,7 @@ async fn on_a_drive_that_does_not_answer() {
     let daemon = place.daemon(&(app(&script, "max = 1") + &shell("orders", "exit 0", "")));
     daemon.notify("one").await.unwrap();
     assert!(daemon.failure().await.1.contains("did not start within 5s"));
-    // The next attempt is left to the helper, and holds up nobody else.
+    // The next attempt goes through the helper process, and does not block other applications.
     eventually("the helper tries", || runs(&script).then_some(())).await;
     let orders = tokio::time::timeout(Duration::from_secs(4), daemon.notify("orders"));
     orders.await.expect("another application is served meanwhile").unwrap();

@@ -1,4 +1,5 @@
-//! Processes that hang while messages wait: named with their process id, and ended where that is asked for.
+//! Handlers that hang while messages wait are reported with their process id, and stopped if the configuration asks for
+//! it.
 
 use super::daemon::{program, shell};
 use super::site::{Site, cured, until, warning};
@@ -29,7 +30,7 @@ async fn a_handler_that_does_nothing_while_messages_wait_is_named_with_its_proce
         daemon.records().iter().all(|record| !matches!(record, Record::Exited { .. })),
         "nobody asked to end it"
     );
-    // Somebody else takes the messages: it is idle then, and does not hang.
+    // Another reader takes the messages. The handler then counts as idle, not as hanging.
     site.run("RECEIVE conversation_handle FROM dbo.Orders; RECEIVE conversation_handle FROM dbo.Orders;")
         .await;
     cured(state.path(), "Orders", "handler-hangs").await;

@@ -1,11 +1,11 @@
-//! What code that the server activates may not do, and a handler with a login of its own may.
+//! What an internally activated procedure is not allowed to do, but a handler with its own login is.
 
 use super::site::Site;
 use crate::support::DEADLINE;
 use ssbroker::client::Broker;
 use std::time::{Duration, Instant};
 
-/// Writes down how many rows of another database and how many sessions of the server it sees, or the error.
+/// Records how many rows of another database it sees (or the error number), and how many sessions of the server.
 const LOOK: &str = "
     BEGIN TRY
         INSERT INTO dbo.Seen SELECT N'archive', COUNT(*) FROM Archive.dbo.Old;
@@ -18,11 +18,11 @@ const LOOK: &str = "
 /// Error for a database that the current context may not use.
 const NO_ACCESS: i32 = 916;
 
-/// Spec 5.4: trusted only inside its database.
+/// Spec 5.4: an activated procedure is trusted only inside its own database.
 #[tokio::test(flavor = "multi_thread")]
 async fn c061_an_activated_procedure_is_confined_to_its_database_and_a_handler_is_not() {
     let site = Site::new(&[]).await;
-    // Its connection is a second session to be seen.
+    // This connection gives the procedure a second session to count.
     let _master = set_up(&site).await;
     site.run("EXEC dbo.Looks;").await;
     let (rows, sessions) = seen(&site).await;
@@ -92,7 +92,7 @@ async fn handler(site: &Site) -> Broker {
     Broker::connect(&connection).await.unwrap()
 }
 
-/// What was written down, once both are there; then it is forgotten.
+/// Waits until both numbers are recorded, then returns them and clears the table.
 async fn seen(site: &Site) -> (i32, i32) {
     let deadline = Instant::now() + DEADLINE;
     loop {

@@ -1,4 +1,4 @@
-//! What the activator sets and bounds for a process: account, limits, time, output.
+//! The settings and limits that the activator applies to a process: account, resource limits, run time and output.
 
 use super::daemon::{Daemon, config, eventually, is_running, number_in, outcomes, program, shell};
 use ssbroker::activator::launch::Outcome;
@@ -17,7 +17,7 @@ struct Place {
 impl Place {
     fn new() -> Self {
         let folder = TempDir::new().unwrap();
-        // A handler that runs as another user has to get to its files.
+        // A handler that runs as another user must be able to reach its files.
         fs::set_permissions(folder.path(), fs::Permissions::from_mode(0o777)).unwrap();
         Self { folder }
     }
@@ -30,7 +30,7 @@ impl Place {
         Daemon::start(config(&self.file("state"), &shell("orders", script, keys)))
     }
 
-    /// Keys that give the script `$OUT`, a file here.
+    /// Application keys that set `$OUT` to the path of a file in this folder.
     fn out(&self) -> String {
         format!("env = {{ OUT = {:?} }}", self.file("out").display().to_string())
     }
@@ -162,7 +162,7 @@ async fn c073_a_flood_of_output_neither_blocks_the_handler_nor_fills_the_disk() 
                   yes 'a line' | head -n 1000000; echo the end >&2; exit 3";
     let (outcome, _) = place.run(script, "").await;
     assert_eq!(outcome, Outcome::Code(3));
-    // What is written between two looks is not bounded; that the files began anew is what is looked for.
+    // Output is not limited between two size checks, so this only checks that the files were restarted.
     assert!(place.output() < 60_000_000, "{}", place.output());
 }
 
@@ -208,8 +208,8 @@ async fn as_process_one_it_reaps_orphans_and_keeps_the_status_of_its_own_childre
     }
     let place = Place::new();
     let zombies = place.file("zombies").display().to_string();
-    // Orphans that end at once; the resident handler waits for its own to be gone and counts what is left
-    // unreaped.
+    // The script creates orphans that exit almost immediately. The resident handler waits until they are gone, and then
+    // counts the unreaped zombies.
     let script = format!(
         "for i in 1 2 3 4 5; do setsid sh -c '(sleep 0.2) &' ; done; sleep 7; ps -eo stat= | grep -c ^Z > \
          {zombies}.tmp; mv {zombies}.tmp {zombies}; exit 5"
@@ -220,7 +220,7 @@ async fn as_process_one_it_reaps_orphans_and_keeps_the_status_of_its_own_childre
         place.file("state").display().to_string(),
         shell("orders", &script, "kind = \"resident\"\nbackoff = { first = \"60s\" }")
     );
-    // Root is refused a configuration that others can change.
+    // When the activator runs as root, it rejects a configuration that other users can change.
     let private = TempDir::new().unwrap();
     let file = private.path().join("activator.toml");
     fs::write(&file, text).unwrap();

@@ -90,7 +90,7 @@ async fn c059_two_activators_on_one_notification_queue_share_the_work() {
     drop(second);
 }
 
-/// Pain 3 and C065, as far as a listener goes: a refused login is told and tried again, and the daemon lives.
+/// Pain 3 and C065, for a listener: a rejected login is reported and retried, and the daemon keeps running.
 #[tokio::test(flavor = "multi_thread")]
 async fn c065_a_refused_login_is_shown_as_the_listeners_state() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -101,8 +101,8 @@ async fn c065_a_refused_login_is_shown_as_the_listeners_state() {
     assert!(error.contains("login") && !error.contains("wrong"), "{error}");
 }
 
-/// C128, as far as the activator goes: what a server says that is none is told as the listener's state, it is
-/// asked again with growing pauses, and all is well once a real one answers.
+/// C128, for the activator: garbage from a peer that is not a SQL Server is reported in the listener's state. The
+/// listener retries with exponential backoff, and recovers once a real server answers.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn c128_a_server_that_answers_nonsense_is_told_and_asked_again_with_pauses() {
@@ -132,7 +132,7 @@ async fn c128_a_server_that_answers_nonsense_is_told_and_asked_again_with_pauses
     listening(state.path(), 1).await;
 }
 
-/// Pain 28: it pauses, goes on when the queue is on, and loses nothing.
+/// Pain 28: the listener pauses, resumes when the queue is enabled, and loses nothing.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_notification_queue_that_is_off_is_told_and_listened_on_once_it_is_on() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -148,7 +148,7 @@ async fn a_notification_queue_that_is_off_is_told_and_listened_on_once_it_is_on(
     site.drained("Orders").await;
 }
 
-/// Pain 31: a login that may look at its notification queue and not receive.
+/// Pain 31: the login has SELECT on its notification queue, but not RECEIVE.
 #[tokio::test(flavor = "multi_thread")]
 async fn notifications_that_nobody_takes_are_shown_with_their_number() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -163,7 +163,7 @@ async fn notifications_that_nobody_takes_are_shown_with_their_number() {
     shown(state.path(), |one| one.depth == Some(1) && one.state == ListenerState::Failing).await;
 }
 
-/// Pain 34: the same objects before, while and after it works.
+/// Pain 34: the database has the same objects before, while and after the daemon runs.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_daemon_creates_nothing_on_its_server() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -176,7 +176,7 @@ async fn a_daemon_creates_nothing_on_its_server() {
     assert_eq!(objects(&site).await, before);
 }
 
-/// Everything with a name in the database.
+/// The names of all objects in the database.
 async fn objects(site: &Site) -> Vec<String> {
     let sql = "SELECT name FROM sys.objects UNION ALL SELECT name FROM sys.services UNION ALL SELECT name \
                FROM \
@@ -190,7 +190,7 @@ async fn objects(site: &Site) -> Vec<String> {
     names
 }
 
-/// Pain 26: while it is away the status says so and why; afterwards everything goes on.
+/// Pain 26: while the server is unreachable, the status shows that and the reason. Afterwards the listener resumes.
 #[tokio::test(flavor = "multi_thread")]
 async fn after_a_failover_the_status_says_reconnecting_with_the_reason_until_it_listens_again() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -207,7 +207,7 @@ async fn after_a_failover_the_status_says_reconnecting_with_the_reason_until_it_
         .output()
         .unwrap();
     let text = String::from_utf8(output.stdout).unwrap();
-    // The same reconnecting since then, whatever the last attempt says.
+    // The status keeps the time at which reconnecting began, whatever error the latest attempt had.
     assert!(
         text.contains("reconnecting") && text.contains(&away.since) && text.contains("\n//notify: "),
         "{text}"
@@ -236,7 +236,7 @@ async fn the_numbers_of_a_queue_are_not_shown_while_its_server_is_away_and_come_
     until(state.path(), "Orders", |app| (app.depth == Some(3)).then_some(())).await;
 }
 
-/// Pain 10: nobody has asked for the status, and the log says it.
+/// Pain 10: the problem is logged even if the status is never requested.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_end_of_an_event_notification_is_an_error_in_the_log() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -252,7 +252,7 @@ async fn the_end_of_an_event_notification_is_an_error_in_the_log() {
     let _daemon =
         command.args(["activator", "run", "--config"]).arg(&file).kill_on_drop(true).spawn().unwrap();
     listening(state.path(), 1).await;
-    // A conversation that has carried nothing ends without a word.
+    // A conversation that has carried no message would end silently, so cause a notification first.
     site.send("Orders", 1).await;
     site.drained("Orders").await;
     site.run("DROP EVENT NOTIFICATION OrdersActivation ON QUEUE dbo.Orders;").await;
@@ -266,8 +266,8 @@ async fn the_end_of_an_event_notification_is_an_error_in_the_log() {
     assert!(line.contains(" ERROR ") && line.contains("//notify"), "{line}");
 }
 
-/// C070: every look at the queues fails, and notifications go on; once a look works again nothing is said any
-/// more.
+/// C070: every poll of the queues fails, but notifications still launch handlers. The warning clears once a poll
+/// succeeds.
 #[tokio::test(flavor = "multi_thread")]
 async fn c070_without_a_look_at_the_queues_notifications_still_launch() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -305,7 +305,7 @@ async fn a_queue_that_is_dropped_and_made_again_is_read_again() {
     assert!(!pids(&daemon.records()).is_empty());
 }
 
-/// The only listener, once it is as it should be.
+/// Waits until the status of the only listener satisfies `is`, and returns it.
 async fn shown(state: &Path, is: impl Fn(&ListenerStatus) -> bool) -> ListenerStatus {
     within(async {
         loop {

@@ -1,8 +1,7 @@
-//! The activator with real processes: what handlers are given, how many run, how they end, and what survives
-//! the daemon.
+//! The activator with real processes: what handlers receive, how many run, how they end, and what survives the daemon.
 //!
-//! Where no server is needed notifications are handed in as a listener would; `site` has the embedded broker
-//! with queues and event notifications for the rest. What needs a shell, signals or `/proc` is for Unix.
+//! Tests that need no server pass notifications to the daemon directly, as a listener would. The others use `site`, an
+//! emulator with queues and event notifications. Tests that need a shell, signals or `/proc` run only on Unix.
 
 #[cfg(unix)]
 mod activated;

@@ -1,4 +1,4 @@
-//! What people ask of a running daemon, and what monitoring sees of it.
+//! Operator commands to a running daemon, and what monitoring sees of it.
 
 use super::daemon::{Daemon, NO_RELAUNCH, config, outcomes, parse, pids, program, shell, within};
 use super::site::{order, status, until};
@@ -144,7 +144,7 @@ async fn the_socket_is_private_goes_with_the_daemon_and_survives_nonsense() {
     within(until(state.path(), "orders", |_| Some(()))).await;
     let socket = socket_path(state.path());
     assert_eq!(std::fs::metadata(&socket).unwrap().permissions().mode() & 0o777, 0o600);
-    // One that says nothing and one that says nonsense harm nobody.
+    // A silent client and a client that sends garbage do not affect other clients.
     let _silent = UnixStream::connect(&socket).await.unwrap();
     let mut rude = UnixStream::connect(&socket).await.unwrap();
     rude.write_all(b"\xff\n").await.unwrap();
@@ -163,7 +163,7 @@ async fn the_socket_is_private_goes_with_the_daemon_and_survives_nonsense() {
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_health_and_readiness_are_served() {
     let state = TempDir::new().unwrap();
-    // A port that is free now; should somebody take it first, the daemon says so and the test fails.
+    // The port is free now. If another process takes it first, the daemon reports that and the test fails.
     let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
     let text = format!(
         "[state]\ndir = {:?}\n[metrics]\nlisten = \"127.0.0.1:{port}\"\n[[notification]]\nname = \"//n\"\n\
@@ -244,7 +244,7 @@ async fn a_service_manager_is_told_ready_alive_and_stopping() {
     assert_eq!((told[0], told.last()), (Milestone::Ready, Some(&Milestone::Stopping)), "{told:?}");
 }
 
-/// The whole program under a service manager's socket.
+/// Runs the whole program with a service manager's notification socket.
 #[tokio::test(flavor = "multi_thread")]
 async fn systemd_is_told_over_its_socket_and_handlers_do_not_inherit_it() {
     let state = TempDir::new().unwrap();
@@ -338,7 +338,7 @@ pub(super) async fn cli(state: &Path, arguments: &[&str]) -> Output {
     within(command.output()).await.unwrap()
 }
 
-/// Head and body of a page, once somebody listens there.
+/// Waits until the port is listening, and returns the headers and body of a page.
 pub(super) async fn get(port: u16, path: &str) -> String {
     ask(port, path, "*/*").await
 }
@@ -360,8 +360,7 @@ async fn ask(port: u16, path: &str, accept: &str) -> String {
     page
 }
 
-/// Assumptions 8 and 9 of the activator: systemd 247 to 252 is what servers have, and handlers outlive a
-/// restart.
+/// Assumptions 8 and 9 of the activator: servers run systemd 247 to 252, and handlers outlive a restart.
 #[test]
 fn the_unit_file_is_for_the_systemd_that_servers_have_and_leaves_handlers_their_files() {
     let unit = include_str!("../../packaging/ssbroker-activator.service");

@@ -6,7 +6,7 @@ use super::site::until;
 use std::fs;
 
 const LIMIT: u32 = 4 * 1024 * 1024;
-/// No server listens there; a resident handler is launched all the same.
+/// No server listens at this address, but a resident handler is still launched.
 const NOWHERE: &str = "server=tcp:127.0.0.1,1;user id=a;password=b";
 
 /// Waits for the file `go`, writes far more than the limit to both streams, and notes the larger file's size.

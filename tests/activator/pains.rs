@@ -30,7 +30,7 @@ fn every_complaint_has_a_row_and_every_test_named_in_it_exists() {
     }
 }
 
-/// The name of a test, if it is one: nothing else in the page has so many words joined.
+/// Returns the test name in a code span, if it holds one. Only test names on the page have four or more underscores.
 fn test_name(code: &str) -> Option<&str> {
     let name = code.rsplit("::").next()?;
     let is_name = name.bytes().all(|byte| byte.is_ascii_lowercase() || byte.is_ascii_digit() || byte == b'_');

@@ -1,5 +1,5 @@
-//! One of a pair of activators as people and monitoring see it; the other one is the test. What happens when one dies is
-//! the soak `d9-pair`.
+//! One activator of an active/standby pair, as operators and monitoring see it. The test plays the other activator. The
+//! soak test `d9-pair` covers crashes.
 
 use super::daemon::{eventually, program, shell};
 use super::operation::{cli, get};
@@ -12,7 +12,7 @@ use uuid::Uuid;
 
 const LEASES: &str = include_str!("../../sql/14-leases.sql");
 
-/// An activator as a process: its guard has to be able to end it alone.
+/// An activator in a separate process, so that its guard can terminate it without terminating the test.
 struct Activator(Child);
 
 impl Activator {
@@ -31,7 +31,7 @@ impl Drop for Activator {
     }
 }
 
-/// A page once it says this.
+/// Waits until a page contains `what`, and returns the page.
 async fn says(port: u16, path: &str, what: &str) -> String {
     let look = async {
         loop {
@@ -70,12 +70,12 @@ async fn one_that_stands_by_says_so_everywhere_starts_nothing_and_takes_over_wha
     site.send("Orders", 1).await;
     let _activator = Activator::start(folder.path());
 
-    // Nobody has made the table yet.
+    // The lease table does not exist yet.
     assert!(says(port, "/readyz", "ssbroker.leases").await.starts_with("HTTP/1.1 503"));
     let log = || std::fs::read_to_string(folder.path().join("log")).unwrap_or_default();
     eventually("the log names the script", || log().contains("sql/14-leases.sql").then_some(())).await;
 
-    // The other one is there first.
+    // The other activator takes the lease first.
     let other = Uuid::new_v4();
     let table = LEASES.split("\nGO\n").nth(1).unwrap();
     site.run("CREATE SCHEMA ssbroker;").await;
@@ -104,14 +104,14 @@ async fn one_that_stands_by_says_so_everywhere_starts_nothing_and_takes_over_wha
     assert_eq!(site.waiting("Orders").await, 1);
     assert!(!log().contains("starting"), "{}", log());
 
-    // It hands over.
+    // The other activator releases the lease.
     assert!(site.owner.release_lease("//notify", other).await.unwrap());
     says(port, "/metrics", "ssbroker_activator_pair_active 1").await;
     says(port, "/metrics", "ssbroker_activator_handlers{app=\"Orders\"} 1").await;
     says(port, "/readyz", "ready").await;
     assert!(said(&["status"]).await.contains("active since"));
 
-    // Somebody else has taken the lease, whatever this one believes.
+    // Another holder takes the lease while this activator still believes it is active.
     site.run("UPDATE ssbroker.leases SET holder = NEWID(), beat = beat + 1;").await;
     says(port, "/metrics", "ssbroker_activator_handlers{app=\"Orders\"} 0").await;
     assert!(log().contains("the standby has taken over"), "{}", log());

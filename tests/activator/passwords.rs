@@ -1,4 +1,5 @@
-//! A rotated password file takes effect at once, without a reload and whatever pause the old password has caused.
+//! A rotated password file takes effect immediately, without a reload and regardless of any backoff that the old
+//! password caused.
 
 use super::daemon::{eventually, shell};
 use super::process::{FINISH_ALL, Process};

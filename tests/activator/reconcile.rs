@@ -1,5 +1,4 @@
-//! Every queue with messages gets a reader, whatever became of its notification; and what is wrong is named
-//! with its cure.
+//! Every queue with messages gets a reader, even if its notification was lost. Each problem is reported with its fix.
 
 use super::daemon::{pids, shell};
 use super::site::{Site, cured, login, reader, until, warning};
@@ -32,8 +31,8 @@ async fn c051_a_handler_that_exits_without_receive_is_started_again_and_named() 
     cured(state.path(), "Orders", "exits-without-receive").await;
 }
 
-/// Pain 7: a RECEIVE that fails in its own columns is none for the monitor, and no roll back of the poison
-/// rule.
+/// Pain 7: a RECEIVE that fails in its column list does not count as a RECEIVE for the queue monitor, nor as a rollback
+/// for poison message detection.
 #[cfg(unix)]
 #[tokio::test(flavor = "multi_thread")]
 async fn a_handler_whose_receive_fails_is_started_again_and_named() {
@@ -53,7 +52,7 @@ async fn a_handler_whose_receive_fails_is_started_again_and_named() {
     assert_eq!(site.waiting("Orders").await, 1);
 }
 
-/// Pain 8: somebody else took the notification, or it was lost before.
+/// Pain 8: another reader took the notification, or it was lost earlier.
 #[tokio::test(flavor = "multi_thread")]
 async fn c056_messages_that_wait_at_start_are_read_although_their_notification_is_gone() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders", "Returns"]).await);
@@ -96,7 +95,7 @@ async fn c053_cleaning_up_all_conversations_is_made_good_and_named_with_the_stat
             .cloned()
     })
     .await;
-    // What it says cures it.
+    // The suggested statements fix the problem.
     for statement in told.cure.split("; ").map(|statement| statement.trim_end_matches(';')) {
         site.run(statement).await;
     }
@@ -108,7 +107,7 @@ async fn c053_cleaning_up_all_conversations_is_made_good_and_named_with_the_stat
     );
 }
 
-/// Pain 11: its conversation has ended, and no event has shown that yet.
+/// Pain 11: the event notification's conversation has ended, and no event has revealed that yet.
 #[tokio::test(flavor = "multi_thread")]
 async fn an_event_notification_without_its_conversation_is_dead_and_the_cure_revives_it() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -130,7 +129,7 @@ async fn an_event_notification_without_its_conversation_is_dead_and_the_cure_rev
     site.drained("Orders").await;
 }
 
-/// Pain 11: everything is as it should be, and yet nothing came.
+/// Pain 11: the setup is correct, but no notification arrives.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_notification_that_never_came_is_made_good_and_named() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -181,7 +180,7 @@ async fn c063_a_disabled_queue_is_named_and_read_again_once_it_is_on() {
     cured(state.path(), "Orders", "queue-disabled").await;
 }
 
-/// Pain 27: five roll backs in a row, told by the server itself.
+/// Pain 27: the server disables the queue after five rollbacks in a row, and sends an event about it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_queue_that_the_server_switches_off_is_told_at_once() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -205,7 +204,7 @@ async fn a_queue_that_the_server_switches_off_is_told_at_once() {
     warning(state.path(), "Orders", "queue-disabled").await;
 }
 
-/// The other half of C052, what RECEIVE does to a monitor, is a vector of the conformance suite.
+/// The conformance suite tests the other half of C052: how RECEIVE affects a queue monitor.
 #[tokio::test(flavor = "multi_thread")]
 async fn c052_no_look_of_ours_changes_a_monitor_or_takes_a_message() {
     let site = Site::new(&["Orders"]).await;
@@ -235,7 +234,7 @@ async fn a_monitor_that_has_notified_over_an_empty_queue_is_named_with_its_cure(
                     WITH CLEANUP;";
     site.run(clean_up).await;
     warning(state.path(), "Orders", "stuck-notified").await;
-    // The server says nothing of the next message, and yet a handler is started.
+    // The server sends no notification for the next message, but a handler is still started.
     let before = pids(&daemon.records()).len();
     site.send("Orders", 1).await;
     daemon.launched(before + 1).await;
@@ -276,12 +275,12 @@ async fn c067_a_queue_that_does_not_exist_is_named_with_the_nearest_one() {
     assert!(told.text.ends_with("did you mean dbo.Orders?"), "{told:?}");
 }
 
-/// One after the other, each right shows more, and the warning that names it goes.
+/// Grants the permissions one by one. Each makes more visible and clears the warning that names it.
 #[tokio::test(flavor = "multi_thread")]
 async fn with_fewer_rights_less_is_seen_and_each_missing_one_is_named() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
     let connection = login(&site).await;
-    // Whoever has a right on the schema sees what is in it.
+    // A login with any permission on the schema can see the objects in it.
     site.run("REVOKE REFERENCES ON SCHEMA::dbo FROM ea;").await;
     let _daemon = site.daemon_as(state.path(), &connection, &shell("Orders", "exit 0", ""));
     let mut cures = Vec::new();
@@ -303,7 +302,7 @@ async fn with_fewer_rights_less_is_seen_and_each_missing_one_is_named() {
     assert_eq!(seen.1, 0);
 }
 
-/// One queue that the server does not show, and another whose notification was taken away.
+/// The server does not let the activator inspect one queue, and the notification of another queue was removed.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_queue_that_cannot_be_looked_at_keeps_no_other_from_its_handler() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Sick", "Orders"]).await);
@@ -325,7 +324,8 @@ async fn a_queue_that_cannot_be_looked_at_keeps_no_other_from_its_handler() {
     site.drained("Sick").await;
 }
 
-/// With no right on the queue a lost notification is made good as soon as the monitor may be seen.
+/// Without permission to read the queue, the activator still recovers from a lost notification if it can see the queue
+/// monitor.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_monitor_alone_is_enough_to_make_a_lost_notification_good() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await);
@@ -339,7 +339,7 @@ async fn the_monitor_alone_is_enough_to_make_a_lost_notification_good() {
     let daemon = site.daemon_as(state.path(), &connection, &shell("Orders", "exit 0", ""));
     daemon.launched(1).await;
     warning(state.path(), "Orders", "right-select").await;
-    // The right on the queue does not show its event notifications: none is called missing.
+    // The permission on the queue does not reveal its event notifications, so none may be reported as missing.
     let unseen = warning(state.path(), "Orders", "right-event-notifications").await;
     assert!(unseen.cure.contains("GRANT VIEW DEFINITION TO [ea]"), "{unseen:?}");
     until(state.path(), "Orders", |app| {

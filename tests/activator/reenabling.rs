@@ -1,5 +1,5 @@
-//! A queue that the server has switched off is switched on again where its application asks for it, within
-//! limits, and never one that a person has switched off.
+//! The activator re-enables a queue that the server disabled, if the application asks for that and within limits. It
+//! never re-enables a queue that an operator disabled.
 
 use super::daemon::{program, shell, signal, within};
 use super::site::{Site, config_text, cured, login, until, warning};
@@ -10,7 +10,8 @@ use tempfile::TempDir;
 /// A handler that leaves the poison message to the test.
 const IDLE: &str = "exec sleep 300";
 
-/// A queue with a message that is going to be rolled back, and an event for when the server has had enough.
+/// A queue with a message that the test will roll back, and an event notification for when the server disables the
+/// queue.
 async fn site() -> Site {
     let site = Site::new(&["Orders"]).await;
     site.run(
@@ -22,7 +23,7 @@ async fn site() -> Site {
     site
 }
 
-/// Five roll backs in a row.
+/// Rolls back five times in a row.
 async fn poison(site: &Site) {
     for _ in 0..5 {
         site.run("BEGIN TRANSACTION; RECEIVE * FROM dbo.Orders; ROLLBACK TRANSACTION;").await;
@@ -83,7 +84,7 @@ async fn a_queue_that_the_server_switches_off_is_switched_on_again_within_its_li
         assert_eq!(count("WARN", &switching), 1, "{lines}");
     }
     assert_eq!(count("ERROR", "is disabled again: it stays disabled"), 1, "{lines}");
-    // A person may, and then it is that person's.
+    // An operator can still enable the queue, which clears the warning.
     site.run("ALTER QUEUE dbo.Orders WITH STATUS = ON;").await;
     cured(state.path(), "Orders", "reenable-given-up").await;
     signal(&daemon.id().unwrap().to_string(), "TERM");
@@ -121,7 +122,7 @@ async fn without_being_asked_for_a_queue_stays_off() {
     );
 }
 
-/// The server's word is written down before its notification is committed.
+/// The daemon records the server's event before it commits the notification.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_the_server_said_before_the_daemon_died_is_acted_on_by_the_next() {
     let (state, site) = (TempDir::new().unwrap(), site().await);

@@ -1,7 +1,7 @@
-//! The configuration file is saved in every way people save files, and the running daemon takes it up.
+//! The running daemon reloads its configuration file, however the file is saved.
 //!
-//! Real files and the system's own watches. Nothing waits for time to pass: each test waits for what the
-//! daemon tells.
+//! The tests use real files and the operating system's file watching. They do not sleep: each waits for a record from
+//! the daemon.
 
 use super::daemon::{Daemon, is_running, shell, text};
 use ssbroker::activator::{Record, Reloaded};
@@ -32,7 +32,7 @@ impl Folder {
     }
 }
 
-/// Waits until the log tells of this change.
+/// Waits until the log reports this change.
 async fn told(daemon: &Daemon, change: &str) {
     let is_it = |record: &Record| {
         matches!(record, Record::Reconfigured { .. }) && record.to_string().contains(change)
@@ -40,7 +40,7 @@ async fn told(daemon: &Daemon, change: &str) {
     daemon.until(|records| records.iter().any(is_it).then_some(())).await;
 }
 
-/// Waits until the log tells that the file is not used, and answers every reason so far.
+/// Waits until the log reports that the file was rejected, and returns all reasons so far.
 async fn refused(daemon: &Daemon) -> Vec<String> {
     let fault = |record: &Record| match record {
         Record::ReloadRefused { fault } => Some(fault.clone()),
@@ -77,7 +77,7 @@ async fn a_file_that_is_renamed_over_the_old_one_is_taken_up_each_time() {
     let (daemon, _) = Daemon::of_file(&file);
     daemon.notify("q").await.unwrap();
     for max in 2..5 {
-        // As editors do: a new file beside it, and sometimes the old one kept.
+        // Saves as editors do: writes a new file beside the old one, and sometimes keeps the old one.
         fs::write(folder.at("new"), folder.with_max(max)).unwrap();
         if max == 3 {
             fs::rename(&file, folder.at("activator.toml~")).unwrap();
@@ -141,7 +141,7 @@ async fn a_half_written_file_is_read_again_when_it_is_whole() {
     let mut half = fs::File::create(&file).unwrap();
     half.write_all(first.as_bytes()).unwrap();
     half.flush().unwrap();
-    // Who asks is told at once that this cannot be used.
+    // An explicit reload request is rejected immediately, because the file is incomplete.
     assert!(matches!(handle.reload().await, Reloaded::Refused(_)));
     half.write_all(second.as_bytes()).unwrap();
     drop(half);
@@ -212,7 +212,7 @@ async fn c058_a_reload_never_lets_a_second_process_run_beside_the_first() {
     daemon.notify("q").await.unwrap();
     daemon.launched(1).await;
     fs::write(&file, format!("{}stop_grace = \"5s\"\n", folder.with_max(1))).unwrap();
-    // Either the request or the watch takes it up first.
+    // Either the request or the file watcher reloads it first.
     handle.reload().await;
     told(&daemon, "application q has changed, starting with its next launch: stop_grace").await;
     daemon.notify("q").await.unwrap();

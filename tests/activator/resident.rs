@@ -1,4 +1,4 @@
-//! Resident processes: always there, whatever notifications say, and taken up again by the next daemon.
+//! Resident handlers always run, regardless of notifications, and the next daemon adopts them.
 
 use super::daemon::{Daemon, config, eventually, pids, program, shell, signal, text, within};
 use ssbroker::activator::Record;
@@ -50,7 +50,7 @@ async fn resident_processes_survive_the_daemon_and_are_not_doubled() {
     second.stop().await;
 }
 
-/// Standard error on a full disk: no line can be written, nor the complaint about it.
+/// With stderr on a full disk, neither a log line nor the error about it can be written.
 #[tokio::test]
 async fn a_log_that_cannot_be_written_costs_its_lines_and_nothing_else() {
     let state = TempDir::new().unwrap();
@@ -60,7 +60,7 @@ async fn a_log_that_cannot_be_written_costs_its_lines_and_nothing_else() {
     let mut command = Command::new(program());
     command.args(["activator", "run", "--config"]).arg(&file).stderr(Stdio::from(full_disk()));
     let mut daemon = command.kill_on_drop(true).spawn().unwrap();
-    // Both are started again and again only while the loop turns and each end is reported.
+    // The two handlers are only restarted if the daemon's loop keeps running and each exit is reported.
     eventually("six runs", || {
         let ended = read_to_string(&runs).unwrap_or_default().lines().count();
         (ended >= 6).then_some(())

@@ -1,4 +1,4 @@
-//! What survives the daemon: handlers that run, and notifications that were not acted on.
+//! What survives a restart of the daemon: running handlers, and notifications that were not acted on yet.
 
 use super::daemon::{Daemon, config, eventually, is_running, pids, program, shell, signal, text, within};
 use super::site::{order, until};
@@ -23,7 +23,7 @@ async fn replay(state: &Path) -> Replay {
     open(state).await.1
 }
 
-/// The process id of each run in the file of the history.
+/// The process id of each run in the history file.
 fn history(state: &Path) -> Vec<u64> {
     let text = std::fs::read_to_string(state.join("history.jsonl")).unwrap_or_default();
     let pid = |line| serde_json::from_str::<serde_json::Value>(line).unwrap()["pid"].as_u64().unwrap();
@@ -215,8 +215,8 @@ async fn two_daemons_do_not_share_a_state_folder() {
     assert!(matches!(error, ActivatorError::Journal(JournalError::InUse(_))), "{error:?}");
 }
 
-/// The whole program, killed as the kernel kills. A process that only has the id of an earlier handler is let
-/// alone.
+/// Kills the whole program with SIGKILL. The next daemon leaves alone a process that merely has the id of an earlier
+/// handler.
 #[tokio::test]
 async fn c077_after_kill_9_its_handlers_are_taken_up_and_no_stranger_is_signalled() {
     let state = TempDir::new().unwrap();
@@ -269,7 +269,8 @@ fn run(file: &Path) -> tokio::process::Child {
     command.kill_on_drop(true).spawn().unwrap()
 }
 
-/// A process of somebody else whose id a handler had that ended unseen; in the journal it still runs.
+/// Simulates process id reuse: starts an unrelated process, and records in the journal a running handler with the same
+/// id but another start time.
 async fn stranger_with_the_id_of_a_handler(state: &Path) -> std::process::Child {
     let stranger = Command::new("sleep").arg("300").process_group(0).spawn().unwrap();
     let boot_id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id").unwrap().trim_end().to_owned();

@@ -1,4 +1,4 @@
-//! Runs in the table `ssbroker.runs`, on the embedded broker.
+//! Runs in the table `ssbroker.runs`, on the emulator.
 
 use super::daemon::{Daemon, NO_RELAUNCH, parse, shell, within};
 use super::site::{Site, config_text};
@@ -18,7 +18,7 @@ fn daemon(site: &Site, state: &Path, apps: &str) -> Daemon {
     Daemon::start(parse(&format!("{HISTORY}{text}")))
 }
 
-/// Waits until the table holds so many runs; answers them in the order in which they ended.
+/// Waits until the table holds `count` runs, and returns them in the order in which they ended.
 async fn runs(site: &Site, count: usize) -> Vec<Row> {
     let sql = "SELECT r.*, DATEDIFF(second, r.ended, SYSUTCDATETIME()) AS age FROM ssbroker.runs AS r ORDER \
                BY ended;";
@@ -42,7 +42,7 @@ async fn runs_are_kept_in_the_table_once_it_is_there_and_the_last_ones_when_the_
     let daemon = daemon(&site, state.path(), &apps);
     daemon.notify("Orders").await.unwrap();
     assert_eq!(daemon.outcomes(1).await, [Outcome::Code(3)]);
-    // Nobody has made the table yet: the run waits.
+    // The table does not exist yet, so the run waits to be written.
     run_script(&site.owner, SCRIPT).await;
     let kept = runs(&site, 1).await;
     let row = &kept[0];

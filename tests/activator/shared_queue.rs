@@ -67,14 +67,14 @@ async fn application_messages_stay_and_the_notifications_behind_them_launch() {
     site.send("Orders", 1).await;
     daemon.launched(1).await;
     only_the_application_is_left(&site).await;
-    // Nor may it end a conversation, which must not leave the EndDialog message in the way.
+    // The login cannot end conversations either. The EndDialog message must still not stay in the queue.
     site.run("DROP EVENT NOTIFICATION OrdersActivation ON QUEUE dbo.Orders;").await;
     only_the_application_is_left(&site).await;
     assert!(!daemon.records().iter().any(|record| matches!(record, Record::Unreadable { .. })));
 
     site.run("RECEIVE * FROM dbo.Notifications; RECEIVE * FROM dbo.Notifications;").await;
     until_warned(state.path(), false).await;
-    // It waits at the server again, and notices the next one.
+    // The listener waits on the server again, and notices the next application message.
     site.send("other", 1).await;
     until_warned(state.path(), true).await;
 }

@@ -1,5 +1,5 @@
-//! A server with a queue, an event notification on it and a notification service, and daemons that listen
-//! there.
+//! Test fixture: a server with a queue, its event notification and a notification service, and daemons that listen on
+//! it.
 
 use super::daemon::{Daemon, parse, program};
 use crate::support::Embedded;
@@ -24,7 +24,7 @@ impl Site {
         Self::on(Embedded::start().await, queues).await
     }
 
-    /// The same on a server of the test's own.
+    /// Like `new`, on an emulator that the test supplies.
     pub(super) async fn on(embedded: Embedded, queues: &[&str]) -> Self {
         let owner = embedded.create_database("Sales").await;
         let site = Self { embedded, owner };
@@ -38,7 +38,7 @@ impl Site {
         site
     }
 
-    /// The same with a connection that was made now: the former one was cut.
+    /// Replaces the owner's connection with a new one, after the old one was cut.
     pub(super) async fn connected_again(self) -> Self {
         let owner = Broker::connect(&self.embedded.emulator.connection_string("Sales")).await.unwrap();
         Self { owner, ..self }
@@ -67,7 +67,7 @@ impl Site {
         }
     }
 
-    /// Messages in a queue.
+    /// The number of messages in a queue.
     pub(super) async fn waiting(&self, queue: &str) -> i32 {
         let results = self.run(&format!("SELECT COUNT(*) AS n FROM dbo.[{queue}] WITH (NOLOCK);")).await;
         results.first_row().unwrap().get("n").unwrap()
@@ -87,7 +87,7 @@ impl Site {
         self.daemon_as(state, &self.embedded.emulator.connection_string("Sales"), apps)
     }
 
-    /// The same with a connection string of its own.
+    /// Like `daemon`, with the given connection string.
     pub(super) fn daemon_as(&self, state: &Path, connection: &str, apps: &str) -> Daemon {
         Daemon::start(parse(&config_text(state, connection, apps)))
     }
@@ -111,7 +111,7 @@ pub(super) fn reader(queue: &str, keys: &str) -> String {
     )
 }
 
-/// The status of the daemon with this state folder; `None` while it cannot be asked.
+/// The status of the daemon with this state folder, or `None` while the daemon does not answer.
 pub(super) async fn status(state: &Path) -> Option<Status> {
     match control::ask(state, Request::Status).await {
         Ok(Answer::Status(status)) => Some(*status),
@@ -120,7 +120,7 @@ pub(super) async fn status(state: &Path) -> Option<Status> {
     }
 }
 
-/// Asks for the status until `find` finds something in that of an application.
+/// Polls the daemon's status until `find` returns a value for the application `app`.
 pub(crate) async fn until<T>(state: &Path, app: &str, find: impl Fn(&AppStatus) -> Option<T>) -> T {
     crate::support::eventually(|| async {
         let status = status(state).await;
@@ -140,7 +140,7 @@ pub(super) async fn cured(state: &Path, app: &str, id: &str) {
     until(state, app, |app| (!app.warnings.iter().any(|warning| warning.id == id)).then_some(())).await;
 }
 
-/// Asks for something that is to be done.
+/// Sends the daemon a command that must succeed, and returns its confirmation.
 pub(crate) async fn order(state: &Path, request: Request) -> String {
     match control::ask(state, request).await.unwrap() {
         Answer::Done(text) => text,
@@ -148,7 +148,7 @@ pub(crate) async fn order(state: &Path, request: Request) -> String {
     }
 }
 
-/// A login with the rights a listener needs, and no others; answers its connection string.
+/// Creates a login with only the permissions that a listener needs, and returns its connection string.
 pub(super) async fn login(site: &Site) -> String {
     let master = Broker::connect(&site.embedded.emulator.connection_string("master")).await.unwrap();
     master.batch("CREATE LOGIN ea WITH PASSWORD = 'Secret-456';").await.unwrap();

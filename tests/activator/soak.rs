@@ -1,4 +1,4 @@
-//! The short form of the activator's soak; it prints the number of its goals.
+//! The short form of the activator's soak tests. Each prints the measured result for its goals.
 
 use super::daemon::program;
 use crate::client::soaks::{self, Budget};

@@ -1,4 +1,5 @@
-//! How the daemon stops: handlers are asked, given their time, and killed with everything they started.
+//! How the daemon stops: it asks handlers to exit, waits for the grace period, and then kills them with all their child
+//! processes.
 
 use super::daemon::{Daemon, config, eventually, is_running, number_in, outcomes, parse, shell};
 use ssbroker::activator::launch::Outcome;
@@ -6,7 +7,7 @@ use ssbroker::activator::{ActivatorError, Record};
 use std::time::{Duration, Instant};
 use tempfile::TempDir;
 
-/// Writes its process id to `ready` once it is prepared for what comes.
+/// A handler script that writes its process id to `ready` once it has set up `trap`.
 fn prepared(folder: &TempDir, trap: &str) -> String {
     let ready = folder.path().join("ready").display().to_string();
     format!("{trap}; echo $$ > {ready}; while :; do sleep 1; done")

@@ -1,13 +1,14 @@
-//! What comments and names of tests cite is in the repository: sections, scenarios and open questions of
-//! `contributing/service-broker.md`, facts of `contributing/measured.md`, reports of `contributing/reports.md`,
-//! promises of `contributing/promises.md`, and the complaints of `contributing/complaints.md`.
+//! Checks that everything cited in comments and test names exists in the repository: sections, scenarios and open
+//! questions of `contributing/service-broker.md`, facts of `contributing/measured.md`, reports of
+//! `contributing/reports.md`, promises of `contributing/promises.md`, and the complaints of
+//! `contributing/complaints.md`.
 
 use std::collections::BTreeSet;
 use std::fs;
 
 use super::{relative, root, rust_files};
 
-/// Numbers by their letter, how many digits they have, and the page that has a row or a line for each.
+/// Each kind of citation: its prefix, its number of digits, and the page that has a row or line for each number.
 const NUMBERED: &[(&str, std::ops::RangeInclusive<usize>, &str)] = &[
     ("U-", 2..=2, "contributing/service-broker.md"),
     ("V-", 2..=2, "contributing/service-broker.md"),
@@ -24,7 +25,7 @@ fn everything_that_is_cited_is_in_the_repository() {
     let pages: Vec<String> = NUMBERED.iter().map(|(_, _, page)| read(page)).collect();
     let sections = sections(&read("contributing/service-broker.md"));
     let places = ["src", "emulator/src", "tests", "samples", "benches"];
-    // What the first version taught stands as it was written.
+    // The files in `tests/released` are kept as they were written for the release.
     let files = places.iter().flat_map(|place| rust_files(&root().join(place)));
     for path in files.filter(|path| !relative(path).starts_with("tests/released")) {
         let text = fs::read_to_string(&path).unwrap();
@@ -86,7 +87,7 @@ fn has(page: &str, number: &str) -> bool {
     page.lines().any(|line| line.starts_with(&row) || line.starts_with(&fact))
 }
 
-/// Numbers behind `spec`, `specification` and `specification section`.
+/// The section numbers that follow `spec`, `specification` and `specification section`.
 fn cited_sections(line: &str) -> impl Iterator<Item = &str> {
     let Some((_, comment)) = line.split_once("//") else { return Vec::new().into_iter() };
     let words: Vec<&str> = comment.split(|c: char| c.is_whitespace() || "(),;:".contains(c)).collect();

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use source::{code_lines, imports, modules_named};
 
-/// Words that must not stand in the code (comments left out) of the files below the given places.
+/// Words that must not appear in the code (excluding comments) of the files below the given paths.
 struct Absence {
     below: &'static [&'static str],
     except: &'static [&'static str],
@@ -233,7 +233,7 @@ fn nothing_names_what_it_must_not_know() {
     assert!(faults.is_empty(), "{}", faults.join("\n"));
 }
 
-/// The modules of the activator, each with those below it that it may name.
+/// The modules of the activator, each with the lower modules that it may use.
 const ACTIVATOR_MODULES: &[(&str, &[&str])] = &[
     ("text", &[]),
     ("tasks", &[]),

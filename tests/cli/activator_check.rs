@@ -1,4 +1,5 @@
-//! `ssbroker activator check`: 0 valid, 1 with every fault, 2 unreadable.
+//! `ssbroker activator check` exits with 0 for a valid file, 1 for an invalid one (listing every error), and 2 for an
+//! unreadable one.
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output};
@@ -68,7 +69,7 @@ fn each_broken_variant_is_refused_with_every_fault_in_its_place() {
     }
 }
 
-/// Pains 3 and 20: what an old file asks for by itself.
+/// Pains 3 and 20: an unchanged `EAService.config` asks for a Windows login.
 #[cfg(unix)]
 #[test]
 fn a_login_of_windows_is_accepted_and_told_what_it_needs() {

@@ -31,7 +31,7 @@ fn a_converted_file_is_valid_and_converts_back() {
         let checked = activator(&["check", file]);
         assert_eq!(checked.status.code(), Some(0), "{}", said(&checked));
         let again = activator(&["convert", file, "--to", back]);
-        // The description of a service is a comment there.
+        // In `activator.toml`, the description of a service becomes a comment.
         let remarks = said(&again).lines().filter(|line| !line.ends_with("comments are left out")).count();
         assert_eq!((again.status.code(), remarks), (Some(0), 0), "{}", said(&again));
     }

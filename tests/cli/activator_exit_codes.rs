@@ -1,6 +1,6 @@
-//! Exit codes of `ssbroker activator` that no other test meets on its way: scripts and service managers rely on them.
+//! Exit codes of `ssbroker activator` that no other test covers. Scripts and service managers rely on them.
 //!
-//! `activator_check`, `activator_live`, `activator_convert` and `activator_run` beside this file have the rest.
+//! `activator_check`, `activator_live`, `activator_convert` and `activator_run` beside this file cover the rest.
 
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
@@ -22,14 +22,15 @@ async fn output(mut command: Command) -> Output {
     tokio::time::timeout(DEADLINE, run).await.expect("it does not end").unwrap()
 }
 
-/// Code and everything said.
+/// Runs the command, and returns its exit code and all its output.
 async fn ended(command: Command) -> (Option<i32>, String) {
     let output = output(command).await;
     let said = [output.stdout, output.stderr].map(|bytes| String::from_utf8_lossy(&bytes).into_owned());
     (output.status.code(), said.concat())
 }
 
-/// A configuration that listens nowhere, with its state in `state`.
+/// Writes a configuration to `file`, with a state folder beside it. `enabled` says whether it listens for
+/// notifications.
 fn config(file: &Path, connection: &str, enabled: bool) {
     let state = file.with_file_name("state");
     let text = format!(
@@ -40,7 +41,7 @@ fn config(file: &Path, connection: &str, enabled: bool) {
     std::fs::write(file, text).unwrap();
 }
 
-/// 4: on a server where public may not read the catalog, which is refused with error 229.
+/// Exit code 4: the server denies public access to the catalog, with error 229.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_look_that_the_server_refuses_exits_4() {
     let (folder, embedded) = (TempDir::new().unwrap(), Embedded::start().await);
@@ -57,7 +58,7 @@ async fn a_look_that_the_server_refuses_exits_4() {
     assert_eq!(code, Some(1), "now it is only that nothing is there");
 }
 
-/// 4: the socket is that of another user's daemon.
+/// Exit code 4: the socket belongs to another user's daemon.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_daemon_of_another_user_cannot_be_asked_which_exits_4() {
     let folder = TempDir::new().unwrap();
@@ -72,7 +73,7 @@ async fn a_daemon_of_another_user_cannot_be_asked_which_exits_4() {
     assert!(code == Some(4) && said.contains("runs as another user"), "{code:?}\n{said}");
 }
 
-/// 4: the daemon may not use its state folder.
+/// Exit code 4: the daemon has no permission to use its state folder.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_state_folder_that_the_system_refuses_exits_4() {
     let folder = TempDir::new().unwrap();
@@ -87,7 +88,7 @@ async fn a_state_folder_that_the_system_refuses_exits_4() {
     assert!(code == Some(4) && said.contains("the activator cannot run"), "{code:?}\n{said}");
 }
 
-/// 5: while it waits for an answer.
+/// Exit code 5: a signal arrives while the command waits for an answer.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_signal_while_a_command_waits_for_an_answer_exits_5() {
     let folder = TempDir::new().unwrap();
@@ -107,7 +108,7 @@ async fn a_signal_while_a_command_waits_for_an_answer_exits_5() {
     assert_eq!(code, Some(5), "check --live");
 }
 
-/// 2: usage, and files that cannot be read. 1: files that are wrong, and what the daemon does not know.
+/// Exit code 2: usage errors and unreadable files. Exit code 1: invalid files, and names that the daemon does not know.
 #[tokio::test(flavor = "multi_thread")]
 async fn usage_and_input_exit_2_and_a_wrong_file_exits_1_whatever_is_asked() {
     let folder = TempDir::new().unwrap();
@@ -128,7 +129,7 @@ async fn usage_and_input_exit_2_and_a_wrong_file_exits_1_whatever_is_asked() {
     }
 }
 
-/// 3: nobody answers there.
+/// Exit code 3: no daemon answers.
 #[tokio::test(flavor = "multi_thread")]
 async fn without_a_daemon_every_question_exits_3() {
     let folder = TempDir::new().unwrap();
@@ -139,7 +140,7 @@ async fn without_a_daemon_every_question_exits_3() {
     }
 }
 
-/// Starts a command, waits until it is connected to somebody who says nothing, and interrupts it.
+/// Starts a command, waits until it has connected to a peer that never answers, and interrupts it.
 async fn interrupted<T>(mut command: Command, connected: impl Future<Output = T>) -> Option<i32> {
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let _silent = tokio::time::timeout(DEADLINE, connected).await.expect("it does not connect");

@@ -1,4 +1,5 @@
-//! `activator check --live`: every missing permission, object and mismatch has its name, its cure and its exit code.
+//! `activator check --live` reports each missing permission, missing object and mismatch with a name, a fix and an exit
+//! code.
 
 use crate::client::several_addresses::Twofold;
 use crate::support::Embedded;
@@ -176,7 +177,7 @@ async fn another_name_of_the_server_is_a_warning_unless_it_decides() {
     );
 }
 
-/// Pain 19: what a login lacks is named one by one, and granting it is enough.
+/// Pain 19: each permission that a login lacks is reported, and granting it is enough.
 #[tokio::test(flavor = "multi_thread")]
 async fn each_missing_permission_is_named_with_its_grant() {
     let place = Place::new().await;
@@ -222,7 +223,7 @@ async fn who_cannot_be_reached_or_logged_in_to_exits_3_and_an_unreadable_file_2(
     assert_eq!(told(&check(Path::new("/no/such/file.toml")).await).0, 2);
 }
 
-/// Case C132: the command line and what the activator connects with do not wait for a dead address either.
+/// Case C132: the command line and the activator's connections do not wait for an unreachable address either.
 #[tokio::test(flavor = "multi_thread")]
 async fn c132_a_name_with_a_dead_address_is_reached_by_the_command_line() {
     let place = Place::new().await;
@@ -237,7 +238,7 @@ async fn c132_a_name_with_a_dead_address_is_reached_by_the_command_line() {
     }
 }
 
-/// Pain 27: what `reenable` takes besides, each with its statement.
+/// Pain 27: each extra requirement of `reenable` is reported with the statement that fixes it.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_switching_a_queue_on_again_takes_is_checked_where_it_is_asked_for() {
     let place = Place::new().await;
@@ -261,7 +262,7 @@ async fn what_switching_a_queue_on_again_takes_is_checked_where_it_is_asked_for(
     assert_eq!(code, 0, "{text}");
 }
 
-/// The table of runs, where one is asked for.
+/// The runs table is checked if the configuration asks for it.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_table_of_runs_is_told() {
     let place = Place::new().await;
@@ -276,7 +277,7 @@ async fn a_missing_table_of_runs_is_told() {
     assert_eq!(place.check(&with).await.0, 0);
 }
 
-/// The table of leases, where there is a pair.
+/// The lease table is checked if an active/standby pair is configured.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_table_of_leases_is_told() {
     let place = Place::new().await;
@@ -305,7 +306,7 @@ async fn jobs_need_their_table_and_get_a_warning_on_the_queue_of_a_watch() {
     assert!(cure(&text, "jobs-on-watch").contains("remove `jobs = true`"), "{text}");
 }
 
-/// What the activator needs to receive for a handler and to put failed messages aside.
+/// Checks what the activator needs to receive for a feed-mode handler and to dead-letter failed messages.
 #[tokio::test(flavor = "multi_thread")]
 async fn what_a_fed_handler_takes_is_checked_where_there_is_one() {
     let place = Place::new().await;
@@ -338,8 +339,8 @@ async fn what_a_fed_handler_takes_is_checked_where_there_is_one() {
     assert_eq!(code, 0, "{text}");
 }
 
-/// The queue is in one database, the notification service in another: (a) 'current database', (b) the other broker's
-/// identifier, (c) trust on top.
+/// The queue and the notification service are in different databases. The event notification uses (a) 'current
+/// database', (b) the other database's broker id, and (c) that id plus trust between the databases.
 #[tokio::test(flavor = "multi_thread")]
 async fn c066_a_service_in_another_database_takes_its_broker_id_and_trust() {
     let place = Place::new().await;
@@ -356,7 +357,7 @@ async fn c066_a_service_in_another_database_takes_its_broker_id_and_trust() {
 
     assert!(cure.contains(&notes_id), "{cure}");
     place.run("RECEIVE conversation_handle FROM dbo.Orders;").await;
-    // The server may have dropped the one that failed by itself.
+    // The server may already have dropped the failed event notification.
     drop(place.owner.batch("DROP EVENT NOTIFICATION A ON QUEUE dbo.Orders;").await);
     place.run(&cure[cure.find("CREATE EVENT NOTIFICATION").unwrap()..]).await;
     let (code, text) = place.check_as(&connection, ORDERS).await;
@@ -392,7 +393,7 @@ async fn c069_a_service_without_the_contract_of_notifications_fails_the_check() 
     assert!(!text.contains("contract-missing"), "{text}");
 }
 
-/// Pain 23: the name as newer pages print it, made into a contract by somebody who believed them.
+/// Pain 23: newer web pages print the contract name with `https`, and a user has created a contract with that name.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_contract_name_with_https_is_told_from_the_right_one() {
     let place = Place::new().await;
@@ -405,7 +406,7 @@ async fn the_contract_name_with_https_is_told_from_the_right_one() {
     assert!(code == 1 && text.contains(&told), "{code}\n{text}");
 }
 
-/// A login that may listen and look, and no more; answers its connection string.
+/// Creates a login that may only listen and poll, and returns its connection string.
 async fn listener(place: &Place) -> String {
     let master = Broker::connect(&place.embedded.emulator.connection_string("master")).await.unwrap();
     master
@@ -421,7 +422,7 @@ async fn listener(place: &Place) -> String {
     )
 }
 
-/// Moves the notification service into a database of its own; answers the connection to that.
+/// Moves the notification service into a separate database, and returns a connection to that database.
 async fn notification_database(place: &Place) -> Broker {
     let notes = place.embedded.create_database("Notes").await;
     let there = "CREATE QUEUE dbo.Notifications; CREATE SERVICE [//notify] ON QUEUE dbo.Notifications \
@@ -446,7 +447,7 @@ async fn waiting(notes: &Broker) -> i32 {
     results.first_row().unwrap().get("n").unwrap()
 }
 
-/// The cure of a finding: the line below it.
+/// The suggested fix of a finding, which is the line below it.
 fn cure(text: &str, id: &str) -> String {
     let mut lines = text.lines().skip_while(|line| !line.ends_with(&format!("[{id}]")));
     lines.nth(1).unwrap_or_else(|| panic!("no {id} in\n{text}")).trim().to_owned()

@@ -1,5 +1,5 @@
-//! `ssbroker activator run` as a process beside the embedded broker: notification services come and go with the file,
-//! SIGHUP has it read again, and passwords from anywhere log in and show up nowhere.
+//! `ssbroker activator run` as a process beside the emulator. Notification services are added and removed with the
+//! configuration file, SIGHUP reloads the file, and passwords from every source work and are never printed.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -25,7 +25,7 @@ impl Daemon {
         Self { process, log, said: Vec::new() }
     }
 
-    /// Reads on until a line says this.
+    /// Reads the output until a line contains `what`.
     async fn says(&mut self, what: &str) {
         let read = async {
             while let Some(line) = self.log.next_line().await.unwrap() {
@@ -41,7 +41,7 @@ impl Daemon {
         assert!(found, "it does not say {what:?}:\n{}", self.said.join("\n"));
     }
 
-    /// Asks it to end and answers everything it has said.
+    /// Sends SIGTERM, and returns all output of the process.
     async fn stop(mut self) -> String {
         self.signal("TERM");
         let rest = async {
@@ -103,7 +103,7 @@ async fn notification_services_come_and_go_with_the_file_and_sighup_has_it_read_
     daemon.stop().await;
 }
 
-/// A queue with a message in it, which the service `//a` is told of.
+/// Creates a queue with one message, and an event notification about it to the service `//a`.
 async fn one_message(broker: &Broker) {
     create(broker, "a").await;
     for sql in [

@@ -1,5 +1,5 @@
-//! `ssbroker activator service` where nothing may be registered: what it answers on Linux, and to wrong input anywhere.
-//! `.ci/windows` has the service manager of Wine register, start and stop it.
+//! `ssbroker activator service` without registering anything: its output on Linux, and its response to invalid input on
+//! every system. `.ci/windows` registers, starts and stops the service with Wine's service manager.
 
 use super::at_server::{Ended, without_server};
 

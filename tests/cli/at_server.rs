@@ -1,4 +1,4 @@
-//! Commands that talk to a server: the program beside an embedded broker, called as users call it.
+//! Test fixture for commands that connect to a server: runs the program against an emulator, as users run it.
 
 use std::process::{Output, Stdio};
 
@@ -9,7 +9,7 @@ use tokio::process::Command;
 
 use crate::support::Embedded;
 
-/// An embedded broker with a database `Sales`.
+/// An emulator with a database `Sales`.
 pub(super) struct AtServer {
     embedded: Embedded,
     pub(super) owner: Broker,
@@ -30,7 +30,7 @@ impl AtServer {
         command
     }
 
-    /// The same, connected as users of sqlcmd do.
+    /// Like `command`, but connects with sqlcmd-style options.
     pub(super) fn sqlcmd_style(&self, arguments: &[&str], login: &str, password: &str) -> Command {
         let address = self.embedded.emulator.address().to_string().replace(':', ",");
         let mut command = without_server(arguments);
@@ -51,7 +51,7 @@ impl AtServer {
         self.owner.batch(sql).await.unwrap()
     }
 
-    /// How a login of the test's own making connects.
+    /// The connection string for a login that the test has created.
     pub(super) fn connection_of(&self, login: &str, password: &str) -> String {
         let address = self.embedded.emulator.address().to_string().replace(':', ",");
         format!(
@@ -63,20 +63,20 @@ impl AtServer {
         self.command(arguments).output().await.unwrap().into()
     }
 
-    /// With a text as standard input.
+    /// Runs the program with `input` on stdin.
     pub(super) async fn run_with(&self, arguments: &[&str], input: &[u8]) -> Ended {
         let mut command = self.command(arguments);
         let mut child =
             command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
         let mut stdin = child.stdin.take().unwrap();
-        // A command that does not want it all is none of our business.
+        // Ignore the error if the command does not read all of its input.
         let _ = stdin.write_all(input).await;
         drop(stdin);
         child.wait_with_output().await.unwrap().into()
     }
 }
 
-/// The program with nothing in its environment that leads to a server.
+/// A command for the program with no connection settings in its environment.
 pub(super) fn without_server(arguments: &[&str]) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
     command.env_remove("SSBROKER_CONNECTION").env_remove("SQLCMDPASSWORD").stdin(Stdio::null());
@@ -84,7 +84,7 @@ pub(super) fn without_server(arguments: &[&str]) -> Command {
     command
 }
 
-/// How a command ended and what it said.
+/// The exit code and output of a command.
 #[derive(Debug)]
 pub(super) struct Ended {
     pub(super) code: Option<i32>,

@@ -11,7 +11,7 @@ async fn without_a_server_it_brings_its_own() {
     let ended = Ended::from(without_server(&[&arguments[..], &["--json"]].concat()).output().await.unwrap());
     assert_eq!(ended.code, Some(0), "{ended:?}");
     let report: Value = serde_json::from_str(&ended.out).unwrap();
-    // 26 or 25 messages on each of four dialogs, in three goes.
+    // Each of the four dialogs gets 25 or 26 messages and is recycled after 10, so 4 * 3 dialogs are begun.
     assert_eq!(report["dialogs_begun"], 12, "{report}");
     assert!(report["latency"]["p50_ms"].as_f64().unwrap() > 0.0);
 }

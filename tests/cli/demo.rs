@@ -139,7 +139,8 @@ fn an_unreadable_file_is_named_and_skipped_and_the_rest_goes_on() {
     assert!(demo.said.contains("unreadable"), "{}", demo.said);
 }
 
-/// As a folder for temporary files is: others write, replace and delete there, and leave what is no file.
+/// Simulates a temp folder: other programs write, replace and delete files, and leave entries that are not regular
+/// files.
 #[test]
 fn a_busy_folder_is_sent_as_far_as_it_can_be_and_nothing_panics() {
     let tree = tempfile::tempdir().unwrap();
@@ -160,7 +161,7 @@ fn a_busy_folder_is_sent_as_far_as_it_can_be_and_nothing_panics() {
             if stopped.try_recv() != Err(TryRecvError::Empty) {
                 return;
             }
-            // Whatever is there at the moment.
+            // Errors are ignored, because the files may not exist at this moment.
             let (path, other) =
                 (root.join(format!("file {number}")), root.join(format!("file {}", 199 - number)));
             let _ = (fs::remove_file(&path), fs::rename(&other, &path), fs::write(&other, vec![2; number]));
@@ -184,14 +185,15 @@ fn handlers_grow_with_the_backlog_each_step_after_a_notification() {
     println!("{}", demo.numbers);
 }
 
-/// A handler that dies by SIGKILL in the middle gives its messages back; another one answers them, each exactly once.
+/// When a handler is killed by SIGKILL mid-run, its messages return to the queue. Another handler answers each exactly
+/// once.
 #[test]
 fn a_killed_handler_leaves_every_message_verified_once() {
     let child =
         command(&["--messages", "400", "--size", "64", "--work", "5ms", "--max", "2"]).spawn().unwrap();
     let demo_pid = child.id();
     let handler = wait_for(|| handlers_of(demo_pid).first().copied());
-    // In the middle: it has opened its connection and works.
+    // Wait until the handler is mid-run: it has opened its connection and is working.
     wait_for(|| has_worked(handler).then_some(()));
     assert!(Command::new("kill").args(["-KILL", &handler.to_string()]).status().unwrap().success());
     let demo = finish(child);
@@ -228,14 +230,15 @@ fn parent_of(pid: u32) -> Option<u32> {
     status.lines().find_map(|line| line.strip_prefix("PPid:"))?.trim().parse().ok()
 }
 
-/// The trampoline carries the handler's name too; it is the handler once it is called by its own subcommand.
+/// The subcommand of a process. The trampoline also has the handler's name in its arguments, so only the subcommand
+/// identifies a handler.
 fn command_line(pid: u32) -> String {
     let line = fs::read_to_string(format!("/proc/{pid}/cmdline")).unwrap_or_default();
     let words: Vec<&str> = line.split('\0').collect();
     words.get(1).copied().unwrap_or_default().to_owned()
 }
 
-/// A handler waits for each message's working time, so one that has waited often is past its start.
+/// A handler sleeps for each message's working time, so a handler that has slept many times has finished starting up.
 fn has_worked(pid: u32) -> bool {
     let status = fs::read_to_string(format!("/proc/{pid}/status")).unwrap_or_default();
     let waits = status.lines().find_map(|line| line.strip_prefix("voluntary_ctxt_switches:"));

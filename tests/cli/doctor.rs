@@ -1,4 +1,4 @@
-//! `ssbroker doctor`: what it says, what it saves, how it ends.
+//! `ssbroker doctor`: its output, the files it saves, and its exit codes.
 
 use serde_json::Value;
 
@@ -46,7 +46,7 @@ async fn a_saved_snapshot_is_judged_elsewhere() {
     }
 }
 
-/// A fault of one queue is none of another's.
+/// A problem with one queue is not reported for another queue.
 #[tokio::test]
 async fn a_question_about_one_thing_is_answered_about_that() {
     let server = AtServer::start(SET_UP).await;

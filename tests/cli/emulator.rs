@@ -5,7 +5,7 @@ use std::process::{Child, Command, Stdio};
 
 use ssbroker::client::Broker;
 
-/// Kills and reaps the program whatever becomes of the test.
+/// Kills and reaps the program when dropped, even if the test fails.
 pub(super) struct Running(Child);
 
 impl Drop for Running {

@@ -1,4 +1,4 @@
-//! The examples that `--help` gives, run by a shell as they stand, each by a login with the rights its command needs.
+//! Runs the examples of `--help` unchanged in a shell, each as a login with the permissions that its command needs.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -21,7 +21,7 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("receive", &["GRANT RECEIVE ON dbo.OrderQueue TO u;"]),
     ("peek", &["GRANT SELECT ON dbo.OrderQueue TO u;"]),
     ("tail", &["GRANT SELECT ON dbo.OrderQueue TO u;"]),
-    // Who has begun a conversation owns it.
+    // The user that began a conversation owns it.
     ("end", &[SENDS]),
     ("timer", &[SENDS, "GRANT SEND ON SERVICE::[//shop/web] TO u;"]),
     ("dlq list", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
@@ -246,14 +246,14 @@ async fn examples(command: &str) -> Vec<String> {
     examples.filter(|line| line.starts_with("  ")).map(|line| line.trim().to_owned()).collect()
 }
 
-/// A dialog with a message on its way.
+/// Begins a dialog and sends a message on it.
 async fn begin(broker: &Broker) -> ConversationHandle {
     let dialog = broker.dialog("//shop/web", "//shop/orders").contract("//shop/order");
     let message = OutgoingMessage::new("//shop/new".parse().unwrap(), "1".as_bytes());
     dialog.begin_with(&[message]).await.unwrap().0.handle()
 }
 
-/// Answers everything that asks.
+/// Replies to every application message in the order queue with its own body.
 async fn answer(server: &AtServer) {
     let mut receiver = server.owner.receive("dbo.OrderQueue").open().await.unwrap();
     while let Some(mut batch) = receiver.next_within(std::time::Duration::from_secs(1)).await.unwrap() {

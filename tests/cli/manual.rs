@@ -1,4 +1,4 @@
-//! What packages take from the program beside the program: man pages and completion scripts.
+//! The man pages and completion scripts that the program generates for packages.
 
 use std::process::{Command, Output};
 

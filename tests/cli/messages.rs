@@ -1,4 +1,4 @@
-//! `send`, `receive`, `peek`, `tail`, `request`, `end`, `timer` on the embedded broker.
+//! `send`, `receive`, `peek`, `tail`, `request`, `end`, `timer` on the emulator.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The program as a user runs it: demo, emulator, activator. What needs a shell or signals is for Unix.
+//! The program as a user runs it: demo, emulator, activator. Tests that need a shell or signals run only on Unix.
 
 mod activator_check;
 mod activator_convert;

@@ -1,4 +1,4 @@
-//! `receive` and whoever reads it: what was not read stays on the queue.
+//! `receive` and the program that reads its output: messages that were not read stay on the queue.
 
 use std::io::Read;
 use std::os::fd::OwnedFd;
@@ -32,7 +32,7 @@ async fn left(server: &AtServer) -> usize {
         .len()
 }
 
-/// Reads so many lines, then closes the pipe with whatever is in it.
+/// Reads `lines` lines, then closes the pipe with any unread output still in it.
 async fn read_some(server: &AtServer, lines: usize) -> Option<i32> {
     let (reader, writer) = std::io::pipe().unwrap();
     let mut command = server.command(&["receive", "dbo.OrderQueue"]);
@@ -41,7 +41,7 @@ async fn read_some(server: &AtServer, lines: usize) -> Option<i32> {
     tokio::task::spawn_blocking(move || {
         let mut reader = reader;
         for _ in 0..lines {
-            // Byte by byte, so that nothing is taken that is not used.
+            // Read byte by byte, so that buffering consumes nothing extra.
             while {
                 let mut byte = [0];
                 reader.read_exact(&mut byte).unwrap();

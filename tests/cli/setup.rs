@@ -1,4 +1,4 @@
-//! `ssbroker setup`: printed scripts are run on the embedded broker, twice, and give what they promise.
+//! `ssbroker setup`: each printed script runs twice on the emulator and creates what it promises.
 
 use ssbroker::client::Broker;
 use tokio::process::Command;
@@ -6,7 +6,7 @@ use tokio::process::Command;
 use super::at_server::{AtServer, Ended, without_server};
 
 const PASSWORD: &str = "Key-Password#1";
-/// Names that would break out of brackets, texts and batches that do not quote them.
+/// Names that would break out of brackets, string literals or batches if they were not quoted.
 const ODD: &[&str] = &[
     "--from",
     "//o'dd/w]eb",
@@ -59,7 +59,7 @@ async fn print(arguments: &[&str]) -> String {
     ended.out
 }
 
-/// Prints a script and runs it twice; gives what the second run has said.
+/// Prints a script and runs it twice. Returns the output of the second run.
 async fn set_up(server: &AtServer, arguments: &[&str]) -> String {
     let script = print(arguments).await;
     let mut said = String::new();
@@ -187,7 +187,7 @@ async fn both_users_may_count_pending_messages() {
     }
 }
 
-/// Both databases of a secured dialog, and what was said when each side was set up by itself.
+/// A server with the two databases of a secured dialog.
 async fn two_databases() -> AtServer {
     AtServer::start("CREATE DATABASE Shop;\nGO\nCREATE DATABASE Stock;").await
 }
@@ -240,7 +240,7 @@ async fn another_server_is_known_by_its_certificate() {
     let server = AtServer::start("SELECT 1;").await;
     let said = set_up(&server, &["transport-security", "--instance", "West", "--port", "4023"]).await;
     let certificate = said.lines().last().unwrap().to_owned();
-    // The certificate of another server: here the one of another broker.
+    // A second emulator supplies the other server's certificate.
     let other = AtServer::start("SELECT 1;").await;
     let said = set_up(&other, &["transport-security", "--instance", "East"]).await;
     let script = print(&["transport-trust", "--peer", "East"]).await;

@@ -1,5 +1,5 @@
-//! What the library's tables keep, by `dlq`, `unsent`, `retries`, `requests`, `drain`; and the first five commands of
-//! `docs/reference/commands.md`.
+//! The commands for the library's tables (`dlq`, `unsent`, `retries`, `requests`, `drain`), and the first five commands
+//! of `docs/reference/commands.md`.
 
 use std::path::Path;
 use std::time::Duration;
@@ -24,7 +24,7 @@ pub(super) async fn start_with_tables() -> AtServer {
     AtServer::start(&TABLES.join("\nGO\n")).await
 }
 
-/// Parks what is on the queue of orders until there are so many dead letters, as a worker whose handler refuses it.
+/// Runs a worker that rejects every message in the order queue, until there are `count` dead letters.
 async fn refuse_until(server: &AtServer, count: usize) {
     let refuse = |_: Delivery| async { Err::<(), _>(HandlerError::refuse("no such order")) };
     let worker =

@@ -87,7 +87,7 @@ async fn no_check_fails_and_microsofts_parser_accepts_every_statement() {
     super::scripts::assert_sql_2016(&script);
 }
 
-/// What the emulator lacks.
+/// The checks that are skipped because the emulator lacks the feature.
 #[cfg(unix)]
 const SKIPPED: [&str; 8] = [
     "trigger-types-clr",

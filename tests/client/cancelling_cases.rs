@@ -1,7 +1,8 @@
-//! Cases about calls that are given up: dropped half-way, in a black hole, in the instant they begin, after a first answer.
+//! Cases about cancelled calls: dropped halfway, on a network that delivers nothing, just as they begin, or after a
+//! first response.
 //!
-//! The library sends no cancel packet. Who gives a receive up leaves it waiting for the next caller; any other request that
-//! is given up takes its connection with it, which ends it at the server too.
+//! The library sends no cancel packet. A cancelled receive keeps waiting for the next caller. Cancelling any other
+//! request closes its connection, which also ends the request on the server.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,7 +74,7 @@ async fn c122_a_thousand_dropped_requests_never_leave_their_answer_to_the_next_o
     until_sessions(&broker, 1).await;
 }
 
-/// A server behind a network that can swallow everything, and objects that are reached through it.
+/// A server behind a link that can stop delivering, and objects that are reached through that link.
 async fn behind_a_link() -> (Link, Objects) {
     let embedded = Arc::new(Embedded::start().await);
     let link = Link::to(&embedded.emulator).await;
@@ -86,7 +87,7 @@ async fn behind_a_link() -> (Link, Objects) {
     (link, objects)
 }
 
-/// What the case allows for a call that is given up.
+/// How long the case allows a cancelled call to take.
 const DEADLINE: Duration = Duration::from_secs(5);
 
 #[tokio::test(start_paused = true)]
@@ -107,7 +108,7 @@ async fn c123_receivers_and_a_request_are_given_up_in_a_black_hole_and_their_con
     assert_eq!(number(&objects.broker, 7).await, 7, "on a new connection");
 }
 
-/// Case C123, the variant: the peer takes the connection and reads nothing, so the request cannot even be written.
+/// Case C123, variant: the peer accepts the connection but reads nothing, so the request cannot even be written.
 #[tokio::test(start_paused = true)]
 async fn c123_a_request_that_cannot_be_written_ends_at_its_time_limit_or_when_it_is_dropped() {
     let (link, objects) = behind_a_link().await;
@@ -138,7 +139,7 @@ async fn c123_a_worker_of_fifty_readers_shuts_down_in_a_black_hole() {
     let worker = objects.broker.worker(objects.queue(), handler).readers(50);
     let handle = worker.handle();
     let running = tokio::spawn(worker.run_forever());
-    // Settings, identity of the broker, a first look, and the wait.
+    // Each reader sends four requests: session settings, the broker's identity, a first poll, and the wait.
     while objects.broker.requests_sent() < before + 50 * 4 {
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
@@ -150,7 +151,8 @@ async fn c123_a_worker_of_fifty_readers_shuts_down_in_a_black_hole() {
     assert!(begun.elapsed() < Duration::from_secs(6));
 }
 
-/// Case C123: also a commit that is on its way holds up a shutdown no longer than its budget and the time for giving back.
+/// Case C123: even a commit in flight delays a shutdown by no more than the shutdown budget plus the time allowed for
+/// returning messages to the queue.
 #[tokio::test(start_paused = true)]
 async fn c123_a_commit_in_a_black_hole_does_not_hold_up_a_shutdown() {
     let (link, objects) = behind_a_link().await;
@@ -192,7 +194,8 @@ async fn c124_five_thousand_receives_given_up_at_once_settle_and_lose_nothing() 
     assert_eq!(batch.messages().len(), 1);
 }
 
-/// Case C124 for requests, which end by the end of their connection: none of them lives on at the server for its 30 s.
+/// Case C124 for requests, which are cancelled by closing their connection. None keeps running on the server for its 30
+/// s.
 #[tokio::test(start_paused = true)]
 async fn c124_requests_given_up_at_once_are_gone_from_the_server_too() {
     let objects = Objects::create(crate::support::start().await).await;
@@ -210,7 +213,7 @@ async fn c124_requests_given_up_at_once_are_gone_from_the_server_too() {
     assert_eq!(objects.waiting().await, ["a"], "no wait that was given up takes it");
 }
 
-/// Tells when the server's information reaches the log.
+/// A tracing layer that notifies the test when the server's informational message reaches the log.
 #[derive(Clone, Default)]
 struct Heard(Arc<Notify>);
 
@@ -233,7 +236,7 @@ impl<S: tracing::Subscriber> tracing_subscriber::Layer<S> for Heard {
 #[tokio::test(start_paused = true)]
 async fn c125_a_call_that_has_begun_to_answer_can_be_given_up_and_what_it_said_is_logged() {
     let heard = Heard::default();
-    // With just one subscriber, the first thread that meets an event decides for all whether it is wanted.
+    // With a single subscriber, the first thread that reaches an event decides for all threads whether it is enabled.
     let _second = tracing::Dispatch::new(tracing_subscriber::registry());
     let _guard = tracing::subscriber::set_default(tracing_subscriber::registry().with(heard.clone()));
     let server = Embedded::start().await;

@@ -138,7 +138,7 @@ async fn close_counts_the_pending_messages_behind_unread_replies() {
 async fn an_error_that_nobody_reads_is_logged_at_the_next_send_and_at_close() {
     let lines = Lines(Default::default());
     let writer = lines.clone();
-    // With just one subscriber, the first thread that meets an event decides for all whether it is wanted.
+    // With a single subscriber, the first thread that reaches an event decides for all threads whether it is enabled.
     let _second = tracing::Dispatch::new(tracing_subscriber::registry());
     let subscriber =
         tracing_subscriber::fmt().with_writer(move || writer.clone()).with_env_filter("ssbroker=warn");

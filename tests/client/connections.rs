@@ -1,4 +1,4 @@
-//! What the cases about connections share: receivers that wait, a question with a known answer, the server's sessions.
+//! Helpers for the connection tests: waiting receivers, a query with a known result, and the server's session count.
 
 use std::time::Duration;
 
@@ -20,7 +20,7 @@ pub(super) fn plain(connection_string: &str) -> BrokerOptions {
     connection_string.replace("Encrypt=false", "Encrypt=danger_plaintext").parse().unwrap()
 }
 
-/// Asks for a number; an answer that belongs to somebody else's question shows.
+/// Selects `number` on the server and returns it, so that a response meant for another request is detected.
 pub(super) async fn number(broker: &Broker, number: i32) -> i32 {
     let results = broker.execute("SELECT @P1 AS number", &[SqlValue::I32(number)]).await.unwrap();
     results.first_row().unwrap().get("number").unwrap()
@@ -28,12 +28,12 @@ pub(super) async fn number(broker: &Broker, number: i32) -> i32 {
 
 const SESSIONS: &str = "SELECT COUNT(*) AS n FROM sys.dm_exec_sessions WHERE is_user_process = 1";
 
-/// How many sessions the server has, that of the question included.
+/// The number of sessions on the server, including the one that runs this query.
 pub(super) async fn sessions(broker: &Broker) -> i32 {
     broker.execute(SESSIONS, &[]).await.unwrap().first_row().unwrap().get("n").unwrap()
 }
 
-/// Waits until the server has no more sessions than these.
+/// Waits until the server has at most `most` sessions.
 pub(super) async fn until_sessions(broker: &Broker, most: i32) {
     let ended = crate::support::until_number(broker, SESSIONS, |sessions| sessions <= most);
     tokio::time::timeout(Duration::from_secs(5), ended).await.expect("a session stays on the server");

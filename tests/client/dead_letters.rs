@@ -1,4 +1,4 @@
-//! Dead letters: what a look at them shows, and the ways back.
+//! Dead letters: listing them, and the ways to retry them.
 
 use std::time::Duration;
 
@@ -8,7 +8,7 @@ use super::objects::Objects;
 use super::work::{drain, objects};
 
 impl Objects {
-    /// Parks these messages, each on a dialog of its own.
+    /// Dead-letters these messages, each on its own dialog.
     async fn park(&self, texts: &[&str]) -> Vec<DeadLetter> {
         for text in texts {
             let _dialog = self.begin_with(&[text]).await;

@@ -1,4 +1,4 @@
-//! Messages sent later: at their time by the server's clock, once, in order, across restarts.
+//! Delayed messages are sent when due by the server's clock, once and in order, even across restarts.
 
 use std::time::{Duration, SystemTime};
 
@@ -65,7 +65,7 @@ async fn messages_of_several_keys_and_destinations_keep_the_order_of_their_times
     );
 }
 
-/// The pumps die at any point, again and again, and others take over.
+/// Pumps are repeatedly cancelled at arbitrary points, and other pumps take over.
 #[tokio::test(start_paused = true)]
 async fn pumps_that_are_cut_off_anywhere_send_each_message_once() {
     let stage = Stage::start().await;
@@ -79,7 +79,8 @@ async fn pumps_that_are_cut_off_anywhere_send_each_message_once() {
         let pool = stage.pool(PoolOptions::default().width(1));
         let pumps = async { tokio::join!(pool.send_due(), pool.send_due()) };
         drop(tokio::time::timeout(Duration::from_micros(micros), pumps).await);
-        // Denser at the start, where the steps of a pump are short; a slow machine comes to an end, too.
+        // The timeout grows slowly at first, where a pump's steps are short. It then grows faster, so that a slow
+        // machine finishes too.
         micros += 500.max(micros / 10);
     }
     let mut numbers: Vec<u32> =

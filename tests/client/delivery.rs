@@ -1,4 +1,5 @@
-//! What the library says about messages that were sent and did not arrive (C001, C002, C003, C009, C049), and draining.
+//! What the library reports about messages that were sent but did not arrive (C001, C002, C003, C009, C049), and
+//! draining.
 
 use std::time::Duration;
 
@@ -107,7 +108,7 @@ async fn c009_a_contract_the_target_does_not_offer_comes_back_as_an_error_and_is
     assert_eq!(stage.number("SELECT COUNT(*) FROM sys.conversation_endpoints").await, 0, "ended once");
 }
 
-/// Specification section 2.8: ending with an error drops what has not left; a plain end sends it first.
+/// Specification section 2.8: ending with an error drops untransmitted messages, while a plain end sends them first.
 #[tokio::test(start_paused = true)]
 async fn c049_an_end_with_an_error_drops_what_is_pending_and_a_plain_end_does_not() {
     for with_error in [true, false] {
@@ -134,7 +135,7 @@ async fn c049_an_end_with_an_error_drops_what_is_pending_and_a_plain_end_does_no
     }
 }
 
-/// C049 by the library's own words: the state is read also after the end.
+/// C049 through the library's API: the delivery status can still be read after the conversation has ended.
 #[tokio::test(start_paused = true)]
 async fn an_ended_or_unknown_conversation_has_no_state() {
     let stage = Stage::start().await;
@@ -168,7 +169,7 @@ async fn drain_waits_until_everything_is_delivered_and_says_how_much_is_not() {
     assert_eq!(stage.objects.waiting().await.len(), 6);
 }
 
-/// C104: an empty view is not an empty transmission queue.
+/// C104: an empty view does not prove that the transmission queue is empty.
 #[tokio::test(start_paused = true)]
 async fn c104_a_login_that_may_not_see_pending_messages_is_told_so() {
     let stage = Stage::start().await;
@@ -183,7 +184,7 @@ async fn c104_a_login_that_may_not_see_pending_messages_is_told_so() {
     assert_ne!(status.is_delivered(), Some(true));
 }
 
-/// FIX-2 with the receiving database's broker off: the message waits in the sender's database (specification 4.3).
+/// FIX-2 with the receiving database's broker disabled: the message waits in the sender's database (specification 4.3).
 #[tokio::test(start_paused = true)]
 async fn a_target_database_whose_broker_is_off_is_named_as_the_reason() {
     let stage = Stage::start().await;

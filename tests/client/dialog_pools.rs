@@ -114,7 +114,7 @@ async fn a_dialog_the_peer_ended_is_not_used_again_once_the_pool_is_told() {
     assert_eq!(pool.stats().ended_by_peer, 1);
 }
 
-/// What a peak has begun need not stay.
+/// Dialogs that were begun during a load peak can be retired afterwards.
 #[tokio::test(start_paused = true)]
 async fn dialogs_that_nobody_used_for_a_while_are_retired_and_those_in_use_are_not() {
     let objects = objects().await;

@@ -20,8 +20,8 @@ const SETTINGS: &str = "SELECT (SELECT transaction_isolation_level FROM sys.dm_e
 const CARELESS: &str = "SET TRANSACTION ISOLATION LEVEL SERIALIZABLE; SET LOCK_TIMEOUT 5; SET XACT_ABORT ON; SET NOCOUNT ON; \
      SET DATEFIRST 3; SET TEXTSIZE 100; SET LANGUAGE us_english; USE master;";
 
-/// Case C120. The embedded broker knows one language; that a batch with SET LANGUAGE costs its connection like any other
-/// SET is tested beside the code that decides it.
+/// Case C120. The emulator supports only one language, so SET LANGUAGE is not tested here. A unit test checks that it
+/// makes the pool discard the connection, like any other SET.
 #[tokio::test(start_paused = true)]
 async fn c120_settings_of_one_borrower_do_not_reach_the_next() {
     let server = Embedded::start().await;
@@ -37,7 +37,7 @@ async fn c120_settings_of_one_borrower_do_not_reach_the_next() {
         "CREATE TABLE #left (n int)",
     ];
     for careless in set {
-        // What a statement begins and does not end is an error of its own; its connection is not lent again.
+        // A statement that leaves a transaction open returns an error, and its connection is not reused.
         let _ = broker.execute(careless, &[]).await;
         assert_eq!(read().await, before, "after the statement {careless}");
         broker.batch(careless).await.unwrap();
@@ -46,7 +46,8 @@ async fn c120_settings_of_one_borrower_do_not_reach_the_next() {
     }
 }
 
-/// Case C120: a lock of the session outlives the statement that took it, and must not outlive the loan.
+/// Case C120: a session lock outlives the statement that took it, but must be released when the caller returns the
+/// connection.
 #[tokio::test(start_paused = true)]
 async fn c120_a_lock_that_a_statement_took_for_its_session_goes_with_the_connection() {
     let server = Embedded::start().await;
@@ -63,8 +64,8 @@ async fn c120_a_lock_that_a_statement_took_for_its_session_goes_with_the_connect
     }
 }
 
-/// Case C121: the receivers' connections are not those of the pool, so its only one is free for whoever asks, the handlers
-/// of those receivers included.
+/// Case C121: receivers do not use the pool's connections. So the pool's only connection is free for any caller,
+/// including the handlers of those receivers.
 #[tokio::test(start_paused = true)]
 async fn c121_waiting_readers_take_nothing_from_the_pool_and_handlers_may_use_it() {
     const READERS: usize = 4;
@@ -100,7 +101,7 @@ async fn c121_waiting_readers_take_nothing_from_the_pool_and_handlers_may_use_it
     assert_eq!((done.load(Ordering::Relaxed), handle.stats().failures), (READERS, 0));
 }
 
-/// Case C121: a pool that is used up says so, and receivers go on meanwhile.
+/// Case C121: an exhausted pool returns an error, and receivers keep working meanwhile.
 #[tokio::test(start_paused = true)]
 async fn c121_a_pool_that_is_used_up_is_a_typed_error_and_stops_no_receiver() {
     let short =
@@ -127,8 +128,8 @@ async fn c121_a_pool_that_is_used_up_is_a_typed_error_and_stops_no_receiver() {
     assert_eq!(receiver.next().await.unwrap().messages().len(), 1);
 }
 
-/// Case C121: the server refuses connections for half a minute. A receiver that is opened meanwhile is refused; a worker that
-/// runs tries again with pauses, however long it takes.
+/// Case C121: the server rejects connections for 30 seconds. Opening a receiver fails meanwhile, but a running worker
+/// retries with backoff for as long as it takes.
 #[tokio::test(start_paused = true)]
 async fn c121_a_worker_outlives_a_server_that_refuses_connections() {
     let backend = Arc::new(Embedded::with_manual_clock().await);
@@ -152,7 +153,7 @@ async fn c121_a_worker_outlives_a_server_that_refuses_connections() {
         tokio::time::sleep(Duration::from_millis(5)).await;
     }
     backend.manual_clock().unwrap().advance(Duration::from_secs(30));
-    // Those of the pool learn of the cut when they are used.
+    // Pooled connections only notice that they were cut when they are used.
     while objects.broker.instance().await.is_err() {}
     drop(objects.begin_with(&["after"]).await);
     assert_eq!(objects.replies(1).await, ["after"]);

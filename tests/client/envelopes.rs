@@ -4,7 +4,8 @@ use ssbroker::client::{Body, Envelope, QueueName, TraceContext};
 
 use super::objects::Objects;
 
-/// Acceptance of the trace context: it crosses SEND and RECEIVE and back, and raw bodies stay untouched.
+/// Acceptance test for the trace context: it survives SEND and RECEIVE in both directions, and raw bodies stay
+/// untouched.
 #[tokio::test(start_paused = true)]
 async fn the_trace_context_crosses_send_and_receive_and_raw_bodies_stay_raw() {
     let objects = Objects::create(crate::support::start().await).await;
@@ -38,7 +39,7 @@ async fn the_trace_context_crosses_send_and_receive_and_raw_bodies_stay_raw() {
     assert_ne!(continued.span_id(), trace.span_id());
 }
 
-/// What the client writes T-SQL reads, and the other way round.
+/// T-SQL can read the bodies that the client writes, and vice versa.
 #[tokio::test(start_paused = true)]
 async fn typed_bodies_mean_the_same_on_both_sides() {
     let objects = Objects::create(crate::support::start().await).await;

@@ -1,4 +1,4 @@
-//! Goal L8: every error number of the embedded broker has a kind and an advice in the client.
+//! Goal L8: the client has an error kind and advice for every error number of the emulator.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -6,7 +6,7 @@ use std::path::Path;
 
 use ssbroker::client::server_codes;
 
-/// Notices and what only the embedded broker's own checks use.
+/// Numbers of informational messages, which are not errors.
 const NOT_ERRORS: &[u32] = &[3621, 5701, 5703, 8153];
 
 #[test]

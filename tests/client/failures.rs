@@ -1,4 +1,5 @@
-//! Failing handlers: attempts, isolation, doomed transactions, later attempts, the ledger, and what is nobody's fault.
+//! Failing handlers: attempts, isolation, doomed transactions, delayed retries, counting attempts before the handler
+//! runs (`with_ledger`), and transient failures that do not count.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -26,7 +27,7 @@ async fn a_failing_message_is_parked_after_three_attempts_and_its_neighbours_are
     assert_eq!(objects.count("SELECT COUNT(*) AS n FROM ssbroker.attempts").await, 0);
 }
 
-/// The acceptance of poison isolation: panics neither lose a message nor switch the queue off.
+/// Acceptance test for poison message isolation: panics neither lose a message nor disable the queue.
 #[tokio::test(start_paused = true)]
 async fn fifty_panics_leave_the_queue_on_and_the_poisoned_messages_parked() {
     let objects = objects().await;
@@ -49,7 +50,7 @@ async fn fifty_panics_leave_the_queue_on_and_the_poisoned_messages_parked() {
 async fn without_tables_a_poisoned_conversation_is_ended_with_an_error() {
     let objects = Objects::create(crate::support::start().await).await;
     let (echo, _) = objects.echo();
-    // Who asks for the dead letters needs their table; the default does without.
+    // An explicit dead-letter policy requires the dead-letter table. A worker without a policy runs without it.
     let worker = objects.broker.worker(objects.queue(), echo).poison(PoisonPolicy::default());
     let error = worker.run(std::future::pending()).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::ObjectMissing, "{error:?}");
@@ -135,7 +136,7 @@ async fn c013_a_body_that_xml_cannot_hold_is_a_dead_letter_at_once_with_its_byte
     }
 }
 
-/// Messages that are refused at once are put aside in the batch; the others are handled at most twice all the same.
+/// Rejected messages are dead-lettered within the batch. The other messages are still handled at most twice.
 #[tokio::test(start_paused = true)]
 async fn many_refused_messages_in_one_batch_cost_each_neighbour_at_most_one_more_call() {
     let objects = objects().await;
@@ -150,8 +151,8 @@ async fn many_refused_messages_in_one_batch_cost_each_neighbour_at_most_one_more
     assert_eq!(objects.count(refused).await, 10);
 }
 
-/// The server switches a queue off after five roll backs in a row; six messages that each doom their transaction must not
-/// add up to that.
+/// The server disables a queue after five rollbacks in a row. Six messages that each doom their transaction must not
+/// trigger that.
 #[tokio::test(start_paused = true)]
 async fn l5_messages_that_doom_their_transactions_at_the_same_time_do_not_switch_the_queue_off() {
     let objects = objects().await;
@@ -169,7 +170,7 @@ async fn l5_messages_that_doom_their_transactions_at_the_same_time_do_not_switch
     assert_eq!(objects.rows("dead_letters").await, 6);
 }
 
-/// A connection that breaks under a handler is not the message's fault: nothing is counted.
+/// A connection that breaks while a handler runs is not caused by the message, so no attempt is counted.
 #[tokio::test(start_paused = true)]
 async fn a_killed_session_does_not_count_as_an_attempt() {
     let objects = objects().await;
@@ -217,7 +218,7 @@ async fn a_message_that_fails_for_now_comes_back_later_and_its_neighbours_do_not
     });
     let worker = objects.broker.worker(objects.queue(), handler).poison(quickly(5));
     let handle = worker.handle();
-    // Not at the next look at the table, which is half a minute away.
+    // The retries must not wait for the next poll of the table, which is 30 seconds away.
     tokio::time::timeout(Duration::from_secs(20), drain(worker))
         .await
         .expect("attempts are made when they are due");
@@ -257,8 +258,8 @@ async fn a_later_attempt_that_dooms_its_transaction_is_put_off_again_and_parked_
 
 const LEDGER: &str = "SSBROKER_TEST_LEDGER";
 
-/// The ledger's promise: a message that takes its whole process down is parked after three deaths, and its neighbours are
-/// answered once.
+/// What `with_ledger` guarantees: a message that kills its process is dead-lettered after three crashes, and the other
+/// messages are answered once.
 #[tokio::test]
 async fn l5_with_a_ledger_a_message_that_kills_its_process_is_parked_after_three_deaths() {
     let objects = objects().await;
@@ -326,7 +327,7 @@ async fn a_ledger_costs_one_request_for_a_batch_and_leaves_nothing_behind() {
     assert_eq!(objects.rows("attempts").await, 0);
 }
 
-/// A shutdown that cancels a handler does not cost its message an attempt, ledger or not.
+/// A shutdown that cancels a handler does not count as an attempt, with or without `with_ledger`.
 #[tokio::test(start_paused = true)]
 async fn a_cancelled_handler_costs_no_attempt_even_with_a_ledger() {
     let objects = objects().await;

@@ -1,6 +1,7 @@
-//! Records what a server answers, and a server that plays it back: whole, cut, changed, in other packets, or for ever.
+//! Records a server's responses, and provides a fake server that replays them: whole, truncated, modified, split into
+//! other packets, or endlessly.
 //!
-//! Both know how messages travel in packets and nothing of what is in them.
+//! Both understand only how TDS messages are split into packets, not what the messages contain.
 
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -11,7 +12,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::Mutex;
 
-/// A message without its packets.
+/// A TDS message without its packet headers.
 #[derive(Clone, Debug)]
 pub(crate) struct Message {
     kind: u8,
@@ -25,7 +26,7 @@ pub(crate) struct Recording {
 }
 
 impl Recording {
-    /// What the server answers to what `client` asks it through the address it is given; one for each connection.
+    /// Runs `client` with the port of a recording proxy for `server`. Returns one recording for each connection.
     pub(crate) async fn of(server: SocketAddr, client: impl AsyncFnOnce(u16)) -> Vec<Self> {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
@@ -76,19 +77,20 @@ pub(crate) struct Script {
     pub(crate) ends: Ending,
 }
 
-/// What comes after the last part.
+/// What the fake server does after the last part.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Ending {
     Closes,
-    /// Nothing, on an open connection.
+    /// Keeps the connection open and sends nothing.
     Hangs,
-    /// The last part again and again.
+    /// Repeats the last part endlessly.
     Repeats,
-    /// The real server: everything goes to and fro.
+    /// Forwards all traffic to and from the real server.
     Forwards(SocketAddr),
 }
 
-/// A server that follows scripts: each connection the next one, those after the last the last.
+/// A server that follows scripts. Each connection uses the next script, and the last script serves all further
+/// connections.
 pub(crate) struct FakeServer {
     port: u16,
     scripts: Arc<Mutex<Vec<Script>>>,
@@ -112,7 +114,7 @@ impl FakeServer {
         server
     }
 
-    /// What connections are answered from now on.
+    /// Sets the scripts for future connections.
     pub(crate) async fn follow(&self, scripts: impl IntoIterator<Item = Script>) {
         *self.scripts.lock().await = scripts.into_iter().collect();
     }
@@ -131,7 +133,7 @@ impl FakeServer {
     }
 }
 
-/// Options that reach this port of the machine without TLS.
+/// Options for connecting to this local port without TLS.
 pub(crate) fn unencrypted(port: u16) -> BrokerOptions {
     let text = format!("Server=127.0.0.1,{port};User ID=sa;Password=x;Encrypt=danger_plaintext");
     text.parse().unwrap()
@@ -156,7 +158,7 @@ async fn play(mut socket: TcpStream, script: Script) -> Option<()> {
     }
 }
 
-/// The content of the largest packet.
+/// The payload size of the largest packet.
 pub(crate) const LARGEST: usize = 32_767 - 8;
 
 impl Message {
@@ -165,7 +167,7 @@ impl Message {
         Self { kind: self.kind, content }
     }
 
-    /// In packets of so many bytes of content, the last one marked as such.
+    /// Encodes the message as packets with `size` bytes of content, and marks the last one as final.
     pub(crate) fn in_packets(&self, size: usize) -> Vec<u8> {
         let mut chunks: Vec<&[u8]> = self.content.chunks(size).collect();
         let last = chunks.pop().unwrap_or_default();
@@ -179,7 +181,7 @@ impl Message {
         [self.packet(first, false), self.packet(second, true)].concat()
     }
 
-    /// A packet that is not the last one.
+    /// Encodes the message as one packet that is not marked as final.
     pub(crate) fn begun(&self) -> Vec<u8> {
         self.packet(&self.content, false)
     }

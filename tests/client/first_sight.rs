@@ -1,4 +1,4 @@
-//! The first lines a newcomer writes: names as texts, a sender, a closure as a worker, a request that is awaited.
+//! The first code that a new user writes: names as strings, a sender, a closure as a worker, and an awaited request.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -29,7 +29,7 @@ async fn count(broker: &Broker, sql: &str) -> i32 {
 async fn senders_share_dialogs_and_keep_the_order_of_a_key() {
     let (_embedded, broker) = shop().await;
     for number in 0..20 {
-        // A sender made anew for every message costs no dialog of its own.
+        // Creating a new sender for every message does not begin a new dialog each time.
         let orders = broker.sender("//shop/web", "//shop/orders").contract("//shop/order");
         orders.key(7).send("//shop/new-order", Body::utf8(number.to_string())).await.unwrap();
     }

@@ -17,7 +17,7 @@ use crate::support::{Backend, run_script};
 const TABLE: &str = include_str!("../../sql/12-handled-messages.sql");
 const DAY: Duration = Duration::from_secs(24 * 3600);
 
-/// Notes the texts of the messages it handles; fails at the first attempt of those that say so.
+/// Records the text of each message that it handles. It fails the first attempt of the message "fails first".
 #[derive(Clone, Default)]
 struct Recorder(Arc<Mutex<Vec<String>>>);
 
@@ -70,7 +70,7 @@ impl Stage {
         worker.poison(PoisonPolicy::new(3, PoisonAction::EndConversation))
     }
 
-    /// Has a worker that skips repeated messages empty the queue.
+    /// Drains the queue with a worker that skips duplicate messages.
     async fn drain_once<H: Handler>(&self, handler: H) -> WorkerStats {
         let worker = self.worker(handler).skip_repeated(DAY);
         let handle = worker.handle();
@@ -78,7 +78,7 @@ impl Stage {
         handle.stats()
     }
 
-    /// How many messages lie in the target's queue.
+    /// The number of messages in the target's queue.
     async fn arrived(&self) -> i32 {
         self.number(&format!("SELECT COUNT(*) FROM [{}]", self.objects.target_queue)).await
     }
@@ -88,7 +88,7 @@ impl Stage {
     }
 }
 
-/// The target has message n, the sender never hears of that, and then the dialog fails.
+/// The target has message n, the acknowledgement to the sender is lost, and then the dialog fails.
 async fn resent_after_a_lost_acknowledgement() -> Stage {
     let stage = Stage::with_table().await;
     let pool = stage.pool(PoolOptions::default().width(1));
@@ -117,7 +117,7 @@ async fn c019_a_message_whose_acknowledgement_was_lost_is_handled_twice_unless_r
     assert_eq!(stage.arrived().await, 0, "what was skipped is received all the same");
 }
 
-/// The id is noted in the transaction of the handler.
+/// The message id is recorded in the handler's transaction.
 #[tokio::test(start_paused = true)]
 async fn a_failed_attempt_is_no_handling_and_a_raw_message_is_always_handled() {
     let (stage, recorder) = (Stage::with_table().await, Recorder::default());
@@ -185,7 +185,7 @@ async fn what_was_handled_is_forgotten_by_age_in_bounded_numbers_for_its_queue_o
     assert_eq!(broker.forget_handled(&other, DAY, 20).await.unwrap(), 0);
     assert_eq!(broker.forget_handled(&queue, 3 * DAY, 20).await.unwrap(), 0);
     assert_eq!(broker.forget_handled(&queue, DAY, 20).await.unwrap(), 20);
-    // A worker does the rest at its start.
+    // A worker deletes the remaining ids when it starts.
     let forgotten = async {
         while stage.noted().await > 0 {
             tokio::task::yield_now().await;
@@ -202,7 +202,7 @@ async fn without_the_table_a_worker_does_not_start_and_the_error_names_the_scrip
     assert!(error.to_string().contains("12-handled-messages.sql"), "{error}");
 }
 
-/// Completes each message by a row.
+/// Completes each message by inserting a row.
 struct Long;
 
 impl LongHandler for Long {

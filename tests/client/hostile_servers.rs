@@ -1,7 +1,8 @@
-//! Case C128: servers that answer nonsense. Every answer is an error in time or a value, and never a panic; memory stays small.
+//! Case C128: servers that send garbage. Every response leads to a value or a timely error, never to a panic, and
+//! memory use stays small.
 //!
-//! Answers of the embedded broker are recorded and played back cut short, changed byte by byte, without an end or for ever.
-//! What may come before a login is also tested beside the code that connects, with random bytes.
+//! The tests record the emulator's responses and replay them truncated, changed byte by byte, unfinished or endlessly.
+//! Unit tests of the connection code also cover responses before the login, with random bytes.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -16,12 +17,12 @@ use super::objects::Objects;
 use super::work::{child_test, memory};
 use crate::support::{Backend, Embedded};
 
-/// Values of many types with and without a fixed length, then an information and an error.
+/// A query that returns many fixed-length and variable-length types, then an informational message and an error.
 const QUESTION: &str = "SELECT N'text' AS t, CAST(N'a' AS nvarchar(max)) AS l, CAST(0x01 AS varbinary(max)) AS b, CAST('<a/>' AS xml) \
      AS x, NEWID() AS id, SYSUTCDATETIME() AS m, CAST(1.25 AS decimal(9, 2)) AS d, CAST(NULL AS bigint) AS n, CAST(1 AS bit) AS f; \
      PRINT 'information'; RAISERROR('the end', 16, 1)";
 
-/// What a client that asks the question through this port of the machine is told.
+/// Connects with these options and runs `QUESTION`.
 async fn ask(options: BrokerOptions) -> Result<()> {
     let broker = Broker::with_options(options).await?;
     broker.batch(QUESTION).await.map(drop)
@@ -48,11 +49,11 @@ struct Damage {
     bytes: Vec<u8>,
     /// Nothing comes after it on this connection.
     is_last: bool,
-    /// What is left can be no answer.
+    /// The damaged bytes cannot be a valid response, so the client must fail.
     is_error: bool,
 }
 
-/// The answer damaged at this place, in every way there is.
+/// Every kind of damage to the response at offset `at`.
 fn damaged(answer: &Message, at: usize) -> Vec<Damage> {
     let content = &answer.content;
     let whole = answer.in_packets(LARGEST);
@@ -78,7 +79,7 @@ fn damaged(answer: &Message, at: usize) -> Vec<Damage> {
     ways
 }
 
-/// What a client makes of a script. A panic or a call that does not end fails the test.
+/// Runs a client against a script and returns its result. A panic or a call that hangs fails the test.
 async fn outcome(
     server: &FakeServer,
     script: Script,
@@ -91,7 +92,7 @@ async fn outcome(
     asked.unwrap_or_else(|_| panic!("{shown}: no end")).unwrap_or_else(|panic| panic!("{shown}: {panic}"))
 }
 
-/// What is waited for in vain is given up soon, be it for the login or for the question.
+/// Sets short timeouts for both the login and the query.
 fn soon(options: BrokerOptions) -> BrokerOptions {
     let limit = Duration::from_millis(100);
     options.with_connect_timeout(limit).with_command_timeout(limit)
@@ -132,10 +133,10 @@ async fn a_server_that_closes_every_connection_after_the_login_is_not_flooded() 
     assert!(server.connections() <= 3, "{} connections", server.connections());
 }
 
-/// The answer to the library's first statement, after which nothing of the handshake is left to go wrong.
+/// The index of the response to the library's first statement. The handshake is complete after it.
 const SETTINGS: usize = 2;
 
-/// Case C128, before the login: what is said in the name of TLS.
+/// Case C128, before the login: damaged TLS handshake messages.
 #[tokio::test]
 async fn c128_damage_to_a_tls_handshake_is_an_error() {
     let embedded = Embedded::start().await;
@@ -146,7 +147,8 @@ async fn c128_damage_to_a_tls_handshake_is_an_error() {
         there.parse::<BrokerOptions>().unwrap().with_connect_timeout(Duration::from_millis(500))
     };
     let recording = Recording::of(address, async |port| {
-        // The recorder waits for whole messages, which the handshake has only at its beginning.
+        // The call fails because the recorder waits for whole TDS messages, and only the start of the handshake has
+        // those.
         ask(encrypted(port)).await.unwrap_err();
     })
     .await
@@ -167,7 +169,7 @@ async fn c128_damage_to_a_tls_handshake_is_an_error() {
     }
 }
 
-/// Case C128: an answer that does not come to its end, or that has none, costs the time limit and nothing else.
+/// Case C128: a response that stalls or never ends causes a timeout and no other harm.
 #[tokio::test]
 async fn c128_an_answer_that_hangs_or_never_ends_is_given_up_at_the_time_limit() {
     const DONE: usize = 13;
@@ -195,13 +197,13 @@ async fn c128_an_answer_that_hangs_or_never_ends_is_given_up_at_the_time_limit()
 
 const QUESTION_PART: usize = 3;
 
-/// The login has the time it takes.
+/// Sets a short timeout for the query only, not for the login.
 fn impatient_question(options: BrokerOptions) -> BrokerOptions {
     options.with_command_timeout(Duration::from_millis(100))
 }
 
-/// Case C128: a login that is answered for ever is given up in time, and nothing of it is kept. Measured in a process of its
-/// own.
+/// Case C128: a login with an endless response times out, and the response is not buffered. Memory is measured in a
+/// separate process.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn c128_an_endless_answer_to_a_login_takes_no_memory() {
     let (recording, server) = (recorded().await, FakeServer::start().await);
@@ -234,7 +236,8 @@ async fn endless_login() {
     println!("growth={};", memory("VmHWM") - before);
 }
 
-/// Case C128 for a receiver: a malformed answer is a lost connection; the next one brings the message.
+/// Case C128 for a receiver: a malformed response counts as a lost connection, and the next connection delivers the
+/// message.
 #[tokio::test]
 #[ignore = "slow"]
 async fn c128_a_receiver_connects_anew_after_a_malformed_answer() {
@@ -269,7 +272,8 @@ async fn c128_a_receiver_connects_anew_after_a_malformed_answer() {
     assert!(rounds > 500);
 }
 
-/// Of the receiver's own connection: two for the login, then settings and which broker it is.
+/// The index of the RECEIVE response on the receiver's connection. It follows two for the login, one for the settings
+/// and one for the broker's identity.
 const RECEIVE_PART: usize = 4;
 
 async fn first_text(options: BrokerOptions, queue: QueueName) -> String {

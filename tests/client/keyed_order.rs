@@ -1,4 +1,5 @@
-//! Goal L6: messages of one key stay in order through the pool and through many readers, and keys go side by side.
+//! Goal L6: messages with the same key stay in order through the pool and many readers, while different keys run
+//! concurrently.
 
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -82,7 +83,7 @@ async fn l6_a_thousand_keys_over_16_dialogs_and_8_readers_have_no_inversion() {
     assert_eq!((seen.len(), inversions), (1_000, 0));
 }
 
-/// Each handler waits until all readers are in one, twice.
+/// Each handler waits until all readers are inside a handler. This happens twice.
 #[tokio::test(start_paused = true)]
 async fn l6_eight_readers_work_side_by_side() {
     let objects = objects().await;

@@ -1,4 +1,5 @@
-//! Case C131: bodies and answers of every size, however they fall into packets; what they cost; and a limit for them.
+//! Case C131: bodies and responses of every size, however they are split into packets. Also their memory cost and the
+//! size limit.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +14,7 @@ use super::work::{child_test, memory};
 use crate::support::{Backend, Embedded};
 
 const LARGE: usize = 64 << 20;
-/// What a process grows by besides bodies: buffers of packets, first use of code.
+/// Allowed memory growth apart from the bodies: packet buffers, and code that runs for the first time.
 const BESIDES: usize = 8 << 20;
 
 /// Sizes around the boundaries of a packet, and of what fits into a column.
@@ -21,7 +22,7 @@ fn sizes(packet_size: usize) -> Vec<usize> {
     (packet_size - 20..=packet_size + 20).chain([0, 1, 7_999, 8_000, 8_001]).collect()
 }
 
-/// Bytes that differ from place to place and from size to size.
+/// Test bytes that vary with both the offset and `size`.
 fn bytes(size: usize) -> Vec<u8> {
     let mut bytes = (0..256).map(|at| (at * 31 + size) as u8).collect::<Vec<u8>>().repeat(size.div_ceil(256));
     bytes.truncate(size);
@@ -55,7 +56,7 @@ async fn c131_bodies_around_packet_boundaries_arrive_whole() {
     }
 }
 
-/// To leave it half-way would roll it back: after five times the server takes it for poison.
+/// Abandoning the receive halfway would roll it back, and after five rollbacks the server treats the message as poison.
 #[tokio::test]
 #[ignore = "slow"]
 async fn a_body_that_takes_longer_to_arrive_than_its_reader_means_to_stay_is_waited_for() {
@@ -93,7 +94,7 @@ async fn c131_values_of_streamed_types_and_long_batches_arrive_whole() {
     assert_eq!(broker.batch(&long).await.unwrap().first_row().unwrap().get::<i32>("number").unwrap(), 7);
 }
 
-/// Names, texts and values of many types, then an error: whatever may lie across a boundary.
+/// Names, strings and values of many types, then an error: everything that can span a packet boundary.
 const VARIED: &str = "SELECT N'größe' AS [ein langer Name], CAST(N'text' AS nvarchar(max)) AS t, CAST(0x010203 AS varbinary(max)) AS \
      b, CAST('<a/>' AS xml) AS x, NEWID() AS id, SYSUTCDATETIME() AS moment, 1.25 AS d, CAST(NULL AS int) AS nothing, \
      CAST(7 AS bigint) AS large; PRINT 'information'; SELECT 'second' AS s; RAISERROR('the end', 16, 1)";
@@ -103,7 +104,8 @@ async fn ask(options: BrokerOptions) -> Result<String, Error> {
     broker.batch(VARIED).await.map(|results| format!("{:?}", results.into_rows()))
 }
 
-/// Case C131: no value, name or text may depend on where its answer is cut into packets, nor on when these come.
+/// Case C131: no value, name or string may depend on where the response is split into packets, or on when the packets
+/// arrive.
 #[tokio::test]
 async fn c131_an_answer_may_be_cut_into_packets_anywhere() {
     let embedded = Embedded::start().await;
@@ -187,7 +189,8 @@ async fn measured_process() {
     println!("growth={};", memory("VmHWM") - before);
 }
 
-/// Case C131: the limit is the receiver's; the message stays for whoever may take it, and no roll back is counted.
+/// Case C131: the limit applies to one receiver. The message stays on the queue for a receiver with a higher limit, and
+/// no rollback is counted.
 #[tokio::test(start_paused = true)]
 async fn c131_a_body_beyond_the_receivers_limit_is_a_typed_error_and_stays_on_its_queue() {
     let objects = Objects::create(crate::support::start().await).await;

@@ -10,7 +10,8 @@ use ssbroker::client::{
 use super::objects::Objects;
 use super::work::{IDLE, objects};
 
-/// Answers each message with its text and attempt; does what the text says first.
+/// Replies to each message with its text, and records the text and attempt. The text can make it fail, panic, hang or
+/// take long first.
 #[derive(Clone)]
 struct Slow {
     reply: MessageTypeName,

@@ -1,7 +1,8 @@
-//! The commit of a reply whose answer is lost: the waiter gets the reply once, whether the commit happened or not.
+//! The response to the commit of a reply is lost. The waiter still gets the reply once, whether or not the commit
+//! happened.
 //!
-//! A link stands between client and server. The predicate of a request runs in the reader just before it commits, so the
-//! test says there that the reader's next commit is to be cut off, before or after the server has it.
+//! The client connects through a test link. A request's predicate runs in the reader just before it commits. The test
+//! uses it to cut the connection at that commit, either before or after the server receives it.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU8, Ordering};
@@ -31,7 +32,8 @@ impl Stage {
         Self { link, objects, direct }
     }
 
-    /// Posts a request whose reply meets this cut when it is first received. Also returns how often it was received.
+    /// Posts a request, and cuts the connection at the commit when its reply is first received. Also returns how often
+    /// the reply was received.
     async fn post(&self, requester: &Requester, cut: Option<Loss>) -> (PendingReply, Arc<AtomicU8>) {
         let (objects, times) = (&self.objects, Arc::new(AtomicU8::new(0)));
         let (counted, cutting) = (Arc::clone(&times), self.link.clone());

@@ -1,4 +1,4 @@
-//! The client library against a server: the embedded broker, or one named by the environment.
+//! The client library against a server: the emulator, or one named by the environment.
 
 mod cancelling_cases;
 mod closing;
@@ -59,6 +59,6 @@ mod worker_faults;
 mod worker_settings;
 mod workers;
 
-/// The soaks of `samples/soak`, which run here with small budgets.
+/// The soak tests of `samples/soak`, which run here with small budgets.
 #[path = "../../samples/soak/soaks/mod.rs"]
 pub(crate) mod soaks;

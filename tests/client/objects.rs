@@ -1,6 +1,6 @@
-//! The Service Broker objects a client test works with, made afresh for each test, and a look at what lies in the queues.
+//! The Service Broker objects of a client test, created anew for each test, and helpers that inspect the queues.
 //!
-//! Names carry a random part, so that tests may share a database and a server may keep what a failed test left.
+//! Names have a random part, so tests can share a database, and objects that a failed test left behind do no harm.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use crate::support::Backend;
 
 /// One contract with two services.
 pub(crate) struct Objects {
-    /// Lives as long as its objects are used.
+    /// Keeps the server alive while its objects are in use.
     backend: Arc<dyn Backend>,
     pub(crate) broker: Broker,
     pub(crate) initiator: String,
@@ -129,7 +129,7 @@ impl Objects {
         rows.into_iter().map(|row| Message::from_row(row).unwrap()).collect()
     }
 
-    /// Ends the target's side of every conversation that has messages waiting, and tells which they were.
+    /// Ends the target's side of every conversation that has messages waiting, and returns their handles.
     pub(crate) async fn end_target_sides(&self) -> Vec<ConversationHandle> {
         let sql = format!("SELECT DISTINCT conversation_handle AS handle FROM [{}]", self.target_queue);
         let mut ended = Vec::new();

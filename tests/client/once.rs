@@ -66,7 +66,8 @@ async fn a_dialog_that_is_over_is_replaced_and_the_rows_of_the_first_attempt_are
     assert_eq!(stage.objects.waiting().await, ["0", "1", "2"]);
 }
 
-/// A caller whose future is dropped, or whose connection breaks, does not know; asking again with the same identifiers tells.
+/// After a dropped future or a broken connection, the caller does not know what was sent. Repeating the call with the
+/// same ids resolves that.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn calls_cut_off_anywhere_and_repeated_send_each_message_once() {
     let stage = Stage::start().await;

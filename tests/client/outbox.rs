@@ -1,4 +1,5 @@
-//! Sending inside a transaction of somebody else: a `tiberius` client of the caller's, or a receiving batch (C012, C035).
+//! Sending inside an existing transaction: that of the caller's `tiberius` client, or of a receiving batch (C012,
+//! C035).
 
 use std::time::Duration;
 
@@ -12,7 +13,7 @@ use super::stage::Stage;
 
 type Caller = Client<Compat<DuplexStream>>;
 
-/// A connection the caller made by itself.
+/// A connection that the caller opened without the library.
 async fn caller(stage: &Stage) -> Caller {
     let emulator = &stage.backend.embedded.emulator;
     let mut config = Config::new();
@@ -104,7 +105,7 @@ async fn c012_a_dialog_that_is_over_is_replaced_without_dooming_the_callers_tran
     assert_eq!(pool.stats().replaced, 1);
 }
 
-/// C012, the emulator's half: a handle baked into a trigger.
+/// C012, the emulator's half: a conversation handle that is hard-coded in a trigger.
 #[tokio::test(start_paused = true)]
 async fn c012_a_raw_send_on_an_ended_dialog_fails_with_8426() {
     let stage = stage_with_orders().await;
@@ -132,7 +133,7 @@ async fn a_refused_message_under_xact_abort_says_that_the_transaction_is_doomed(
     assert_eq!((stage.number(ORDERS).await, stage.objects.waiting().await.len()), (0, 0));
 }
 
-/// C035 (b), (c): a guard that is dropped leaves it open whether the transaction was committed.
+/// C035 (b), (c): after a guard is dropped, the pool does not know whether the transaction was committed.
 #[tokio::test(start_paused = true)]
 async fn a_dropped_guard_has_the_dialog_verified_before_it_is_used_again() {
     let stage = stage_with_orders().await;
@@ -157,7 +158,7 @@ async fn a_dropped_guard_has_the_dialog_verified_before_it_is_used_again() {
     assert_eq!((pool.stats().begun, pool.stats().replaced), (2, 1));
 }
 
-/// A transaction whose commit may have happened is done again under the same identifier.
+/// A transaction with an unknown commit outcome is repeated with the same id.
 #[tokio::test(start_paused = true)]
 async fn a_repeated_transaction_sends_once_and_is_told_so_without_being_doomed() {
     let stage = stage_with_orders().await;
@@ -235,7 +236,8 @@ async fn a_shared_pool_lends_nothing_to_a_transaction_of_the_callers() {
     assert_eq!(error.kind(), ErrorKind::Config);
 }
 
-/// The first send keeps the place until the batch is decided, so waiting for it in the same batch would never end.
+/// The first send holds the pool's slot until the batch commits or rolls back, so waiting for that slot in the same
+/// batch would never end.
 #[tokio::test(start_paused = true)]
 async fn a_batch_that_waits_for_a_place_it_keeps_gets_an_error() {
     let stage = stage_with_orders().await;

@@ -1,5 +1,5 @@
-//! Cases about performance. What they expect is checked by counting and by what must not wait; times are printed, since they
-//! are those of a machine that does other things too.
+//! Performance cases. The tests assert counts, and that certain calls do not wait. They print timings, because those
+//! depend on the machine's other load.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, OnceLock};
@@ -15,14 +15,14 @@ use super::objects::Objects;
 use super::work::objects;
 use crate::support::{Backend, Embedded};
 
-/// What a run of a worker over the target queue came to.
+/// The results of running a worker over the target queue.
 #[derive(Debug)]
 struct Run {
     stats: WorkerStats,
-    /// Most handlers at the same time.
+    /// The highest number of handlers that ran concurrently.
     most: usize,
     requests: u64,
-    /// From the first handler to the end.
+    /// The time from the first handler call to the end of the run.
     took: Duration,
 }
 
@@ -33,7 +33,7 @@ impl std::fmt::Display for Run {
     }
 }
 
-/// Handles so many messages with so many readers. The first handlers wait until `together` of them run.
+/// Handles `messages` messages with `readers` readers. The first handlers wait until `together` of them are running.
 async fn run(objects: &Objects, messages: u64, readers: usize, together: usize) -> Run {
     let before = objects.broker.requests_sent();
     let (running, first) = (Arc::<Mutex<(usize, usize)>>::default(), Arc::<AtomicUsize>::default());
@@ -72,8 +72,8 @@ async fn run(objects: &Objects, messages: u64, readers: usize, together: usize) 
     Run { stats: handle.stats(), most, requests, took }
 }
 
-/// Case C116: what one conversation holds, one reader handles at a time. The others wait at the server; that they do not ask
-/// again and again is counted in requests.
+/// Case C116: only one reader at a time handles the messages of a conversation. The other readers wait on the server,
+/// and the request count shows that they do not poll.
 #[tokio::test(start_paused = true)]
 async fn c116_readers_beyond_the_conversations_idle_without_asking_again() {
     const MESSAGES: u64 = 2_000;
@@ -85,7 +85,8 @@ async fn c116_readers_beyond_the_conversations_idle_without_asking_again() {
         let run = run(&objects, MESSAGES, readers, 1).await;
         println!("C116: 1 dialog, {readers} readers: {run}");
         assert_eq!((run.most, run.stats.messages, run.stats.failures), (1, MESSAGES, 0));
-        // A batch costs one request, or two when the next one goes to another reader; each reader a few to start and wait.
+        // A batch costs one request, or two if another reader gets the next batch. Each reader also needs a few
+        // requests to start and wait.
         let allowed = 2 * run.stats.batches + 8 * readers as u64 + 16;
         assert!(run.requests <= allowed, "{run:?}: more than {allowed}");
     }
@@ -102,15 +103,15 @@ async fn c116_sixteen_conversations_keep_sixteen_readers_at_work() {
                 objects.broker.dialog(&*objects.initiator, &*objects.target).contract(&*objects.contract);
             builder.begin_with(&objects.messages(EACH)).await.unwrap();
         }
-        // They wait for each other: only as many readers as that can bring it to its end.
+        // The handlers wait for each other, so the run only finishes if all readers work concurrently.
         let run = run(&objects, (DIALOGS * EACH) as u64, readers, readers).await;
         println!("C116: {DIALOGS} dialogs, {readers} readers: {run}");
         assert_eq!((run.most, run.stats.failures), (readers, 0));
     }
 }
 
-/// Case C117. The embedded broker has no transport to other servers: what a route sends there waits in the transmission
-/// queue. It must hold up nothing else. As its clock stands still, whatever arrives has waited for nothing.
+/// Case C117. This emulator is not linked to other servers, so messages routed to them wait in the transmission queue.
+/// They must not delay other messages. The clock is stopped, so any message that arrives has not waited for a timer.
 #[tokio::test(start_paused = true)]
 async fn c117_fifty_unreachable_peers_do_not_delay_messages_to_the_reachable_ones() {
     const AWAY: usize = 50;
@@ -159,8 +160,8 @@ async fn c117_fifty_unreachable_peers_do_not_delay_messages_to_the_reachable_one
     }
 }
 
-/// Case C118: idle readers hold a connection each, log in once, and ask once for each wait. As the clock stands still when the
-/// message comes, none of them finds it by asking again.
+/// Case C118: each idle reader holds one connection, logs in once, and sends one request per wait. The clock is stopped
+/// when the message arrives, so no reader can find it by polling.
 #[tokio::test(start_paused = true)]
 async fn c118_idle_readers_log_in_once_ask_once_per_wait_and_are_woken_by_the_first_message() {
     const READERS: u64 = 10;
@@ -194,7 +195,7 @@ async fn c118_idle_readers_log_in_once_ask_once_per_wait_and_are_woken_by_the_fi
         best = best.min(begun.elapsed());
         woken.unwrap().unwrap().unwrap();
     }
-    // The best of a few: what counts is that nothing waits, not what else the machine does.
+    // Use the best of several runs, because this checks for waits and not for the machine's other load.
     println!("C118: a waiting reader has a message {best:?} after the send began");
     assert!(best < Duration::from_millis(50), "{best:?}");
 }

@@ -1,6 +1,6 @@
-//! SQL Server words the same answer in other ways than the emulator does. A proxy rewrites every answer into
-//! those forms: rows with a bitmap of NULLs, ORDER, long values in chunks of unknown total length, extra tokens,
-//! and other packet sizes.
+//! SQL Server encodes the same response differently from the emulator. A proxy rewrites every response into those
+//! forms: rows with a NULL bitmap, ORDER, long values in chunks of unknown total length, extra tokens, and other packet
+//! sizes.
 
 use std::net::SocketAddr;
 
@@ -37,7 +37,7 @@ impl<'a> Reader<'a> {
         self.take(count * unit);
     }
 
-    /// What was read since `earlier` was the rest.
+    /// The bytes that were consumed since the unread input was `earlier`.
     fn since(&self, earlier: &'a [u8]) -> &'a [u8] {
         &earlier[..earlier.len() - self.0.len()]
     }

@@ -1,5 +1,5 @@
-//! What a SQL Server does and the embedded broker is made to do, and the client must be right with: certificates, a database
-//! that is not recovered yet, reads that wait for others, row versions.
+//! SQL Server behavior that the emulator imitates and the client must handle: certificates, a database that has not
+//! recovered yet, reads that block on locks, and row versions.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -14,7 +14,7 @@ use super::objects::Objects;
 use super::stage::Stage;
 use crate::support::Embedded;
 
-/// Looks are answered within this; one that waits for a lock takes until the transaction ends.
+/// The time limit for a status query. A query that waits for a lock would block until the transaction ends.
 const AT_ONCE: Duration = Duration::from_millis(1_500);
 
 struct Tokens(Arc<AtomicU32>);
@@ -31,7 +31,7 @@ fn options(embedded: &Embedded, rest: &str) -> BrokerOptions {
     format!("Server=127.0.0.1,{port};Authentication=AccessToken;{rest}").parse().unwrap()
 }
 
-/// Assumption 2: a token is a bearer secret, so the certificate is checked whatever is asked for.
+/// Assumption 2: a token is a bearer secret, so the certificate is always validated, whatever the options say.
 #[tokio::test]
 async fn an_access_token_goes_to_a_server_with_a_checked_certificate_only() {
     let embedded = Embedded::start().await;
@@ -42,7 +42,7 @@ async fn an_access_token_goes_to_a_server_with_a_checked_certificate_only() {
         assert_eq!(error.kind(), ErrorKind::Tls, "{rest}: {error}");
         assert!(error.to_string().contains("'ServerCertificate'"), "{error}");
     }
-    // With the certificate at hand it is the login that fails: this server does not know the token.
+    // Once the certificate is trusted, the login fails instead, because this server does not know the token.
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("server.pem");
     std::fs::write(&file, embedded.emulator.certificate_pem()).unwrap();
@@ -51,7 +51,8 @@ async fn an_access_token_goes_to_a_server_with_a_checked_certificate_only() {
     assert_ne!(error.kind(), ErrorKind::Tls, "{error}");
 }
 
-/// Assumption 10: a self-signed leaf is accepted as it is; where its name does not fit, the error says what has to.
+/// Assumption 10: a self-signed leaf certificate is accepted as is. If its name does not match, the error says which
+/// name must match.
 #[tokio::test]
 async fn a_self_signed_certificate_is_accepted_by_its_file_and_a_wrong_name_is_told() {
     let embedded = Embedded::start().await;
@@ -71,7 +72,7 @@ async fn a_self_signed_certificate_is_accepted_by_its_file_and_a_wrong_name_is_t
     assert!(!text.contains("Config::"), "{text}");
 }
 
-/// What programs written for earlier versions do: the embedded broker's own string says `Encrypt=false`.
+/// Programs written for earlier versions connect this way: the emulator's own connection string has `Encrypt=false`.
 #[tokio::test]
 async fn a_password_with_encrypt_false_connects_without_a_look_at_the_certificate() {
     let embedded = Embedded::start().await;
@@ -81,7 +82,7 @@ async fn a_password_with_encrypt_false_connects_without_a_look_at_the_certificat
     Broker::with_options(options.with_encryption(Encryption::LoginOnly)).await.unwrap();
 }
 
-/// Assumption 12: after a start or a fail-over 4060 means "not recovered yet" as well.
+/// Assumption 12: after a start or a failover, error 4060 can also mean that the database has not recovered yet.
 #[tokio::test]
 async fn a_pool_waits_for_a_database_that_is_not_recovered_yet() {
     let embedded = Embedded::start().await;
@@ -90,13 +91,14 @@ async fn a_pool_waits_for_a_database_that_is_not_recovered_yet() {
     let settings = Trigger::statement().containing("XACT_ABORT");
     let recovering = faults.plan(settings.times(2), Fault::error(4060));
     faults.fail_over();
-    // The connection of before is lost, which its next user learns.
+    // The old connection is lost, so the next call that uses it fails.
     while broker.execute("SELECT 1 AS one", &[]).await.is_err_and(|error| error.is_connection_lost()) {}
     assert_eq!(recovering.struck(), 2);
     broker.execute("SELECT 1 AS one", &[]).await.unwrap();
 }
 
-/// Assumption 3, M061: others have a dialog begun, a message sent and another received, and have not ended their transaction.
+/// Assumption 3, M061: another session has begun a dialog, sent a message and received one, and its transaction is
+/// still open.
 #[tokio::test]
 async fn m061_looks_do_not_wait_for_open_transactions() {
     let stage = Stage::start().await;
@@ -132,7 +134,7 @@ fn sending(objects: &Objects) -> String {
     )
 }
 
-/// A look restores the time-out of locks that the session had.
+/// A status query restores the session's lock timeout.
 #[tokio::test]
 async fn a_look_leaves_the_lock_time_out_of_the_session_alone() {
     let embedded = Embedded::start().await;

@@ -1,4 +1,4 @@
-//! Receiving: one batch after another, commits, give-backs, and what a dropped future may not do.
+//! Receiving: consecutive batches, commits, returning messages to the queue, and cancellation safety.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -20,7 +20,7 @@ impl Objects {
         self.receive().max_messages(max_messages).open().await.unwrap()
     }
 
-    /// Sends requests with the texts `from` to below `to` on one new dialog.
+    /// Sends requests with the numbers in `from..to` as their texts, on one new dialog.
     async fn send(&self, from: usize, to: usize) {
         let builder = self.broker.dialog(&*self.initiator, &*self.target).contract(&*self.contract);
         let (_dialog, outcomes) = builder.begin_with(&self.messages(to)[from..]).await.unwrap();
@@ -239,7 +239,7 @@ async fn c043_a_body_that_is_not_xml_is_received_like_any_other() {
     assert_eq!(read, ["<bad", "<ok/>"]);
 }
 
-/// Case C047: the sender keeps its side open, so a refusal finds somebody.
+/// Case C047: the sender keeps its side open, so it can receive the target's rejection.
 #[tokio::test(start_paused = true)]
 async fn c047_a_refusal_reaches_the_sender_who_keeps_its_side_open() {
     let objects = objects().await;
@@ -252,8 +252,9 @@ async fn c047_a_refusal_reaches_the_sender_who_keeps_its_side_open() {
     assert_eq!(error.code, -8408, "{error}");
 }
 
-/// Case C048: what END CONVERSATION WITH ERROR takes. The case wants a long text cut; the library refuses it by name, so that
-/// nothing is lost unseen; the worker's own texts are cut to fit.
+/// Case C048: the arguments that END CONVERSATION WITH ERROR accepts. The case asks for a long description to be
+/// truncated. The library returns an error instead, so that no text is lost silently. Only the worker's own
+/// descriptions are truncated.
 #[tokio::test(start_paused = true)]
 async fn c048_codes_below_one_and_long_texts_are_refused_and_the_rest_arrives_as_it_was() {
     let objects = objects().await;

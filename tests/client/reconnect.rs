@@ -1,4 +1,5 @@
-//! Goal L9 and its surroundings: servers that go away and come back, as themselves, as somebody else, or with the broker off.
+//! Goal L9 and related cases: a server becomes unreachable and comes back unchanged, as a different server, or with its
+//! broker disabled.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -12,7 +13,7 @@ use super::soaks::stage::{Stage, target_queue};
 use super::work::child_test;
 use crate::support::{Embedded, Link, builder, until};
 
-/// A stage behind a network that can be cut, and a broker on this side of it.
+/// A test fixture behind a link that can be cut, and a `Broker` that connects through the link.
 async fn behind_a_link() -> (Stage<Embedded>, Link, Broker) {
     let stage = Stage::set_on(Embedded::start().await).await.unwrap();
     let link = Link::to(&stage.server.emulator).await;
@@ -28,8 +29,8 @@ async fn next_text(receiver: &mut Receiver) -> String {
     text
 }
 
-/// Goal L9: one log line when the connection is lost and one when it is back, however many attempts lie between. In a process
-/// of its own, since a process has one set of log lines.
+/// Goal L9: one log line when the connection is lost and one when it is restored, however many attempts it takes. The
+/// test runs in a separate process, because logging is global to a process.
 #[tokio::test]
 async fn l9_there_is_one_log_line_for_each_change_of_state() {
     let mut child = child_test("client::reconnect::log_lines", "SSBROKER_TEST_LOG", "1");
@@ -64,7 +65,7 @@ async fn log_lines() {
     }
 }
 
-/// A wait that goes on over a lost connection can be told from one that only finds nothing.
+/// A caller can distinguish a wait on a lost connection from a wait on an empty queue.
 #[tokio::test(start_paused = true)]
 async fn whether_a_receiver_has_its_connection_can_be_followed() {
     let (stage, link, broker) = behind_a_link().await;
@@ -98,8 +99,8 @@ impl std::io::Write for Lines {
     }
 }
 
-/// Case C032, short form: a worker that comes back to a backlog has the first message within two seconds and never more
-/// in hand than its readers' batches.
+/// Case C032, short form: a worker that reconnects to a backlog gets the first message within two seconds, and never
+/// has more messages in flight than its readers' batches hold.
 #[tokio::test(start_paused = true)]
 async fn c032_a_backlog_after_an_outage_neither_waits_nor_floods() {
     let (stage, link, broker) = behind_a_link().await;
@@ -141,7 +142,7 @@ async fn c032_a_backlog_after_an_outage_neither_waits_nor_floods() {
     assert!(first < Duration::from_secs(2) && most <= 4);
 }
 
-/// A server that was stopped and started on the same port, with nothing left of what it held.
+/// Stops a server and starts an empty one on the same port.
 async fn replaced(old: Embedded) -> Embedded {
     let old = old.emulator;
     let (address, password) = (old.address(), old.password().to_owned());

@@ -20,7 +20,7 @@ const KEYS: usize = 8;
 const CALLS: usize = 10;
 const EACH: usize = 2;
 
-/// How far the senders have come; waited for instead of time.
+/// The senders' progress. Tests wait for it instead of sleeping.
 #[derive(Default)]
 struct Progress {
     sent: AtomicUsize,
@@ -95,7 +95,7 @@ async fn read(stage: Arc<Stage>, pool: DialogPool, by: Reading, stop: Cancellati
     }
 }
 
-/// Lets dialogs fail in the middle of the stream, once with messages pending and once without; returns how many messages
+/// Fails dialogs in the middle of the stream, once with pending messages and once without. Returns how many messages
 /// ended up unsent.
 async fn fail_mid_stream(number: u32, by: Reading) -> usize {
     let stage = Arc::new(Stage::start().await);
@@ -121,13 +121,14 @@ async fn fail_mid_stream(number: u32, by: Reading) -> usize {
     }
     stop.cancel();
     reading.await.unwrap();
-    // Dialogs that nobody sent on since they failed.
+    // Repair the failed dialogs that no sender has used since.
     stage.repair_with_a_reader(&pool, Duration::from_millis(50)).await;
     pool.drain(Duration::from_secs(10)).await.unwrap();
     check_arrival(&stage, &pool, number).await
 }
 
-/// Every message once, at the target in the order of its key or in the table of unsent messages with the code.
+/// Checks that each message exists once: at the target in the order of its key, or in the unsent table with the error
+/// code.
 async fn check_arrival(stage: &Stage, pool: &DialogPool, number: u32) -> usize {
     let arrived = stage.objects.waiting().await;
     let unsent = stage.unsent().await;
@@ -179,7 +180,8 @@ async fn l4_other_errors_mid_stream_put_what_was_pending_into_the_unsent_table_w
     assert!(unsent > 0);
 }
 
-/// Sends `before` messages, holds the target back, sends more, breaks the dialog, lets the target go on, sends the rest.
+/// Sends three messages, disables the target queue, sends three more, runs `fault`, enables the queue, and sends the
+/// last three.
 async fn broken_by(stage: &Stage, pool: &DialogPool, fault: impl AsyncFnOnce(&Stage)) {
     let destination = stage.objects.destination().key("k");
     let send = async |numbers: std::ops::Range<u32>| {
@@ -215,10 +217,10 @@ async fn l4_a_lifetime_that_runs_out_with_messages_pending_loses_nothing() {
     assert_eq!(pool.stats().resent, 3);
 }
 
-/// Specification section 1.10; both sides get the error, what had arrived stays receivable.
+/// Specification section 1.10: both sides get the error, and messages that had arrived can still be received.
 #[tokio::test(start_paused = true)]
 async fn l4_error_broker_conversations_with_messages_pending_loses_nothing() {
-    // One connection, so that the one thrown out is also the one that notices.
+    // Use one connection, so that the connection that gets disconnected is also the one that notices.
     let stage = Stage::on(Embedded::start().await, |options| options.with_max_pool_size(1)).await;
     let pool = stage.pool(PoolOptions::default().width(1));
     broken_by(&stage, &pool, async |stage| {
@@ -234,7 +236,7 @@ async fn l4_error_broker_conversations_with_messages_pending_loses_nothing() {
     assert_all_arrived_in_order(&stage).await;
 }
 
-/// The message that finds the peer's endpoint gone is pending itself, and sent again.
+/// The message that discovers the missing peer endpoint is still pending, so it is resent too.
 #[tokio::test(start_paused = true)]
 async fn l4_a_target_that_was_cleaned_away_gets_everything_on_a_new_dialog() {
     let stage = Stage::start().await;
@@ -276,7 +278,7 @@ async fn l4_a_dropped_target_service_leaves_its_messages_unsent_or_waiting_for_i
     }
 }
 
-/// The peer's own error is its verdict on the conversation; later messages go to a new one.
+/// An error from the peer is its final decision on the conversation. Later messages use a new one.
 #[tokio::test(start_paused = true)]
 async fn a_dialog_that_the_target_ended_with_an_error_is_replaced_and_nothing_is_resent() {
     let stage = Stage::start().await;
@@ -347,7 +349,7 @@ async fn a_repair_that_is_given_back_changes_nothing_and_the_next_send_does_it()
     assert_eq!(stage.objects.waiting().await, ["k:0", "k:1"]);
 }
 
-/// Ending our side would throw the replies away, so the dialog stays open and sending goes on without it.
+/// Ending our side would delete the replies, so the dialog stays open and sending continues without it.
 #[tokio::test(start_paused = true)]
 async fn unread_replies_on_a_failed_dialog_are_never_thrown_away() {
     let stage = Stage::start().await;
@@ -382,7 +384,7 @@ async fn unread_replies_on_a_failed_dialog_are_never_thrown_away() {
     assert_eq!(pool.stats().failed, 1, "the same error is counted once");
 }
 
-/// A failed dialog with an unread reply on it, and a message pending; returns the pool it is of.
+/// Creates a failed dialog with an unread reply and a pending message, and returns its pool.
 pub(super) async fn failed_with_a_reply(stage: &Stage, options: PoolOptions) -> DialogPool {
     let pool = stage.pool(options);
     let destination = stage.objects.destination().key("k");
@@ -438,7 +440,8 @@ async fn senders_that_keep_trying_do_not_keep_a_worker_from_repairing_their_dial
     assert_eq!(pool.leaked(), 0);
 }
 
-/// A handler that sends on the dialog it was called for, on another connection, waits for its own lock. It gets an error.
+/// A handler that uses another connection to send on the dialog it is handling waits for its own lock, and gets an
+/// error.
 #[tokio::test(start_paused = true)]
 async fn a_handler_that_waits_for_its_own_place_gets_an_error_and_the_repair_goes_on() {
     let limit = Duration::from_secs(2);
@@ -472,7 +475,7 @@ async fn a_handler_that_waits_for_its_own_place_gets_an_error_and_the_repair_goe
     assert_eq!(stage.objects.waiting().await, ["k:1"]);
 }
 
-/// The reader of another run knows the dialog by its endpoint only.
+/// A reader in a later run of the program knows the dialog only from its endpoint.
 #[tokio::test(start_paused = true)]
 async fn what_is_sent_again_goes_to_the_broker_instance_it_was_sent_to() {
     let stage = Stage::start().await;
@@ -492,7 +495,8 @@ async fn what_is_sent_again_goes_to_the_broker_instance_it_was_sent_to() {
     assert_eq!(stage.number(&named).await, 1);
 }
 
-/// An ordinary sender: may use the dialogs, sees no row of the transmission queue (specification section 1.11).
+/// An ordinary sender, which may use the dialogs but sees no rows in the transmission queue
+/// (specification section 1.11).
 pub(super) async fn ordinary_login(stage: &Stage, grants: &str) -> Broker {
     let master = Broker::connect(&stage.backend.embedded.emulator.connection_string("master")).await.unwrap();
     master.batch("CREATE LOGIN plain WITH PASSWORD = 'Plain-pw-1'").await.unwrap();
@@ -531,7 +535,7 @@ async fn without_the_right_to_see_what_is_pending_a_failed_dialog_is_pending_unk
     assert_eq!(stage.number("SELECT COUNT(*) FROM sys.transmission_queue").await, 3);
 }
 
-/// Recycling needs no right to see what is pending: the target ends after the last message.
+/// Recycling needs no permission to see pending messages, because the target ends the dialog after the last message.
 #[tokio::test(start_paused = true)]
 async fn an_ordinary_login_recycles_dialogs_without_the_right_to_see_what_is_pending() {
     let stage = Stage::start().await;
@@ -578,7 +582,7 @@ async fn without_the_unsent_table_a_failed_dialog_is_left_with_its_messages_and_
     assert_eq!((pool.leaked(), pool.stats().unsent), (1, 0));
 }
 
-/// A dialog that an earlier run of the program began and left: its messages are not lost with it.
+/// The messages of a failed dialog are not lost, even if an earlier run of the program began the dialog.
 #[tokio::test(start_paused = true)]
 async fn a_failed_dialog_of_an_earlier_run_is_settled_by_its_route() {
     let stage = Stage::start().await;

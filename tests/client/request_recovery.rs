@@ -10,7 +10,7 @@ use super::objects::Objects;
 use super::requests::{WAITERS, objects, text};
 use crate::support::{Backend, Embedded, run_script};
 
-/// A handler whose error ends the transaction at the server. The server switches a queue off after five roll backs.
+/// A handler whose error ends the transaction on the server. The server disables a queue after five rollbacks.
 #[derive(Clone)]
 struct Dooming(Arc<AtomicUsize>);
 

@@ -18,7 +18,7 @@ use super::objects::Objects;
 pub(super) const WAITERS: &str = include_str!("../../sql/09-waiters.sql");
 const LONG: Duration = Duration::from_secs(60);
 
-/// A recovery handler that tells a test what it gets, and fails as often as it is told to.
+/// A recovery handler that reports its messages to the test, and fails a configurable number of times.
 #[derive(Clone)]
 struct Recovered {
     heard: mpsc::UnboundedSender<String>,
@@ -118,7 +118,7 @@ impl Objects {
             .expect(sql);
     }
 
-    /// How long so many requests at once take, estimated by a fifth of them.
+    /// Estimates how long `requests` concurrent requests take, by timing a fifth of them.
     async fn time_of(&self, requester: &Requester, requests: usize) -> Duration {
         let begun = Instant::now();
         let mut waiters = JoinSet::new();
@@ -510,7 +510,8 @@ async fn a_disabled_reply_queue_is_told_to_those_who_wait() {
     assert_eq!(text(&reply), "b");
 }
 
-/// Time-outs spread over as long as the replies take race with them; each reply has exactly one taker.
+/// The timeouts are spread over the time that the replies take, so they race with the replies. Each reply must have
+/// exactly one recipient.
 #[tokio::test(start_paused = true)]
 #[ignore = "slow"]
 async fn exactly_one_of_waiter_and_recovery_handler_gets_a_reply() {

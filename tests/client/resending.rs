@@ -1,5 +1,5 @@
-//! Which errors have pending messages sent again and which never (case C040), and what a side hears whose peer was cleaned
-//! away (case C050).
+//! Which errors cause pending messages to be resent (case C040), and what a side receives after its peer ended the
+//! conversation WITH CLEANUP (case C050).
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -20,8 +20,8 @@ const DISAGREE: [i32; 9] = [-8494, -8490, -8425, -8408, -8428, -8498, -8457, -84
 /// The peer's objects were changed.
 const CHANGED: [i32; 3] = [-8470, -8487, -8469];
 
-/// Two messages of different types, one of them without a body, are pending on a dialog that fails with a code. A reader
-/// hands the Error message to the pool. Answers the error as it was read, and what the pool did.
+/// Fails a dialog with `code` while two messages of different types are pending, one of them without a body. A reader
+/// passes the Error message to the pool. Returns the parsed error and the pool's repair.
 async fn fail_with_two_pending(stage: &Stage, code: i32, options: PoolOptions) -> (ErrorBody, Repair) {
     let pool = stage.pool(options.width(1));
     stage.target_takes_messages(false).await;
@@ -40,7 +40,7 @@ async fn fail_with_two_pending(stage: &Stage, code: i32, options: PoolOptions) -
     (error, repair)
 }
 
-/// What arrived: sequence number, type and body of each.
+/// The sequence number, type and body of each message that arrived.
 async fn arrived(stage: &Stage) -> Vec<(i64, String, Vec<u8>)> {
     let received = stage.objects.take(&stage.objects.target_queue).await;
     received
@@ -49,7 +49,7 @@ async fn arrived(stage: &Stage) -> Vec<(i64, String, Vec<u8>)> {
         .collect()
 }
 
-/// One dialog of our side is left, and it is an open one: the failed one was ended.
+/// Asserts that our side has exactly one dialog left and that it is open, so the failed one was ended.
 async fn assert_only_the_successor_is_left(stage: &Stage) {
     let states = "SELECT COUNT(*) FROM sys.conversation_endpoints WHERE is_initiator = 1";
     assert_eq!((stage.number(states).await, stage.open_dialogs().await.len()), (1, 1));
@@ -84,7 +84,7 @@ async fn c040_what_was_pending_when_the_peer_was_gone_is_sent_again_as_it_was_an
     }
 }
 
-/// The permanent error is the Error message as the reader has it: it names who has to correct what.
+/// The reader gets the permanent error as an Error message, whose advice says what has to be fixed.
 #[tokio::test(start_paused = true)]
 async fn c040_after_a_disagreement_nothing_is_sent_again_and_the_error_says_what_to_correct() {
     for code in DISAGREE {
@@ -107,7 +107,7 @@ async fn c040_after_changed_objects_the_caller_decides_and_otherwise_nothing_is_
     }
 }
 
-/// Hears errors.
+/// A handler that records the errors it receives.
 #[derive(Clone, Default)]
 struct Listener(Arc<Mutex<Vec<ErrorBody>>>);
 
@@ -138,7 +138,7 @@ async fn c040_a_code_of_the_peers_program_is_handed_to_the_user() {
     assert!(heard[0].is_from_peer() && !heard[0].is_resendable() && heard[0].advice().is_none());
 }
 
-/// FIX-2: two databases. That nothing in the library can clean away is checked by `tests/architecture`.
+/// FIX-2: two databases. `tests/architecture` checks that the library never uses WITH CLEANUP.
 #[tokio::test(start_paused = true)]
 async fn c050_a_side_whose_peer_was_cleaned_away_notices_with_its_next_message_only() {
     let stage = Stage::start().await;

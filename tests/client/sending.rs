@@ -1,4 +1,4 @@
-//! Begin, send, end: what arrives, in which order, at which cost, and what each failure is called.
+//! Beginning dialogs, sending and ending: what arrives, in which order, at what cost, and how each failure is reported.
 
 use std::time::Duration;
 
@@ -93,7 +93,7 @@ async fn a_refused_message_has_its_own_outcome_and_the_others_are_sent() {
     assert_eq!(objects.waiting().await, ["0", "1", "3", "5", "6"]);
 }
 
-/// Messages of one type go in one loop, which goes on behind what was refused.
+/// Messages of one type are sent in one loop, which continues after a rejected message.
 #[tokio::test(start_paused = true)]
 async fn a_message_refused_among_many_of_one_type_has_its_own_outcome_too() {
     let stage = Stage::start().await;
@@ -110,7 +110,7 @@ async fn a_message_refused_among_many_of_one_type_has_its_own_outcome_too() {
     assert_eq!(objects.waiting().await, ["0", "1", "3", "4", "5", "6"]);
 }
 
-/// A message that goes alone has a text of its own.
+/// A single message is sent with different SQL than several messages are.
 #[tokio::test(start_paused = true)]
 async fn a_single_message_is_refused_repeated_or_left_in_doubt_as_one_among_many_is() {
     let stage = Stage::start().await;

@@ -1,5 +1,5 @@
-//! Cases of reported problems about sending and pools that need nothing but a database (C005, C007, C008, C014, C018, C020),
-//! and the pool's limits.
+//! Reported problems with sending and pools that need only a database (C005, C007, C008, C014, C018, C020), and the
+//! pool's limits.
 
 use std::time::Duration;
 
@@ -81,7 +81,7 @@ async fn c008_bodies_of_every_size_arrive_byte_for_byte() {
     assert_eq!(stage.objects.take(&stage.objects.target_queue).await[0].body.as_bytes(), [1]);
 }
 
-/// The counts of C014; its rates need a server.
+/// Checks the endpoint counts of C014. Its throughput figures need a real server.
 #[tokio::test(start_paused = true)]
 async fn c014_a_pool_leaves_a_handful_of_endpoints_where_a_dialog_per_message_leaves_one_each() {
     let stage = Stage::start().await;

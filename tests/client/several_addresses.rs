@@ -1,8 +1,8 @@
-//! Case C132: a name with several addresses, of which one swallows every attempt to connect.
+//! Case C132: a host name with several addresses, one of which never answers connection attempts.
 //!
-//! The name exists in a mount namespace of its own, where a file of ours stands in the place of `/etc/hosts`. Where such a
-//! namespace cannot be made, or this machine has no IP version 6, the tests say that they were skipped; how attempts are
-//! staggered is also tested beside the code, everywhere.
+//! The name exists in a separate mount namespace, where the test's own file replaces `/etc/hosts`. The tests report
+//! that they were skipped if the namespace cannot be created or the machine has no IPv6. Unit tests check the
+//! staggering of connection attempts on every system.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -46,7 +46,7 @@ impl Twofold {
         is_twofold.then_some(twofold)
     }
 
-    /// A program that knows the name.
+    /// A command that runs `program` in the namespace where the name resolves.
     pub(crate) fn command(&self, program: &Path) -> Command {
         let mut command = Command::new("unshare");
         let script = "mount --bind \"$0\" /etc/hosts && exec \"$@\"";
@@ -54,8 +54,8 @@ impl Twofold {
         command
     }
 
-    /// The same server by that name: once the dead address comes first and once the live one, each as a listener of an
-    /// availability group is named and as any other server is.
+    /// Connection strings that reach the server by that name. Either the dead or the live address comes first, and each
+    /// order is tried as an availability group listener and as an ordinary server.
     pub(crate) fn connection_strings(&self, connection_string: &str) -> Vec<String> {
         let address = format!("{NAME},{}", self.port);
         let mut all = Vec::new();
@@ -70,7 +70,7 @@ impl Twofold {
     }
 }
 
-/// An address that swallows every attempt to connect: a listener whose queue is full.
+/// An address that never answers connection attempts: a listener whose accept queue is full.
 struct BlackHole {
     _listener: Socket,
     _fillers: Vec<Socket>,
@@ -112,12 +112,13 @@ async fn c132_the_live_one_of_two_addresses_is_reached_in_both_orders() {
     }
 }
 
-/// Not a test: the process that knows the name.
+/// Not a test: the child process in which the name resolves.
 #[tokio::test]
 #[ignore = "runs as a child process of another test"]
 async fn connecting_process() {
     let Ok(connection) = std::env::var(CONNECTION) else { return };
-    // The best of a few: what counts is that nothing waits for the dead address, not what else the machine does.
+    // Use the best of several runs, because this checks for a wait on the dead address and not for the machine's other
+    // load.
     let mut best = Duration::MAX;
     for _ in 0..5 {
         let begun = Instant::now();

@@ -1,4 +1,4 @@
-//! Pools in a table: several processes use the same dialogs, and one that dies leaves its claims to nobody (C017).
+//! Pools stored in a table: several processes use the same dialogs, and a process that dies keeps no claims (C017).
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use ssbroker_emulator::{Fault, Trigger};
 use super::stage::{Stage, by_key};
 use crate::support::Backend;
 
-/// A pool of another process: its own connections, its own memory.
+/// Simulates the pool of another process, with its own connections and in-memory state.
 async fn process(stage: &Stage, options: PoolOptions) -> DialogPool {
     let broker = Broker::connect(&stage.backend.connection_string()).await.unwrap();
     broker.dialog_pool(options.shared("test")).unwrap()
@@ -58,7 +58,8 @@ async fn a_process_that_starts_later_goes_on_with_the_dialogs_of_those_before() 
     assert_eq!((stage.objects.conversations().await, stage.objects.waiting().await.len()), (1, 8));
 }
 
-/// A process dies, at any point of a call: the place is free at once, and the table never names a dialog that is none.
+/// A process dies at any point of a call. Its slot is free immediately, and the table never names a dialog that does
+/// not exist.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn claims_of_a_process_that_dies_end_with_its_connection() {
     let stage = Stage::start().await;
@@ -122,7 +123,8 @@ async fn a_dialog_that_failed_is_replaced_for_all_processes_in_order() {
     assert_eq!(stage.objects.conversations().await, 1);
 }
 
-/// The server ends the whole transaction of a call that loses a deadlock: nothing of it may go on, and all of it is repeated.
+/// The server rolls back the whole transaction of a deadlock victim, so the call must not continue and must repeat all
+/// of it.
 #[tokio::test(start_paused = true)]
 async fn a_repair_that_loses_a_deadlock_is_repeated_with_its_whole_transaction() {
     let stage = Stage::start().await;
@@ -141,8 +143,8 @@ async fn a_repair_that_loses_a_deadlock_is_repeated_with_its_whole_transaction()
     assert_eq!(stage.objects.conversations().await, 1);
 }
 
-/// Rounds of sending while a reader repairs dialogs that fail again and again, on the same places: no deadlock, since the
-/// reader, who holds the group, never waits for a place.
+/// Sends in rounds while a reader repairs dialogs that keep failing in the same slots. There is no deadlock, because
+/// the reader holds the group lock and never waits for a slot.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn c017_pool_and_reader_never_deadlock_on_each_other() {
     let stage = Stage::start().await;

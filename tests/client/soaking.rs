@@ -1,4 +1,4 @@
-//! The short forms of the soaks; each prints the number of its goal.
+//! The short forms of the soak tests. Each prints the measured result for its goal.
 
 use std::time::Duration;
 

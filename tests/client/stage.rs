@@ -1,4 +1,4 @@
-//! A database of its own with the tables of the sending half, and what tests of lost dialogs ask of it.
+//! Test fixture: a separate database with the tables for sending, and helpers for tests of failed dialogs.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -69,7 +69,7 @@ impl Stage {
         self.objects.broker.execute(sql, &[]).await.unwrap().first_row().unwrap().get(0).unwrap()
     }
 
-    /// Lets messages to the target pile up in the transmission queue, or arrive.
+    /// Disables the target queue, so that messages pile up in the transmission queue, or enables it again.
     pub(crate) async fn target_takes_messages(&self, takes: bool) {
         let status = if takes { "ON" } else { "OFF" };
         self.run(&format!("ALTER QUEUE [{}] WITH STATUS = {status}", self.objects.target_queue)).await;
@@ -128,7 +128,7 @@ impl Stage {
         self.objects.broker.receive(queue).open().await.unwrap()
     }
 
-    /// Hands Error and EndDialog messages to the pool until none comes for that long; returns what was done.
+    /// Passes Error and EndDialog messages to the pool until none arrives for `idle`. Returns the repairs.
     pub(crate) async fn repair_with_a_reader(&self, pool: &DialogPool, idle: Duration) -> Vec<Repair> {
         let mut reader = self.reader().await;
         let mut done = Vec::new();
@@ -151,7 +151,7 @@ impl Stage {
     }
 }
 
-/// Texts `key:number`, as numbers by key in the order given.
+/// Parses `key:number` texts, and groups the numbers by key in their original order.
 pub(crate) fn by_key(texts: &[String]) -> BTreeMap<String, Vec<u32>> {
     let mut keys: BTreeMap<String, Vec<u32>> = BTreeMap::new();
     for text in texts {

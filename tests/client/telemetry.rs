@@ -1,4 +1,4 @@
-//! The numbers and spans a program sees, taken with recorders that belong to the test's thread.
+//! The metrics and spans that a program sees, captured by recorders that are local to the test's thread.
 
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -13,7 +13,7 @@ use tracing_subscriber::layer::{Context, Layer, SubscriberExt};
 
 use super::objects::Objects;
 
-/// Sends three messages, handles them with one failure, and gives a batch back.
+/// Sends three messages, handles them with one failure, and returns one batch to the queue.
 async fn work() {
     let objects = Objects::create(crate::support::start().await).await;
     objects.create_tables().await;
@@ -67,7 +67,8 @@ fn a_recorder_sees_what_was_sent_received_decided_and_refused() {
     let value = |name: &str| seen.get(name).copied().unwrap_or_default();
     assert_eq!(value(names::SENT_MESSAGES), 3.0);
     assert_eq!(value(names::SENT_BYTES), 3.0);
-    // Three are given back by hand. The worker then receives one, two that return after the failure, and the failed one alone.
+    // The test returns three messages to the queue itself. The worker then receives one, two that return after the
+    // failure, and the failed one alone.
     assert_eq!(value(names::RECEIVED_MESSAGES), 7.0);
     assert_eq!(value(names::BATCH_MESSAGES), 4.0);
     assert_eq!(value(&format!("{} given_back", names::BATCHES)), 2.0);
@@ -114,8 +115,8 @@ impl<S: tracing::Subscriber> Layer<S> for Spans {
 #[test]
 fn spans_stand_around_sending_receiving_and_handling_with_stable_fields() {
     let spans = Spans::default();
-    // While there is just one subscriber, whichever thread meets a span first decides for all whether it is wanted, also a
-    // thread of another test, which has none. A second subscriber makes the library ask them all.
+    // With a single subscriber, the first thread that reaches a span decides for all threads whether it is enabled.
+    // That can be another test's thread, which has no subscriber. With a second subscriber, `tracing` asks all of them.
     let _second = tracing::Dispatch::new(tracing_subscriber::registry());
     let subscriber = tracing_subscriber::registry().with(spans.clone());
     tracing::subscriber::with_default(subscriber, run);
@@ -126,7 +127,7 @@ fn spans_stand_around_sending_receiving_and_handling_with_stable_fields() {
     assert_eq!(fields("ssbroker.handle"), "queue conversation message_type sequence ");
 }
 
-/// The table in the manual is the documentation of the names; it must not lag behind.
+/// The table in the manual documents the metric names, so it must be up to date.
 #[test]
 fn the_manual_names_every_metric() {
     let source =

@@ -1,4 +1,4 @@
-//! Set-up against a server: what is created, what is verified, and that nothing is created unasked.
+//! Setup against a server: what is created, what is verified, and that nothing is created implicitly.
 
 use std::sync::Arc;
 
@@ -164,7 +164,7 @@ async fn the_librarys_tables_are_created_once_and_their_columns_verified() {
     );
 }
 
-/// The columns are read from the scripts, so this shows that what the server then has is what they say.
+/// The expected columns are read from the scripts, so this shows that the created tables match the scripts.
 #[tokio::test(start_paused = true)]
 async fn every_table_of_the_library_is_created_and_verified() {
     let (_backend, broker) = broker().await;
@@ -174,7 +174,7 @@ async fn every_table_of_the_library_is_created_and_verified() {
     assert_complete(&broker.verify_tables(&Table::ALL).await.unwrap());
 }
 
-/// The tables refuse what the library never writes: a lease without its end, and names that are empty.
+/// The tables reject rows that the library never writes: a lease without an expiry time, and empty names.
 #[tokio::test(start_paused = true)]
 async fn the_tables_refuse_half_a_lease_and_empty_names() {
     let (_backend, broker) = broker().await;

@@ -1,5 +1,5 @@
-//! Receiving transactions that end badly (C035, C037, C038, C039): nothing stays open, nothing is lost, the first error is
-//! told, and failures do not add up to roll backs.
+//! Receiving transactions that fail (C035, C037, C038, C039): nothing stays open, nothing is lost, the first error is
+//! reported, and failures do not accumulate as rollbacks.
 
 use std::time::Duration;
 
@@ -25,7 +25,7 @@ async fn receive(reader: &mut Receiver) -> Batch {
     batch
 }
 
-/// No session but the one that asks has a transaction open.
+/// Asserts that no other session has an open transaction.
 async fn assert_nothing_is_open(stage: &Stage) {
     let open =
         "SELECT COUNT(*) FROM sys.dm_exec_sessions WHERE open_transaction_count > 0 AND session_id <> @@SPID";
@@ -55,13 +55,13 @@ async fn c035_a_batch_that_is_left_by_return_panic_or_abort_leaves_no_transactio
     let aborted = tokio::spawn(async move { batch.execute("WAITFOR DELAY '00:00:00.100'", &[]).await });
     tokio::task::yield_now().await;
     aborted.abort();
-    // Aborted, or done just before.
+    // The task was either aborted or finished just before.
     drop(aborted.await);
     assert_nothing_is_open(&stage).await;
     receive(&mut reader).await.commit().await.unwrap();
 }
 
-/// (d): the queue is switched off while a batch is out.
+/// Variant (d): the queue is disabled while a batch is open.
 #[tokio::test(start_paused = true)]
 async fn c035_an_error_in_the_middle_of_a_batch_leaves_no_transaction_open() {
     let (stage, mut reader) = stage_with_message().await;
@@ -95,14 +95,14 @@ async fn c037_a_session_killed_during_the_handler_is_told_as_a_lost_connection_a
     again.commit().await.unwrap();
 }
 
-/// First variant: the error was swallowed by the handler's own TRY, and the handler says that all is well.
+/// First variant: the handler's own TRY/CATCH swallows the error, and the handler reports success.
 #[tokio::test(start_paused = true)]
 async fn c038_a_doomed_transaction_is_never_reported_as_committed() {
     let (stage, mut reader) = stage_with_message().await;
     let mut batch = receive(&mut reader).await;
     let swallowed = "SET XACT_ABORT ON; BEGIN TRY INSERT INTO done VALUES (1); DECLARE @i int = CAST('x' AS int); END TRY \
                      BEGIN CATCH SELECT 1 AS swallowed; END CATCH";
-    // The server may say so at the end of the batch (3998), or leave it to the commit.
+    // The server may report the doomed transaction at the end of the batch (3998), or only at the commit.
     if let Err(error) = batch.execute(swallowed, &[]).await {
         assert_eq!(error.kind(), ErrorKind::TransactionDoomed, "{error}");
     }
@@ -113,7 +113,8 @@ async fn c038_a_doomed_transaction_is_never_reported_as_committed() {
     receive(&mut reader).await.commit().await.unwrap();
 }
 
-/// Second variant: what failed is undone to a savepoint, the rest and the end of the conversation are committed.
+/// Second variant: the failed work is rolled back to a savepoint. The rest, and the end of the conversation, are
+/// committed.
 #[tokio::test(start_paused = true)]
 async fn c038_a_savepoint_saves_the_transaction_from_an_error_that_does_not_doom_it() {
     let (stage, mut reader) = stage_with_message().await;
@@ -133,9 +134,9 @@ async fn c038_a_savepoint_saves_the_transaction_from_an_error_that_does_not_doom
     assert!(stage.objects.take(&stage.objects.initiator_queue).await[0].ends_conversation());
 }
 
-/// Case C039. That the fifth roll back makes senders wait behind a long reader is a matter of the server's; here is what
-/// the client does about it: its failing handlers leave no roll back behind, whatever the queue's detection says. The
-/// warning of a batch that is out for 30 s is tested where it is made.
+/// Case C039. On the server, a fifth rollback makes senders wait behind a long-running reader. This tests the client's
+/// part: failing handlers cause no rollback, whatever the queue's poison message setting is. The warning about a batch
+/// that is open for 30 s is tested next to the code that logs it.
 #[tokio::test(start_paused = true)]
 async fn c039_failing_messages_cause_no_roll_back_and_a_send_passes_a_reader_that_holds_its_messages() {
     let (stage, mut reader) = stage_with_message().await;

@@ -1,4 +1,4 @@
-//! Messages that a pool has noted as unsent: looking at them and sending them again.
+//! Messages that a pool has recorded as unsent: listing and resending them.
 
 use std::time::Duration;
 
@@ -8,7 +8,8 @@ use super::stage::Stage;
 use crate::support::Backend;
 
 impl Stage {
-    /// Has these messages pending on a dialog when the target's permission is found missing (-8494).
+    /// Fails a dialog with -8494 (missing permission at the target) while these messages are pending. Returns the
+    /// unsent messages.
     async fn leave_unsent(&self, texts: &[&str]) -> Vec<UnsentMessage> {
         let pool = self.pool(PoolOptions::default().width(1));
         self.target_takes_messages(false).await;

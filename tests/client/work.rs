@@ -1,4 +1,4 @@
-//! What the tests of workers share: objects with the library's tables, a handler, and looks at what is left.
+//! Helpers for the worker tests: objects with the library's tables, a handler, and queries for what is left.
 
 use std::process::Stdio;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ const TABLES: &[&str] = &[
     include_str!("../../sql/11-work-items.sql"),
 ];
 
-/// How long a worker waits before it takes the queue for empty.
+/// How long a worker waits before it considers the queue empty.
 pub(super) const IDLE: Duration = Duration::from_millis(200);
 
 /// Objects and the tables of the library.
@@ -27,7 +27,7 @@ pub(super) async fn objects() -> Objects {
     objects
 }
 
-/// Answers each message with its own body; fails or panics on those that say so.
+/// Replies to each message with its own body. Fails or panics if the message's text asks for that.
 pub(super) struct Echo {
     reply: MessageTypeName,
     handled: Arc<AtomicUsize>,
@@ -104,7 +104,7 @@ pub(super) async fn drain<H: Handler>(worker: Worker<H>) {
     assert_eq!(reason, StopReason::Idle);
 }
 
-/// One ignored test of this binary as a process of its own, which is killed with its handle.
+/// Runs one ignored test of this binary as a child process, which is killed when its handle is dropped.
 pub(super) fn child_test(name: &str, variable: &str, value: &str) -> tokio::process::Child {
     let mut command = tokio::process::Command::new(std::env::current_exe().unwrap());
     command.args([name, "--exact", "--ignored", "--nocapture"]).env(variable, value);
@@ -112,7 +112,7 @@ pub(super) fn child_test(name: &str, variable: &str, value: &str) -> tokio::proc
     command.spawn().unwrap()
 }
 
-/// A figure of this process, in bytes.
+/// A memory figure of this process from `/proc/self/status`, in bytes.
 pub(super) fn memory(figure: &str) -> usize {
     let status = std::fs::read_to_string("/proc/self/status").unwrap();
     let line = status.lines().find(|line| line.starts_with(figure)).unwrap();

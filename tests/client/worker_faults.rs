@@ -1,5 +1,5 @@
-//! What a worker does when the server ends its transaction, refuses to store, or does not answer: nothing is lost, nothing
-//! runs outside its transaction, and the message at fault is counted.
+//! What a worker does when the server ends its transaction, fails to store a message, or does not respond. Nothing is
+//! lost, nothing runs outside its transaction, and the attempt counts against the message that caused the failure.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -16,7 +16,7 @@ use super::objects::Objects;
 use super::work::{IDLE, drain};
 use crate::support::{Embedded, until};
 
-/// What a handler of these tests runs for the fault plan to strike at.
+/// The statement that handlers run so that an injected fault can trigger on it.
 const PROBE: &str = "SELECT 42 AS probe";
 
 struct Ground {
@@ -40,7 +40,7 @@ impl Ground {
         Self { embedded, objects }
     }
 
-    /// Lets each probe make its session a deadlock's victim.
+    /// Makes the session a deadlock victim at each of the next `times` probes.
     fn deadlock_at_probes(&self, times: u64) {
         let probes = Trigger::statement().containing(PROBE).times(times);
         self.embedded.emulator.faults().plan(probes, Fault::Deadlock);
@@ -50,13 +50,13 @@ impl Ground {
         self.broker.receive(self.queue()).open().await.unwrap()
     }
 
-    /// The messages that are left on the target's queue.
+    /// The number of messages left in the target's queue.
     async fn left(&self) -> usize {
         self.take(&self.target_queue).await.len()
     }
 }
 
-/// Answers each message with its text once its work is done, which is nothing.
+/// A long handler that does no work and replies to each message with its text.
 struct Answer(MessageTypeName);
 
 impl LongHandler for Answer {
@@ -87,7 +87,7 @@ impl Ground {
 
 const STORE: &str = "INSERT INTO [ssbroker].[work_items]";
 
-/// The commit has happened, the RECEIVE behind it too, and then storing fails: what was received goes back.
+/// The commit and the RECEIVE after it succeed, and then storing fails. The received message returns to the queue.
 #[tokio::test(start_paused = true)]
 async fn a_message_that_could_not_be_stored_behind_a_commit_goes_back_to_the_queue() {
     let ground = Ground::start().await;
@@ -103,7 +103,7 @@ async fn a_message_that_could_not_be_stored_behind_a_commit_goes_back_to_the_que
     );
 }
 
-/// Giving back does not count as a roll back, five of which switch a queue off.
+/// Returning a message to the queue does not count as a rollback. Five rollbacks would disable the queue.
 #[tokio::test(start_paused = true)]
 async fn storing_that_fails_more_often_than_five_times_does_not_switch_the_queue_off() {
     let ground = Ground::start().await;
@@ -140,7 +140,7 @@ async fn after_the_server_has_ended_the_transaction_a_batch_does_nothing_more() 
     assert_eq!((ground.left().await, ground.take(&ground.initiator_queue).await.len()), (1, 0));
 }
 
-/// An error that leaves the transaction open is the handler's own to treat.
+/// The handler itself must deal with an error that leaves the transaction open.
 #[tokio::test(start_paused = true)]
 async fn an_error_that_leaves_the_transaction_open_does_not_end_a_batch() {
     let ground = Ground::start().await;
@@ -155,7 +155,8 @@ async fn an_error_that_leaves_the_transaction_open_does_not_end_a_batch() {
     assert_eq!(ground.replies(1).await, ["kept"]);
 }
 
-/// A handler that treats such an error itself is at fault all the same: it and nobody else is counted.
+/// A handler that swallows an error that ended its transaction has still failed. The attempt counts only against its
+/// message.
 #[tokio::test(start_paused = true)]
 async fn a_handler_that_hides_the_end_of_its_transaction_is_counted_and_parked() {
     let ground = Ground::start().await;
@@ -182,7 +183,7 @@ async fn a_handler_that_hides_the_end_of_its_transaction_is_counted_and_parked()
     assert_eq!((letter.cause, letter.attempts), (DeadLetterCause::Interrupted, 3));
 }
 
-/// Whether the handler tells of it or not.
+/// This holds whether the handler returns the error or hides it.
 #[tokio::test(start_paused = true)]
 async fn a_handler_that_leaves_a_transaction_open_is_counted_and_parked() {
     for hides in [true, false] {
@@ -206,7 +207,7 @@ async fn a_handler_that_leaves_a_transaction_open_is_counted_and_parked() {
     }
 }
 
-/// A statement that takes too long is the handler's fault, whatever else a silent server may mean.
+/// A statement timeout counts as a failure of the handler, even though an unresponsive server can have other causes.
 #[tokio::test(start_paused = true)]
 async fn a_statement_that_takes_too_long_is_counted_and_its_message_parked() {
     for hides in [true, false] {
@@ -236,7 +237,7 @@ fn put_off_for(pause: Duration, most: u32) -> PoisonPolicy {
     PoisonPolicy::new(1, PoisonAction::Park).with_retries(schedule)
 }
 
-/// A program that drains its queue stays for what it has put off; meanwhile it goes on reading.
+/// A draining worker keeps running while messages are deferred, and keeps reading its queue meanwhile.
 #[tokio::test(start_paused = true)]
 async fn a_draining_worker_reads_its_queue_as_long_as_it_waits_for_what_was_put_off() {
     let ground = Ground::start().await;
@@ -246,7 +247,7 @@ async fn a_draining_worker_reads_its_queue_as_long_as_it_waits_for_what_was_put_
     let handle = worker.handle();
     let running = tokio::spawn(worker.readers(2).drain_then_exit(IDLE).run(std::future::pending()));
     until("the message is put off", || handle.stats().put_off == 1).await;
-    // Longer than the readers' patience; nothing announces that it is over.
+    // Sleep for longer than the readers' idle limit. There is no event to wait for.
     tokio::time::sleep(IDLE * 3).await;
     let _dialog = ground.begin_with(&["now"]).await;
     until("the queue is read", || handled.load(Ordering::Relaxed) == 2).await;
@@ -271,7 +272,7 @@ async fn a_draining_long_worker_reads_its_queue_as_long_as_items_wait() {
     let answer = Answer(MessageTypeName::new(&*ground.reply).unwrap());
     let worker = ground.broker.long_worker(ground.queue(), answer).drain_then_exit(IDLE);
     let running = tokio::spawn(worker.run(std::future::pending()));
-    // Longer than the storer's patience; nothing announces that it is over.
+    // Sleep for longer than the idle limit of the task that stores messages. There is no event to wait for.
     tokio::time::sleep(IDLE * 3).await;
     let _dialog = ground.begin_with(&["now"]).await;
     assert_eq!(ground.replies(1).await, ["now"]);
@@ -280,7 +281,8 @@ async fn a_draining_long_worker_reads_its_queue_as_long_as_items_wait() {
     assert_eq!(running.await.unwrap().unwrap(), StopReason::Idle);
 }
 
-/// A retry has no message on the queue, and its conversation may be gone: nobody looks for it there.
+/// A retry has no message on the queue and its conversation may be gone, so the worker must not look for it on the
+/// queue.
 #[tokio::test(start_paused = true)]
 async fn a_retry_that_dooms_its_transactions_does_not_send_the_worker_to_a_conversation_that_is_gone() {
     let ground = Ground::start().await;
@@ -306,7 +308,7 @@ async fn a_retry_that_dooms_its_transactions_does_not_send_the_worker_to_a_conve
     assert_eq!((ground.rows("dead_letters").await, ground.rows("retries").await), (1, 0));
 }
 
-/// A wait that ends without messages ends its transaction, and that is no roll back.
+/// A wait that finds no messages ends its transaction, which does not count as a rollback.
 #[tokio::test(start_paused = true)]
 async fn an_idle_receiver_does_not_keep_a_transaction_open() {
     let ground = Ground::start().await;
@@ -321,7 +323,8 @@ async fn an_idle_receiver_does_not_keep_a_transaction_open() {
     assert_eq!(waiting.await.unwrap().unwrap(), 1);
 }
 
-/// What was handled before the poison message in its conversation is answered, and the peer reads why it ended.
+/// The messages before the poison message get their replies, and the peer receives the reason why the conversation
+/// ended.
 #[tokio::test(start_paused = true)]
 async fn a_poisoned_conversation_is_ended_after_its_earlier_messages_were_handled() {
     let ground = Ground::start().await;
@@ -337,12 +340,12 @@ async fn a_poisoned_conversation_is_ended_after_its_earlier_messages_were_handle
             _ => message.body.to_utf8().unwrap().to_owned(),
         })
         .collect();
-    // An Error message has no place in the order of its conversation.
+    // An Error message is not ordered with the other messages of its conversation.
     texts.sort_unstable();
     assert_eq!(texts, ["a", "b", "the message says so"]);
 }
 
-/// A deadlock is nobody's fault: the attempt is not counted, and the next one comes after a pause.
+/// A deadlock is a transient failure: the attempt is not counted, and the next one follows after a pause.
 #[tokio::test(start_paused = true)]
 async fn a_deadlock_victim_is_tried_again_without_counting_the_attempt() {
     let ground = Ground::start().await;
@@ -364,7 +367,7 @@ async fn a_deadlock_victim_is_tried_again_without_counting_the_attempt() {
     assert_eq!((ground.rows("dead_letters").await, ground.rows("attempts").await), (0, 0));
 }
 
-/// However often the caller spells a queue without its schema.
+/// The rows include the schema even if the caller names the queue without it.
 #[tokio::test(start_paused = true)]
 async fn a_workers_rows_name_the_queue_as_the_catalog_does() {
     let ground = Ground::start().await;
@@ -375,7 +378,7 @@ async fn a_workers_rows_name_the_queue_as_the_catalog_does() {
     assert_eq!(letter.queue, format!("[dbo].[{}]", ground.target_queue));
 }
 
-/// Nothing was sent, so nothing is unknown.
+/// The commit was never sent, so its outcome is not in doubt.
 #[tokio::test(start_paused = true)]
 async fn a_commit_that_was_never_sent_is_a_lost_connection_and_no_unknown_commit() {
     let ground = Ground::start().await;
@@ -389,7 +392,7 @@ async fn a_commit_that_was_never_sent_is_a_lost_connection_and_no_unknown_commit
     assert_eq!(receiver.next().await.unwrap().messages().len(), 1);
 }
 
-/// Tasks that have nothing to do wait behind a busy group, they do not ask again and again.
+/// Idle tasks wait for a busy group without polling.
 #[tokio::test(start_paused = true)]
 async fn idle_tasks_do_not_poll_while_the_first_item_of_a_group_is_worked_on() {
     let ground = Ground::start().await;
@@ -402,7 +405,7 @@ async fn idle_tasks_do_not_poll_while_the_first_item_of_a_group_is_worked_on() {
     begun.notified().await;
     let looks = || ground.embedded.emulator.server_counters().requests.load(Ordering::Relaxed);
     let before = looks();
-    // Time in which a task that polls would ask many times; a slow machine only makes it ask less often.
+    // A polling task would send many requests in this time. A slow machine only lowers the count.
     tokio::time::sleep(Duration::from_secs(2)).await;
     let asked = looks() - before;
     assert!(asked < 25, "{asked} requests in two seconds");
@@ -410,7 +413,7 @@ async fn idle_tasks_do_not_poll_while_the_first_item_of_a_group_is_worked_on() {
     running.abort();
 }
 
-/// Works for ever.
+/// A handler that never finishes.
 struct Long {
     begun: Arc<tokio::sync::Notify>,
     calls: Arc<AtomicUsize>,
@@ -430,7 +433,8 @@ impl LongHandler for Long {
     }
 }
 
-/// A reader whose transaction was doomed counts on another connection, when the next has the message already.
+/// This race occurs when a reader with a doomed transaction counts the attempt on another connection, while the next
+/// reader already has the message.
 #[tokio::test(start_paused = true)]
 async fn two_who_count_the_first_attempt_at_once_are_both_counted() {
     let ground = Ground::start().await;
@@ -455,7 +459,7 @@ async fn with_a_ledger_other_workers_know_of_an_attempt_that_was_rolled_back() {
     rolled_back_message_is_tried_three_times(8, 1, PoisonPolicy::default().with_ledger()).await;
 }
 
-/// The message is back on the queue while its handler still runs, and readers wait for one.
+/// The message returns to the queue while its handler is still running, and other readers are waiting to receive it.
 async fn rolled_back_message_is_tried_three_times(workers: usize, readers: usize, policy: PoisonPolicy) {
     let ground = Ground::start().await;
     let _dialog = ground.begin_with(&["a"]).await;

@@ -1,4 +1,4 @@
-//! What a worker may be told beside its handler: time limits, breakers, and handlers for the services of one queue.
+//! Worker settings other than the handler: time limits, circuit breakers, and a handler for each service of a queue.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
@@ -37,7 +37,7 @@ async fn a_handler_that_takes_too_long_is_cancelled_and_its_message_parked_with_
     assert!(objects.waiting().await.is_empty());
 }
 
-/// Never comes to an end.
+/// A handler that never finishes.
 struct Stuck;
 
 impl LongHandler for Stuck {
@@ -76,7 +76,8 @@ async fn a_message_that_gets_too_old_for_its_next_attempt_expires() {
     assert_eq!((handled.load(Ordering::Relaxed), objects.rows("retries").await), (1, 0));
 }
 
-/// Two failures open the breaker: the other three messages wait without an attempt until one gets through.
+/// Two failures open the circuit breaker. The other three messages wait without using an attempt until one message
+/// succeeds.
 #[tokio::test(start_paused = true)]
 async fn a_breaker_keeps_messages_from_a_handler_that_only_fails_until_it_works_again() {
     let objects = objects().await;
@@ -121,7 +122,7 @@ async fn settings_that_contradict_each_other_are_refused_before_anything_is_rece
     assert!(late.to_string().contains("35s"), "{late}");
 }
 
-/// Notes what it is called for.
+/// A handler that records its calls.
 #[derive(Clone)]
 struct Clerk(&'static str, Arc<Mutex<Vec<String>>>);
 

@@ -1,4 +1,4 @@
-//! Workers: replies, the broker's own messages, routing by type, and how a worker is steered and stops.
+//! Workers: replies, system messages, routing by message type, and controlling and stopping a worker.
 
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex};
@@ -136,7 +136,7 @@ async fn a_paused_worker_takes_nothing_and_a_resumed_one_goes_on() {
     let _first = objects.begin_with(&["a"]).await;
     assert_eq!(objects.replies(1).await, ["a"]);
     handle.pause();
-    // A receive that was under way takes the message and gives it back, so another reader gets it in any case.
+    // A receive in flight may take the message, but then returns it to the queue. Another reader gets it either way.
     let _second = objects.begin_with(&["b"]).await;
     let mut other = objects.broker.receive(objects.queue()).open().await.unwrap();
     let left = other.next().await.unwrap();
@@ -153,7 +153,7 @@ async fn a_paused_worker_takes_nothing_and_a_resumed_one_goes_on() {
     assert_eq!((stats.batches, stats.messages, stats.failures, stats.parked), (2, 2, 0, 0));
 }
 
-/// Case C029: what was sent while the consumer was away is handled when it is back, in the order of each dialog.
+/// Case C029: messages sent while the consumer was down are handled when it restarts, in the order of each dialog.
 #[tokio::test(start_paused = true)]
 async fn c029_a_hundred_messages_sent_while_the_worker_was_away_are_handled_in_order() {
     let objects = objects().await;
@@ -167,7 +167,8 @@ async fn c029_a_hundred_messages_sent_while_the_worker_was_away_are_handled_in_o
     drop(dialog);
 }
 
-/// Case C027: a queue that is dropped under a waiting worker is waited for; a worker may also be told to stop then.
+/// Case C027: if its queue is dropped, a waiting worker waits for the queue to be recreated. It can also be configured
+/// to stop instead.
 #[tokio::test(start_paused = true)]
 async fn c027_a_worker_recovers_when_its_dropped_queue_is_made_again() {
     let objects = objects().await;

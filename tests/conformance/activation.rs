@@ -1,4 +1,4 @@
-//! External activation: when a queue's subscribers are told. V-25 to V-31, C052, C062 and C069.
+//! External activation: when a queue's subscribers are notified. V-25 to V-31, C052, C062 and C069.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use super::vector::Outcome;
 const PAST_THE_THRESHOLD: Duration = Duration::from_secs(8);
 
 impl Fixture {
-    /// Makes a service `e_#` on `qe_#` that is told of that event on a queue.
+    /// Creates a service `e_#` on `qe_#` that is notified of this event on a queue.
     pub(super) async fn notify(&self, queue: &str, event: &str) {
         let sql = format!(
             "CREATE QUEUE [qe_#];
@@ -42,7 +42,7 @@ impl Fixture {
         event
     }
 
-    /// The start of several vectors: a hundred messages come to a queue whose subscriber is told once.
+    /// Shared setup: a hundred messages arrive in a queue, and its subscriber is notified once.
     async fn hundred_messages(&self) {
         self.notify("qb_#", "QUEUE_ACTIVATION").await;
         let handle = self.begin().await;
@@ -154,7 +154,8 @@ pub(super) async fn a_queue_is_activated_in_one_way_only(fixture: &Fixture) -> O
     Outcome::Passed
 }
 
-/// A look changes nothing; a RECEIVE that takes nothing changes the monitor, and with it whether events come.
+/// Inspecting a queue changes nothing. An empty RECEIVE changes the queue monitor, and so affects whether events are
+/// sent.
 pub(super) async fn c052_a_receive_that_takes_nothing_rearms_the_monitor(fixture: &Fixture) -> Outcome {
     fixture.notify("qb_#", "QUEUE_ACTIVATION").await;
     let handle = fixture.begin().await;
@@ -196,7 +197,8 @@ pub(super) async fn c062_an_event_comes_with_the_commit_and_never_before(fixture
     Outcome::Passed
 }
 
-/// Its dialog errors, and once that is noticed the notification is dropped (spec 1.9); when it is noticed is not said.
+/// The notification's dialog fails, and the server drops the notification once it notices (spec 1.9). The timing is
+/// unspecified.
 pub(super) async fn c069_a_service_without_the_contract_hears_nothing(fixture: &Fixture) -> Outcome {
     let sql = "CREATE QUEUE [qe_#]; CREATE SERVICE [e_#] ON QUEUE [qe_#];
                CREATE EVENT NOTIFICATION [n_#] ON QUEUE [qb_#] FOR QUEUE_ACTIVATION TO SERVICE N'e_#', N'current database';";

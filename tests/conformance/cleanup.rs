@@ -59,7 +59,7 @@ async fn drop_conversations(broker: &Broker, id: &str) {
     );
     for row in run(broker, &sql).await.into_rows() {
         let handle: ConversationHandle = row.get("conversation_handle").unwrap();
-        // An endpoint may go by itself in between, so that an error says nothing.
+        // An endpoint may disappear by itself in the meantime, so errors are ignored.
         let _ = broker.execute("END CONVERSATION @P1 WITH CLEANUP", &[handle.into()]).await;
     }
 }

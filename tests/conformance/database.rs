@@ -1,4 +1,4 @@
-//! What is done to the broker of a whole database: V-39 and V-40.
+//! Operations on the broker of a whole database: V-39 and V-40.
 
 use uuid::Uuid;
 

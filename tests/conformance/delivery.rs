@@ -1,4 +1,4 @@
-//! What becomes of a message that cannot simply be delivered: V-15 to V-19, V-36, V-38.
+//! What happens to a message that cannot be delivered normally: V-15 to V-19, V-36, V-38.
 
 use super::fixture::Fixture;
 use super::message::texts;

@@ -1,7 +1,7 @@
-//! Where one vector plays: its own services and queues, and the passing of time.
+//! The environment of one vector (conformance test): its own services and queues, and control of time.
 //!
 //! There is an initiator `a_#` on `qa_#` and a target `b_#` on `qb_#`; `#` is the vector's identifier (see [`Sql`]).
-//! Everything whose name ends in it is removed afterwards.
+//! Every object whose name ends in that identifier is removed afterwards.
 
 use std::future::Future;
 use std::sync::Arc;
@@ -25,23 +25,23 @@ const OBJECTS: &str = "
     CREATE SERVICE [a_#] ON QUEUE [qa_#] ([DEFAULT]);
     CREATE SERVICE [b_#] ON QUEUE [qb_#] ([DEFAULT]);";
 
-/// How far a manual clock goes at once while something is waited for.
+/// How far a manual clock advances in each step of a wait.
 const TICK: Duration = Duration::from_millis(20);
 
-/// A vector's place on the server.
+/// A vector's connections and objects on the server.
 pub(crate) struct Fixture {
     id: String,
     backend: Arc<dyn Backend>,
     /// Connected to the backend's own database.
     home: Broker,
-    /// Connected to where the vector plays.
+    /// Connected to the database in which the vector runs.
     broker: Broker,
     /// The database made for this vector.
     own_database: Option<String>,
 }
 
 impl Fixture {
-    /// Connects and creates the objects, or says why the vector cannot be played here.
+    /// Connects and creates the objects, or returns the reason why the vector cannot run here.
     pub(crate) async fn create(backend: &Arc<dyn Backend>, place: Place) -> Result<Self, &'static str> {
         let id = Uuid::new_v4().simple().to_string();
         let options: BrokerOptions = backend.connection_string().parse().unwrap();
@@ -112,12 +112,12 @@ impl Fixture {
         assert!(came.is_empty(), "{came:?}");
     }
 
-    /// Waits until a condition holds. Each look is a request to the server; a manual clock does not move.
+    /// Waits until a condition holds. Each poll is a request to the server. A manual clock does not advance.
     pub(crate) async fn until<F: Future<Output = bool>>(&self, what: &str, condition: impl Fn() -> F) {
         crate::support::eventually(|| async { condition().await.then_some(()).ok_or(what) }).await;
     }
 
-    /// The same while a manual clock moves on.
+    /// Like `until`, but a manual clock advances.
     pub(crate) async fn until_in_time<F: Future<Output = bool>>(
         &self,
         what: &str,
@@ -126,12 +126,13 @@ impl Fixture {
         self.while_time_passes(self.until(what, condition)).await;
     }
 
-    /// Runs a text that waits, while a manual clock moves on.
+    /// Runs SQL that waits, and advances a manual clock meanwhile.
     pub(crate) async fn in_time(&self, sql: &str) -> Vec<Row> {
         self.while_time_passes(self.run(sql, &[])).await
     }
 
-    /// A manual clock moves only as fast as the server answers, so that what is due at one tick is done before the next.
+    /// A manual clock advances only as fast as the server responds, so work that is due at one tick finishes before the
+    /// next.
     async fn while_time_passes<T>(&self, work: impl Future<Output = T>) -> T {
         let Some(clock) = self.manual_clock() else { return work.await };
         let mut work = std::pin::pin!(work);

@@ -66,7 +66,7 @@ impl Message {
     }
 }
 
-/// What a failed expectation shows: the body as text, without the identifiers, which say nothing.
+/// For assertion failures: shows the body as text, and omits the ids, which would not help.
 impl fmt::Debug for Message {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (status, sequence, message_type) = (self.status, self.sequence, &self.message_type);

@@ -1,4 +1,5 @@
-//! The conformance suite: what Service Broker does, as small plays in T-SQL, on the embedded broker and a real server.
+//! The conformance suite: small T-SQL tests of Service Broker behavior, called vectors, which run on the emulator and
+//! on a real server.
 //!
 //! # On a real server
 //!
@@ -8,24 +9,25 @@
 //!     cargo test --test ssbroker conformance -- --nocapture
 //! ```
 //!
-//! The database must exist and have its broker enabled; nothing else should use it. The login needs to create broker
-//! objects and procedures there, to see the server's state (VIEW SERVER STATE), and for two vectors to create databases. All
-//! names carry a random part and everything is removed afterwards, also when a vector fails. Lines that begin with
-//! `skipped:` tell what could not be tried; with the embedded broker nothing may be skipped.
+//! The database must exist and have its broker enabled; nothing else should use it. The login needs permission to
+//! create broker objects and procedures there, VIEW SERVER STATE, and for some vectors permission to create databases.
+//! All names have a random part, and everything is removed afterwards, even if a vector fails. Lines that begin with
+//! `skipped:` report what could not be tested. On the emulator, nothing may be skipped.
 //!
 //! # Where an expectation comes from
 //!
-//! Each vector says so as data: [`Origin::Documented`] or [`Origin::Assumed`] (the number of our choice in the
-//! specification). A vector that passes on a real server is a confirmation: the suite appends a line for it to the file
-//! that `SSBROKER_TEST_RECORD` names. Put that line into `verified.tsv` beside this file, and the vector's origin is
-//! [`Origin::Verified`] with that server's version from then on. A vector that fails there shows an assumption that is
-//! wrong: mend the embedded broker where it cites the number, then the vector. A table of error numbers is one vector; its
-//! failure names each number that differs, with its own origin.
+//! Each vector declares its origin, such as [`Origin::Documented`] or [`Origin::Assumed`] (with the number of our
+//! choice in the specification). When a vector passes on a real server, the suite appends a line for it to the file
+//! that `SSBROKER_TEST_RECORD` names. Copy that line into `verified.tsv` beside this file. The vector's origin is then
+//! [`Origin::Verified`], with that server's version. A vector that fails on a real server reveals a wrong assumption:
+//! fix the emulator where it cites the number, then fix the vector. A table of error numbers is one vector, and its
+//! failure lists each number that differs, with its own origin.
 //!
-//! # How it is made
+//! # Structure
 //!
-//! [`fixture`] gives a vector its services and the passing of time, [`sql`] the statements; [`session`] is a connection with
-//! a transaction of its own. [`runner`] plays, cleans up ([`cleanup`]) and reports. The other files hold the vectors.
+//! [`fixture`] gives a vector its services and control of time, and [`sql`] has the statements. [`session`] is a
+//! connection with its own transaction. [`runner`] runs a vector, cleans up ([`cleanup`]) and reports the result. The
+//! other files hold the vectors.
 
 mod activation;
 mod cleanup;

@@ -23,7 +23,7 @@ pub(super) async fn a_disabled_queue_gives_nothing(fixture: &Fixture) -> Outcome
     Outcome::Passed
 }
 
-/// Receives and rolls back that many times, expecting so many messages each time.
+/// Receives and rolls back `times` times, expecting `messages` messages each time.
 async fn roll_back(fixture: &Fixture, times: usize, messages: usize) {
     let session = fixture.session().await;
     for _ in 0..times {

@@ -1,10 +1,10 @@
-//! Error numbers of statements that are wrong by themselves (spec 1 and 2): tables of texts and numbers.
+//! Error numbers of invalid statements (spec 1 and 2), as tables of SQL and numbers.
 
 use super::fixture::Fixture;
 use super::sql::Sql;
 use super::vector::{Origin, Outcome};
 
-/// A text, the number it is refused with, and who says so.
+/// A statement, the error number that it fails with, and the source of that expectation.
 type Refused = (&'static str, u32, Origin);
 
 const LOW: Origin = Origin::Documented("database-engine-events-and-errors-8000-8999");
@@ -165,7 +165,7 @@ const CONVERSING: &[Refused] = &[
 ];
 
 impl Fixture {
-    /// Runs every text, each of which must fail, and tells all that answer otherwise.
+    /// Runs every statement, each of which must fail with its number, and reports all that behave differently.
     async fn refuses(&self, cases: &[Refused]) -> Outcome {
         self.refuses_with(cases, false).await
     }
@@ -223,7 +223,7 @@ pub(super) async fn of_the_targets_side(fixture: &Fixture) -> Outcome {
     Outcome::Passed
 }
 
-/// 9618: a queue that keeps copies of what is sent cannot be disabled meanwhile.
+/// 9618: SEND fails if the sender's queue has retention on and is disabled.
 pub(super) async fn of_a_disabled_queue_with_retention(fixture: &Fixture) -> Outcome {
     let handle = fixture.begin().await;
     fixture.run("ALTER QUEUE [qa_#] WITH STATUS = OFF, RETENTION = ON", &[]).await;

@@ -1,4 +1,4 @@
-//! Plays a vector on every backend and reports how it went.
+//! Runs a vector on every backend and reports the result.
 
 use std::fs::OpenOptions;
 use std::io::Write;
@@ -13,13 +13,13 @@ use super::fixture::Fixture;
 use super::vector::{Outcome, Vector};
 use crate::support::Backend;
 
-/// Names the file that confirmations of a real server are written to.
+/// The environment variable that names the file for recording a real server's confirmations.
 const RECORD: &str = "SSBROKER_TEST_RECORD";
 
-/// A vector that takes longer hangs.
+/// A vector that takes longer than this is considered stuck.
 const LONGEST: Duration = Duration::from_secs(300);
 
-/// Plays a vector on all backends. A skip is told; where time can be moved, nothing may be skipped.
+/// Runs a vector on all backends and reports skips. A backend with a manual clock must not skip anything.
 pub(crate) async fn play_everywhere(vector: &Vector) {
     for backend in crate::support::all_backends().await {
         let outcome = play(vector, &backend).await;
@@ -35,7 +35,7 @@ pub(crate) async fn play_everywhere(vector: &Vector) {
     }
 }
 
-/// Plays it once and cleans up, also after a failed expectation, which is told with its origin.
+/// Runs a vector once and cleans up, even after a failure. A failure is reported with the origin of the expectation.
 async fn play(vector: &Vector, backend: &Arc<dyn Backend>) -> Outcome {
     let fixture = match Fixture::create(backend, vector.place).await {
         Ok(fixture) => fixture,
@@ -48,7 +48,7 @@ async fn play(vector: &Vector, backend: &Arc<dyn Backend>) -> Outcome {
         }
         Err(panic) => {
             println!("failed: {} on {} ({})", vector.id, backend.describe(), vector.origin());
-            // A failure in cleaning up must not hide the first one.
+            // A failure during cleanup must not hide the original failure.
             let _ = AssertUnwindSafe(fixture.remove()).catch_unwind().await;
             resume_unwind(panic)
         }
@@ -60,7 +60,8 @@ async fn in_time(vector: &Vector, fixture: &Fixture) -> Outcome {
     outcome.unwrap_or_else(|_| panic!("{} did not end within {LONGEST:?}", vector.id))
 }
 
-/// Writes down that a real server agrees, as a line for `verified.tsv`. Another embedded broker is none.
+/// Records that a real server passed the vector, as a line for `verified.tsv`. An emulator does not count as a real
+/// server.
 async fn record(vector: &Vector, backend: &Arc<dyn Backend>) {
     let broker = Broker::connect(&backend.connection_string()).await.unwrap();
     let answer = broker.batch("SELECT @@VERSION AS version").await.unwrap();

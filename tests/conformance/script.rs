@@ -1,4 +1,4 @@
-//! `.ci/real-server`, on an embedded broker in the place of a real server.
+//! Runs `.ci/real-server` with an emulator in place of a real server.
 
 use std::process::Command;
 

@@ -22,7 +22,8 @@ impl Session {
     /// Connects to that database, or to the one the connection string names.
     pub(crate) async fn open(connection_string: &str, database: Option<&str>, id: &str) -> Self {
         let mut config = Config::from_ado_string(connection_string).unwrap();
-        // The client, which reads the same text, has checked the certificate if it was told to.
+        // The library's client uses the same connection string, and has already validated the certificate if that was
+        // requested.
         config.trust_cert();
         if let Some(database) = database {
             config.database(database);

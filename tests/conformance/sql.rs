@@ -1,6 +1,6 @@
-//! T-SQL over a connection, whichever it is: the statements that nearly every vector needs, and what they answer.
+//! T-SQL helpers for any kind of connection: the statements that nearly every vector needs, and their results.
 //!
-//! In every text `#` stands for the identifier of the running vector, so that names differ from those of all other
+//! In all SQL, `#` stands for the identifier of the running vector, so its object names differ from those of all other
 //! vectors.
 
 use ssbroker::client::{FromSqlValue, Row};
@@ -31,7 +31,7 @@ pub(crate) struct Endpoint {
     pub(crate) state: String,
 }
 
-/// Writes the vector's identifier into a text.
+/// Replaces each `#` in the SQL with the vector's identifier.
 pub(crate) fn fill_in(sql: &str, id: &str) -> String {
     sql.replace('#', id)
 }
@@ -41,10 +41,10 @@ pub(crate) trait Sql {
     /// What `#` stands for.
     fn id(&self) -> &str;
 
-    /// Runs a text, with the values as `@P1`, `@P2`, ...; without values as a plain batch.
+    /// Runs SQL with the values as `@P1`, `@P2`, and so on. Without values, it runs as a plain batch.
     async fn attempt(&self, sql: &str, values: &[Uuid]) -> Result<Vec<Row>, Refusal>;
 
-    /// Runs a text that must succeed, and answers all its rows.
+    /// Runs SQL that must succeed, and returns all its rows.
     async fn run(&self, sql: &str, values: &[Uuid]) -> Vec<Row> {
         match self.attempt(sql, values).await {
             Ok(rows) => rows,
@@ -52,7 +52,7 @@ pub(crate) trait Sql {
         }
     }
 
-    /// The error number of a text that must fail.
+    /// Runs SQL that must fail, and returns the error number.
     async fn error(&self, sql: &str, values: &[Uuid]) -> u32 {
         match self.attempt(sql, values).await {
             Ok(_) => panic!("no error for: {}", fill_in(sql, self.id())),
@@ -86,22 +86,22 @@ pub(crate) trait Sql {
         self.run(&format!("SEND ON CONVERSATION @P1 MESSAGE TYPE [DEFAULT] ('{text}')"), &[handle]).await;
     }
 
-    /// What a RECEIVE without waiting takes.
+    /// Runs RECEIVE without waiting, and returns the messages.
     async fn receive(&self, queue: &str) -> Vec<Message> {
         Message::all(self.run(&format!("RECEIVE {COLUMNS} FROM [{queue}]"), &[]).await)
     }
 
-    /// The same for one message at most.
+    /// Like `receive`, for at most one message.
     async fn receive_one(&self, queue: &str) -> Vec<Message> {
         Message::all(self.run(&format!("RECEIVE TOP (1) {COLUMNS} FROM [{queue}]"), &[]).await)
     }
 
-    /// What a RECEIVE takes that waits for something to come.
+    /// Waits for messages to arrive, and receives them.
     async fn wait(&self, queue: &str) -> Vec<Message> {
         self.wait_for(queue, PATIENCE_MILLISECONDS).await
     }
 
-    /// What a RECEIVE takes that waits so long.
+    /// Waits up to `milliseconds` for messages, and receives them.
     async fn wait_for(&self, queue: &str, milliseconds: u32) -> Vec<Message> {
         wait_for(self, queue, milliseconds).await
     }
@@ -134,7 +134,7 @@ pub(crate) trait Sql {
         self.endpoints().await.into_iter().find(|endpoint| endpoint.handle == handle)
     }
 
-    /// The state of an endpoint, or nothing when it is gone.
+    /// The state of an endpoint, or `None` if it is gone.
     async fn state(&self, handle: Uuid) -> Option<String> {
         self.endpoint(handle).await.map(|endpoint| endpoint.state)
     }

@@ -6,7 +6,7 @@ use super::fixture::Fixture;
 use super::sql::Sql;
 use super::vector::{Origin, Outcome};
 
-/// The states of the table's columns, in its order. `Unknown` is a handle that never was.
+/// The states of the table's columns, in order. `Unknown` is a handle that never existed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum State {
     StartedOutbound,
@@ -18,13 +18,13 @@ enum State {
     Unknown,
 }
 
-/// What a statement does in one state: succeed, or fail with that number; and who says so.
+/// A state, the statement's error number in that state (`None` for success), and the source of that expectation.
 type Cell = (State, Option<u32>, Origin);
 
 const PAGE: Origin = Origin::Documented("sys-conversation-endpoints-transact-sql");
 const ERRORS: Origin = Origin::Documented("database-engine-events-and-errors-8000-8999");
 const ENDED: Origin = Origin::Measured("M071");
-/// Spec 3.3 marks the cell with R: nobody says it.
+/// Spec 3.3 marks the cell with R: it is our inference, not documented.
 const SILENT: Origin = Origin::Assumed("spec 3.3");
 
 const SEND: &[Cell] = &[
@@ -120,11 +120,11 @@ impl Fixture {
         if state == State::Closed { target } else { handle }
     }
 
-    /// Leaves nothing of one state for the next.
+    /// Cleans up after one state before the next is tested.
     async fn clear(&self) {
         self.switch("qb_#", "ON").await;
         for endpoint in self.endpoints().await {
-            // One of them may just have gone by itself.
+            // An endpoint may just have disappeared by itself.
             let _ = self.attempt("END CONVERSATION @P1 WITH CLEANUP", &[endpoint.handle]).await;
         }
         for queue in ["qa_#", "qb_#"] {
@@ -132,7 +132,7 @@ impl Fixture {
         }
     }
 
-    /// Runs a statement in every state, and tells all cells that differ.
+    /// Runs a statement in every state, and reports all cells that differ from the table.
     async fn check(&self, cells: &[Cell], sql_in: impl Fn(State) -> String) -> Outcome {
         let mut wrong = Vec::new();
         for (state, expected, origin) in cells {
@@ -148,7 +148,7 @@ impl Fixture {
     }
 }
 
-/// The side of the handle that [`Fixture::endpoint_in`] makes: its letter and the other one's.
+/// The letter of the side that owns the handle from [`Fixture::endpoint_in`], and the letter of its peer.
 fn sides(state: State) -> (&'static str, &'static str) {
     if state == State::Closed { ("b", "a") } else { ("a", "b") }
 }
@@ -174,7 +174,7 @@ pub(super) async fn timer(fixture: &Fixture) -> Outcome {
     fixture.check(TIMER, |_| "BEGIN CONVERSATION TIMER (@P1) TIMEOUT = 60".to_owned()).await
 }
 
-/// The group moved to is that of a new dialog of the same side.
+/// The destination group is that of a new dialog on the same side.
 pub(super) async fn moving(fixture: &Fixture) -> Outcome {
     let sql = |state| {
         let (own, other) = sides(state);

@@ -1,4 +1,5 @@
-//! What a conformance vector is: a name, where its expectation comes from, and a function that plays it.
+//! A conformance vector is one test of Service Broker behavior: a name, the origin of its expectation, and a function
+//! that runs it.
 
 use std::fmt;
 use std::future::Future;
@@ -12,13 +13,13 @@ const VERIFIED: &str = include_str!("verified.tsv");
 /// Where an expectation comes from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Origin {
-    /// A published page says so: Microsoft's documentation (the page's name), or somebody with access to a server.
+    /// Published, either in Microsoft's documentation (with the page's name) or by an author with access to a server.
     Documented(&'static str),
     /// Measured on SQL Server 2025 by others; the number of the fact.
     Measured(&'static str),
-    /// The documents are silent; our choice, by its number in the specification.
+    /// Not documented. This is our choice, identified by its number in the specification.
     Assumed(&'static str),
-    /// It was seen on that server.
+    /// Observed on this real server.
     Verified {
         /// Its version.
         server: &'static str,
@@ -40,14 +41,14 @@ impl fmt::Display for Origin {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Outcome {
     Passed,
-    /// It could not be played, and why.
+    /// The vector could not run, for this reason.
     Skipped(&'static str),
 }
 
-/// A vector being played.
+/// A running vector.
 pub(crate) type Play<'a> = Pin<Box<dyn Future<Output = Outcome> + 'a>>;
 
-/// The place a vector is played in.
+/// The database in which a vector runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Place {
     /// The database of the connection string, beside other vectors.
@@ -61,13 +62,13 @@ pub(crate) struct Vector {
     /// `V-01` and so on for those of the specification.
     pub(crate) id: &'static str,
     pub(crate) place: Place,
-    /// The origin as written down with the vector.
+    /// The origin that the vector declares.
     pub(crate) source: Origin,
     pub(crate) play: for<'a> fn(&'a Fixture) -> Play<'a>,
 }
 
 impl Vector {
-    /// Where the expectation comes from: a server's confirmation wins over what was written down.
+    /// Where the expectation comes from. A real server's confirmation overrides the declared origin.
     pub(crate) fn origin(&self) -> Origin {
         let confirmed = verified().find(|(id, _)| *id == self.id);
         confirmed.map_or(self.source, |(_, server)| Origin::Verified { server })

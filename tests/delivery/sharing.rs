@@ -34,7 +34,7 @@ struct Hazards {
     collides: bool,
     /// The handlers end their conversation after each message, some of them with an error.
     ends: bool,
-    /// The first replica freezes after so many requests, until the others have finished.
+    /// The first replica freezes after this many requests, until the others have finished.
     freezes_after: Option<usize>,
 }
 

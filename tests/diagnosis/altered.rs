@@ -1,5 +1,5 @@
-//! Faults written into the snapshot of a healthy shop, since the embedded broker has no network, no copies of
-//! databases, and no years.
+//! Problems that are written into the snapshot of a healthy shop, because the emulator here has no network, no database
+//! copies and no years of history.
 
 use serde_json::{Value, json};
 use ssbroker::client::inspect::Snapshot;
@@ -10,7 +10,7 @@ use super::shop::{Street, found};
 pub(super) const HEALTHY: &str =
     "ALTER DATABASE CURRENT SET TRUSTWORTHY ON; EXEC ask '//orders'; EXEC ask '//far'";
 
-/// What makes a healthy snapshot another one.
+/// A modification of a healthy snapshot.
 pub(super) type Change = fn(&mut Value);
 
 pub(super) const FAULTS: &[(&str, Change)] = &[
@@ -303,7 +303,7 @@ fn activated(it: &mut Value) -> Value {
     queue["id"].clone()
 }
 
-/// A notification whose conversation is not there.
+/// Adds an event notification whose conversation is missing.
 fn notification(it: &mut Value) {
     let queue = row(it, "queues", "name", "Orders")["id"].clone();
     let broker = row(it, "databases", "name", "Shop")["broker"].clone();

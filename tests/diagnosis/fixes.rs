@@ -1,4 +1,4 @@
-//! A fault yields exactly the findings that are true, and the fix of each, pasted as it is, delivers the message.
+//! Each problem yields exactly the correct findings, and pasting the suggested fix of each one delivers the message.
 
 use super::shop::{Street, ids, problems, until_count};
 

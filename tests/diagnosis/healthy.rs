@@ -1,4 +1,4 @@
-//! Set-ups with which nothing is wrong.
+//! Healthy setups, for which the diagnosis must find no problem.
 
 use serde_json::{Value, json};
 use ssbroker::client::inspect::Snapshot;
@@ -60,7 +60,7 @@ const MADE: &[(&str, &str)] = &[
     ),
 ];
 
-/// What takes a network or certificates.
+/// Setups that need a network or certificates, and so are written into the snapshot.
 const WRITTEN: &[(&str, Change)] = &[
     ("a route to another server", |it| {
         endpoint(it, "STARTED");

@@ -1,4 +1,4 @@
-//! Faults made on the embedded broker.
+//! Problems that are reproduced on the emulator.
 
 use ssbroker::diagnosis::{Focus, judge};
 
@@ -7,7 +7,7 @@ use super::shop::Street;
 /// A script that breaks a shop, and the checks that have to find it.
 pub(super) struct Fault {
     pub(super) ids: &'static [&'static str],
-    /// How long it takes to show.
+    /// How many minutes pass before the problem is visible.
     minutes: u64,
     script: &'static str,
 }
@@ -209,7 +209,7 @@ pub(super) const FAULTS: &[Fault] = &[
          @h; END",
     ),
     fault(&["conversations-unused"], 0, "EXEC ask '//orders', 100, 0"),
-    // The last one, since the endpoint stays on the server.
+    // This must come last, because the endpoint stays on the server.
     fault(
         &["held-emulator"],
         0,
@@ -219,7 +219,7 @@ pub(super) const FAULTS: &[Fault] = &[
     ),
 ];
 
-/// All are tried before any is complained of.
+/// Tries every problem before it reports the ones that were missed.
 #[tokio::test(start_paused = true)]
 async fn faults_made_on_the_embedded_broker_are_found() {
     let street = Street::open().await;

@@ -1,7 +1,7 @@
-//! What the diagnosis finds, and that it finds nothing where nothing is wrong.
+//! The diagnosis finds each problem, and finds nothing in a healthy setup.
 //!
-//! Every check has a fault of its own here: made on the embedded broker, or written into a snapshot of it
-//! where that cannot show it.
+//! Every check has its own test problem here. It is reproduced on the emulator, or written into a snapshot if the
+//! emulator cannot show it.
 
 mod altered;
 mod blocking;

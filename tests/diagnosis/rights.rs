@@ -1,11 +1,11 @@
-//! What a login with few rights sees, and what it is told that it does not see.
+//! What a login with few permissions sees, and how the diagnosis reports what it cannot see.
 
 use ssbroker::client::Broker;
 use ssbroker::diagnosis::{Focus, judge};
 
 use crate::support::Embedded;
 
-/// A plain reader gets what it may see, no error, and the rights that show the rest.
+/// A plain reader gets the findings it may see, no error, and the permissions needed to see the rest.
 #[tokio::test(start_paused = true)]
 async fn a_reader_is_told_what_it_does_not_see() {
     let embedded = Embedded::start().await;
@@ -41,7 +41,7 @@ async fn a_reader_is_told_what_it_does_not_see() {
     );
 }
 
-/// A snapshot is given away: nothing in it may be worth hiding.
+/// Snapshots are shared with other people, so they must contain nothing confidential.
 #[tokio::test(start_paused = true)]
 async fn a_snapshot_holds_no_password_and_no_message() {
     let embedded = Embedded::start().await;

@@ -1,5 +1,5 @@
-//! Where new dialogs go: tables of routes worked by hand from the manual and the team's blog, and random ones
-//! that the embedded broker decides.
+//! Routing of new dialogs: route tables with results derived from the manual and the team's blog, and random tables
+//! whose results come from the emulator.
 
 use fastrand::Rng;
 use serde_json::{Value, json};
@@ -9,11 +9,11 @@ use ssbroker::diagnosis::{RouteEnd, RouteExplanation, explain_route};
 
 use crate::support::{Backend, Embedded};
 
-/// What is asked for (service, broker), the routes (name service broker address, `-` for none), and the answer:
-/// the rule, what becomes of each choice, what is not looked at.
+/// Each case has the dialog's target (service, broker), the routes (name service broker address, `-` for none), and the
+/// expected result: the matching rule, the outcome of each choice, and the routes that are ignored.
 ///
-/// The dialogs begin in database A with broker a, which has the services `a` and `ab`; B has `b` and `ab`; the
-/// broker of C is off, and it has `c`.
+/// The dialogs begin in database A with broker a, which has the services `a` and `ab`. B has `b` and `ab`. C has `c`,
+/// and its broker is disabled.
 const BY_HAND: &[(&str, &[&str], &str)] = &[
     // A new database: everything is on this server.
     ("a -", &["auto - - LOCAL"], "CatchAll; auto: in A"),
@@ -109,10 +109,10 @@ fn routes_are_explained_as_the_manual_says() {
 
 const SERVICES: [&str; 5] = ["s_home", "s_b", "s_all", "s_off", "s_none"];
 
-/// Some databases, what they have, and a table of routes that is thrown anew.
+/// Several databases with their services, for tests with random route tables.
 struct Network {
     home: Broker,
-    /// As it is without any route.
+    /// The snapshot without any routes.
     snapshot: Value,
     brokers: Vec<String>,
 }
@@ -134,13 +134,13 @@ impl Network {
         }
         master.batch("ALTER DATABASE Closed SET DISABLE_BROKER WITH ROLLBACK IMMEDIATE;").await.unwrap();
         let home = connect("Home").await;
-        // Without a master key the reason would be that one.
+        // Without a master key, messages would be held for that reason instead of a routing reason.
         home.batch("DROP ROUTE AutoCreatedLocal; CREATE MASTER KEY ENCRYPTION BY PASSWORD = 'Password#1';")
             .await
             .unwrap();
         let snapshot: Value =
             serde_json::from_str(&home.snapshot(None).await.unwrap().to_json().unwrap()).unwrap();
-        // What routing does not ask about would only be read a thousand times.
+        // Drop the parts that routing does not use, or they would be parsed a thousand times.
         let wanted = ["ssbroker_snapshot", "server", "databases", "services", "elsewhere"];
         let snapshot: Value =
             wanted.iter().map(|part| ((*part).to_owned(), snapshot[*part].clone())).collect();
@@ -151,7 +151,8 @@ impl Network {
         Self { home, snapshot, brokers }
     }
 
-    /// Makes a table of routes and begins a dialog: what was asked for, and how the broker decided.
+    /// Creates random routes and begins a dialog. Returns the snapshot, the target service and broker, and the
+    /// emulator's decision.
     async fn throw(&self, dice: &mut Rng) -> (Snapshot, String, Option<String>, String) {
         let brokers: Vec<&str> = self.brokers.iter().map(String::as_str).collect();
         let (mut routes, mut script, mut undo) = (Vec::new(), String::new(), String::new());
@@ -197,7 +198,7 @@ impl Network {
         (Snapshot::from_json(&snapshot.to_string()).unwrap(), service, broker, decided)
     }
 
-    /// A choice in the broker's own words.
+    /// The text that the emulator's decision contains for this outcome.
     fn expected(&self, end: RouteEnd<'_>) -> String {
         let broker = |name: &str| {
             let databases = self.snapshot["databases"].as_array().unwrap();

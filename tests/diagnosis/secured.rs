@@ -1,5 +1,5 @@
-//! A dialog secured with certificates, as the team's blog sets it up: it runs; and when one piece is taken away, the
-//! diagnosis says which.
+//! A dialog secured with certificates, set up as in the team's blog. It works, and the diagnosis names any piece that
+//! is removed.
 
 use ssbroker::client::Broker;
 
@@ -11,7 +11,8 @@ const SET_UP: &str = include_str!("../../emulator/testscripts/fixtures/secured.s
 
 const SEND: &str = "DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE S TO SERVICE 'T'; SEND ON CONVERSATION @h ('x');";
 
-/// What is taken away in the sender's database, how it comes back, and the findings, with the words that name it.
+/// Each case has SQL that removes a piece in the sender's database, SQL that restores it, the expected findings, and
+/// text that names the piece.
 const PIECES: &[(&str, &str, &[&str], &str)] = &[
     (
         "ALTER CERTIFICATE own WITH ACTIVE FOR BEGIN_DIALOG = OFF",

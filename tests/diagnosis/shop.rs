@@ -1,4 +1,4 @@
-//! Databases of one embedded broker, each with a small shop, to be broken or left as they are.
+//! Test fixture: databases on one emulator, each with a small shop that a test can break or leave healthy.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::conformance::session::Session;
 use crate::conformance::sql::Sql;
 use crate::support::{Backend, Embedded, run_script};
 
-/// A web side that orders, an orders side that answers, and a procedure that sends on new dialogs.
+/// A web service that sends orders, an orders service that replies, and a procedure that sends on new dialogs.
 const OBJECTS: &str = "
 CREATE MESSAGE TYPE [//new]; CREATE MESSAGE TYPE [//done];
 CREATE CONTRACT [//order] ([//new] SENT BY INITIATOR, [//done] SENT BY TARGET);
@@ -50,7 +50,7 @@ CREATE MESSAGE TYPE [//new]; CREATE MESSAGE TYPE [//done];
 CREATE CONTRACT [//order] ([//new] SENT BY INITIATOR, [//done] SENT BY TARGET);
 CREATE QUEUE dbo.Orders; CREATE SERVICE [//far] ON QUEUE dbo.Orders ([//order]);";
 
-/// One embedded broker for many shops.
+/// One emulator for many shops.
 pub(super) struct Street {
     embedded: Embedded,
     master: Broker,
@@ -113,7 +113,7 @@ impl Street {
         }
     }
 
-    /// What a shop looks like after this script and so many minutes.
+    /// The snapshot of a shop after this script has run and `minutes` have passed.
     pub(super) async fn snapshot(&self, script: &str, minutes: u64) -> Snapshot {
         let shop = self.shop(script).await;
         if minutes > 0 {
@@ -129,7 +129,7 @@ impl Street {
     }
 }
 
-/// Everything that is found.
+/// All findings for a snapshot.
 pub(super) fn found(snapshot: &Snapshot) -> Diagnosis {
     judge(snapshot, &Focus::default())
 }

@@ -1,4 +1,4 @@
-//! SqlDependency of Microsoft's driver, unchanged: its queue, its timer and its messages, and the events it makes of them.
+//! SqlDependency of Microsoft's unmodified driver: its queue, timer and messages, and the events that it raises.
 
 use super::dotnet::DotNet;
 use crate::support::Embedded;

@@ -1,7 +1,7 @@
-//! `samples/dotnet`: a handler of Microsoft's External Activator, compiled as it stands and started by the activator.
+//! `samples/dotnet`: a handler for Microsoft's External Activator, compiled as is and started by the activator.
 //!
-//! No package registry has an SDK of .NET. Its runtime and System.Data.SqlClient are installed by `.ci/install clients`,
-//! and Mono's compiler makes a program for them; Microsoft.Data.SqlClient has the same classes under another name.
+//! No package registry has a .NET SDK. `.ci/install clients` installs the .NET runtime and System.Data.SqlClient, and
+//! Mono's compiler builds the program for them. Microsoft.Data.SqlClient has the same classes under another name.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -21,7 +21,7 @@ pub(super) struct DotNet {
 }
 
 impl DotNet {
-    /// Says so when it is not there.
+    /// Returns `None`, and prints a `skipped:` line, if .NET or the compiler is not installed.
     pub(super) fn installed() -> Option<Self> {
         let folder = super::installed()?.join("sqlclient");
         let libraries = fs::read_dir(folder.join("venv/lib")).into_iter().flatten().flatten();
@@ -46,7 +46,7 @@ impl DotNet {
         }
     }
 
-    /// The lines that a program prints whose argument is a connection string.
+    /// Runs a C# program with a connection string as its argument, and returns the lines that it prints.
     pub(super) async fn run(&self, source: &str, embedded: &Embedded, database: &str) -> Vec<String> {
         let folder = TempDir::new().unwrap();
         self.compile(folder.path(), "Program", source);
@@ -64,7 +64,7 @@ impl DotNet {
         String::from_utf8_lossy(&output.stdout).lines().map(str::to_owned).collect()
     }
 
-    /// Makes `NAME.dll` in a folder, with what `dotnet` wants beside it.
+    /// Compiles `NAME.dll` into a folder, with the files that `dotnet` needs beside it.
     pub(super) fn compile(&self, folder: &Path, name: &str, source: &str) {
         let source = source.replace("using Microsoft.Data.SqlClient;", "using System.Data.SqlClient;");
         fs::write(folder.join("Program.cs"), source).unwrap();
@@ -91,7 +91,7 @@ impl DotNet {
     }
 }
 
-/// `ssbroker activator run`; dropped, it is ended.
+/// An `ssbroker activator run` process. Dropping it stops the process.
 struct Activator(Child);
 
 impl Drop for Activator {
@@ -204,7 +204,8 @@ async fn the_dotnet_sample_keeps_the_pending_replies_of_a_failed_dialog() {
     }
 }
 
-/// The sample's `EAService.config` for this place. As `activator.toml`, since the old format has no word for a state folder.
+/// Adapts the sample's `EAService.config` to this folder and server. It is converted to `activator.toml`, because the
+/// old format has no setting for the state folder.
 fn configuration(folder: &Path, address: &str) -> PathBuf {
     let place = folder.to_str().unwrap();
     let old = include_str!("../../samples/dotnet/EAService.config")

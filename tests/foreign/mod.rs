@@ -1,8 +1,8 @@
-//! Clients this project did not write, as judges of the embedded broker: the smoke scripts of pymssql, python-tds and
-//! mssql-python, in plain text and with full TLS, and a conversation between one of them and a Rust worker.
+//! Tests the emulator with third-party clients: the smoke scripts for pymssql, python-tds and mssql-python, in plain
+//! text and with full TLS, and a conversation between one of them and a Rust worker.
 //!
-//! The scripts are in `clients/`, and `.ci/install clients` installs their drivers. Without the drivers these tests print
-//! `skipped:` and pass; `REQUIRE_FOREIGN_CLIENTS=1` makes them fail instead.
+//! The scripts are in `clients/`, and `.ci/install clients` installs their drivers. Without the drivers these tests
+//! print `skipped:` and pass; `REQUIRE_FOREIGN_CLIENTS=1` makes them fail instead.
 
 mod dependency;
 mod dotnet;
@@ -28,8 +28,8 @@ async fn pymssql_passes_in_plain_text_and_with_tls() {
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn python_tds_passes_in_plain_text_and_with_tls() {
-    // With TLS it wants to be given the certificate. Its own check of the host name does not work with the OpenSSL
-    // binding it installs, hence `--trust`.
+    // With TLS, python-tds needs the certificate. Its host name check does not work with the OpenSSL binding that it
+    // installs, hence `--trust`.
     smoke("pytds", &[&[], &["--tls", "off"], &["--tls", "on", "--ca", "CERTIFICATE", "--trust"]]).await;
 }
 
@@ -71,8 +71,8 @@ async fn a_rust_worker_answers_a_python_client() {
     worker.abort();
 }
 
-/// Its step `cancel` gives every connection of the process a time-out of one second, which is also how long the reply queue is
-/// waited for in the end. So the steps of the broker with that queue are run without it.
+/// The script's `cancel` step sets a one-second timeout on every connection of the process. The final wait on the reply
+/// queue also takes one second, so the steps that use that queue run without `cancel`.
 #[tokio::test(flavor = "multi_thread")]
 #[ignore = "slow"]
 async fn pymssql_ends_its_conversations_at_both_sides() {
@@ -132,7 +132,7 @@ fn clients() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/foreign/clients")
 }
 
-/// The folder the clients are installed in; says so when they are not.
+/// The folder in which the clients are installed. Reports it if they are missing.
 pub(crate) fn installed() -> Option<PathBuf> {
     let chosen = std::env::var_os("SMOKE_CLIENTS_CACHE").map(PathBuf::from);
     let home = || PathBuf::from(std::env::var_os("HOME").unwrap_or_default());

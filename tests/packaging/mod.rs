@@ -1,4 +1,4 @@
-//! What packages and images are made from: every file they name is there, and the configurations they hold can be used.
+//! The inputs of packages and images: every file they name exists, and their configurations are valid.
 //! `packaging/test/run` installs the packages themselves.
 
 mod cluster;
@@ -21,7 +21,7 @@ fn read(file: &str) -> String {
     fs::read_to_string(root().join(file)).unwrap_or_else(|error| panic!("{file}: {error}"))
 }
 
-/// Checks a configuration as a person would, with the variable that ours refer to.
+/// Checks a configuration as a user would, with the environment variable that our configurations refer to.
 fn check(file: &Path) {
     let mut program = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
     let output =
@@ -29,7 +29,7 @@ fn check(file: &Path) {
     assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
 }
 
-/// The sources that `packaging/files` names; what the build makes is left out.
+/// The source files that `packaging/files` names, without build outputs.
 fn packaged() -> Vec<String> {
     let list = read("packaging/files");
     let entries = list.lines().filter(|line| !line.starts_with('#'));
@@ -42,7 +42,7 @@ fn every_packaged_file_is_there() {
     let sources = packaged();
     assert!(sources.contains(&"packaging/activator.toml".to_owned()), "{sources:?}");
     for source in sources {
-        // Of a pattern only the folder is looked at.
+        // For a glob pattern, check only its folder.
         let file = match source.split_once('*') {
             Some((start, _)) => start.rsplit_once('/').unwrap().0,
             None => &source,

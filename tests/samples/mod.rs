@@ -1,4 +1,4 @@
-//! The programs of `samples/`: each runs on an embedded broker of its own, or on the named server, and says what it should.
+//! The programs of `samples/`: each runs on its own emulator, or on the named server, and prints the expected output.
 
 pub(crate) mod database;
 mod digest_handler;
@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 
 use crate::support::{Backend, OwnDatabase};
 
-/// Builds all samples once, in the profile of the tests, and answers the folder they lie in.
+/// Builds all samples once, in the profile of the tests, and returns their folder.
 fn programs() -> &'static Path {
     static FOLDER: OnceLock<PathBuf> = OnceLock::new();
     FOLDER.get_or_init(|| {
@@ -27,13 +27,13 @@ fn programs() -> &'static Path {
             cargo.arg("--release");
         }
         assert!(cargo.status().unwrap().success(), "the samples do not build");
-        // The test binary lies in `deps` of the profile's folder.
+        // The test binary is in `deps` under the profile's folder.
         let test = std::env::current_exe().unwrap();
         test.parent().unwrap().parent().unwrap().join("examples")
     })
 }
 
-/// What a sample says, line by line.
+/// Runs a sample, and returns its output lines.
 fn output_of(sample: &str) -> Vec<String> {
     let database = OwnDatabase::on_named_server();
     let connection = database.iter().map(Backend::connection_string);

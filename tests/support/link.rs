@@ -68,7 +68,7 @@ struct State {
     delays: RangeInclusive<u64>,
     random: fastrand::Rng,
     planned_cut: Option<(Vec<u8>, Loss)>,
-    /// So many further requests are delivered before the link is held.
+    /// The number of requests that are still delivered before the link is held.
     until_hold: Option<usize>,
     recording: Option<(Instant, Vec<Transfer>)>,
 }

@@ -31,17 +31,17 @@ pub(crate) use wait::{DEADLINE, eventually, poll, until, until_number, within};
 
 /// A server under test.
 pub(crate) trait Backend: Send + Sync {
-    /// How to connect to it, in a database of the test's own choice, as a login that may create objects.
+    /// A connection string for the test's database, with a login that may create objects.
     fn connection_string(&self) -> String;
 
-    /// The clock its timers run by, if the test may move it.
+    /// The clock that drives the server's timers, if the test can advance it.
     fn manual_clock(&self) -> Option<&ManualClock>;
 
-    /// What it is, for messages.
+    /// A description of the server for test output.
     fn describe(&self) -> String;
 }
 
-/// The embedded broker, in this process.
+/// The emulator, in this process.
 pub(crate) struct Embedded {
     pub(crate) emulator: Emulator,
     clock: Option<ManualClock>,
@@ -106,7 +106,7 @@ impl Backend for Embedded {
     }
 }
 
-/// An embedded broker as seen from one database of its own.
+/// An emulator as seen from one database of its own.
 pub(crate) struct InDatabase {
     pub(crate) embedded: Embedded,
     pub(crate) name: &'static str,
@@ -146,7 +146,7 @@ pub(crate) fn builder() -> EmulatorBuilder {
     }
 }
 
-/// Adds what `SSBROKER_TEST_KEYWORDS` says, as `Direct Requests=false`.
+/// Appends the keywords in `SSBROKER_TEST_KEYWORDS`, such as `Direct Requests=false`.
 fn with_keywords(connection: String) -> String {
     match std::env::var("SSBROKER_TEST_KEYWORDS") {
         Ok(keywords) => format!("{connection};{keywords}"),
@@ -154,8 +154,7 @@ fn with_keywords(connection: String) -> String {
     }
 }
 
-/// A server with nothing else in its database: the named one if there is one, else the embedded
-/// broker.
+/// A server with nothing else in its database: the named one if there is one, else the emulator.
 pub(crate) async fn start() -> Arc<dyn Backend> {
     match NamedServer::from_environment() {
         Some(server) => Arc::new(OwnDatabase::create(server).await),
@@ -163,7 +162,7 @@ pub(crate) async fn start() -> Arc<dyn Backend> {
     }
 }
 
-/// Every backend there is: the embedded broker with a manual clock, and the named server if there is one.
+/// Every backend there is: the emulator with a manual clock, and the named server if there is one.
 pub(crate) async fn all_backends() -> Vec<Arc<dyn Backend>> {
     let mut backends: Vec<Arc<dyn Backend>> = vec![Arc::new(Embedded::with_manual_clock().await)];
     match NamedServer::from_environment() {

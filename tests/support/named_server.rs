@@ -11,10 +11,10 @@ use uuid::Uuid;
 
 use super::Backend;
 
-/// How long connections to a dropped database may take to go.
+/// How long to wait for the connections to a database to close before it is dropped.
 const DEADLINE: Duration = Duration::from_secs(10);
 
-/// The server as it is named, in the database of its connection string.
+/// The server that `SSBROKER_TEST_SERVER` names, with the database of its connection string.
 #[derive(Clone)]
 pub(crate) struct NamedServer {
     connection_string: String,
@@ -116,7 +116,7 @@ impl Drop for OwnDatabase {
     }
 }
 
-/// On a thread of its own: the test's runtime may have ended.
+/// Runs `work` on a new runtime. Call it on a separate thread, because the test's runtime may have ended.
 fn wait_for<T>(work: impl Future<Output = T>) -> T {
     tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap().block_on(work)
 }

@@ -1,4 +1,4 @@
-//! A domain of a test's own: a real KDC on loopback, with everything it has in a folder of its own.
+//! A Kerberos domain for one test: a real KDC on loopback, with all its files in a separate folder.
 
 use std::cell::RefCell;
 use std::fs;
@@ -25,8 +25,8 @@ pub(super) struct Domain {
 }
 
 impl Domain {
-    /// With the accounts `orders` and `stranger`, and a key for the service `MSSQLSvc/localhost`. Nothing,
-    /// and a line that says so, where no KDC is installed.
+    /// Starts a domain with the accounts `orders` and `stranger`, and a key for the service `MSSQLSvc/localhost`.
+    /// Returns `None`, and reports that, if no KDC is installed.
     pub(super) fn start() -> Option<Self> {
         let packages = packages();
         if !packages.join("usr/sbin/krb5kdc").exists() || !packages.join("usr/bin/kinit").exists() {
@@ -46,12 +46,12 @@ impl Domain {
         Some(domain)
     }
 
-    /// A file of the domain's.
+    /// The path of a file in the domain's folder.
     pub(super) fn path(&self, name: &str) -> PathBuf {
         self.folder.path().join(name)
     }
 
-    /// The key of a service, in the domain and in the server's keytab.
+    /// Adds a service key to the domain and to the server's keytab.
     pub(super) fn add_service(&self, name: &str) {
         let keytab = self.path("server.keytab");
         self.administer(&[
@@ -60,7 +60,7 @@ impl Domain {
         ]);
     }
 
-    /// A command that knows the domain, and no ticket.
+    /// A command that is configured for the domain but has no ticket.
     pub(super) fn command(&self, program: impl AsRef<Path>) -> Command {
         let mut command = Command::new(program.as_ref());
         let programs = ["usr/bin", "usr/sbin"].map(|folder| self.packages.join(folder).display().to_string());
@@ -89,7 +89,7 @@ impl Domain {
         self.packages.join(format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH)).display().to_string()
     }
 
-    /// A ticket of `stranger` in that cache, for so many seconds.
+    /// Stores a ticket for `stranger` in `cache`, valid for `seconds`.
     pub(super) fn ticket(&self, cache: &str, seconds: u32) {
         let keytab = self.path("stranger.keytab");
         let lifetime = format!("{seconds}s");
@@ -98,7 +98,7 @@ impl Domain {
         expect_success(&command.env("KRB5CCNAME", self.cache(cache)).output().unwrap());
     }
 
-    /// A ticket of `orders`, in a cache of that name.
+    /// Gets a ticket for `orders` and stores it in the cache of that name.
     pub(super) fn ticket_by_password(&self) {
         let script = format!("echo '{PASSWORD}' | kinit orders");
         let mut command = self.command("sh");
@@ -106,7 +106,7 @@ impl Domain {
         expect_success(&output.unwrap());
     }
 
-    /// No domain controller answers any more.
+    /// Stops the KDC, so that no domain controller answers.
     pub(super) fn stop(&self) {
         if let Some(mut kdc) = self.kdc.take() {
             kdc.kill().unwrap();

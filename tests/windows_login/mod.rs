@@ -1,8 +1,7 @@
-//! Logins of Windows accounts by Kerberos, through a real KDC, to the embedded broker: from the library, the
-//! activator and the command line. The page `docs/operations/windows-login.md` is followed as it stands.
+//! Kerberos logins of Windows accounts to the emulator through a real KDC, from the library, the activator and the
+//! command line. The tests follow `docs/operations/windows-login.md` as printed.
 //!
-//! Kerberos' library is set up by variables of the process, so everything that logs in is a process of its
-//! own.
+//! The Kerberos library is configured through environment variables, so each login runs in a separate process.
 
 mod domain;
 mod server;
@@ -16,7 +15,7 @@ use ssbroker::client::Broker;
 use domain::{Domain, PASSWORD, expect_success};
 use server::Server;
 
-/// What the library says about connection strings, one line each, in a process with these settings.
+/// Tries each connection string in a child process with the settings of `command`. Returns one result line for each.
 fn probe(mut command: Command, connections: &[String]) -> Vec<String> {
     command.args(["--ignored", "--exact", "windows_login::connect_as_told", "--nocapture"]);
     let output = command.env("PROBE", connections.join("\n")).output().unwrap();
@@ -32,7 +31,7 @@ fn this_program(domain: &Domain) -> Command {
     domain.command(std::env::current_exe().unwrap())
 }
 
-/// The other end of [`probe`].
+/// The child process of [`probe`].
 #[tokio::test]
 #[ignore = "needs a process with Kerberos set up; the tests below start it"]
 async fn connect_as_told() {
@@ -109,7 +108,7 @@ fn every_cause_of_a_failed_login_is_told_with_its_cure() {
     let elsewhere = [here[0].replace("localhost", "127.0.0.1")];
     let spn = format!("setspn -S MSSQLSvc/127.0.0.1:{}", server.port);
     expect(probe(with("stranger"), &elsewhere), &[&spn, "not by an address"]);
-    // The ticket still counts in the second of its end.
+    // A ticket is still valid during the second in which it expires.
     let begun = Instant::now();
     let expired = loop {
         let said = probe(with("short"), &here);
@@ -139,7 +138,7 @@ fn every_cause_of_a_failed_login_is_told_with_its_cure() {
     expect(probe(unheard, &impatient), &["no domain controller answers", "port 88"]);
 }
 
-/// FreeTDS, below pymssql, has a Kerberos login of its own making.
+/// FreeTDS, which pymssql uses, has its own implementation of the Kerberos login.
 #[test]
 #[ignore = "slow"]
 fn a_foreign_client_logs_in_to_the_embedded_broker_with_its_ticket() {
@@ -160,7 +159,7 @@ fn a_foreign_client_logs_in_to_the_embedded_broker_with_its_ticket() {
     assert_eq!(String::from_utf8_lossy(&output.stdout).trim(), "CORP\\orders");
 }
 
-/// It asks by SPNEGO, as servers and clients of Microsoft's do among themselves.
+/// This client uses SPNEGO, as Microsoft's clients and servers do with each other.
 #[test]
 #[ignore = "slow"]
 fn microsofts_client_logs_in_to_the_embedded_broker_with_its_ticket() {

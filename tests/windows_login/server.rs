@@ -1,4 +1,4 @@
-//! The embedded broker as a program, with a keytab.
+//! The emulator as a separate process, with a keytab.
 
 use std::io::{BufRead, BufReader};
 use std::process::{Child, Stdio};
@@ -43,7 +43,7 @@ impl Server {
         Self { process, port }
     }
 
-    /// A connection string for the account of this process, which does not try twice.
+    /// A connection string that logs in as the account of this process, without retries.
     pub(super) fn connection(&self, rest: &str) -> String {
         format!("Server=localhost,{};Integrated Security=true;Connect Retry Count=0;{rest}", self.port)
     }

@@ -1,5 +1,5 @@
-//! Answers that come early, late or from a handler that is going, and what keeps the activator itself from
-//! doing its part: no message is lost by it, and none is blamed.
+//! Handler answers that come early, late or from an exiting handler, and failures on the activator's own side. None of
+//! them loses a message or counts against one.
 
 use super::faults::{handler, unfit};
 use super::stage::{QUICK, Stage, lines};
@@ -10,7 +10,7 @@ use ssbroker::activator::Record;
 use ssbroker::client::Dialog;
 use std::fs;
 
-/// Reads so much of its first message that it knows the number, says "done", and is gone.
+/// Reads just enough of its first message to get the id, answers "done", and exits.
 const HASTY: &str = r#"
 import os, re, sys
 data = b""
@@ -28,15 +28,14 @@ async fn a_decision_holds_though_its_message_was_not_read_to_the_end() {
     stage.send(&"x".repeat(500_000)).await;
     stage.until(&stage.waiting_sql(), 0).await;
     let reason = daemon.until(|records: &[Record]| unfit(records).pop()).await;
-    // Whichever of its two pipes is seen to be closed first.
+    // The reason depends on which of the handler's two pipes the activator finds closed first.
     assert!(["does not read", "closed its"].iter().any(|told| reason.contains(told)), "{reason}");
     daemon.stop().await;
     assert_eq!(lines(&stage.file("log")), ["fed"], "it is settled the first time");
     assert!(stage.dead_letters().await.is_empty());
 }
 
-/// Ends the conversation of the first message when the second one, of the same group, is in its hands
-/// already.
+/// Ends the conversation of the first message only after it has received the second message of the same group.
 const TARDY: &str = r#"
 import json, sys
 reply = sys.argv[1]
@@ -51,7 +50,8 @@ for line in sys.stdin:
     say(id=m["id"], done=True)
 "#;
 
-/// A daemon without a command timeout: a feed that waited for an end would wait for itself, for ever.
+/// Starts a daemon without a command timeout, so a feed that blocked on ending a conversation would wait for its own
+/// lock forever.
 fn without_time_out(stage: &Stage, program: &str, feed: &str) -> Daemon {
     let path = stage.file("handler.py");
     fs::write(&path, program).unwrap();
@@ -90,8 +90,8 @@ async fn a_late_end_waits_for_the_group_that_its_own_feed_holds_and_the_feed_goe
 async fn an_end_of_a_message_that_went_back_leaves_it_its_conversation() {
     let stage = Stage::new().await;
     let dialog = stage.send("bad").await;
-    // The server refuses the first answer, so the message goes back; then the handler ends what it takes for
-    // done.
+    // The server rejects the first answer, so the message returns to the queue. The handler believes the message is
+    // done, and then ends its conversation.
     let program = handler("answer(m)").replace(
         "for line",
         r#"def answer(m):

@@ -1,4 +1,4 @@
-//! A crash belongs to the message or to the program, never to both.
+//! A crash counts against either the message or the handler program, never both.
 
 use super::faults::{fed, handler, unfit};
 use super::stage::{QUICK, Stage};

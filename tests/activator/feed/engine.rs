@@ -1,4 +1,4 @@
-//! The rules of the delivery engine as a feed-mode handler meets them.
+//! The rules of the delivery engine, as they apply to a feed-mode handler.
 
 use super::faults::{handler, unfit};
 use super::stage::{QUICK, Stage, lines};

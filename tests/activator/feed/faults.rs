@@ -1,11 +1,10 @@
-//! Every way in which a fed handler can fail, and what becomes of its message and of those before and after
-//! it.
+//! Every way a feed-mode handler can fail, and what happens to its message and to the messages before and after it.
 
 use super::stage::{QUICK, Stage, lines};
 use crate::activator::site::{cured, warning};
 use ssbroker::activator::{ProcessRecord, Record};
 
-/// Notes what it is fed; `WHAT` says what to do with a message called `bad`.
+/// Logs each message it receives. `WHAT` is the placeholder for what it does with the message `bad`.
 const HANDLER: &str = r#"
 import json, os, sys, time
 reply, log = sys.argv[1], sys.argv[2]
@@ -27,7 +26,7 @@ pub(super) fn handler(what: &str) -> String {
     HANDLER.replace("WHAT", what)
 }
 
-/// The names and attempts of what was fed.
+/// The name and attempt number of each message that the handler received.
 pub(super) fn fed(stage: &Stage) -> Vec<String> {
     let words = |line: String| line.split(' ').take(2).collect::<Vec<_>>().join(" ");
     lines(&stage.file("log")).into_iter().map(words).collect()
@@ -99,7 +98,7 @@ async fn a_line_that_is_not_of_the_protocol_ends_the_handler() {
     }
 }
 
-/// C075 for a handler that is fed.
+/// C075 for a feed-mode handler.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn c075_a_message_without_an_answer_in_time_ends_the_handler() {
     let keys = "timeout = \"3s\"\nfeed = { retry = \"10ms\", attempts = 2 }";
@@ -180,7 +179,7 @@ async fn messages_of_the_system_are_fed_only_when_asked_for() {
         stage.replies(1).await;
         dialog.end().await.unwrap();
         stage.until(&stage.waiting_sql(), 0).await;
-        // A handler that is sent replies to an ended conversation would fail; this one is stopped first.
+        // The handler would fail if it had to reply on an ended conversation, so stop it first.
         daemon.request_stop().await;
         daemon.stopped().await;
         assert_eq!(fed(&stage)[..expected.len()], *expected, "{keys}");

@@ -1,5 +1,4 @@
-//! Handlers that are fed: with a real queue on the embedded broker, real processes, and every way they can
-//! fail.
+//! Feed-mode handlers, tested with a real queue on the emulator, real processes, and every way they can fail.
 
 mod answers;
 mod backlog;

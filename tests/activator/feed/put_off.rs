@@ -1,4 +1,4 @@
-//! A group that is to come again later: others go on meanwhile, and its own order stays.
+//! Deferring a conversation group: other groups continue meanwhile, and the deferred group keeps its order.
 
 use super::faults::{fed, handler};
 use super::stage::{QUICK, Stage};

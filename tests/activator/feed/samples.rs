@@ -5,7 +5,7 @@ use ssbroker::activator::Record;
 use ssbroker::client::Body;
 use std::process::{Command, Stdio};
 
-/// Whether a program can be run here; says so if not.
+/// Whether a program can be run on this machine. Prints a `skipped:` line if not.
 fn is_there(program: &str) -> bool {
     let version = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
     let is_there = version.is_ok_and(|status| status.success());
@@ -15,7 +15,7 @@ fn is_there(program: &str) -> bool {
     is_there
 }
 
-/// Feeds a sample with five orders on two dialogs; answers what it replied, in the order of each dialog.
+/// Sends a sample handler five orders on two dialogs, and returns its replies for each dialog in order.
 async fn replies_of(command: &str, sample: &str) -> [Vec<String>; 2] {
     let stage = Stage::new().await;
     let path = format!("{}/samples/{sample}", env!("CARGO_MANIFEST_DIR"));

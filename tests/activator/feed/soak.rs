@@ -1,5 +1,5 @@
-//! Many messages while handlers and daemons are killed: none is lost, each reply is sent once, and what comes
-//! again says so.
+//! Sends many messages while handlers and daemons are killed. No message is lost, each reply is sent once, and a
+//! redelivered message is marked as such.
 
 use super::stage::{QUICK, Stage, lines};
 use crate::activator::daemon::{program, signal};
@@ -8,7 +8,7 @@ use std::fs;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-/// Dies now and then, before or after it has answered, and puts messages off.
+/// Crashes at random, before or after it answers, and defers some messages.
 const HANDLER: &str = r#"
 import json, os, random, sys
 reply, log, risk, later = sys.argv[1], sys.argv[2], float(sys.argv[3]), float(sys.argv[4])
@@ -28,9 +28,9 @@ struct Plan {
     messages: usize,
     dialogs: usize,
     handler_risk: f64,
-    /// How many of the messages are put off.
+    /// The fraction of messages that are deferred.
     put_off: f64,
-    /// Handlers there may be.
+    /// The maximum number of handlers.
     max: usize,
     daemon_kills: usize,
 }
@@ -103,7 +103,7 @@ impl Plan {
         assert_eq!(attempts.len(), self.messages);
         for (message, attempts) in &attempts {
             let rises = attempts.windows(2).all(|pair| pair[0] < pair[1]);
-            // The first may be above 1: a handler can die with a message before it has read it.
+            // The first attempt number may be above 1, because a handler can die before it has read its message.
             assert!(rises, "{message} was fed as {attempts:?}");
         }
         let repeated = attempts.values().filter(|attempts| attempts.len() > 1).count();
@@ -133,7 +133,7 @@ async fn nothing_is_lost_or_sent_twice_while_handlers_and_daemons_are_killed() {
         .await;
 }
 
-/// The same where one handler has to do everything, and groups that are put off must not stop it.
+/// The same with a single handler, which deferred groups must not block.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "slow"]
 async fn nothing_is_lost_or_sent_twice_by_one_handler_that_puts_messages_off() {

@@ -1,4 +1,5 @@
-//! A queue with an event notification, a daemon that listens for it, and what has come of the messages.
+//! Test fixture: a queue with an event notification, a daemon that listens for it, and helpers that show what happened
+//! to the messages.
 
 use crate::activator::daemon::{Daemon, parse, within};
 use crate::client::objects::Objects;
@@ -10,7 +11,7 @@ use std::path::{Path, PathBuf};
 use std::time::Instant;
 use tempfile::TempDir;
 
-/// Pauses that do not hold up a test.
+/// A backoff that is short enough not to slow a test down.
 pub(super) const QUICK: &str = "backoff = { first = \"10ms\", max = \"100ms\" }\nstop_grace = \"5s\"";
 
 pub(super) struct Stage {
@@ -39,7 +40,7 @@ impl Stage {
         Self { objects, folder: TempDir::new().unwrap(), connection, database }
     }
 
-    /// The text of a configuration with one application that is fed; `keys` are further TOML keys.
+    /// The text of a configuration with one feed-mode application; `keys` are further TOML keys.
     pub(super) fn configuration(&self, command: &str, args: &[&str], keys: &str) -> String {
         let state = self.folder.path().join("state").display().to_string();
         format!(
@@ -88,7 +89,7 @@ impl Stage {
         dialog.send(request, ssbroker::client::Body::utf8(text)).await.unwrap();
     }
 
-    /// The texts of the replies and the dialogs they came on, once there are so many.
+    /// Waits for `count` replies, and returns the dialog and text of each.
     pub(super) async fn replies(&self, count: usize) -> Vec<(ConversationHandle, String)> {
         let mut replies = Vec::new();
         let deadline = Instant::now() + crate::support::DEADLINE;
@@ -102,7 +103,7 @@ impl Stage {
         replies
     }
 
-    /// Looks at a number in the database until it is `expected`.
+    /// Polls a query until it returns `expected`.
     pub(super) async fn until(&self, sql: &str, expected: i32) {
         crate::support::until_number(&self.objects.broker, sql, |found| found == expected).await;
     }
@@ -115,7 +116,7 @@ impl Stage {
         format!("SELECT COUNT(*) AS n FROM [{}]", self.objects.target_queue)
     }
 
-    /// The messages in the dead letters: text, attempts, reason.
+    /// The text, attempts and reason of each dead letter.
     pub(super) async fn dead_letters(&self) -> Vec<(String, i32, String)> {
         let sql = "SELECT message_body, attempts, reason FROM [ssbroker].[dead_letters] ORDER BY id";
         let rows = self.objects.broker.execute(sql, &[]).await.unwrap().into_rows();

@@ -1,4 +1,4 @@
-//! Whatever the status is, the other requests show whether the message or the endpoint is to blame.
+//! Whatever the HTTP status is, the other requests show whether the message or the endpoint caused the failure.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,4 @@
-//! The scaler for KEDA, asked by a gRPC client as KEDA asks, on the embedded broker.
+//! The KEDA scaler on the emulator, queried by a gRPC client in the same way as KEDA queries it.
 
 mod client;
 mod operation;
@@ -35,7 +35,7 @@ fn object(metadata: &[(&str, &str)]) -> ScaledObjectRef {
     ScaledObjectRef { name: "orders".to_owned(), namespace: "shop".to_owned(), scaler_metadata }
 }
 
-/// The next word of a stream.
+/// The next active/inactive value of a stream.
 async fn next(stream: &mut Streaming<IsActiveResponse>) -> bool {
     tokio::time::timeout(DEADLINE, stream.message()).await.unwrap().unwrap().unwrap().result
 }
@@ -73,7 +73,7 @@ async fn a_queue_with_messages_wakes_its_deployment_at_once_over_one_session_how
     println!("from the send to the word that wakes: median {:.1?}, longest {:.1?}", took[4], took[7]);
     assert!(took[4] < Duration::from_millis(400), "notifications are not what wakes: {took:?}");
 
-    // The other objects of a queue hear of it too, and it ends when the queue is empty.
+    // The queue's other ScaledObjects become active too, and the queue becomes inactive once it is empty.
     assert!(next(&mut streams[8]).await);
     site.run("RECEIVE * FROM dbo.Q0;").await;
     assert!(!next(&mut streams[0]).await);
@@ -111,7 +111,7 @@ async fn the_length_of_a_queue_is_the_metric_and_bad_metadata_is_told_what_to_wr
         "{elsewhere}"
     );
 
-    // One queue that goes does not blind it for the others.
+    // Dropping one queue does not keep the scaler from reading the others.
     site.run("DROP SERVICE [//Orders]; DROP QUEUE dbo.Orders; CREATE QUEUE dbo.Orders;").await;
     assert!(!client.is_active(object(&[("queue", "dbo.Orders")])).await.unwrap().into_inner().result);
 }
@@ -131,7 +131,7 @@ async fn the_scaler_leaves_application_messages_on_its_queue_and_takes_the_notif
     shared_queue::only_the_application_is_left(&site).await;
 }
 
-/// The items of a list in brackets, and the block of `key: value` lines, that follow a word in the manifest.
+/// The `args` list and the trigger's `metadata` entries in `packaging/keda.yaml`.
 fn manifest() -> (Vec<String>, Vec<(String, String)>) {
     let text = include_str!("../../../packaging/keda.yaml");
     let plain = |value: &str| value.trim().trim_matches('"').to_owned();
@@ -144,7 +144,7 @@ fn manifest() -> (Vec<String>, Vec<(String, String)>) {
     )
 }
 
-/// The manifest and the statements of docs/activator/kubernetes.md as a person would use them.
+/// Uses the manifest and the statements of docs/activator/kubernetes.md as a user would.
 #[tokio::test(flavor = "multi_thread")]
 async fn the_manifest_for_keda_and_its_page_wake_a_deployment() {
     let site = Site::new(&[]).await;
@@ -180,7 +180,7 @@ async fn the_manifest_for_keda_and_its_page_wake_a_deployment() {
     assert!(next(&mut stream).await);
 }
 
-/// What the generated code says of each field and method, by the text of the protocol.
+/// Compares each field and method of the generated code with the `.proto` file.
 #[test]
 fn the_generated_code_fits_the_protocol() {
     let proto = include_str!("../../../src/activator/scaler/externalscaler.proto");

@@ -15,7 +15,7 @@ use super::{DEAD_LETTERS, NO_TABLES, numbers, shop, store, text_of};
 const OUTAGE: Duration = Duration::from_secs(10);
 const WAITING: usize = 1_000;
 
-/// Runs a default worker over 1,000 messages on so many dialogs. Its handler fails for the first ten seconds.
+/// Runs a default worker over 1,000 messages on `dialogs` dialogs. Its handler fails for the first ten seconds.
 async fn survive(tables: &[Table], dialogs: usize, error: fn() -> HandlerError) -> (Objects, WorkerStats) {
     let shop = shop(tables).await;
     for texts in numbers(0..WAITING).chunks(WAITING / dialogs) {

@@ -1,4 +1,4 @@
-//! A failure costs only its own message. Also the way back from the dead letters.
+//! A failure affects only its own message. Also tests requeueing dead letters.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -81,7 +81,7 @@ impl Shop {
         }
     }
 
-    /// Waits until a table or view has so many rows.
+    /// Waits until a table or view has `expected` rows.
     async fn expect(&self, rows: &str, expected: i32, limit: Duration) {
         let check = || async {
             let found = self.count(rows).await;

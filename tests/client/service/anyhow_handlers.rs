@@ -1,4 +1,4 @@
-//! Handlers that return `anyhow::Result` decide as those that return `HandlerResult`.
+//! Handlers that return `anyhow::Result` have the same outcomes as handlers that return `HandlerResult`.
 
 use std::time::Duration;
 

@@ -78,7 +78,7 @@ async fn number(broker: &Broker, sql: &str) -> i64 {
     broker.execute(sql, &[]).await.unwrap().first_row().unwrap().get(0).unwrap()
 }
 
-/// Runs a worker until so many messages have left its queue.
+/// Runs a worker until `messages` messages have left its queue.
 async fn work(worker: Worker<impl Handler>, messages: u64) {
     let handle = worker.handle();
     let done = crate::support::until("the worker's messages", || handle.stats().messages >= messages);

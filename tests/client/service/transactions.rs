@@ -192,7 +192,7 @@ async fn a_lost_commit_is_unknown_and_a_failover_between_transactions_costs_noth
     assert_eq!(queued(&shop, "Incoming").await, ["a", "c", "d", "e"]);
 }
 
-/// Polls a future at most so many times, and drops it.
+/// Polls a future at most `polls` times, and drops it.
 async fn cut_short<T>(polls: usize, future: impl Future<Output = T>) -> Option<T> {
     let (mut future, mut left) = (Box::pin(future), polls);
     std::future::poll_fn(move |context| {

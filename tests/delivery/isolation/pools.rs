@@ -26,12 +26,13 @@ const CONVERSATIONS: usize = 16;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Trouble {
-    /// One message in so many is bad. Each becomes a dead letter, and holds up its conversation for its two delays.
+    /// One message in `one_in` is bad. Each becomes a dead letter, and holds up its conversation for its two delays.
     Scattered { one_in: usize },
-    /// So many bad messages come first. While no message succeeds, they cost no more dead letters than an outage, every
-    /// replica that has paused still passes its readiness probe, and a good message in a new conversation gets through.
+    /// The first `length` messages are bad. While no message succeeds, they cost no more dead letters than an outage,
+    /// every replica that has paused still passes its readiness probe, and a good message in a new conversation gets
+    /// through.
     Run { length: usize },
-    /// All messages fail for so long. That costs each replica four dead letters and one more every five minutes, or none
+    /// All messages fail for `time`. That costs each replica four dead letters and one more every five minutes, or none
     /// if the handler asks to wait or the delays outlast it. The first probe after it resumes the consumer.
     Outage { time: Duration, asks_to_wait: bool },
     /// One message asks to wait. The later messages of its conversation wait with it, and no others.
