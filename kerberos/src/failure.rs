@@ -1,8 +1,8 @@
-//! Why a login failed: a cause that programs can tell apart, with the library's own words.
+//! Why a login failed: a cause that programs can match on, and the Kerberos library's error text.
 
 use std::fmt;
 
-/// What stood in the way. What to do about it depends on the service, so the caller says that.
+/// The cause of a failed login. The fix depends on the service, so the caller suggests it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Cause {
@@ -16,17 +16,17 @@ pub enum Cause {
     TicketExpired,
     /// The KDC does not know the account of the client.
     UnknownClient,
-    /// The KDC has locked the account of the client, or wants a new password of it.
+    /// The KDC has locked the client's account, or requires a new password for it.
     ClientRefused,
-    /// The key in the keytab is not the account's own: its password was changed since.
+    /// The key in the keytab does not match the account, because its password has changed.
     WrongKey,
     /// The KDC does not know the service.
     UnknownService,
     /// The KDC does not answer.
     KdcUnreachable,
-    /// It is not configured which realm is meant.
+    /// No realm is configured.
     NoRealm,
-    /// It is not configured where the realm's KDC is.
+    /// No KDC is configured for the realm.
     NoKdc,
     /// The clocks of two machines differ too much.
     ClockSkew,
@@ -38,7 +38,7 @@ pub enum Cause {
     Other,
 }
 
-/// Error codes of Kerberos, as RFC 4120 numbers them and the library shifts them into its own range.
+/// Kerberos error codes, with their RFC 4120 numbers shifted into the library's range.
 const CODES: [(i32, Cause); 23] = [
     (code(6), Cause::UnknownClient),
     (code(7), Cause::UnknownService),
@@ -53,7 +53,7 @@ const CODES: [(i32, Cause); 23] = [
     (code(41), Cause::NoServiceKey),
     (code(44), Cause::NoServiceKey),
     (code(45), Cause::NoServiceKey),
-    // Those of the library itself begin at 128.
+    // The library's own codes begin at 128.
     (code(141), Cause::NoTicket),
     (code(154), Cause::NoKdc),
     (code(156), Cause::KdcUnreachable),
@@ -66,12 +66,12 @@ const CODES: [(i32, Cause); 23] = [
     (code(237), Cause::NoCommonEncryption),
 ];
 
-/// Where the library's range begins.
+/// Shifts a code into the library's range.
 const fn code(number: i32) -> i32 {
     -1_765_328_384 + number
 }
 
-/// A login that did not come about.
+/// A failed login.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Failure {
     cause: Cause,
@@ -80,13 +80,13 @@ pub struct Failure {
 }
 
 impl Failure {
-    /// A failure of this cause, with words for it.
+    /// Creates a failure with this cause and error text.
     #[must_use]
     pub fn new(cause: Cause, words: impl Into<String>) -> Self {
         Self { cause, words: words.into(), service: None }
     }
 
-    /// From the code of the mechanism and the library's words for it.
+    /// Creates a failure from the mechanism's error code and the library's text for it.
     pub(crate) fn from_code(code: u32, words: String) -> Self {
         let known = CODES.iter().find(|(number, _)| number.cast_unsigned() == code);
         Self::new(known.map_or(Cause::Other, |(_, cause)| *cause), words)
@@ -97,19 +97,19 @@ impl Failure {
         self
     }
 
-    /// What stood in the way.
+    /// The cause of the failure.
     #[must_use]
     pub fn cause(&self) -> Cause {
         self.cause
     }
 
-    /// The library's own words.
+    /// The library's error text.
     #[must_use]
     pub fn words(&self) -> &str {
         &self.words
     }
 
-    /// The service as it was asked for at the KDC, without its realm: `MSSQLSvc/db.corp.test:1433`.
+    /// The service that was requested from the KDC, without its realm: `MSSQLSvc/db.corp.test:1433`.
     #[must_use]
     pub fn service(&self) -> Option<&str> {
         self.service.as_deref()

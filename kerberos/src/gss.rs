@@ -1,15 +1,13 @@
-//! The system's GSS-API library: loading it, and safe functions around the few of its own that a login needs
-//! (RFC 2744).
+//! Loads the system's GSS-API library, and wraps the few functions that a login needs in safe ones (RFC 2744).
 //!
-//! All unsafe code is here. It rests on this:
+//! All unsafe code is here. It relies on these invariants:
 //!
 //! - The types and signatures are those of `gssapi.h` and `gssapi_ext.h` of MIT Kerberos 1.11 and later,
 //!   whose interface is stable under the name `libgssapi_krb5.so.2`. The library is never unloaded, so its
 //!   functions live for ever.
-//! - Names, credentials and contexts are handles that the library allocates. Each is owned by one value here,
-//!   which gives it back when it is dropped; nothing else frees one.
-//! - Buffers that the library fills are copied and given back at once. Buffers that it reads outlive the
-//!   call.
+//! - Names, credentials and contexts are handles that the library allocates. Each is owned by one value here, which
+//!   releases it when it is dropped; nothing else frees one.
+//! - Buffers that the library fills are copied and released immediately. Buffers that it reads outlive the call.
 //! - The library locks its credentials itself, and a name or context is used by one thread at a time since
 //!   the functions that change one take it by `&mut`.
 #![allow(unsafe_code)]
@@ -22,7 +20,7 @@ use super::failure::{Cause, Failure};
 
 const LIBRARY: &str = "libgssapi_krb5.so.2";
 
-/// An object of the library.
+/// A handle to an object that the library has allocated.
 type Handle = *mut c_void;
 
 #[repr(C)]
@@ -70,7 +68,7 @@ const SEQUENCE: u32 = 8;
 const ACCEPT_ONLY: c_int = 2;
 const CODE_OF_ROUTINE: c_int = 1;
 const CODE_OF_MECHANISM: c_int = 2;
-/// The bits of a status that tell an error; the others are remarks.
+/// The status bits that indicate an error. The others are informational.
 const ERROR_BITS: u32 = 0xffff_0000;
 const CONTINUE_NEEDED: u32 = 1;
 
@@ -138,7 +136,8 @@ struct Functions {
 
 static FUNCTIONS: OnceLock<Functions> = OnceLock::new();
 
-/// The library, loaded if it was not. What failed is tried again, since a package may be installed meanwhile.
+/// Returns the library's functions, loading it on first use. A failed load is retried at the next call, because the
+/// package may have been installed meanwhile.
 fn functions() -> Result<&'static Functions, Failure> {
     if let Some(functions) = FUNCTIONS.get() {
         return Ok(functions);
@@ -150,15 +149,15 @@ fn functions() -> Result<&'static Functions, Failure> {
     Ok(FUNCTIONS.get_or_init(|| loaded))
 }
 
-/// Whether the system's loader is in this process. Without it a library would bring a second C library along,
-/// which may end the process.
+/// Whether the system's dynamic loader is in this process. Without it, loading a library would bring in a second C
+/// library, which may crash the process.
 fn has_loader() -> bool {
     let maps = std::fs::read_to_string("/proc/self/maps");
     maps.map_or(true, |maps| maps.lines().any(|line| line.contains("/ld-")))
 }
 
 fn load() -> Result<Functions, libloading::Error> {
-    // SAFETY: loading runs the initialisers of MIT Kerberos, which ask nothing of their caller.
+    // SAFETY: loading runs the initialisers of MIT Kerberos, which have no preconditions.
     let library = unsafe { libloading::Library::new(LIBRARY)? };
     // SAFETY: each type is that of the function's declaration, see above.
     let functions = unsafe {
@@ -182,7 +181,7 @@ fn load() -> Result<Functions, libloading::Error> {
 }
 
 impl Functions {
-    /// The status of a call: whether the other side has to answer, or why it failed.
+    /// Interprets the status of a call. Returns whether the other side has to respond, or why the call failed.
     fn judge(&self, status: u32, code: u32) -> Result<bool, Failure> {
         if status & ERROR_BITS == 0 {
             return Ok(status & CONTINUE_NEEDED != 0);
@@ -194,7 +193,7 @@ impl Functions {
         Err(Failure::from_code(code, words))
     }
 
-    /// The library's words for a code.
+    /// The library's error text for a code.
     fn words(&self, code: u32, kind: c_int) -> String {
         let (mut minor, mut more) = (0, 0);
         let mut text = Output::new(self);
@@ -213,7 +212,7 @@ impl Functions {
     }
 }
 
-/// A buffer that the library fills, given back when dropped.
+/// A buffer that the library fills, released when dropped.
 struct Output<'f> {
     buffer: Buffer,
     functions: &'f Functions,
@@ -232,8 +231,7 @@ impl<'f> Output<'f> {
         if self.buffer.value.is_null() {
             return &[];
         }
-        // SAFETY: the library says that so many bytes are there, and they stay until the buffer is given
-        // back.
+        // SAFETY: the library reports this length, and the bytes stay valid until the buffer is released.
         unsafe { std::slice::from_raw_parts(self.buffer.value.cast(), self.buffer.length) }
     }
 
@@ -255,7 +253,7 @@ fn input(bytes: &[u8]) -> Buffer {
     Buffer { length: bytes.len(), value: bytes.as_ptr().cast_mut().cast() }
 }
 
-/// A name of the library's.
+/// A GSS-API name.
 pub(crate) struct Name {
     handle: Handle,
     functions: &'static Functions,
@@ -288,10 +286,10 @@ impl Name {
         Ok(name)
     }
 
-    /// As Kerberos has it: `service/host:port@REALM`.
+    /// The canonical Kerberos form: `service/host:port@REALM`.
     pub(crate) fn canonical(&self) -> Result<String, Failure> {
         let (mut minor, mut handle) = (0, null_mut());
-        // SAFETY: the handle is a name's own.
+        // SAFETY: the handle belongs to a live `Name`.
         let status = unsafe {
             (self.functions.canonicalize_name)(
                 &raw mut minor,
@@ -305,11 +303,11 @@ impl Name {
         name.text()
     }
 
-    /// The name in letters.
+    /// The name as text.
     fn text(&self) -> Result<String, Failure> {
         let mut minor = 0;
         let mut text = Output::new(self.functions);
-        // SAFETY: the handle is a name's own, and its kind is not asked for.
+        // SAFETY: the handle belongs to a live `Name`, and the name type is not requested.
         let status =
             unsafe { (self.functions.display_name)(&raw mut minor, self.handle, text.place(), null_mut()) };
         self.functions.judge(status, minor)?;
@@ -339,14 +337,14 @@ unsafe impl Send for ServiceKeys {}
 unsafe impl Sync for ServiceKeys {}
 
 impl ServiceKeys {
-    /// Those in a keytab, or in the one that the library finds by itself.
+    /// Loads the keys from a keytab, or from the library's default keytab.
     pub(crate) fn of(keytab: Option<&CStr>) -> Result<Self, Failure> {
         let functions = functions()?;
         let element = KeyValue { key: c"keytab".as_ptr(), value: keytab.map_or(null(), CStr::as_ptr) };
         let store = KeyValueSet { count: 1, elements: &raw const element };
         let store: *const KeyValueSet = if keytab.is_some() { &raw const store } else { null() };
         let (mut minor, mut handle) = (0, null_mut());
-        // SAFETY: the store and its texts outlive the call; null stands for what is left to the library.
+        // SAFETY: the store and its strings outlive the call; null selects the library's default.
         let status = unsafe {
             (functions.acquire_credentials)(
                 &raw mut minor,
@@ -376,7 +374,7 @@ impl Drop for ServiceKeys {
     }
 }
 
-/// One side of a login under way.
+/// One side of a login in progress.
 pub(crate) struct Context {
     handle: Handle,
     functions: &'static Functions,
@@ -385,7 +383,7 @@ pub(crate) struct Context {
 // SAFETY: nothing ties a context to the thread that made it.
 unsafe impl Send for Context {}
 
-/// What a step of a login gave.
+/// The result of one step of a login.
 pub(crate) struct Step {
     /// To be sent to the other side, if it is not empty.
     pub(crate) token: Vec<u8>,
@@ -394,7 +392,7 @@ pub(crate) struct Step {
 }
 
 impl Context {
-    /// Before the first step.
+    /// Creates the context for a login that has not started.
     pub(crate) fn new() -> Result<Self, Failure> {
         Ok(Self { handle: null_mut(), functions: functions()? })
     }
@@ -403,7 +401,7 @@ impl Context {
     pub(crate) fn initiate(&mut self, target: &Name, answer: &[u8]) -> Result<Step, Failure> {
         let mut minor = 0;
         let mut token = Output::new(self.functions);
-        // SAFETY: all handles are alive, and the answer outlives the call; null stands for the default.
+        // SAFETY: all handles are alive, and the answer outlives the call; null selects the default.
         let status = unsafe {
             (self.functions.initiate_context)(
                 &raw mut minor,
@@ -425,7 +423,7 @@ impl Context {
         Ok(Step { token: token.bytes().to_vec(), goes_on })
     }
 
-    /// The server's next step, and who the client is once that is sure.
+    /// Runs the server's next step. Also returns the client's name once the client is authenticated.
     pub(crate) fn accept(
         &mut self,
         keys: &ServiceKeys,
@@ -434,8 +432,8 @@ impl Context {
         let mut minor = 0;
         let mut answer = Output::new(self.functions);
         let mut client = Name { handle: null_mut(), functions: self.functions };
-        // SAFETY: all handles are alive, and the token outlives the call; null stands for what is not asked
-        // for.
+        // SAFETY: all handles are alive, and the token outlives the call; null is passed for optional arguments that
+        // are not needed.
         let status = unsafe {
             (self.functions.accept_context)(
                 &raw mut minor,

@@ -1,9 +1,8 @@
-//! Both ends of a Kerberos login, by the GSS-API library that the system has (`libgssapi_krb5.so.2` of MIT
-//! Kerberos).
+//! Both ends of a Kerberos login, using the system's GSS-API library (`libgssapi_krb5.so.2` of MIT Kerberos).
 //!
-//! The library is loaded when the first login needs it. So nothing of Kerberos has to be there to build a
-//! program or to start it, and what an administrator has set up (`krb5.conf`, ticket caches, keytabs, the
-//! `KRB5*` variables) holds as for every other program.
+//! The library is loaded when the first login needs it, so Kerberos does not have to be installed to build or start a
+//! program. The administrator's configuration (`krb5.conf`, ticket caches, keytabs, the `KRB5*` variables) applies as
+//! it does to any other program.
 //!
 //! ```no_run
 //! use ssbroker_kerberos::{Initiator, Keytab, ServiceName};
@@ -18,8 +17,8 @@
 //! # Ok::<(), ssbroker_kerberos::Failure>(())
 //! ```
 //!
-//! Calls read files and ask the KDC over the network, and wait for that: run them where blocking is allowed.
-//! Tokens never print. Nothing here knows SQL Server.
+//! Calls block while they read files and contact the KDC over the network, so run them where blocking is allowed.
+//! Tokens are never printed. Nothing here is specific to SQL Server.
 
 mod failure;
 mod gss;

@@ -1,4 +1,4 @@
-//! A login seen from its two ends: the client with a ticket, the server with a keytab.
+//! The two ends of a login: the client with a ticket, and the server with a keytab.
 
 use std::fmt;
 use std::path::Path;
@@ -38,7 +38,7 @@ impl ServiceName {
     }
 }
 
-/// The client of a login under way.
+/// The client side of a login in progress.
 pub struct Initiator {
     service: Name,
     context: Context,
@@ -46,11 +46,10 @@ pub struct Initiator {
 }
 
 impl Initiator {
-    /// Begins a login: the token for the server, made with the ticket in the ticket cache, or with one that
-    /// the library gets by the client's keytab (`KRB5_CLIENT_KTNAME`).
+    /// Begins a login, and returns the first token for the server. The token is made from the ticket in the ticket
+    /// cache, or from a ticket that the library gets with the client's keytab (`KRB5_CLIENT_KTNAME`).
     ///
-    /// # Errors
-    /// When there is no ticket and none can be had; [`Failure::cause`] says why.
+    /// # Errors When there is no ticket and none can be had; [`Failure::cause`] says why.
     pub fn begin(service: &ServiceName) -> Result<(Self, Vec<u8>), Failure> {
         let name = service.name()?;
         let mut context = Context::new()?;
@@ -61,7 +60,7 @@ impl Initiator {
         Ok((Self { service: name, context, is_complete: !step.goes_on }, step.token))
     }
 
-    /// Takes an answer of the server, and returns what the server is to be sent; mostly that is nothing.
+    /// Processes a response from the server, and returns the next token to send, which is usually empty.
     ///
     /// # Errors
     /// When the server does not prove that it is the service that was asked for.
@@ -71,7 +70,7 @@ impl Initiator {
         Ok(step.token)
     }
 
-    /// Whether each side knows who the other one is.
+    /// Whether both sides have authenticated each other.
     #[must_use]
     pub fn is_complete(&self) -> bool {
         self.is_complete
@@ -84,12 +83,12 @@ impl fmt::Debug for Initiator {
     }
 }
 
-/// The keys of a service, by which it opens tickets. Clones share them.
+/// The keys with which a service decrypts tickets. Clones share them.
 #[derive(Clone)]
 pub struct Keytab(Arc<ServiceKeys>);
 
 impl Keytab {
-    /// The keytab in this file; `None` is the one of `KRB5_KTNAME`, or else the system's.
+    /// Opens the keytab in this file. `None` selects the keytab that `KRB5_KTNAME` names, or else the system's.
     ///
     /// # Errors
     /// When it cannot be read or holds no key.
@@ -98,10 +97,9 @@ impl Keytab {
         Ok(Self(Arc::new(ServiceKeys::of(name.as_deref())?)))
     }
 
-    /// Opens the first token of a client; the second value is the answer it waits for.
+    /// Accepts a client's first token. The second value is the response to send to the client.
     ///
-    /// # Errors
-    /// When the token is not for this service, has expired, was sent before, or is none.
+    /// # Errors When the token is not for this service, has expired, was sent before, or is not a token.
     pub fn accept(&self, token: &[u8]) -> Result<(Acceptor, Vec<u8>), Failure> {
         let mut acceptor = Acceptor { keytab: self.clone(), context: Context::new()?, client: None };
         let answer = acceptor.go_on(token)?;
@@ -115,7 +113,7 @@ impl fmt::Debug for Keytab {
     }
 }
 
-/// The server of a login under way.
+/// The server side of a login in progress.
 pub struct Acceptor {
     keytab: Keytab,
     context: Context,
@@ -123,7 +121,7 @@ pub struct Acceptor {
 }
 
 impl Acceptor {
-    /// The client's principal, `user@REALM`, once it is sure; `None` while the client has to send another
+    /// The client's principal, `user@REALM`, once it is authenticated; `None` while the client has to send another
     /// token.
     #[must_use]
     pub fn client_name(&self) -> Option<&str> {

@@ -16,7 +16,8 @@ pub(crate) struct Ownership {
     pub(crate) services_are_hidden: bool,
     /// The services of the queue that another user owns.
     pub(crate) foreign_services: Vec<String>,
-    /// Open conversations of those of its services that the login owns, which belong to another user.
+    /// The number of open conversations that belong to another user, on those of the queue's services that the login
+    /// owns.
     pub(crate) foreign_conversations: u64,
 }
 

@@ -31,7 +31,7 @@ impl Broker {
         })
     }
 
-    /// Takes a lease whose [`beat`](Lease::beat) is still this one; returns whether it is taken.
+    /// Takes a lease if its [`beat`](Lease::beat) still equals `seen_beat`. Returns whether it was taken.
     ///
     /// # Errors
     /// As [`see_lease`](Self::see_lease); `CommitUnknown` if the outcome is unknown; the next query shows it.

@@ -1,5 +1,5 @@
-//! Ending conversations for a person at the command line: counting what that would delete, and ending one only
-//! if it deletes nothing.
+//! Ends conversations for the command line: counts the messages that ending would delete, and ends a conversation only
+//! if it deletes none.
 
 use std::collections::BTreeMap;
 

@@ -59,11 +59,10 @@ impl Broker {
         queue::has_ready_messages(self.sessions(), location).await
     }
 
-    /// Asks the same of many queues in one request: the result has one entry for each, in order.
+    /// Checks many queues for ready messages in one request. The result has one entry for each, in order.
     ///
-    /// # Errors
-    /// As [`has_ready_messages`](Self::has_ready_messages), if it is so for a single one of them. Cancelling
-    /// is safe.
+    /// # Errors As [`has_ready_messages`](Self::has_ready_messages), if the error occurs for any one of the queues.
+    /// Cancelling is safe.
     #[doc(hidden)]
     pub async fn ready_queues(&self, locations: &[QueueLocation]) -> Result<Vec<bool>> {
         queue::ready_queues(self.sessions(), locations).await
@@ -116,7 +115,7 @@ impl Broker {
         messages::arrivals(self.sessions(), queue, after, count).await
     }
 
-    /// The same among a bounded number of the queue's first messages.
+    /// Like `arrivals`, but searches only a bounded number of the queue's first messages.
     #[cfg(feature = "console")]
     pub(crate) async fn first_arrivals(
         &self,
@@ -147,8 +146,8 @@ impl Broker {
         conversations::conversations(self.sessions(), filter, after, limit).await
     }
 
-    /// Failed messages that will be tried again, at most `limit` after the one with number `after`, of one
-    /// queue or of all.
+    /// Lists up to `limit` failed messages that are scheduled for a retry and have an id above `after`, for one queue
+    /// or for all.
     ///
     /// # Errors
     /// Server errors, such as a missing table (`ObjectMissing`) or permission. Cancelling is safe.
@@ -171,7 +170,8 @@ impl Broker {
         later::delayed_messages(self.sessions(), queue, limit).await
     }
 
-    /// The same for the jobs that have failed. It returns none if the database has no table for jobs.
+    /// Lists the failed jobs as `scheduled_retries` lists the retries. Returns none if the database has no table for
+    /// jobs.
     #[cfg(feature = "cli")]
     pub(crate) async fn failed_jobs(
         &self,
@@ -248,7 +248,7 @@ impl Broker {
         read::snapshot(self.sessions(), conversation).await
     }
 
-    /// Turns what was seen of one queue into a snapshot, and adds the sessions that hold the queue up.
+    /// Turns the inspected state of one queue into a snapshot, and adds the sessions that block the queue.
     #[cfg(feature = "activator")]
     pub(crate) async fn snapshot_of_queue(
         &self,
@@ -258,7 +258,7 @@ impl Broker {
         of_queue::with_sessions(self.sessions(), state, read).await
     }
 
-    /// A snapshot with these parts alone.
+    /// Takes a snapshot of only these parts.
     #[cfg(feature = "cli")]
     pub(crate) async fn look_at(&self, parts: &[&str]) -> Result<Snapshot> {
         read::look_at(self.sessions(), parts).await

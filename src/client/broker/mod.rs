@@ -59,7 +59,7 @@ impl Broker {
     /// `LoginFailed` when the first connection cannot be made. That one attempt is not repeated, so that
     /// wrong settings show at once.
     ///
-    /// Dropping the future closes the half-made connection.
+    /// Dropping the future closes the connection that is being opened.
     ///
     /// # Examples
     /// ```no_run
@@ -78,7 +78,7 @@ impl Broker {
     /// # Errors
     /// As [`connect`](Self::connect).
     ///
-    /// Dropping the future closes the half-made connection.
+    /// Dropping the future closes the connection that is being opened.
     pub async fn with_options(options: BrokerOptions) -> Result<Self> {
         let sessions = SessionPool::new(options.check()?.check_login()?);
         sessions.prove().await?;
@@ -224,7 +224,7 @@ impl Broker {
         self.sessions.requests_sent()
     }
 
-    /// What its clones have opened.
+    /// The resources that this broker and its clones open on first use.
     pub(super) fn opened(&self) -> &OpenedOnDemand {
         &self.opened
     }
@@ -239,7 +239,7 @@ impl Broker {
         self.sessions.get().await
     }
 
-    /// Makes a session that belongs to the caller alone, as receivers need one. One attempt.
+    /// Opens a session outside the pool for the caller's exclusive use, as a receiver needs. It makes one attempt.
     #[cfg(feature = "cli")]
     pub(crate) async fn dedicated_session(&self) -> Result<super::connect::Session> {
         self.sessions.dedicated().await

@@ -18,7 +18,7 @@ pub(crate) struct Survey {
     pub(crate) conversations: Vec<ConversationHandle>,
     /// The service and the type of a foreign message.
     pub(crate) foreign: Option<(String, String)>,
-    /// How long the survey took. It scans the queue, so a caller that polls should rest for longer.
+    /// How long the survey took. It scans the queue, so a caller that polls should pause for longer than this.
     pub(crate) took: Duration,
 }
 
@@ -60,8 +60,8 @@ mod pooled {
             self.session().await?.batch(&texts::wait_for_message(queue, wait)).await.map(drop)
         }
 
-        /// Receives the notifications of one conversation at most once. If the server has ended the
-        /// conversation, this receives all the rest, which an Error overtakes, and then ends our side.
+        /// Receives the notifications of one conversation at most once. If the server has ended the conversation, this
+        /// also receives all remaining messages, because an Error message overtakes them. It then ends our side.
         pub(crate) async fn take_notifications(
             &self,
             queue: &QueueName,

@@ -1,4 +1,4 @@
-//! The methods of [`Broker`] that send messages, and those that ask what became of them.
+//! The methods of [`Broker`] that send messages, and those that report their delivery status.
 
 use std::time::Duration;
 

@@ -31,12 +31,12 @@ impl Disruptions {
         }
     }
 
-    /// Whether a connection that was opened then may lead to an old primary.
+    /// Whether a connection that was opened at `opened` may lead to an old primary.
     pub(super) fn has_failed_over_since(&self, opened: Instant) -> bool {
         self.latest().failover.is_some_and(|failover| opened < failover)
     }
 
-    /// Whether a connection that was last used then may be dead. On a paused clock, the two times can be equal.
+    /// Whether a connection that was last used at `used` may be dead. On a paused clock, the two times can be equal.
     pub(super) fn has_lost_one_since(&self, used: Instant) -> bool {
         self.latest().loss.is_some_and(|loss| used <= loss)
     }

@@ -7,7 +7,7 @@ use uuid::Uuid;
 
 use crate::client::runtime::HashMap;
 
-/// The most entries. Services can come and go for as long as a program runs.
+/// The maximum number of entries. Services can come and go for as long as a program runs.
 const MAX_ENTRIES: usize = 10_000;
 
 /// The database, as the prefix of a name, and the service.

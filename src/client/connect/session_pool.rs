@@ -26,7 +26,7 @@ use crate::client::{statements, telemetry};
 /// How many detached sessions a pool allows for each of its own.
 const DETACHED_PER_CONNECTION: usize = 10;
 
-/// A session on loan; it goes back when dropped.
+/// A borrowed session, which returns to the pool when dropped.
 #[derive(Debug)]
 pub(crate) struct PooledSession {
     /// Declared first, so that it is back in the pool before the next caller gets its turn.
@@ -81,10 +81,10 @@ impl DerefMut for PooledSession {
     }
 }
 
-/// A session idle for longer is asked whether it still lives before it is lent. Asking every time would
-/// double the round trips of a single send.
+/// A session that was idle for longer gets a health check before it is lent. Checking every time would double the round
+/// trips of a single send.
 const CHECK_AFTER_IDLE: Duration = Duration::from_secs(5);
-/// How long that question may take.
+/// The timeout of that health check.
 const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The pool. Clones share it.
@@ -104,7 +104,8 @@ struct PoolState {
     siblings: Mutex<[Option<SessionPool>; 2]>,
 }
 
-/// bb8 opens connections in tasks, and still counts those that ended with their runtime. So it is replaced then.
+/// The bb8 pool. bb8 opens connections in tasks, and still counts those whose task ended with its runtime. So the pool
+/// is replaced when its runtime shuts down.
 #[derive(Debug)]
 struct Connections {
     pool: bb8::Pool<SessionManager>,
@@ -137,12 +138,13 @@ impl SessionPool {
         Self(Arc::new(PoolState { connections, turns, detached, manager, is_main, siblings }))
     }
 
-    /// The connections of open transactions, whose owners may also need connections of this pool.
+    /// A separate pool for open transactions, whose owners may also need connections from this pool.
     pub(crate) fn for_transactions(&self) -> Self {
         self.sibling(0)
     }
 
-    /// The connections for work on behalf of an open transaction. All those of this pool may be waiting for its locks.
+    /// A separate pool for work on behalf of an open transaction. All connections of this pool may be waiting for that
+    /// transaction's locks.
     pub(crate) fn beside_transactions(&self) -> Self {
         self.sibling(1)
     }
@@ -205,10 +207,10 @@ impl SessionPool {
         &self.0.manager.known_conversations
     }
 
-    /// Connects once and keeps the session for the first caller: wrong options fail here, at once.
+    /// Connects once, so that wrong options fail immediately, and keeps the session for the first caller.
     pub(crate) async fn prove(&self) -> Result<()> {
         let session = self.dedicated().await?;
-        // A pool that is full already has proved itself; the session is then simply closed.
+        // If the pool is already full, the session is simply closed.
         drop(self.connections()?.add(Some(session)));
         Ok(())
     }
@@ -243,7 +245,7 @@ impl SessionPool {
         Ok(PooledSession { loan, _permit: turn, detached: Arc::clone(&self.0.detached) })
     }
 
-    /// A session of one's own, outside the pool. One attempt.
+    /// Opens a session outside the pool, with one attempt.
     pub(crate) async fn dedicated(&self) -> Result<Session> {
         self.0.manager.open().await
     }
@@ -263,8 +265,7 @@ impl SessionPool {
             RunError::User(error) => error,
             RunError::TimedOut => {
                 let limit = self.0.manager.options.acquire_timeout;
-                // While connecting fails, that is what the caller has to know, whichever of the two deadlines
-                // came first.
+                // If connecting is failing, report that error, whichever of the two deadlines expired first.
                 match self.0.manager.last_error() {
                     Some(cause) => cause.during(format_args!("no connection within {limit:?}")),
                     None => self.kept_waiting(limit, connections.state().connections),
@@ -290,7 +291,8 @@ fn closed() -> Error {
     Error::new(ErrorKind::Closed, "the broker was closed")
 }
 
-/// Each of these locks is held for one exchange, so a thread that panics leaves a whole value.
+/// Locks a mutex, ignoring poisoning. Each lock is held for a single update, so a thread that panics leaves a
+/// consistent value.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
@@ -305,7 +307,7 @@ async fn next_failure(failures: &mut broadcast::Receiver<Error>) -> Error {
     }
 }
 
-/// Makes and judges the sessions of the pool.
+/// Creates and validates the sessions of the pool.
 #[derive(Clone, Debug)]
 pub(crate) struct SessionManager {
     options: Arc<BrokerOptions>,
@@ -334,7 +336,7 @@ impl SessionManager {
         if self.closed.is_cancelled() { Err(closed()) } else { Ok(()) }
     }
 
-    /// Returns the error before.
+    /// Stores the latest connection error, and returns the previous one.
     fn note_error(&self, error: Option<Error>) -> Option<Error> {
         std::mem::replace(&mut *lock(&self.last_error), error)
     }
@@ -415,7 +417,7 @@ async fn connect_patiently(manager: &SessionManager) -> Result<Session> {
         if spent || !error.is_retryable() || Instant::now() + pause >= deadline {
             return Err(error);
         }
-        // One line when the server goes away, whichever connection notices, and one when it is back.
+        // Log one line when the server becomes unreachable, whichever connection notices, and one when it is back.
         if manager.note_error(Some(error.clone())).is_none() {
             tracing::warn!(%error, "connecting failed; retrying with exponential backoff");
         }

@@ -8,7 +8,7 @@ use crate::client::values::{MessageTypeName, Validation};
 
 /// How long an entry is used. After that, a message type that was altered is noticed.
 const MAX_AGE: Duration = Duration::from_secs(60);
-/// The most entries. Callers may pass any number of names that do not exist.
+/// The maximum number of entries. Callers may pass any number of names that do not exist.
 const MAX_ENTRIES: usize = 10_000;
 
 /// Clones share the entries.

@@ -14,8 +14,8 @@ impl Error {
         self.is_failover() && self.kind() != ErrorKind::CommitUnknown && !self.inner.may_connect_later
     }
 
-    /// The error of a request that commits. If the answer was lost, or the server ended the session, the commit
-    /// may have happened.
+    /// Classifies the error of a request that commits. If the response was lost or the server ended the session, the
+    /// commit may have happened, and the kind becomes `CommitUnknown`.
     pub(crate) fn into_commit_outcome(mut self) -> Self {
         let is_unknown =
             matches!(self.kind(), ErrorKind::ConnectionLost | ErrorKind::Timeout | ErrorKind::Protocol)
@@ -29,8 +29,8 @@ impl Error {
         self.during("the outcome of the commit is unknown")
     }
 
-    /// The error of an attempt to connect. A server that starts or fails over rejects logins with more numbers
-    /// than any list has, so every number is retryable except those that blame the account. Retrying a wrong
+    /// Classifies the error of a connection attempt. A server that starts or fails over rejects logins with more error
+    /// numbers than any list covers, so every number is retryable except those that blame the account. Retrying a wrong
     /// password could lock the account. A rejected access token may only have expired.
     pub(crate) fn into_connect_outcome(mut self, uses_token: bool) -> Self {
         let is_permanent = match self.server() {

@@ -43,7 +43,7 @@ struct Inner {
     conversation: Option<ConversationHandle>,
     body: Option<Body>,
     cause: Option<Arc<dyn StdError + Send + Sync>>,
-    /// Whether an attempt to connect failed for a reason that may pass.
+    /// Whether a connection attempt failed for a reason that may be temporary.
     may_connect_later: bool,
 }
 
@@ -138,7 +138,7 @@ impl Error {
         self.inner.kind
     }
 
-    /// What the server reported, if it was the server.
+    /// The server's error, if the error came from the server.
     #[must_use]
     pub fn server(&self) -> Option<&ServerError> {
         self.inner.server.as_ref()
@@ -151,9 +151,9 @@ impl Error {
         self.server().map(|error| error.number)
     }
 
-    /// The conversation it is about: that of a request that failed, if its dialog had been begun; that of a
-    /// message whose body could not be read by [`Message::read_body`](super::Message::read_body), or is too
-    /// long for a receiver.
+    /// The conversation that the error concerns. It is set for a failed request whose dialog had been begun, for a
+    /// message whose body [`Message::read_body`](super::Message::read_body) could not read, and for a message that is
+    /// too long for a receiver.
     #[must_use]
     pub fn conversation(&self) -> Option<ConversationHandle> {
         self.inner.conversation

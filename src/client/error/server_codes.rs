@@ -965,7 +965,7 @@ mod tests {
         assert!(lookup(LOGIN_PASSWORD_MUST_CHANGE).unwrap().meaning.contains("must be changed"));
     }
 
-    /// Programs compare with them: the numbers stay.
+    /// Programs compare error numbers with these constants, so their values must not change.
     #[test]
     #[allow(deprecated)]
     fn the_constants_with_exchanged_names_keep_their_numbers() {

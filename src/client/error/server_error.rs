@@ -69,7 +69,7 @@ impl fmt::Display for ServerError {
 impl StdError for ServerError {}
 
 impl ServerError {
-    /// The kind of the client's error about it.
+    /// The `ErrorKind` that this server error maps to.
     pub(super) fn kind(&self) -> ErrorKind {
         match server_codes::lookup(self.number) {
             Some(code) => code.kind,

@@ -9,7 +9,7 @@ use crate::client::values::{ConversationHandle, QueueName, Row, SqlDateTime};
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct ScheduledRetry {
-    /// Its number.
+    /// Its id.
     pub id: i64,
     /// The queue it came from, quoted as in T-SQL.
     pub queue: String,
@@ -51,7 +51,7 @@ pub struct RememberedRequest {
     pub is_answered: bool,
 }
 
-/// A message that will be sent when its time has come.
+/// A delayed message, which is sent when it is due.
 #[cfg(feature = "console")]
 pub(crate) struct DelayedMessage {
     pub(crate) due: SqlDateTime,

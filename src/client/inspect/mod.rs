@@ -3,8 +3,7 @@
 //! Logins differ in what they can see. So every value that can be hidden is a [`Visible`], which holds either the
 //! value or the missing permission.
 
-// One file for each thing to look at. Nothing here receives, counts by scanning or changes the state of a
-// queue monitor.
+// One file for each kind of object. Nothing here receives, counts by scanning or changes the state of a queue monitor.
 
 pub(super) mod conversations;
 pub(super) mod database;

@@ -369,7 +369,7 @@ async fn notifications(
         let service = row.get::<Option<String>>("service")?.unwrap_or_default();
         let has_conversation = match found.iter().find(|earlier| earlier.service == service) {
             Some(earlier) => earlier.has_conversation,
-            // A login that does not see the conversations of others cannot say that there is none.
+            // A login that cannot see other users' conversations cannot conclude that there is none.
             None => !rights.sees_definitions || has_conversation(session, known, location, &service).await?,
         };
         found.push(notification(&row, service, has_conversation)?);

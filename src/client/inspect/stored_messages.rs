@@ -27,7 +27,7 @@ impl JobsByQueue {
         Some(self.0.as_ref()?.get(&queue.quoted().to_lowercase()).cloned().unwrap_or_default())
     }
 
-    /// Takes in a row of `counts_if_permitted`.
+    /// Adds a row from `counts_if_permitted`.
     fn add(&mut self, row: &Row) -> Result<()> {
         let by_queue = self.0.get_or_insert_default();
         if row.columns().len() > 1 {

@@ -23,8 +23,8 @@ pub struct UnsentMessages {
     sessions: SessionPool,
 }
 
-/// A message that was pending on a dialog that failed permanently, or that was rejected when its time had
-/// come.
+/// A message that was pending on a dialog that failed permanently, or a delayed message that was rejected when it
+/// became due.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct UnsentMessage {
@@ -60,8 +60,8 @@ impl UnsentMessages {
         Self { sessions }
     }
 
-    /// The next unsent messages after the one with number `after`, oldest first, without their bodies. Begin
-    /// with 0, and go on with the last number of the page before.
+    /// Lists up to `limit` unsent messages with an id above `after`, oldest first, without their bodies. Start with 0,
+    /// and continue with the last id of the previous page.
     ///
     /// # Errors
     /// Server errors, such as a missing table (`ObjectMissing`) or permission. Cancelling is safe.
@@ -100,8 +100,7 @@ impl UnsentMessages {
         Ok(results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>() > 0)
     }
 
-    /// Removes all that were noted at least this long ago, a thousand in a statement. Returns how many there
-    /// were.
+    /// Removes all messages that were stored at least this long ago, 1,000 per statement. Returns how many there were.
     ///
     /// # Errors
     /// As [`list`](Self::list); those removed so far stay removed. Cancelling stops between two statements.
@@ -120,14 +119,13 @@ impl UnsentMessages {
 }
 
 impl DialogPool {
-    /// Sends an unsent message again on a dialog of the pool, to the service it was sent to, and removes it in the
-    /// same transaction. Returns false if there is no such message. Take them in the order of their numbers to keep
-    /// their order.
+    /// Sends an unsent message again on a dialog of the pool, to the service it was sent to, and removes it in the same
+    /// transaction. Returns false if there is no such message. To keep the order of several messages, send them in the
+    /// order of their ids.
     ///
-    /// # Errors
-    /// As [`send`](DialogPool::send); `MessageRefused` and whatever else SEND rejects. The message stays
-    /// noted then. [`CommitUnknown`](ErrorKind::CommitUnknown) when the response was lost: check whether it
-    /// is still listed. Dropping the future leaves it unknown whether it happened; it is not sent twice.
+    /// # Errors As [`send`](DialogPool::send); `MessageRefused` and whatever else SEND rejects. The message then stays
+    /// in the table. [`CommitUnknown`](ErrorKind::CommitUnknown) when the response was lost: check whether it is still
+    /// listed. Dropping the future leaves it unknown whether it happened; it is not sent twice.
     pub async fn send_unsent(&self, id: i64) -> Result<bool> {
         let Some(unsent) = UnsentMessages::new(self.sessions().clone()).get(id).await? else {
             return Ok(false);
@@ -192,7 +190,8 @@ async fn get(session: &mut Session, id: i64, lock: bool) -> Result<Option<Unsent
     results.into_rows().into_iter().next().map(UnsentMessage::from_row).transpose()
 }
 
-/// Within a transaction: the row is locked, sent and removed. Another may have done so meanwhile.
+/// Locks the row, sends its message and deletes it, in the open transaction. Returns false if another caller has
+/// removed the row meanwhile.
 async fn send_again(session: &mut Session, place: &mut BorrowedPlace, id: i64) -> Result<bool> {
     let Some(unsent) = get(session, id, true).await? else { return Ok(false) };
     let body = unsent.body.unwrap_or_default();

@@ -15,7 +15,7 @@ pub(super) struct Catalog {
     /// types, contracts and services compare byte by byte, whatever the collation.
     pub(super) folds_case: bool,
     pub(super) is_broker_enabled: bool,
-    /// `N`, `E` or `X`, with a `S` behind it for a schema collection.
+    /// The validation of each message type: `N`, `E` or `X`, followed by `S` if it has a schema collection.
     pub(super) message_types: BTreeMap<String, String>,
     pub(super) contracts: BTreeMap<String, BTreeMap<String, SentBy>>,
     pub(super) queues: Vec<QueueFound>,

@@ -1,4 +1,4 @@
-//! The difference between a declaration and a catalog, each with the statement that fixes it. Pure.
+//! Finds the differences between a declaration and a catalog, each with the statement that fixes it. No I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,7 +9,7 @@ use crate::client::statements::setup_objects;
 use crate::client::values::QueueName;
 use crate::client::values::{QueueSettings, QueueStatus, RouteSettings, SentBy, Validation};
 
-/// Compares. The statements of what is missing are in an order in which they can be run.
+/// Compares a topology with the catalog. The statements for missing objects are in an order in which they can be run.
 pub(super) fn compare(topology: &Topology, catalog: &Catalog) -> Verification {
     let mut comparison = Comparison { topology, catalog, verification: Verification::default() };
     comparison.database();
@@ -208,7 +208,8 @@ impl Comparison<'_> {
     }
 }
 
-/// The classic mistake: these names compare byte by byte.
+/// Describes a name that exists only in a different case. This is a common mistake, because these names compare byte by
+/// byte.
 fn differing_case<'a>(name: &str, known: impl Iterator<Item = &'a String>) -> Option<String> {
     let folded = name.to_lowercase();
     let other = known.into_iter().find(|known| known.to_lowercase() == folded)?;

@@ -127,7 +127,7 @@ async fn run(session: &mut Session, definition: Definition) -> Result<()> {
     Ok(())
 }
 
-/// The lock belongs to the transaction and goes with it.
+/// Begins a transaction and takes the application lock, which is released when the transaction ends.
 async fn begin_locked(session: &mut Session) -> Result<()> {
     session.begin().await?;
     let locked = match session.batch(&setup_objects::lock()).await {

@@ -15,9 +15,9 @@ const DEFAULT_NAME: &str = "DEFAULT";
 
 /// The objects a program expects in its database.
 ///
-/// Names may be strings or checked names; an invalid one is reported when the declaration is used. Declaring
-/// what exists already is harmless. What a contract or a service names has to be declared as well, except the
-/// server's own objects.
+/// Names may be strings or checked names; an invalid one is reported when the declaration is used. Declaring an
+/// existing object is harmless. Every object that a contract or a service refers to has to be declared as well, except
+/// the server's own objects.
 ///
 /// ```
 /// use ssbroker::client::setup::{QueueSettings, SentBy, Topology, Validation};
@@ -206,8 +206,8 @@ impl Topology {
         Ok(())
     }
 
-    /// A queue may be declared with its schema and used without, or the other way round; which one is meant
-    /// then is for the server to say.
+    /// A queue may be declared with its schema and used without, or the other way round; the server then decides which
+    /// queue is meant.
     fn require_queue(&self, by: &str, queue: &QueueName) -> Result<()> {
         let fits = |declared: &QueueName| {
             declared.name() == queue.name()
@@ -221,7 +221,7 @@ impl Topology {
         Err(undeclared(by, "queue", queue))
     }
 
-    /// Keeps the first fault.
+    /// Applies a declaration, and keeps the first error.
     fn declare(mut self, add: impl FnOnce(&mut Self) -> Result<()>) -> Self {
         if let Err(error) = add(&mut self) {
             self.fault.get_or_insert(error);

@@ -5,9 +5,9 @@
 //! [`Broker::ensure_tables`](crate::Broker::ensure_tables). Neither alters an existing object; they report the
 //! statement that would.
 
-// `declaration` holds what a program says, `catalog` what the server has, `compare` the difference between
-// the two (pure), `verification` how a person reads it, `tables` the library's own tables, `create` the
-// requests. Nothing here knows messages.
+// `declaration` holds the objects that a program declares, and `catalog` those that the server has. `compare` finds the
+// differences without I/O, and `verification` presents them. `tables` describes the library's own tables, and `create`
+// runs the requests. Nothing here deals with messages.
 
 mod catalog;
 mod compare;

@@ -173,7 +173,7 @@ impl Definition {
     }
 }
 
-/// Reads the line of a column; constraints and indexes, which begin in capitals, are none.
+/// Parses the line of a column. Returns `None` for constraints and indexes, whose lines begin with a capital letter.
 fn column(line: &'static str) -> Option<(&'static str, String)> {
     let (name, rest) = line.trim().split_once(' ')?;
     if !name.starts_with(|first: char| first.is_ascii_lowercase()) {
@@ -184,7 +184,8 @@ fn column(line: &'static str) -> Option<(&'static str, String)> {
     Some((name, texts::column_type(&rest[..end], !rest.contains(" NOT NULL"))))
 }
 
-/// The columns of the tables in the schema `ssbroker`, by table and name, as declarations read.
+/// The columns of the tables in the schema `ssbroker`, by table and name, each with its type as a declaration would
+/// write it.
 #[derive(Debug, Default)]
 pub(super) struct Columns(BTreeMap<String, BTreeMap<String, String>>);
 

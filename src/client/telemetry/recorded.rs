@@ -27,7 +27,7 @@ pub(crate) fn batch_decided(queue: &str, outcome: BatchOutcome) {
     counter!(super::BATCHES, "queue" => queue.to_owned(), "outcome" => outcome).increment(1);
 }
 
-/// A handler at work, until this is dropped.
+/// Counts a handler as running until the returned guard is dropped.
 pub(crate) fn handling(queue: &str, age: Duration) -> impl Drop + Send + use<> {
     histogram!(super::MESSAGE_AGE, "queue" => queue.to_owned()).record(age.as_secs_f64());
     let gauge = gauge!(super::ACTIVE_HANDLERS, "queue" => queue.to_owned());

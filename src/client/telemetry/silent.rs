@@ -1,4 +1,4 @@
-//! The functions of a build without the facade: they do nothing.
+//! No-op versions of the metric functions, for builds without the feature `metrics`.
 
 use std::time::Duration;
 

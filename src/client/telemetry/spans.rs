@@ -34,7 +34,7 @@ macro_rules! messaging_span {
     };
 }
 
-/// When the messages of a publish span leave.
+/// When the messages of a publish span are sent.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Publishing {
     /// Before the span ends.
@@ -109,7 +109,7 @@ pub(crate) fn handle_span(queue: &str, message: &Message) -> Span {
     span
 }
 
-/// Has a reply continue the trace of the message that it answers, if the sender of that message asked for it.
+/// Makes a reply continue the trace of the message that it answers, if the sender of that message asked for it.
 pub(crate) fn trace_reply(received: &Message, reply: &mut OutgoingMessage) {
     if !received.body.wants_traced_replies() {
         return;
@@ -130,7 +130,7 @@ pub(crate) fn record_failure(span: &Span, kind: impl Debug) {
     }
 }
 
-/// Fills in the fields that every span has. Returns whether anybody records the span.
+/// Fills in the fields that every span has. Returns whether the span is enabled.
 fn describe(span: &Span, operation: &str, kind: &str, destination: Option<&str>) -> bool {
     if span.is_disabled() {
         return false;

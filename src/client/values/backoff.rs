@@ -1,4 +1,4 @@
-//! How long to wait before trying again. Pure: no clock, no randomness of its own.
+//! How long to wait before trying again. It reads no clock, and the caller supplies the randomness.
 
 use std::time::Duration;
 

@@ -12,7 +12,7 @@ use uuid::Uuid;
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Lease {
-    /// Who holds it; `None` if it was released or never taken.
+    /// The current holder, or `None` if the lease was released or never taken.
     pub holder: Option<Uuid>,
     /// The machine of the last holder.
     pub host: String,

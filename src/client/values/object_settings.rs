@@ -36,7 +36,7 @@ pub struct QueueSettings {
     pub(crate) poison_message_handling: Option<bool>,
 }
 
-/// Whether a queue takes and gives messages.
+/// Whether a queue is enabled (`STATUS = ON`).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub(crate) enum QueueStatus {
     On,

@@ -1,4 +1,4 @@
-//! Numbers in messages to people.
+//! Formats counts for messages that people read.
 
 use std::fmt::Display;
 

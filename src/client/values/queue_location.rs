@@ -33,7 +33,7 @@ impl QueueLocation {
     /// The name as quoted identifiers for a T-SQL text.
     #[must_use]
     pub fn quoted(&self) -> String {
-        // Between a database and a queue without schema two dots leave the schema to the login.
+        // With a database but no schema, two dots select the login's default schema.
         let gap = if self.database.is_some() && self.queue.schema().is_none() { "." } else { "" };
         format!("{}{gap}{}", self.prefix(), self.queue.quoted())
     }

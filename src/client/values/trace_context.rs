@@ -78,7 +78,8 @@ impl fmt::Display for TraceContext {
 impl FromStr for TraceContext {
     type Err = Error;
 
-    /// Reads `traceparent`; of a version above 00 what is known of 00, as the recommendation asks.
+    /// Parses `traceparent`. For a version above 00 it reads only the fields of version 00, as the W3C recommendation
+    /// asks.
     fn from_str(text: &str) -> Result<Self> {
         let faulty = || Error::config(format!("'{text}' is not a traceparent"));
         let mut parts = text.split('-');

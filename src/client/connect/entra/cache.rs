@@ -1,4 +1,4 @@
-//! The current token, when to renew it, and when to retry a failing endpoint. Pure: the time is passed in.
+//! The current token, when to renew it, and when to retry a failing endpoint. No I/O: the time is passed in.
 
 use std::time::{Duration, SystemTime};
 
@@ -39,14 +39,14 @@ impl Lease {
     }
 }
 
-/// What the last attempts to get a token have left.
+/// The current token and the latest failure, if any.
 #[derive(Debug, Default)]
 pub(super) struct Cache {
     lease: Option<Lease>,
     setback: Option<Setback>,
 }
 
-/// The last of the failures since the last success.
+/// The latest failure, and a count of the failures since the last success.
 #[derive(Debug)]
 struct Setback {
     failure: Failure,
@@ -66,7 +66,8 @@ impl Cache {
         self.lease.as_ref().is_none_or(|lease| lease.renew_at <= now) && self.pause(now).is_zero()
     }
 
-    /// How long the endpoint is still left alone after a failure. A clock that was set back ends the pause.
+    /// The remaining backoff before the endpoint is tried again after a failure. If the clock was set back, the pause
+    /// ends.
     pub(super) fn pause(&self, now: SystemTime) -> Duration {
         let rest = |setback: &Setback| setback.pause.checked_sub(now.duration_since(setback.at).ok()?);
         self.setback.as_ref().and_then(rest).unwrap_or_default()

@@ -1,4 +1,4 @@
-//! Why no token was issued, and what follows from that. Does no IO.
+//! Why no token was issued, and whether to retry or fall back to another identity. No I/O.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ pub(super) struct Failure {
     pub(super) cause: Cause,
     /// Contains no secret.
     pub(super) text: String,
-    /// How long the endpoint wants to be left alone.
+    /// How long the endpoint asked us to wait before retrying.
     pub(super) retry_after: Option<Duration>,
 }
 

@@ -1,7 +1,8 @@
 //! The HTTP client that `azure_identity` sends its token request through.
 //!
 //! It sends every request to the one endpoint of the plan, whichever address the library chose, and follows no
-//! redirect. It reports failures past the library, which would retry for over a minute and quote whole bodies.
+//! redirect. It reports failures directly instead of through the library, which would retry for over a minute and quote
+//! whole bodies.
 
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};

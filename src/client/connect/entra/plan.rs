@@ -26,7 +26,7 @@ pub(super) struct Plan {
     pub(super) fallback: Option<Source>,
 }
 
-/// Who issues the token.
+/// The issuer of the token.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Source {
     /// The authority, to an application that proves its identity.
@@ -57,7 +57,7 @@ impl fmt::Display for Source {
     }
 }
 
-/// What a plan is made from.
+/// The inputs for making a plan.
 pub(super) struct Situation<'a> {
     pub(super) identity: &'a Identity,
     pub(super) variables: &'a Variables,

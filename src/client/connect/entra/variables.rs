@@ -28,7 +28,7 @@ const NAMES: [&str; 10] = [
     MSI_ENDPOINT,
 ];
 
-/// The variables that are set and not empty. Their values do not print.
+/// The variables that are set and not empty. `Debug` hides their values.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Variables(BTreeMap<&'static str, Secret>);
 

@@ -3,7 +3,7 @@
 use super::keyword_table::normalized;
 use super::login::Secret;
 
-/// What can be written instead of a method that is not supported.
+/// The supported methods, which an error suggests in place of an unsupported one.
 pub(super) const SUPPORTED: &str = "Active Directory Managed Identity, Active Directory Workload Identity, \
                                     Active Directory Service Principal, Active Directory Default or Sql Password";
 
@@ -28,7 +28,7 @@ pub(crate) enum EntraMethod {
     Default,
 }
 
-/// Who logs in with Microsoft Entra ID.
+/// The identity that logs in with Microsoft Entra ID.
 #[derive(Debug, PartialEq, Eq)]
 #[cfg_attr(
     not(feature = "entra"),

@@ -7,7 +7,7 @@ use super::keyword_table;
 use super::secrets::mentions_secret;
 use crate::client::error::{Error, Result};
 
-/// One keyword with its value, both as meant: quotes removed, doubled characters single.
+/// One keyword with its value, both unescaped: quotes are removed, and doubled characters are made single.
 #[derive(PartialEq, Eq)]
 pub(super) struct Pair {
     pub(super) keyword: String,
@@ -43,7 +43,8 @@ fn name(keyword: &str, position: usize) -> String {
 /// Splits the text at semicolons outside quotes.
 ///
 /// A value may be in single or double quotes, where the same quote doubled means one quote; `==` in a keyword means an
-/// equals sign; blanks around keyword and value are ignored. Errors repeat nothing of the text but known keywords.
+/// equals sign; blanks around keyword and value are ignored. Errors quote only known keywords, and nothing else from
+/// the text.
 ///
 /// A string that names an ODBC driver follows the rules of ODBC: a value may be in braces, where `}}` means one brace,
 /// and quotes are ordinary characters.
@@ -77,7 +78,7 @@ pub(super) fn split_with(text: &str, quoting: Quoting) -> Result<Vec<Pair>> {
     Ok(pairs)
 }
 
-/// What a value with a semicolon is enclosed in.
+/// The characters that enclose a value with a semicolon in it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Quoting {
     Quotes,
@@ -85,7 +86,7 @@ pub(super) enum Quoting {
 }
 
 impl Quoting {
-    /// Braces for a string that names an ODBC driver.
+    /// Detects the quoting rules: braces if the string names an ODBC driver, and otherwise quotes.
     pub(super) fn of(text: &str) -> Self {
         let mut settings = text.split(';').filter_map(|part| part.split_once('='));
         match settings.any(|(keyword, _)| keyword.trim().eq_ignore_ascii_case("driver")) {

@@ -1,10 +1,10 @@
-//! The keywords of connection strings: those of ADO.NET, ODBC, OLE DB, JDBC and connection URLs, and what the
-//! library makes of each.
+//! The keywords of connection strings: those of ADO.NET, ODBC, OLE DB, JDBC and connection URLs, and how the library
+//! treats each.
 //!
 //! A string that works with another driver should work here too. So a keyword that the library cannot follow is
 //! ignored with a remark, and is rejected only if ignoring it would be unsafe. `keywords` interprets the values.
 
-/// What a keyword is about.
+/// The meaning of a keyword.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Keyword {
     Server,
@@ -38,18 +38,19 @@ pub(super) enum Keyword {
     ColumnEncryption,
     /// Has no meaning outside the driver it was written for, and may stay in the string.
     Ignored,
-    /// Asks for something that is done otherwise here.
+    /// Requests behavior that this library does not offer. It is ignored with a remark.
     PassedOver(PassedOver),
-    /// Would connect to something else, or give away what was to be protected. The reason.
+    /// Rejected, because ignoring it would connect to something else or expose data that should be protected. Holds the
+    /// reason.
     Refused(&'static str),
 }
 
-/// A wish that is not followed.
+/// A setting that the library ignores with a remark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct PassedOver {
-    /// The value that asks for what holds anyway, if it is a flag.
+    /// For a flag, the value that matches the library's behavior and so needs no remark.
     pub(super) holds_anyway: Option<bool>,
-    /// What holds instead.
+    /// A description of what the library does instead.
     pub(super) instead: &'static str,
 }
 
@@ -237,13 +238,13 @@ const KEYWORDS: &[(&str, Keyword)] = &[
     ("log", Keyword::Ignored),
 ];
 
-/// A keyword as the table has it.
+/// Normalizes a keyword to the form that the table uses.
 pub(super) fn normalized(written: &str) -> String {
     let letters = written.chars().filter(|character| !character.is_whitespace() && *character != '_');
     letters.flat_map(char::to_lowercase).collect()
 }
 
-/// The keyword behind what is written.
+/// Looks up a keyword as the user wrote it.
 pub(super) fn lookup(written: &str) -> Option<Keyword> {
     let wanted = normalized(written);
     KEYWORDS.iter().find(|(name, _)| *name == wanted).map(|(_, keyword)| *keyword)

@@ -32,7 +32,7 @@ pub(super) fn read(text: &str) -> Result<BrokerOptions> {
     }
     let mut server = None;
     let mut settings = Vec::new();
-    // Without a server the text may be no connection string at all, but a password in the wrong variable.
+    // Without a server, the text may not be a connection string at all, but a password in the wrong variable.
     let has_server = pairs.iter().any(|pair| lookup(&pair.keyword) == Some(Keyword::Server));
     for mut pair in pairs {
         pair.may_be_secret |= !has_server;
@@ -70,7 +70,7 @@ pub(super) fn read(text: &str) -> Result<BrokerOptions> {
     }
     options.login = login.login(&options.host)?;
     if !names_largest {
-        // The default of ADO.NET is larger than ours, so the smallest size alone is not a contradiction.
+        // ADO.NET's default maximum is larger than ours, so a `Min Pool Size` given alone raises the maximum.
         options.max_pool_size = options.max_pool_size.max(options.min_pool_size);
     }
     options.check()
@@ -115,7 +115,7 @@ fn require_no_secret(keyword: Keyword, pair: &Pair) -> Result<()> {
     )))
 }
 
-/// The last value of a keyword counts, and an empty one asks for the default, as in ADO.NET.
+/// The last value of a keyword wins, and an empty value selects the default, as in ADO.NET.
 fn note(settings: &mut Vec<(Keyword, Pair)>, keyword: Keyword, pair: Pair) {
     settings.retain(|(earlier, _)| *earlier != keyword);
     if !pair.value.is_empty() {
@@ -176,7 +176,7 @@ fn apply_number(options: &mut BrokerOptions, keyword: Keyword, written: &str, va
     match keyword {
         Keyword::ConnectTimeout => {
             options.connect_timeout = unless_zero.unwrap_or(FOR_EVER);
-            // 0 takes the limit off an attempt; a call of the pool keeps its own.
+            // 0 removes the limit on a connection attempt, but the pool keeps its acquire timeout.
             options.acquire_timeout = options.acquire_timeout.max(seconds);
         }
         Keyword::CommandTimeout => options.command_timeout = unless_zero,
@@ -245,7 +245,7 @@ fn preference(keyword: &str, value: &str) -> Result<AddressPreference> {
     }
 }
 
-/// ADO.NET allows one byte more than the header of a packet can say; the server settles the size anyway.
+/// ADO.NET allows a size one byte larger than a packet header can express. The server decides the final size anyway.
 fn packet_size(keyword: &str, value: &str) -> Result<u32> {
     let size = number(keyword, value)?;
     Ok(if size == LARGEST_PACKET + 1 { LARGEST_PACKET } else { size })
@@ -257,7 +257,7 @@ fn other_network(keyword: &str, value: &str) -> Option<String> {
     (!is_tcp).then(|| remark(keyword, "the connection uses tcp"))
 }
 
-/// What is said about a wish that is not followed, unless it asks for what holds anyway.
+/// The remark for an ignored setting, or `None` if its value matches what the library does anyway.
 fn passed_over(keyword: &str, value: &str, wish: PassedOver) -> Option<String> {
     let holds_anyway =
         wish.holds_anyway.is_some_and(|holds| flag(keyword, value).is_ok_and(|asked| asked == holds));
@@ -288,7 +288,7 @@ fn refusal(keyword: &str, reason: &str) -> Error {
     Error::config(format!("connection string: '{keyword}' is not supported: {reason}"))
 }
 
-/// The value that asks for nothing is accepted.
+/// Rejects an unsupported setting, unless its value is empty or false.
 fn refuse(Pair { keyword, value, .. }: &Pair, reason: &str) -> Result<()> {
     let asks_for_nothing = value.is_empty() || flag(keyword, value).is_ok_and(|asked| !asked);
     if asks_for_nothing { Ok(()) } else { Err(refusal(keyword, reason)) }

@@ -9,7 +9,7 @@ use super::authentication::{Authentication, EntraMethod, Identity};
 use super::token_source::TokenSource;
 use crate::client::error::{Error, Result};
 
-/// A password. It does not print.
+/// A password, which `Debug` hides.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub(crate) struct Secret(String);
 
@@ -29,7 +29,7 @@ impl fmt::Debug for Secret {
     }
 }
 
-/// Gives access tokens of Microsoft Entra ID (Azure Active Directory) for the resource
+/// Provides access tokens from Microsoft Entra ID (Azure Active Directory) for the resource
 /// `https://database.windows.net/`.
 ///
 /// It is asked once for each new connection, within the connect timeout, so it should keep a token until
@@ -92,12 +92,12 @@ pub(super) struct LoginWords {
 }
 
 impl LoginWords {
-    /// Whether a user is named that does not count, as in ADO.NET: the ticket says who logs in.
+    /// Whether the string names a user that is ignored. As in ADO.NET, the Kerberos ticket determines the account.
     pub(super) fn has_idle_user(&self) -> bool {
         self.integrated && !self.user.is_empty() && cfg!(not(feature = "ntlm"))
     }
 
-    /// The login they mean, for the server of that name.
+    /// Builds the login that these settings describe, for the given server.
     ///
     /// # Errors
     /// `Config` when they contradict each other or name no identity.

@@ -54,12 +54,12 @@ const FOR_EVER: Duration = Duration::from_secs(30 * 365 * 24 * 60 * 60);
 /// Which addresses of a host name are tried first.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) enum AddressPreference {
-    /// As the resolver gives them.
+    /// The order in which the resolver returns them.
     #[default]
     Platform,
-    /// Those of version 4.
+    /// IPv4 addresses.
     V4,
-    /// Those of version 6.
+    /// IPv6 addresses.
     V6,
 }
 
@@ -118,7 +118,7 @@ pub enum Encryption {
 pub struct BrokerOptions {
     pub(crate) host: String,
     pub(crate) port: u16,
-    /// A named instance whose port is to be asked for.
+    /// A named instance whose port has to be looked up with the SQL Browser service.
     pub(crate) instance: Option<String>,
     pub(crate) browser_port: u16,
     pub(crate) database: Option<String>,
@@ -320,8 +320,8 @@ impl BrokerOptions {
         self
     }
 
-    /// How often the pool tries again after a failed attempt to connect; `None` is bounded by the acquire
-    /// timeout alone. Default: `None`.
+    /// How often the pool tries again after a failed attempt to connect; with `None`, only the acquire timeout limits
+    /// the retries. Default: `None`.
     #[must_use]
     pub fn with_connect_retries(mut self, retries: impl Into<Option<u32>>) -> Self {
         self.connect_retries = retries.into();
@@ -361,7 +361,7 @@ impl BrokerOptions {
         self
     }
 
-    /// The most connections of the pool, at least 1. Receivers have connections of their own. Default: 10.
+    /// The maximum number of pooled connections, at least 1. Receivers have connections of their own. Default: 10.
     #[must_use]
     pub fn with_max_pool_size(mut self, connections: u32) -> Self {
         self.max_pool_size = connections.max(1);
@@ -369,10 +369,10 @@ impl BrokerOptions {
         self
     }
 
-    /// The largest body that is sent, in bytes; `None` is what the server takes, 2 GiB. A larger one is
-    /// rejected with [`ErrorKind::MessageRefused`](crate::client::ErrorKind::MessageRefused) before anything
-    /// of its call is sent. What is received has a limit of its own,
-    /// [`Receive::max_body`](crate::client::Receive::max_body). Default: `None`.
+    /// The largest body that is sent, in bytes; `None` means the server's limit, 2 GiB. A larger one is rejected with
+    /// [`ErrorKind::MessageRefused`](crate::client::ErrorKind::MessageRefused) before anything of its call is sent.
+    /// Received bodies have a limit of its own, [`Receive::max_body`](crate::client::Receive::max_body). Default:
+    /// `None`.
     #[must_use]
     pub fn with_max_body(mut self, bytes: impl Into<Option<usize>>) -> Self {
         self.max_body = bytes.into();
@@ -388,7 +388,7 @@ impl BrokerOptions {
         self
     }
 
-    /// Whether a Kerberos ticket logs in, which the user has to provide. On Windows the system does.
+    /// Whether the login needs a Kerberos ticket that the user has to provide. On Windows the system provides it.
     #[cfg(feature = "cli")]
     pub(crate) fn needs_ticket(&self) -> bool {
         self.login.is_integrated() && !LOGS_IN_BY_ITSELF
@@ -431,8 +431,8 @@ impl BrokerOptions {
         Ok(self)
     }
 
-    /// Rejects a login that still lacks its provider; asked when connecting, since the provider comes after
-    /// the string.
+    /// Rejects a token login that still has no provider. This is checked when connecting, because the provider is set
+    /// after the connection string is parsed.
     pub(crate) fn check_login(self) -> Result<Self> {
         match self.login {
             Login::Token(None) => Err(Error::config(

@@ -22,7 +22,7 @@ pub(super) fn contains_secret(text: &str) -> bool {
         || text.split_once("://").is_some_and(|(_, rest)| rest.contains('@'))
 }
 
-/// Whether a word of a command line or the text of a file may contain a password. In doubt it does.
+/// Whether a word of a command line or the text of a file may contain a password. When in doubt, it returns true.
 #[cfg(feature = "activator")]
 pub(crate) fn may_contain_secret(text: &str) -> bool {
     contains_secret(text)

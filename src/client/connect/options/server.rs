@@ -7,7 +7,7 @@ use std::net::Ipv6Addr;
 use super::DEFAULT_PORT;
 use crate::client::error::{Error, Result};
 
-/// Host and port, or host and the instance whose port is to be asked for.
+/// A host and a port, or a host and an instance whose port has to be looked up.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ServerAddress {
     pub(super) host: String,
@@ -54,7 +54,7 @@ fn strip_protocol(text: &str) -> Result<&str> {
         other @ ("np" | "lpc" | "admin" | "via") => {
             Err(invalid(&format!("asks for the protocol {other}, but only tcp connections are supported")))
         }
-        // An address of IP version 6 has colons of its own.
+        // An IPv6 address contains colons of its own.
         _ => Ok(text),
     }
 }
@@ -65,7 +65,7 @@ fn split_port(address: &str) -> Option<(&str, &str)> {
     address.split_once(',').or_else(by_colon)
 }
 
-/// Some write the instance after the port, `host,port\instance`, where it is as superfluous.
+/// Parses a port. An instance name after it, as in `host,port\instance`, is superfluous and ignored.
 fn parse_port(port: &str) -> Result<u16> {
     match port.split('\\').next().unwrap_or_default().trim().parse() {
         Ok(0) | Err(_) => Err(invalid("ends in something that is not a port (1 to 65535)")),

@@ -93,7 +93,7 @@ fn what_cannot_be_honoured_is_refused_by_name() {
     }
 }
 
-/// Assumption 14 of the client: ADO.NET takes these.
+/// Assumption 14 of the client: ADO.NET accepts these values.
 #[test]
 fn values_at_the_limits_of_ado_net_are_accepted() {
     let options = read("server=db;user=u;MultiSubnetFailover=1;Packet Size=32768;Connect Timeout=0");
@@ -103,8 +103,8 @@ fn values_at_the_limits_of_ado_net_are_accepted() {
     assert!(tokio::time::Instant::now().checked_add(FOR_EVER).is_some());
 }
 
-/// The strings people have: a setting without effect is named with what holds instead, and its value is not
-/// shown.
+/// Real-world strings: the remark for an ignored setting names it and what applies instead, and does not show its
+/// value.
 #[test]
 fn wishes_of_other_drivers_are_passed_over_with_a_remark() {
     for (wish, instead) in [
@@ -217,8 +217,7 @@ fn an_empty_value_asks_for_the_default_as_in_ado_net() {
     assert_eq!(format!("{options:?}"), format!("{plain:?}"));
 }
 
-/// That ADO.NET allows 100 connections by default shows in strings that name the smallest size
-/// alone.
+/// ADO.NET allows 100 connections by default, so existing strings often set only `Min Pool Size`.
 #[test]
 fn the_smallest_size_of_the_pool_alone_contradicts_nothing() {
     let options = read("server=db;user=u;Min Pool Size=20");

@@ -92,7 +92,8 @@ impl TokenSource {
                 .map_err(|error| error.during("requesting an access token")),
             Self::Fixed(token) => Ok(token.clone()),
             Self::File(path) => read_token(path).await,
-            // Less than the whole attempt may take, so that the error has the cause and the login has time.
+            // Use less than the whole connect timeout, so that the error can name the cause and the login still has
+            // time.
             #[cfg(feature = "entra")]
             Self::Entra(login) => login.token(named_authority, connect_timeout / 5 * 4).await,
         }
@@ -152,7 +153,7 @@ fn read_file(path: &Path) -> io::Result<Secret> {
     check_token(&text).map_err(io::Error::other)
 }
 
-/// A provider whose type is forgotten.
+/// A type-erased `TokenProvider`.
 pub(crate) trait AnyProvider: Send + Sync {
     fn token(&self) -> Pin<Box<dyn Future<Output = Result<String>> + Send + '_>>;
 }

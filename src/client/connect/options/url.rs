@@ -67,8 +67,8 @@ pub(super) fn read(scheme: &str, rest: &str) -> Result<Vec<Pair>> {
     Ok(pairs)
 }
 
-/// Takes `user:password@` off the front. Special characters that were not percent-encoded are accepted where
-/// the URL has only one reading.
+/// Takes `user:password@` off the front. Special characters that were not percent-encoded are accepted where the URL is
+/// still unambiguous.
 fn take_login(text: &str) -> Result<(Option<&str>, &str)> {
     let (authority, tail) = text.split_at(text.find(['/', '?', ';']).unwrap_or(text.len()));
     let Some((before, _)) = tail.split_once('@') else {

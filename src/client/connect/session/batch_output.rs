@@ -82,7 +82,7 @@ impl Output {
         std::mem::replace(&mut self.columns.lock().unwrap_or_else(PoisonError::into_inner), next)
     }
 
-    /// Shows the column names that are waiting, and lets `next` wait.
+    /// Shows the pending column names, and stores `next` as the new pending ones.
     fn show_columns(&self, next: Option<Vec<String>>) {
         if let Some(names) = self.replace_columns(next) {
             (self.show)(BatchOutput::Columns(names));

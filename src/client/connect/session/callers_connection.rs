@@ -15,7 +15,7 @@ use crate::client::statements::Statement;
 /// A caller's client, borrowed for one call.
 pub(crate) struct Guest<'c, S: AsyncRead + AsyncWrite + Unpin + Send> {
     client: &'c mut Client<S>,
-    /// The pool whose limits and knowledge of the database apply.
+    /// The pool whose limits and cached message type validations apply.
     sessions: SessionPool,
 }
 
@@ -38,7 +38,7 @@ impl<S: AsyncRead + AsyncWrite + Unpin + Send> Connection for Guest<'_, S> {
         self.sessions.validations()
     }
 
-    /// The connection is the caller's, who gets the error.
+    /// Does nothing: the caller owns the connection and receives the error.
     fn discard(&mut self, _error: &Error) {}
 }
 

@@ -1,7 +1,7 @@
 //! What is wrong with a server's certificate, in words for the server's administrator, and what to do
 //! about it.
 
-/// Ends every fix: what always helps, and where it must not be used.
+/// The end of every suggested fix: an option that always works, and where it must not be used.
 const TRUST: &str = "or write 'TrustServerCertificate=true' on a network you trust (not with an access token or \
      strict encryption)";
 
@@ -9,7 +9,7 @@ const TRUST: &str = "or write 'TrustServerCertificate=true' on a network you tru
 pub(super) const NOT_PINNED: &str = "the server's certificate is not the one in 'ServerCertificate': if it was \
      renewed, name the new certificate's file, or that of its authority";
 
-/// What the TLS library says, what it means, and the fix.
+/// The TLS library's error name, its meaning, and the fix.
 const COMPLAINTS: [(&str, &str, &str); 7] = [
     (
         "UnknownIssuer",
@@ -41,18 +41,19 @@ const COMPLAINTS: [(&str, &str, &str); 7] = [
     ),
 ];
 
-/// What the TLS library says of a certificate, as a sentence with its fix.
+/// Turns the TLS library's certificate error into a sentence with a suggested fix.
 pub(super) fn explain_complaint(complaint: &str) -> String {
     let known = COMPLAINTS.iter().find(|(word, ..)| complaint.contains(word));
     let Some((word, meaning, cure)) = known else {
         return format!("the server's certificate was rejected ({complaint}): have it replaced, {TRUST}");
     };
-    // Names and dates say more than the meaning alone; a bare word of the library does not.
+    // Include the library's text if it has details such as names and dates, but not if it is only the error name.
     let details = if *word == complaint { String::new() } else { format!(" ({complaint})") };
     format!("the server's certificate {meaning}{details}: {cure}, {TRUST}")
 }
 
-/// Without authorities no certificate can be checked, as in a small container.
+/// The error text for a machine without trusted authorities, such as a small container. No certificate can be checked
+/// there.
 pub(super) fn no_authorities() -> String {
     format!(
         "this machine has no list of trusted authorities, so the server's certificate cannot be checked: \

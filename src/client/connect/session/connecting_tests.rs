@@ -1,4 +1,4 @@
-//! Connecting: redirection, tokens, named instances, the one time-out, and servers that answer nonsense.
+//! Tests of connecting: redirects, tokens, named instances, the overall timeout, and servers that send invalid data.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
@@ -175,7 +175,7 @@ fn packet(answer: &[u8]) -> Vec<u8> {
     [&[4, 1, length[0], length[1], 0, 0, 1, 0], answer].concat()
 }
 
-/// Serves one connection: each of the answers to one packet read, then the end of the stream.
+/// Serves one connection: sends one answer for each packet it reads, then closes the stream.
 async fn serve_hostile(listener: &TcpListener, answers: [Vec<u8>; 2]) -> std::io::Result<()> {
     let (mut socket, _) = listener.accept().await?;
     for answer in answers {

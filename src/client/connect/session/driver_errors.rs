@@ -25,7 +25,7 @@ pub(super) fn translate(error: DriverError) -> Error {
     }
 }
 
-/// The error of a connection attempt: what fails there says something about the peer or the login.
+/// Translates the error of a connection attempt, where a failure points to the peer or the login.
 pub(super) fn translate_connect(error: DriverError) -> Error {
     match error {
         DriverError::Io { kind, ref message } => {

@@ -229,7 +229,7 @@ pub(super) fn days_from_1900(days: i32) -> i32 {
     days.saturating_add(693_595)
 }
 
-/// `datetime` counts three hundredths of a second.
+/// Converts `datetime` ticks, which are 1/300 of a second, to nanoseconds.
 pub(super) fn ticks_of_300(ticks: u32) -> u64 {
     u64::from(ticks) * 10_000_000 / 3
 }

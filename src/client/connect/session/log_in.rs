@@ -49,7 +49,7 @@ type Connected = (Driver, Stream);
 struct ListenAddress {
     host: String,
     port: u16,
-    /// Set when the port is to be asked for.
+    /// The named instance, if its port has to be looked up.
     instance: Option<String>,
     /// The server's name in the login message.
     name: String,
@@ -121,7 +121,7 @@ async fn authenticate(
     Ok(handshake::hand_over(stream.clone(), config).await.map(|driver| (driver, stream)))
 }
 
-/// Who writes the login message.
+/// Which component writes the login message.
 enum Method<'a> {
     Driver(AuthMethod),
     Kerberos,
@@ -168,8 +168,9 @@ fn driver_config(options: &BrokerOptions, host: &str, port: u16) -> Config {
     config
 }
 
-/// A token is a bearer secret: anyone who gets it can use it. So its connection must be encrypted, which `LoginOnly`
-/// would leave to the peer. `Never` is for a broker on this machine and says so in its name.
+/// A token is a bearer secret: anyone who gets it can use it. So its connection must be encrypted, and `LoginOnly`
+/// would let the peer decide that. `Never` is not overridden, because it is an explicit choice for a broker on this
+/// machine.
 fn encryption_of(options: &BrokerOptions) -> Encryption {
     match (&options.login, options.encryption) {
         (Login::Token(_), Encryption::LoginOnly) => Encryption::Required,
@@ -177,9 +178,9 @@ fn encryption_of(options: &BrokerOptions) -> Encryption {
     }
 }
 
-/// As in ADO.NET, a certificate is not checked when the caller does not ask for encryption, since the peer
-/// could do without one, and always checked with `Encrypt=Strict`. The bearer of a token has to know who gets
-/// it, whatever else is asked for.
+/// Whether any certificate is accepted. As in ADO.NET, the certificate is not checked if the caller does not ask for
+/// encryption, because the peer could then do without a certificate. It is always checked with `Encrypt=Strict`. It is
+/// also always checked for a token login, so that the token goes only to the right server.
 fn trusts_anybody(options: &BrokerOptions) -> bool {
     let must_check = options.certificate_authority.is_some()
         || options.encryption == Encryption::Strict

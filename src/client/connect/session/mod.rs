@@ -1,10 +1,9 @@
 //! One SQL connection. It is discarded if a response on it was not read to the end.
 //!
-//! A session is *clean*, *busy* or *broken*. It turns busy before the first poll of a request and clean only
-//! after the response was read completely; a future that is dropped half-way therefore leaves it busy, and a
-//! session that is not clean is never used again: its next request fails, and the pool discards it. The
-//! server then rolls back whatever was open. This folder and `session_pool.rs` are the only places that name
-//! the driver; they are independent of dialogs and queues.
+//! A session is *clean*, *busy* or *broken*. It turns busy before the first poll of a request and clean only after the
+//! response was read completely; a future that is dropped half-way therefore leaves it busy, and a session that is not
+//! clean is never used again: its next request fails, and the pool discards it. The server then rolls back whatever was
+//! open. Apart from `send/outbox`, only this folder names the driver. It is independent of dialogs and queues.
 
 #[cfg(feature = "cli")]
 mod batch_output;
@@ -69,14 +68,14 @@ enum State {
     Broken,
 }
 
-/// What a request answered, including what arrived before an error that ended it.
+/// The response to a request, including the results that arrived before an error.
 ///
 /// A batch that fails half-way has already sent the results of its first statements; most callers want
 /// [`into_results`](Response::into_results), the sending code wants both.
 #[derive(Debug)]
 pub(crate) struct Response {
     pub(crate) results: Results,
-    /// The rows of the last result sets, where they were read as messages and are not in those sets.
+    /// The rows of the last result sets, if they were parsed as messages. They are then not in `results`.
     pub(crate) messages: Option<Vec<Message>>,
     pub(crate) error: Option<Error>,
 }
@@ -91,18 +90,18 @@ impl Response {
     }
 }
 
-/// Runs statements with parameters: a session of ours, or a caller's connection that we are a guest on.
+/// Runs statements with parameters: a session of ours, or a connection borrowed from the caller.
 pub(crate) trait Connection {
     /// Runs a statement that sends, keeping what arrived before an error.
     fn run(&mut self, statement: &Statement<'_>) -> impl Future<Output = Result<Response>> + Send;
 
-    /// The largest body that may be sent on it, in bytes; `None` is as the server takes.
+    /// The largest body that may be sent on it, in bytes; `None` means the server's limit.
     fn max_body(&self) -> Option<usize>;
 
     /// What is known about the message types of its database.
     fn validations(&self) -> &Validations;
 
-    /// Gives the connection up after an error that a statement has caught and returned in a row.
+    /// Discards the connection after an error that a statement caught and returned in a row.
     fn discard(&mut self, error: &Error);
 }
 
@@ -125,8 +124,8 @@ impl Connection for Session {
     }
 }
 
-/// Whether the answer to the request under way has begun to arrive. A large message takes its time to come
-/// in, and a waiting caller has to distinguish that from silence. Clones are about the same connection.
+/// Whether the response to the current request has started to arrive. A large message takes time to arrive, and a
+/// waiting caller has to distinguish that from a silent server. Clones refer to the same connection.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Arrival(Arc<AtomicBool>);
 
@@ -224,29 +223,29 @@ impl Session {
         Ok(session)
     }
 
-    /// Bounds every later request: `None` waits for ever, as a receiver does that bounds its WAITFOR itself.
+    /// Sets the timeout of later requests. `None` waits indefinitely, for a receiver that limits its WAITFOR itself.
     ///
-    /// A request that passes the bound fails with `Timeout` and leaves the session unusable.
+    /// A request that exceeds the timeout fails with `Timeout` and leaves the session unusable.
     pub(crate) fn set_request_timeout(&mut self, timeout: Option<Duration>) {
         self.request_timeout = timeout;
     }
 
-    /// What bounds a request now.
+    /// The current request timeout.
     pub(crate) fn request_timeout(&self) -> Option<Duration> {
         self.request_timeout
     }
 
-    /// Whether the server has answered a request with an error since this was asked last.
+    /// Whether the server has answered a request with an error since the last call of this method.
     pub(crate) fn take_refused(&mut self) -> bool {
         std::mem::take(&mut self.was_refused)
     }
 
-    /// Whether it is unusable because a request took longer than its bound.
+    /// Whether the session is unusable because a request timed out.
     pub(crate) fn has_timed_out(&self) -> bool {
         self.has_timed_out
     }
 
-    /// Whether the last response was read to its end and no fault was seen.
+    /// Whether the last response was read to its end and the connection has not failed.
     pub(crate) fn is_clean(&self) -> bool {
         self.state == State::Clean
     }
@@ -287,8 +286,7 @@ impl Session {
         self.state = State::Broken;
     }
 
-    /// Lets the pool close the connection when it comes back: the settings on it may not be the library's any
-    /// more.
+    /// Makes the pool close the connection when it is returned, because its session settings may have changed.
     pub(crate) fn mark_altered(&mut self) {
         self.is_altered = true;
     }
@@ -298,7 +296,7 @@ impl Session {
         self.is_altered
     }
 
-    /// Lets `arrival` follow the batches from now on.
+    /// Makes `arrival` track the responses to later batches.
     pub(crate) fn show_arrival(&mut self, arrival: &Arrival) {
         self.arrival = arrival.clone();
     }
@@ -354,7 +352,7 @@ impl Session {
         outcome.map(drop)
     }
 
-    /// Offers the memory of messages that are done with to those that are received next.
+    /// Keeps these finished messages, so that the next received ones can reuse their allocations.
     pub(crate) fn reuse(&mut self, spent: Vec<Message>) {
         if let Some(direct) = &mut self.direct {
             direct.reuse(spent);
@@ -370,7 +368,7 @@ impl Session {
         Ok(())
     }
 
-    /// Asks whether a transaction is open that is not doomed. Without an answer it counts as lost.
+    /// Checks whether a transaction is open and not doomed. Returns false if the check fails.
     pub(crate) async fn has_usable_transaction(&mut self) -> bool {
         let state = self.batch(statements::TRANSACTION_STATE).await;
         state.is_ok_and(|results| results.first_row().and_then(|row| row.get::<i32>("state").ok()) == Some(1))
@@ -451,7 +449,8 @@ impl Session {
     }
 }
 
-/// The request goes to the heap: the future of every caller up to the user's would hold room for it.
+/// Applies the timeout to a request. The request is boxed, because otherwise it would enlarge the future of every
+/// caller, up to the user's.
 fn bounded(
     timeout: Option<Duration>,
     request: impl Future<Output = Result<Response>>,

@@ -2,17 +2,17 @@
 
 use tiberius::AuthMethod;
 
-/// Whether the system itself does it. Elsewhere a Kerberos ticket is needed.
+/// Whether the operating system performs this login itself. Elsewhere a Kerberos ticket is needed.
 #[cfg(feature = "cli")]
 pub(crate) const LOGS_IN_BY_ITSELF: bool = cfg!(windows);
 
-/// The driver's way; `None` where it has none.
+/// The driver's authentication method for this login, or `None` if it has none on this platform.
 #[cfg(windows)]
 pub(super) fn method() -> Option<AuthMethod> {
     Some(AuthMethod::Integrated)
 }
 
-/// The driver's way; `None` where it has none.
+/// The driver's authentication method for this login, or `None` if it has none on this platform.
 #[cfg(not(windows))]
 pub(super) fn method() -> Option<AuthMethod> {
     None

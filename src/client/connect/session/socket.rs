@@ -12,10 +12,10 @@ use super::super::options::{AddressPreference, BrokerOptions};
 use super::super::transport::{Socket, connect_in_process};
 use crate::client::error::{Error, ErrorKind, Result};
 
-/// How long an address may stay silent before the next one is tried beside it (RFC 8305 calls it the
-/// connection attempt delay).
+/// How long an address may stay silent before the next one is tried in parallel (RFC 8305 calls it the connection
+/// attempt delay).
 const STAGGER: Duration = Duration::from_millis(250);
-/// The pause between two questions of TCP keep-alive.
+/// The interval between TCP keep-alive probes.
 const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Connects through the connector that this process has for the address, or else by TCP.
@@ -47,7 +47,7 @@ pub(super) async fn open_instance(options: &BrokerOptions, instance: &str) -> Re
     config.host(&options.host);
     config.port(options.browser_port);
     config.instance_name(instance);
-    // Each address of the name is asked at once: a dead one must not be waited for.
+    // Query all addresses of the host at once, so that a dead one causes no delay.
     config.multi_subnet_failover(true);
     let socket = TcpStream::connect_named(&config).await.map_err(|error| {
         let text = format!(
@@ -61,7 +61,7 @@ pub(super) async fn open_instance(options: &BrokerOptions, instance: &str) -> Re
     Ok(socket)
 }
 
-/// Those of the preferred version come first; otherwise the resolver's order stays.
+/// Sorts addresses of the preferred IP version first, and otherwise keeps the resolver's order.
 fn in_order(mut addresses: Vec<SocketAddr>, preference: AddressPreference) -> Vec<SocketAddr> {
     match preference {
         AddressPreference::Platform => {}

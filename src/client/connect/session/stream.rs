@@ -28,18 +28,18 @@ struct StreamState {
     carrier: Carrier,
     /// Packets that the driver has yet to read.
     answers: VecDeque<Bytes>,
-    /// The beginning of what was dropped.
+    /// The first bytes of the driver's discarded output.
     overheard: Vec<u8>,
     /// How many more bytes the server may send; `None` means no limit.
     allowance: Option<usize>,
 }
 
-/// What carries the bytes.
+/// The underlying transport.
 #[derive(Debug)]
 pub(super) enum Carrier {
     Plain(Socket),
     Tls(Box<TlsStream<Tunnel<Socket>>>),
-    /// TLS for the login message alone. It is over with the first read, since the answer comes in plain text.
+    /// TLS for the login message only. It ends at the first read, because the response comes in plain text.
     LoginOnly {
         tls: Box<TlsStream<Tunnel<Socket>>>,
         is_over: bool,
@@ -75,12 +75,12 @@ impl Stream {
         shared.overheard.clear();
     }
 
-    /// The first bytes that the driver said during the last replay.
+    /// The first bytes that the driver wrote during the last replay.
     pub(super) fn overheard(&self) -> Vec<u8> {
         self.shared().overheard.clone()
     }
 
-    /// Ready when an idle connection has ended or failed. A server that sends anything unasked is about to end it.
+    /// Ready when an idle connection has ended or failed. A server that sends anything unrequested is about to end it.
     pub(super) fn poll_closed(&self, context: &mut Context<'_>) -> Poll<()> {
         Pin::new(&mut self.shared().carrier).poll_read(context, &mut ReadBuf::new(&mut [0])).map(drop)
     }
@@ -95,7 +95,8 @@ impl Stream {
 }
 
 impl AsyncRead for Stream {
-    /// A read ends with its packet, since the driver's next question must come before the next answer.
+    /// A read returns at most one replayed packet, because the driver must write its next request before it sees the
+    /// next response.
     fn poll_read(
         self: Pin<&mut Self>,
         cx: &mut Context<'_>,

@@ -9,8 +9,9 @@ use super::super::options::{BrokerOptions, Encryption};
 use super::handshake::packets::{ANSWER, packets};
 use super::{RequestCounter, Session};
 
-/// Answers a batch by the word in it: HANG never, CLOSE by closing, ERROR n class c with that error, anything
-/// else with success. Commits are answered by closing when the last batch held LOSE.
+/// Answers a batch according to a keyword in it. `HANG` gets no response, `CLOSE` closes the connection,
+/// `ERROR n class c` gets that error, and anything else succeeds. A commit closes the connection if the last batch
+/// contained `LOSE`.
 pub(super) struct ScriptedServer {
     pub(super) port: u16,
     shared: Arc<ServerState>,
@@ -23,7 +24,7 @@ pub(super) enum LoginReply {
     Accepted,
     /// Success, and then no answer to any batch.
     AcceptedThenSilent,
-    /// Success elsewhere: the client is to go to this port of the same host (ENVCHANGE type 20).
+    /// A redirect to this port of the same host (ENVCHANGE type 20).
     Routed(u16),
 }
 

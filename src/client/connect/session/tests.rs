@@ -1,5 +1,5 @@
-//! The clean, busy, broken rule of a session and of the pool, against a scripted server that speaks just
-//! enough TDS.
+//! Tests of the clean, busy and broken states of sessions and of how the pool treats them, against a scripted TDS
+//! server.
 
 use tokio::net::TcpListener;
 

@@ -11,7 +11,7 @@ use super::stream::Stream;
 use crate::client::connect::transport::Socket;
 use crate::client::error::{Error, Result};
 
-/// Logs in over the socket. The stream holds the server's decision, for the driver to read.
+/// Logs in over the socket. The stream replays the server's final login response to the driver.
 pub(super) async fn log_in(
     target: &Target<'_>,
     mut config: Config,

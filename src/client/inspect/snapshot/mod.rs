@@ -25,7 +25,8 @@ pub(crate) use parts::{
     Wait, WatchQueue, WatchState,
 };
 
-/// The form of a saved snapshot. Fields may be added to it; it counts up when one changes its meaning.
+/// The format version of a saved snapshot. Adding a field keeps the version. It increases when a field changes its
+/// meaning.
 const FORM: u32 = 1;
 
 /// What a login sees of a database's broker and of the server around it, at one moment.
@@ -49,7 +50,7 @@ pub struct Snapshot {
     pub(crate) contracts: Vec<Contract>,
     pub(crate) message_types: Vec<MessageType>,
     pub(crate) routes: Vec<Route>,
-    /// Those of msdb, for messages that come from other servers.
+    /// The routes in msdb, for messages that come from other servers.
     pub(crate) incoming_routes: Vec<Route>,
     pub(crate) transports: Vec<Transport>,
     pub(crate) transport_certificates: Vec<TransportCertificate>,
@@ -87,7 +88,7 @@ pub struct Snapshot {
     pub(crate) waits: Vec<Wait>,
     /// The one conversation that was asked for.
     pub(crate) conversation: Option<Conversation>,
-    /// What the server did not show, with its error.
+    /// The parts that could not be read, each with the server's error.
     pub(crate) unread: Vec<Unread>,
 }
 
@@ -158,8 +159,7 @@ impl Snapshot {
 
     /// Reads what [`to_json`](Self::to_json) wrote, also in an earlier version.
     ///
-    /// # Errors
-    /// [`ErrorKind::Config`] for other text, and for the form of a later version.
+    /// # Errors [`ErrorKind::Config`] for other text, and for the format of a later version.
     pub fn from_json(text: &str) -> Result<Self> {
         let read: Self = serde_json::from_str(text)
             .map_err(|error| unreadable("this is not a doctor snapshot", &error))?;

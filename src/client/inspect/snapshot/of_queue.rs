@@ -148,7 +148,7 @@ impl Snapshot {
         }
     }
 
-    /// One row represents the notification's open conversations, and one for its undelivered messages.
+    /// Adds a notification, with one row for its open conversations and one for its undelivered messages.
     fn add_notification(&mut self, queue: i32, it: &EventNotification) {
         self.notifications.push(Notification {
             name: it.name.clone(),

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 use crate::client::statements::watches::WATCH_SERVICES;
 use crate::client::values::quote;
 
-/// Declares plain data that is written and read.
+/// Declares plain data structs that can be serialized and deserialized.
 macro_rules! parts {
     ($($(#[$doc:meta])* $name:ident { $($(#[$field_doc:meta])* $field:ident: $type:ty,)* })*) => {$(
         $(#[$doc])*
@@ -112,7 +112,7 @@ parts! {
         is_queueless: bool,
     }
 
-    /// Who looked, where, when, and with which permissions.
+    /// The server, the login and its permissions, and when the snapshot was taken.
     Server {
         name: String,
         version: String,
@@ -175,7 +175,7 @@ parts! {
         is_receive_enabled: bool,
         is_retention_enabled: bool,
         detects_poison: bool,
-        /// Messages, retained ones included, as the server counts them by itself.
+        /// The server's own count of its messages, including retained ones.
         depth: Option<i64>,
         can_select: bool,
     }
@@ -183,7 +183,7 @@ parts! {
     /// A table of the library (`sql/`) that keeps messages.
     Kept {
         name: String,
-        /// As the server counts them by itself.
+        /// The server's own row count.
         rows: i64,
     }
 
@@ -204,10 +204,10 @@ parts! {
         running: i64,
         /// Waiting for the time of their next attempt.
         waiting: i64,
-        /// Waiting for a handler, and how long the first of them has.
+        /// The jobs that are waiting for a handler. `due_seconds` is how long the first of them has waited.
         due: i64,
         due_seconds: i64,
-        /// Those of all three kinds that have failed again and again for an hour.
+        /// The running, waiting and due jobs that have kept failing for an hour.
         failing: i64,
     }
 
@@ -216,7 +216,7 @@ parts! {
         queue: i32,
         conversation: String,
         sequence: i64,
-        /// Those that count towards its limit.
+        /// The attempts that count towards its limit.
         attempts: i64,
         reason: String,
         /// The later messages of its conversation that are waiting.
@@ -246,10 +246,10 @@ parts! {
     /// A session that works on a queue. Without `holds_lock` it waits for the queue or was activated for it.
     QueueSession { queue: i32, session: i32, holds_lock: bool, }
 
-    /// The unread messages of conversations that are alike.
+    /// The unread messages of conversations with the same services, role and state.
     Backlog { service: i32, is_initiator: bool, state: String, far_service: String, messages: i64, }
 
-    /// What the first messages of a queue show.
+    /// A summary of the first messages of a queue.
     Contents {
         queue: i32,
         seen: i64,
@@ -285,7 +285,7 @@ parts! {
         broker: Option<String>,
         address: String,
         mirror: Option<String>,
-        /// Until it expires; less than nothing when it has.
+        /// Minutes until it expires; negative if it has expired.
         minutes_left: Option<i64>,
     }
 
@@ -297,7 +297,7 @@ parts! {
     /// A service of another database, with one of its contracts.
     HostedService { database: i32, service: String, contract: Option<String>, }
 
-    /// Conversations that are alike.
+    /// A group of conversations with the same properties.
     Conversations {
         service: i32,
         contract: i32,
@@ -309,15 +309,15 @@ parts! {
         /// The handle of one of them.
         example: String,
         sent_once: i64,
-        /// How many are in the slot of a pool beside another one of them.
+        /// How many of them share a pool slot with another one of them.
         extra_in_slots: i64,
-        /// How many have no time at which the server forgets them before their lifetime ends.
+        /// How many the server keeps until their lifetime ends, because no earlier time for their removal is set.
         kept_for_good: i64,
         /// Age of the oldest, if it was begun without a lifetime of its own.
         days: Option<i64>,
     }
 
-    /// Messages that wait to be sent, alike.
+    /// A group of messages in the transmission queue with the same properties.
     Held {
         to_service: String,
         to_broker: Option<String>,
@@ -374,7 +374,7 @@ parts! {
         unread: Option<i64>,
     }
 
-    /// A part that could not be read, and what the server said.
+    /// A part that could not be read, and the server's error.
     Unread { part: String, reason: String, }
 }
 

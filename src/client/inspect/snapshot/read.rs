@@ -39,7 +39,7 @@ pub(crate) async fn snapshot(
     taking.snapshot()
 }
 
-/// The same with these parts alone.
+/// Takes a snapshot of only these parts.
 #[cfg(feature = "cli")]
 pub(crate) async fn look_at(sessions: &SessionPool, parts: &[&str]) -> Result<Snapshot> {
     let mut taking = Taking::new(sessions);
@@ -162,7 +162,7 @@ impl<'a> Taking<'a> {
         Ok(())
     }
 
-    /// Reads what waits for the pump, or would if the database had one.
+    /// Reads the messages that wait for the pump, or that would if the database had one.
     async fn pump(&mut self, seen: &Snapshot) -> Result<()> {
         if seen.server.reads_pump_state {
             return self.procedure(watches::PUMP_STATE).await;

@@ -56,7 +56,7 @@ pub(super) struct EndedDialog {
     pub(super) unsent: u64,
     /// Its row in the table of a shared pool, by route and slot, if it has one.
     pub(super) place: Option<(i64, i32)>,
-    /// The type of the last resent message, which shows whether that was the end-of-stream message.
+    /// The type of the last pending message, which shows whether that was the end-of-stream message.
     pub(super) ends_with: Option<MessageTypeName>,
 }
 

@@ -2,8 +2,8 @@
 //!
 //! As in a value of SQL Server's type `xml`, the top level may have any number of elements, and text.
 //!
-//! It builds no tree and does not recurse, so a large or deeply nested body costs little. A document with a
-//! DOCTYPE can define entities of its own, and is not judged.
+//! It builds no tree and does not recurse, so a large or deeply nested body costs little. A document with a DOCTYPE can
+//! define entities of its own, and is not checked.
 
 use super::xml_characters;
 

@@ -30,11 +30,11 @@ impl Body {
     /// Reads the body as an XML document. A byte order mark or the first two bytes show UTF-16; otherwise the
     /// declared encoding counts, UTF-8 if none is declared.
     ///
-    /// A document in UTF-16 may declare anything: T-SQL makes such documents of `nvarchar` text. The
-    /// declaration stays in the text.
+    /// A document in UTF-16 may declare anything: T-SQL produces such documents from `nvarchar` text. The declaration
+    /// stays in the text.
     ///
-    /// Characters that XML 1.0 cannot hold, as they are or as references such as `&#x4;`, are rejected: the
-    /// server makes such documents of control characters in its data, and a parser would fail on them later.
+    /// Characters that XML 1.0 cannot hold, whether literal or as references such as `&#x4;`, are rejected: the server
+    /// produces such documents from control characters in its data, and a parser would fail on them later.
     ///
     /// # Errors
     /// [`ErrorKind::BodyUnreadable`](crate::client::ErrorKind::BodyUnreadable) when the bytes are not in the
@@ -48,8 +48,8 @@ impl Body {
         }
     }
 
-    /// Why the server would not accept the body as well-formed XML. A body in an encoding that only the server can
-    /// read has no known problem.
+    /// Why the server would not accept the body as well-formed XML. Returns `None` for a body in an encoding that only
+    /// the server can read.
     pub(crate) fn xml_problem(&self) -> Option<String> {
         let is_binary_xml = self.0.starts_with(&[0xdf, 0xff]);
         if is_binary_xml || declared_encoding(&self.head()).is_some_and(|name| Declared::named(name).is_err())
@@ -63,7 +63,7 @@ impl Body {
         let is_utf16 = self.0.iter().take(4).any(|byte| *byte == 0);
         let has_mark = self.0.starts_with(&[0xff, 0xfe]) || self.0.starts_with(&[0xfe, 0xff]);
         match declared_encoding(text.trim_start_matches('\u{feff}')) {
-            // A parser recognises UTF-16 by nothing else.
+            // A parser has no other way to recognise UTF-16.
             _ if is_utf16 && !has_mark && !text.starts_with('<') => {
                 Some("UTF-16 must begin with a byte order mark or with \"<\"".to_owned())
             }

@@ -1,11 +1,10 @@
-//! Which characters an XML 1.0 document may hold (production 2 of the recommendation), as they are and as
-//! references.
+//! Which characters an XML 1.0 document may hold (production 2 of the recommendation), literally and as references.
 //!
 //! Nothing here parses a document: it only steps over the places where a reference is plain text.
 
 use std::fmt;
 
-/// A character that XML 1.0 has no place for.
+/// A character that XML 1.0 forbids.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Forbidden {
     code: u32,
@@ -44,8 +43,8 @@ fn first_reference(document: &str) -> Option<(usize, u32)> {
     }
 }
 
-/// The code of a character reference at the beginning of this text. One that is too large for a number is
-/// none of Unicode.
+/// The code of a character reference at the start of this text. A number that overflows becomes `u32::MAX`, which is
+/// not a Unicode character.
 fn referred(text: &str) -> Option<u32> {
     let (number, _) = text.strip_prefix("&#")?.split_once(';')?;
     let (digits, radix) = number.strip_prefix('x').map_or((number, 10), |digits| (digits, 16));

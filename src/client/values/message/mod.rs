@@ -86,8 +86,8 @@ pub struct Message {
     pub contract: String,
     /// The name of its type.
     pub message_type: String,
-    /// When it was put on the queue, in UTC; `None` for a message of which a table of the library
-    /// kept no time.
+    /// When it was put on the queue, in UTC; `None` for a message that comes from a table of the library which did not
+    /// store that time.
     pub enqueued_at: Option<SqlDateTime>,
     /// The priority of the conversation, 1 to 10.
     pub priority: i32,
@@ -104,10 +104,9 @@ impl Message {
         (self.conversation, self.sequence_number)
     }
 
-    /// Makes a message of a row of RECEIVE, taking the body out of it; for callers that write their own
-    /// RECEIVE. The row needs the columns `conversation_group_id`, `conversation_handle`,
-    /// `message_sequence_number`, `service_name`, `service_contract_name`, `message_type_name`,
-    /// `message_enqueue_time`, `priority` and `message_body`.
+    /// Builds a message from a row of RECEIVE, taking the body out of it; for callers that write their own RECEIVE. The
+    /// row needs the columns `conversation_group_id`, `conversation_handle`, `message_sequence_number`, `service_name`,
+    /// `service_contract_name`, `message_type_name`, `message_enqueue_time`, `priority` and `message_body`.
     ///
     /// # Errors
     /// [`ErrorKind::Value`](crate::client::ErrorKind::Value) when a column is missing or has another type.
@@ -160,8 +159,8 @@ impl Message {
         })
     }
 
-    /// How long ago it was put on the queue, by the clock of this machine against the server's; zero when
-    /// that is not known or the clocks differ.
+    /// How long ago it was put on the queue, comparing this machine's clock with the server's timestamp. Zero if the
+    /// timestamp is unknown or in the future.
     pub(crate) fn age(&self) -> Duration {
         let enqueued = self.enqueued_at.and_then(SqlDateTime::to_system_time);
         enqueued.and_then(|at| system_time().duration_since(at).ok()).unwrap_or_default()

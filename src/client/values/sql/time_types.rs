@@ -64,7 +64,7 @@ impl FromSqlValue for Time {
 }
 
 impl FromSqlValue for PrimitiveDateTime {
-    /// Of a `datetimeoffset`, the time that its clock showed.
+    /// For a `datetimeoffset`, this is the local time at its offset.
     fn from_sql_value(value: &SqlValue) -> Result<Self> {
         from_sql(LocalTime::from_sql_value(value)?)
     }

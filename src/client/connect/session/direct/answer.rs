@@ -1,6 +1,6 @@
 //! Parses the tokens of a response without errors (MS-TDS 2.2.7).
 //!
-//! Pure. `None` means an unknown token, and the driver then parses the whole response.
+//! No I/O. `None` means an unknown token, and the driver then parses the whole response.
 
 use super::super::Response;
 use super::Descriptor;
@@ -19,7 +19,7 @@ const DONE: u8 = 0xFD;
 const DONE_PROCEDURE: u8 = 0xFE;
 const DONE_IN_PROCEDURE: u8 = 0xFF;
 
-/// Kinds of CHANGE.
+/// The types of the `CHANGE` token (ENVCHANGE).
 const BEGUN: u8 = 8;
 const COMMITTED: u8 = 9;
 const ROLLED_BACK: u8 = 10;
@@ -29,16 +29,16 @@ const MORE: u16 = 0x01;
 const IN_TRANSACTION: u16 = 0x04;
 const COUNTED: u16 = 0x10;
 
-/// An answer that says nothing.
+/// An empty response: a single DONE token.
 pub(super) const NOTHING: [u8; 13] = [DONE, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
-/// What was read of an answer.
+/// The parsed content of a response.
 #[derive(Default)]
 pub(super) struct DecodedResponse {
-    /// The transaction that is open behind it.
+    /// The transaction that is open after the response.
     pub(super) transaction: Descriptor,
     sets: Vec<ResultSet>,
-    /// The rows of the last sets, where they are messages.
+    /// The rows of the last result sets, if they were parsed as messages.
     messages: Option<Vec<Message>>,
     row: Vec<Cell>,
     spent: Vec<Message>,
@@ -46,7 +46,7 @@ pub(super) struct DecodedResponse {
     scratch: Vec<u8>,
 }
 
-/// Reads the packets of a whole answer to a request in that transaction.
+/// Parses the packets of a complete response to a request that was sent in `transaction`.
 pub(super) fn read(packets: &[u8], transaction: Descriptor, spent: Vec<Message>) -> Option<DecodedResponse> {
     let (payload, mut answer) =
         (&mut Payload::new(packets), DecodedResponse { transaction, spent, ..DecodedResponse::default() });
@@ -67,7 +67,7 @@ pub(super) fn read(packets: &[u8], transaction: Descriptor, spent: Vec<Message>)
     is_concluded.then_some(answer)
 }
 
-/// An answer that says which transaction is open.
+/// Builds a response that reports `transaction` as open.
 pub(super) fn telling(transaction: Descriptor) -> Vec<u8> {
     [&[CHANGE, 11, 0, BEGUN, 8][..], &transaction, &[0], &NOTHING].concat()
 }
@@ -95,7 +95,7 @@ impl DecodedResponse {
         Some(())
     }
 
-    /// A row may begin with a bit for each column, set where a NULL is left out.
+    /// Parses a row. It may begin with a null bitmap, which has a bit set for each NULL column that is omitted.
     fn add_row(&mut self, bytes_of_bits: usize, payload: &mut Payload<'_>) -> Option<()> {
         self.take(bytes_of_bits, payload)?;
         for (at, cell) in self.row.iter_mut().enumerate() {

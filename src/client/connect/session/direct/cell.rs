@@ -1,6 +1,6 @@
 //! The types that the columns of RECEIVE have, and their values (MS-TDS 2.2.5.4, 2.2.5.5).
 //!
-//! Pure. `None` means an unknown type, and the driver then parses the whole response.
+//! No I/O. `None` means an unknown type, and the driver then parses the whole response.
 
 use uuid::Uuid;
 
@@ -109,12 +109,12 @@ impl Cell {
         Some(Some(SqlDateTime { days, nanoseconds, offset_minutes: None }))
     }
 
-    /// The text, in the memory of one that is spent.
+    /// Decodes the text, reusing the allocation of `spent`.
     pub(super) fn text(&self, spent: String) -> Option<String> {
         utf16(self.of_kind(Kind::Unicode)?, spent)
     }
 
-    /// Takes the bytes, none for NULL; the next row is read into the memory of those that are spent.
+    /// Takes the bytes, which are empty for NULL. The next row is read into the allocation of `spent`.
     pub(super) fn take_bytes(&mut self, spent: Vec<u8>) -> Option<Vec<u8>> {
         // A small body must not hold on to the memory of a large one.
         self.bytes.shrink_to(2 * self.bytes.len());
@@ -142,7 +142,7 @@ impl Cell {
     }
 }
 
-/// The text of UTF-16 bytes, in the memory of one that is spent.
+/// Decodes UTF-16 bytes. ASCII text reuses the allocation of `spent`.
 pub(super) fn utf16(bytes: &[u8], spent: String) -> Option<String> {
     let (pairs, []) = bytes.as_chunks() else { return None };
     let units = pairs.iter().map(|pair| u16::from_le_bytes(*pair));

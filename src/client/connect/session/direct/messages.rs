@@ -1,17 +1,17 @@
 //! Turns the rows of RECEIVE directly into messages, reusing the memory of finished messages.
 //!
-//! Pure, and independent of how rows are read.
+//! It does no I/O, and is independent of how rows are read.
 
 use super::cell::Cell;
 use crate::client::statements::RECEIVE_COLUMNS;
 use crate::client::values::{Body, Message, MessageKind};
 
-/// Whether rows with these columns are messages and nothing more.
+/// Whether these are exactly the columns of the library's RECEIVE.
 pub(super) fn are_messages(columns: &[String]) -> bool {
     RECEIVE_COLUMNS.split(", ").eq(columns)
 }
 
-/// The message of such a row.
+/// Builds a message from a row with those columns.
 pub(super) fn message(row: &mut [Cell], spent: Option<Message>) -> Option<Message> {
     let [group, conversation, number, service, contract, message_type, _, enqueued, priority, body] = row
     else {

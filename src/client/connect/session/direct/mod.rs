@@ -1,5 +1,5 @@
-//! The library's own SEND and RECEIVE, written to the connection and read from it without the driver, which
-//! copies every byte by itself and takes several times as long for a message.
+//! Writes the library's own SEND and RECEIVE requests and reads their responses, bypassing the driver. The driver
+//! copies bytes one at a time, and takes several times as long per message.
 //!
 //! The driver remains the reference for the protocol. A request has exactly the content that the driver would send. A
 //! response is parsed here only if it consists of rows of a few plain types. Any other response, such as one with an
@@ -27,11 +27,11 @@ use payload::Progress;
 
 pub(super) use request::Request;
 
-/// An answer is held whole before it is read, so a longer one is left to the driver.
+/// A response is buffered completely before it is parsed, so a longer one is left to the driver.
 const LONGEST_ANSWER: usize = 4 << 20;
 /// A larger buffer is not kept for the next request.
 const KEPT_BUFFER: usize = 256 << 10;
-/// Room for one read, at least.
+/// The minimum free buffer space for one read.
 const READ: usize = 2 << 10;
 /// No server agrees to larger packets.
 const LARGEST_PACKET: usize = 32 << 10;
@@ -39,21 +39,21 @@ const LARGEST_PACKET: usize = 32 << 10;
 /// The type of the packet that cancels a request (MS-TDS 2.2.1.7).
 const ATTENTION: u8 = 0x06;
 
-/// What every request has to say of the open transaction (MS-TDS 2.2.5.3.2); zeros without one.
+/// The transaction descriptor that every request carries (MS-TDS 2.2.5.3.2). It is all zeros if no transaction is open.
 type Descriptor = [u8; 8];
 
-/// The way past the driver of one connection.
+/// The state for sending requests on one connection without the driver.
 pub(super) struct Direct {
     stream: Stream,
-    /// As the server has agreed; asked of the driver at the first request.
+    /// The packet size negotiated with the server. It is learned from the driver at the first request.
     packet_size: Option<usize>,
-    /// `None` while only the driver knows.
+    /// The current transaction descriptor, or `None` while only the driver knows it.
     transaction: Option<Descriptor>,
     /// The packets of the request, then those of its answer.
     buffer: Vec<u8>,
     /// Whether a request was sent and `buffer` holds the part of its answer that has arrived.
     is_reading: bool,
-    /// Messages that are done with, whose memory the next ones take over.
+    /// Finished messages whose allocations the next ones reuse.
     spent: Vec<Message>,
 }
 
@@ -127,13 +127,13 @@ impl Direct {
         Box::pin(self.rehearse(driver, "", &answer::telling(transaction))).await
     }
 
-    /// Offers the memory of these messages to those of the next request.
+    /// Keeps these finished messages, so that the next request can reuse their allocations.
     pub(super) fn reuse(&mut self, spent: Vec<Message>) {
         self.spent = spent;
     }
 
-    /// Learns the transaction from a request that the driver would send, and the first time the size of
-    /// packets, from one that fills a packet.
+    /// Learns the transaction descriptor from a dummy request of the driver. The first time, that request fills a whole
+    /// packet, which also reveals the packet size.
     async fn take_over(&mut self, driver: &mut Driver) -> Result<(usize, Descriptor)> {
         let text = " ".repeat(if self.packet_size.is_none() { LARGEST_PACKET / 2 } else { 0 });
         self.rehearse(driver, &text, &answer::NOTHING).await?;
@@ -142,20 +142,20 @@ impl Direct {
         Ok((*self.packet_size.get_or_insert(length), *self.transaction.insert(transaction)))
     }
 
-    /// A request of the driver that the server never hears of.
+    /// Makes the driver run a request that never reaches the server, and replays `answer` as its response.
     async fn rehearse(&self, driver: &mut Driver, text: &str, answer: &[u8]) -> Result<()> {
         self.stream.replay(packets(ANSWER, answer));
         driver_requests::batch(driver, text, &Arrival::default()).await.map(drop)
     }
 
-    /// The driver reads what has come of the answer, and the rest from the server.
+    /// Hands the response to the driver, which reads the buffered part first and the rest from the server.
     async fn leave_answer_to(&mut self, driver: &mut Driver, arrival: &Arrival) -> Result<Response> {
         self.hand_back(driver).await?;
         self.stream.replay([std::mem::take(&mut self.buffer).into()]);
         driver_requests::batch(driver, "", arrival).await
     }
 
-    /// With TLS each packet begins a record, as it does from the driver.
+    /// Sends the buffer. With TLS, each packet starts a new TLS record, as it does with the driver.
     async fn send(&mut self, packet_size: usize) -> io::Result<()> {
         let at_once = if self.stream.is_encrypted() { packet_size } else { usize::MAX };
         for part in self.buffer.chunks(at_once) {
@@ -165,8 +165,8 @@ impl Direct {
         Ok(())
     }
 
-    /// Reads the answer into the buffer; whether that is all of it. Of one that breaks off the driver may
-    /// still make out the reason.
+    /// Reads the response into the buffer, and returns whether it is complete. If it is cut off, the driver may still
+    /// find the reason in the part that arrived.
     async fn receive(&mut self, packet_size: usize, arrival: &Arrival) -> io::Result<bool> {
         self.buffer.clear();
         let mut checked = 0;

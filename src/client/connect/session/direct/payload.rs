@@ -1,16 +1,16 @@
 //! Reads the payload of a response in place, between its packet headers (MS-TDS 2.2.3).
 //!
-//! Pure, and independent of tokens.
+//! It does no I/O, and is independent of tokens.
 
 use super::super::handshake::packets::{ANSWER, HEADER, LAST};
 
-/// How far an answer has come.
+/// How much of a response has arrived.
 pub(super) enum Progress {
-    /// Its last packet ends with the last byte.
+    /// The response is complete, and no bytes follow its last packet.
     Ended,
     /// The response continues. This many bytes form complete packets.
     GoesOn { whole_packets: usize },
-    /// These are not the packets of one answer.
+    /// The bytes are not the packets of a single response.
     Odd,
 }
 
@@ -31,7 +31,7 @@ pub(super) fn progress(arrived: &[u8]) -> Progress {
     Progress::GoesOn { whole_packets: arrived.len() - rest.len() }
 }
 
-/// A place in whole packets. Every read is `None` beyond their end.
+/// A cursor over complete packets. A read beyond their end returns `None`.
 pub(super) struct Payload<'a> {
     /// What is left of the current packet.
     content: &'a [u8],
@@ -72,7 +72,7 @@ impl<'a> Payload<'a> {
         Some(())
     }
 
-    /// No fewer than the bytes that are left.
+    /// An upper bound on the number of payload bytes left.
     pub(super) fn most_left(&self) -> usize {
         self.content.len() + self.packets.len()
     }

@@ -1,4 +1,4 @@
-//! A batch or a call of `sp_executesql` in its packets, as the driver writes them (MS-TDS 2.2.6.6, 2.2.6.7).
+//! Encodes a batch or a call of `sp_executesql` into packets, as the driver does (MS-TDS 2.2.6.6, 2.2.6.7).
 
 use super::super::handshake::packets::{HEADER, LAST};
 use super::super::{Arrival, Driver, Response, driver_requests};
@@ -19,11 +19,11 @@ const UUID: u8 = 0x24;
 const INTEGER: u8 = 0x26;
 const VARBINARY: u8 = 0xA5;
 const NVARCHAR: u8 = 0xE7;
-/// More bytes make a value `(max)`.
+/// A value with more bytes than this is sent as a `(max)` type.
 const SHORT: u16 = 8000;
 const LENGTH_NOT_TOLD: u64 = u64::MAX - 1;
 
-/// What is asked of the server.
+/// A request to the server.
 #[derive(Clone, Copy)]
 pub(in super::super) enum Request<'r> {
     Batch(&'r str),
@@ -31,7 +31,7 @@ pub(in super::super) enum Request<'r> {
 }
 
 impl Request<'_> {
-    /// Has the driver send it and read the answer.
+    /// Sends the request and reads the response through the driver.
     pub(in super::super) async fn through(self, driver: &mut Driver, arrival: &Arrival) -> Result<Response> {
         match self {
             Self::Batch(text) => driver_requests::batch(driver, text, arrival).await,
@@ -70,7 +70,7 @@ pub(super) fn headers_of(request: &[u8]) -> Option<(usize, Descriptor)> {
 /// Writes content, leaving gaps for the headers of its packets.
 struct Writer<'t> {
     target: &'t mut Vec<u8>,
-    /// What still fits the current packet.
+    /// The number of bytes that still fit into the current packet.
     room: usize,
     packet_size: usize,
 }
@@ -118,7 +118,7 @@ impl Writer<'_> {
         self.put_string(VARBINARY, bytes.len() <= SHORT.into(), bytes.len(), |writer| writer.put(bytes))
     }
 
-    /// A long value is one chunk, and an empty one that ends it.
+    /// Writes a string or binary value. A long value is written as one chunk, followed by an empty terminating chunk.
     fn put_string(
         &mut self,
         ty: u8,

@@ -1,11 +1,11 @@
 //! The messages of a login that asks the server where to get its access token (MS-TDS 2.2.6.3, 2.2.6.4, 2.2.7.12).
 //!
-//! Pure: messages in and out, without their packets.
+//! No I/O: the functions take and return messages without packet headers.
 
 use super::messages::{FEDERATED_AUTHENTICATION_OPTION, place_of};
 use crate::client::error::{Error, ErrorKind, Result};
 
-/// Where LOGIN7 has the offset of the offset of its features.
+/// The position in LOGIN7 of a pointer to the field that holds the offset of the feature list.
 const EXTENSION: usize = 56;
 const FEATURE: u8 = 2;
 const END_OF_FEATURES: u8 = 0xff;
@@ -13,8 +13,8 @@ const MSAL_LIBRARY: u8 = 2;
 const INFO_TOKEN: u8 = 0xee;
 const AUTHORITY_OPTION: u8 = 1;
 
-/// The driver's LOGIN7 for a token, with the inquiry in the place of the token. `workflow` is the kind of
-/// credentials. The inquiry has to echo a flag of the server's PRELOGIN.
+/// Rewrites the driver's token LOGIN7 so that it asks the server where to get a token, instead of carrying one.
+/// `workflow` is the kind of credentials. This inquiry has to echo a flag from the server's PRELOGIN.
 pub(in super::super) fn with_inquiry(mut login: Vec<u8>, workflow: u8, greeting: &[u8]) -> Result<Vec<u8>> {
     let features = number_at(&login, EXTENSION).and_then(|entry| number_at(&login, entry & 0xffff));
     let features = features.filter(|start| login.get(*start) == Some(&FEATURE));

@@ -1,20 +1,19 @@
-//! What a login changes in the driver's messages, and what it reads in the server's (MS-TDS
-//! 2.2.6.4, 2.2.6.5).
+//! Edits the driver's login messages and parses the server's (MS-TDS 2.2.6.4, 2.2.6.5).
 //!
-//! Pure: messages in and out, without their packets.
+//! No I/O: the functions take and return messages without packet headers.
 
 use crate::client::error::{Error, ErrorKind, Result};
 
 /// How a connection is encrypted, as both sides write it in PRELOGIN.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in super::super) enum Encryption {
-    /// The login only.
+    /// Only the login is encrypted.
     Off = 0,
-    /// Everything.
+    /// Everything is encrypted.
     On = 1,
-    /// Nothing.
+    /// Nothing is encrypted.
     NotSupported = 2,
-    /// The server insists on everything.
+    /// The server requires that everything is encrypted.
     Required = 3,
 }
 
@@ -27,7 +26,7 @@ const ENCRYPTION_OPTION: u8 = 1;
 pub(super) const FEDERATED_AUTHENTICATION_OPTION: u8 = 6;
 const NONCE_OPTION: u8 = 7;
 const END_OF_OPTIONS: u8 = 0xff;
-/// Bytes of an option in the list: its kind, and the place and length of its value.
+/// The size of an entry in the option list: its kind, and the offset and length of its value.
 const OPTION: usize = 5;
 
 /// Where the value of an option begins.
@@ -64,7 +63,7 @@ pub(in super::super) fn asking_for(mut prelogin: Vec<u8>, encryption: Encryption
     prelogin
 }
 
-/// What the server's PRELOGIN answers.
+/// Reads the encryption option from the server's PRELOGIN.
 pub(in super::super) fn encryption_in(prelogin: &[u8]) -> Result<Encryption> {
     let value = match prelogin.first() {
         Some(&VERSION_OPTION) => place_of(prelogin, ENCRYPTION_OPTION).map(|place| prelogin[place]),
@@ -109,16 +108,16 @@ pub(in super::super) fn with_token(mut login: Vec<u8>, token: &[u8]) -> Result<V
     Ok(login)
 }
 
-/// What the server says to a login, as far as the token matters.
+/// The parts of the server's login response that matter for the token exchange.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(in super::super) struct LoginResponse<'a> {
-    /// The server's own token, by which it proves who it is.
+    /// The server's own token, which proves its identity.
     pub(in super::super) token: Option<&'a [u8]>,
-    /// Whether the login is decided; otherwise the server waits for another token.
+    /// Whether the login has succeeded or failed. Otherwise the server waits for another token.
     pub(in super::super) is_final: bool,
 }
 
-/// Reads the tokens before the decision. All of them begin with their length.
+/// Parses the tokens that precede the login's result. Each of them begins with its length.
 pub(in super::super) fn answer(message: &[u8]) -> LoginResponse<'_> {
     const SERVER_TOKEN: u8 = 0xed;
     const ENVIRONMENT_CHANGE: u8 = 0xe3;

@@ -37,10 +37,10 @@ use packets::{ANSWER, LOGIN, LONGEST_MESSAGE, PRELOGIN, packets, read_message};
 
 pub(super) use tunnel::Tunnel;
 
-/// Room for all that the driver says before it waits for the answer to its login.
+/// The buffer size for everything that the driver writes before it waits for the login response.
 const REHEARSAL: usize = 256 * 1024;
 
-/// Where the login goes, and what the connection has to be like.
+/// The server to log in to, and the encryption settings for the connection.
 pub(super) struct Target<'a> {
     pub(super) options: &'a BrokerOptions,
     pub(super) host: &'a str,
@@ -49,7 +49,7 @@ pub(super) struct Target<'a> {
     pub(super) trusts_anybody: bool,
 }
 
-/// Everything before the login. The stream holds the server's greeting, for the driver to read.
+/// Exchanges PRELOGIN and sets up TLS. The returned stream replays the server's PRELOGIN response to the driver.
 pub(super) async fn prepare(target: &Target<'_>, config: Config, socket: Socket) -> Result<Stream> {
     let (prelogin, _) = rehearse(config).await.map_err(broken)?;
     let (carrier, greeting) = greet(target, socket, prelogin).await?;
@@ -58,7 +58,8 @@ pub(super) async fn prepare(target: &Target<'_>, config: Config, socket: Socket)
     Ok(stream)
 }
 
-/// Everything up to the driver's login message, which `amend` may change given the server's greeting.
+/// Exchanges PRELOGIN, sets up TLS and sends the driver's LOGIN7. `amend` gets that message and the server's PRELOGIN
+/// response, and may change the message.
 pub(super) async fn send_login(
     target: &Target<'_>,
     config: Config,
@@ -71,7 +72,7 @@ pub(super) async fn send_login(
     Ok(carrier)
 }
 
-/// The stream from which the driver will learn what the server has decided.
+/// Builds a stream that replays the server's final login response to the driver.
 pub(super) fn decided(carrier: Carrier, decision: &[u8]) -> Stream {
     let stream = Stream::new(carrier);
     stream.replay([packets(ANSWER, &PRELOGIN_WITHOUT_ENCRYPTION), packets(ANSWER, decision)].concat());
@@ -82,9 +83,9 @@ pub(super) fn decided(carrier: Carrier, decision: &[u8]) -> Stream {
 /// statement of the process.
 static SILENT: LazyLock<Dispatch> = LazyLock::new(|| Dispatch::new(NoSubscriber::default()));
 
-/// Hands such a stream to the driver. Its error is the server's rejection or redirect.
+/// Runs the driver's login on a prepared stream. An error is the server's rejection or redirect.
 pub(super) async fn hand_over(stream: Stream, config: Config) -> tiberius::Result<Driver> {
-    // The driver would keep an endless answer in memory.
+    // Without a limit, the driver would buffer an endless response in memory.
     stream.allow(Some(LONGEST_MESSAGE));
     let driver = Client::connect(config, stream.clone().compat_write());
     let driver = driver.with_subscriber(SILENT.clone()).await;
@@ -92,7 +93,7 @@ pub(super) async fn hand_over(stream: Stream, config: Config) -> tiberius::Resul
     driver
 }
 
-/// What the driver says when it greets a server and logs in: the two messages.
+/// Captures the driver's PRELOGIN and LOGIN7 messages by running its login against an in-memory stream.
 async fn rehearse(config: Config) -> io::Result<(Vec<u8>, Vec<u8>)> {
     let (driver, mut server) = tokio::io::duplex(REHEARSAL);
     server.write_all(&packets(ANSWER, &PRELOGIN_WITHOUT_ENCRYPTION).concat()).await?;
@@ -140,7 +141,7 @@ async fn greet(target: &Target<'_>, socket: Socket, prelogin: Vec<u8>) -> Result
     Ok((carrier, answer))
 }
 
-/// Whether there is a TLS handshake, after what both sides have said.
+/// Whether a TLS handshake follows, given the encryption options of the client and the server.
 fn is_encrypted(asked: OnTheWire, answered: OnTheWire) -> Result<bool> {
     match (asked, answered) {
         (OnTheWire::NotSupported, OnTheWire::On | OnTheWire::Required) => {

@@ -5,7 +5,7 @@ use std::io;
 use bytes::Bytes;
 use tokio::io::{AsyncRead, AsyncReadExt};
 
-/// The kinds of message that a login knows.
+/// The packet types that a login uses.
 pub(in super::super) const LOGIN: u8 = 0x10;
 pub(in super::super) const ACCESS_TOKEN: u8 = 0x08;
 pub(in super::super) const TOKEN: u8 = 0x11;
@@ -18,7 +18,7 @@ pub(in super::super) const HEADER: usize = 8;
 const PACKET: usize = 4096;
 /// The flag of the packet that ends its message.
 pub(in super::super) const LAST: u8 = 1;
-/// No answer to a login comes near it.
+/// The maximum size of a message. No real login response comes near it.
 pub(super) const LONGEST_MESSAGE: usize = 1 << 20;
 
 /// The packets of a message, each with its header.

@@ -20,13 +20,13 @@ const NO_CIPHER: &str = "it has no version or cipher in common with this program
      with ECDHE and AES-GCM or ChaCha20 (Windows Server 2012 R2 and earlier offer that with an ECDSA \
      certificate only)";
 
-/// Which certificates are accepted, and in what form TLS travels.
+/// The TLS settings: which certificates are accepted, and whether the handshake is wrapped in packets.
 pub(super) struct Wish<'a> {
     /// The name that the certificate must have.
     pub(super) host: &'a str,
     /// Whether any certificate will do.
     pub(super) trusts_anybody: bool,
-    /// Whether the user has named the host for this purpose, so that a pinned certificate must have it too.
+    /// Whether the user set `HostNameInCertificate`, so that a pinned certificate must have that name too.
     pub(super) is_host_explicit: bool,
     /// The file of `ServerCertificate`: the server's own certificate, or authorities.
     pub(super) file: Option<&'a Path>,

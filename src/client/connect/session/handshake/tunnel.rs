@@ -22,13 +22,13 @@ pub(in super::super) struct Tunnel<S> {
     header_length: usize,
     /// Bytes left of the packet whose header was read.
     left: usize,
-    /// Handshake bytes not yet in a packet, and packets on their way.
+    /// Handshake bytes that are not in a packet yet. `outgoing` holds the packets that are being written.
     collected: Vec<u8>,
     outgoing: BytesMut,
 }
 
 impl<S> Tunnel<S> {
-    /// With the handshake in packets, as TDS 7 has it, or without, as TDS 8 does.
+    /// Wraps a stream. `in_packets` is true for TDS 7, which sends the handshake in packets, and false for TDS 8.
     pub(in super::super) fn new(stream: S, in_packets: bool) -> Self {
         Self {
             stream,
@@ -41,7 +41,7 @@ impl<S> Tunnel<S> {
         }
     }
 
-    /// The handshake is over: what follows is as it is.
+    /// Ends the handshake. From now on, bytes pass through unchanged.
     pub(in super::super) fn handshake_done(&mut self) {
         self.in_packets = false;
     }
@@ -100,7 +100,7 @@ impl<S: AsyncWrite + Unpin> AsyncWrite for Tunnel<S> {
         if !this.in_packets {
             return Pin::new(&mut this.stream).poll_write(cx, bytes);
         }
-        // What belongs together becomes a message when it is flushed.
+        // Collect the bytes. A flush sends them as one message.
         this.collected.extend_from_slice(bytes);
         Poll::Ready(Ok(bytes.len()))
     }

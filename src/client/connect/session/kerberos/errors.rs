@@ -1,12 +1,12 @@
-//! Why a Windows login from Linux fails, in sentences with the fix, for the administrator of the server or
-//! this machine.
+//! Error messages for a failed Windows login from Linux, each with a suggested fix for the administrator of the server
+//! or this machine.
 
 use ssbroker_kerberos::{Cause, Failure};
 
 use crate::client::error::server_codes::{LOGIN_FAILED, LOGIN_UNTRUSTED};
 use crate::client::error::{Error, ErrorKind};
 
-/// What the client's side could not do.
+/// The error for a client that could not get a ticket for the server.
 pub(super) fn no_ticket_for_the_server(failure: Failure) -> Error {
     let service = failure.service().unwrap_or("MSSQLSvc/host:port");
     let text = match failure.cause() {
@@ -72,14 +72,14 @@ fn kind(cause: Cause) -> ErrorKind {
     }
 }
 
-/// The time to connect has nearly passed, and the library still waits for an answer from the network.
+/// The error for a Kerberos library that is still waiting for the network when the connect timeout has nearly expired.
 pub(super) fn silent_domain() -> Error {
     let text = "Windows login: no domain controller answers in the time to connect: check the network to it \
                 (port 88) and 'kdc' in krb5.conf";
     Error::new(ErrorKind::Connect, text)
 }
 
-/// The server's answer to the token is not that of the service asked for.
+/// The error for a server whose response to the token does not prove that it is the requested service.
 pub(super) fn not_the_server(failure: Failure) -> Error {
     let text = "Windows login: the server does not prove that it is the one named: it is another one, or \
                 runs under another account than the one its SPN is registered for ('setspn -Q')";

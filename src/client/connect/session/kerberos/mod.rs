@@ -16,10 +16,11 @@ use crate::client::error::{Error, ErrorKind, Result};
 
 pub(super) use errors::refused_by_server;
 
-/// Tokens that a server may ask for after the first; Kerberos needs none, its negotiation one or two.
+/// How many more tokens a server may ask for after the first. Kerberos itself needs none, and its negotiation needs one
+/// or two.
 const FURTHER_TOKENS: usize = 4;
 
-/// Logs in over the socket. The stream holds the server's decision, for the driver to read.
+/// Logs in over the socket. The stream replays the server's final login response to the driver.
 pub(super) async fn log_in(target: &Target<'_>, config: Config, socket: Socket) -> Result<Stream> {
     let (client, token) = ticket(target).await?;
     let with_token = |login, _: &[u8]| messages::with_token(login, &token);
@@ -28,13 +29,13 @@ pub(super) async fn log_in(target: &Target<'_>, config: Config, socket: Socket) 
     Ok(handshake::decided(carrier, &decision))
 }
 
-/// The token for the server. The library may wait for the network, for longer than the caller does.
+/// Gets the token for the server. The Kerberos library may keep waiting for the network after the caller has timed out.
 async fn ticket(target: &Target<'_>) -> Result<(Initiator, Vec<u8>)> {
     let service = match &target.options.server_spn {
         Some(written) => ServiceName::exactly(written),
         None => ServiceName::of_host("MSSQLSvc", target.host, target.port),
     };
-    // A little less than the whole attempt may take, so that the error names the cause and not only the timeout.
+    // Use a little less than the connect timeout, so that the error names the cause and not only the timeout.
     let limit = target.options.connect_timeout.mul_f32(0.9);
     let asking = in_background(move || Initiator::begin(&service));
     match tokio::time::timeout(limit, asking).await {
@@ -43,8 +44,8 @@ async fn ticket(target: &Target<'_>) -> Result<(Initiator, Vec<u8>)> {
     }
 }
 
-/// On a thread of its own, since a runtime that ends would wait for a blocking task as long as the library
-/// waits for the network.
+/// Runs `work` on a thread of its own. With a blocking task, a runtime that shuts down would have to wait for as long
+/// as the library waits for the network.
 async fn in_background<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Failure> + Send + 'static,
 ) -> Result<Result<T, Failure>> {

@@ -81,7 +81,7 @@ pub(super) fn cost(byte: u8, before: Kind) -> Bits {
     }
 }
 
-/// Whether printable bytes of even length are taken for UTF-8 without rating them.
+/// Whether printable bytes of even length are treated as UTF-8 without rating them.
 pub(super) fn is_never_utf16(bytes: &[u8]) -> bool {
     let is_short_code = bytes.len() == 2 && bytes.iter().all(u8::is_ascii_alphanumeric);
     // One character on each line is also Gurmukhi in UTF-16, and tabs are Devanagari.

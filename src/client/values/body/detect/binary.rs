@@ -1,5 +1,4 @@
-//! How well a body is explained as something that has no text here: binary data or an unsupported code page.
-//! Pure.
+//! Rates a body as something that this library cannot read as text: binary data or an unsupported code page. No I/O.
 
 use super::Bits;
 

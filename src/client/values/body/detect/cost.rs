@@ -1,4 +1,5 @@
-//! The cost of a text: low for text that people and programs write, high for a wrong reading of bytes. Pure.
+//! The cost of a text: low for text that people and programs write, high for bytes decoded in the wrong encoding. No
+//! I/O.
 
 use super::Bits;
 use super::ascii::{self, Kind};

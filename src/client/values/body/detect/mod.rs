@@ -1,9 +1,9 @@
 //! Finds the encoding of a body from its bytes. Pure.
 //!
-//! A byte order mark decides. Without one, every encoding in which the bytes are valid is a candidate, and so is
-//! binary data. Each candidate has a cost: roughly the number of bits needed to describe the body if that
-//! candidate is right, so that one bit less means twice as likely. The cheapest candidate wins if it leads by
-//! [`MARGIN`]. Otherwise the body is not called text.
+//! A byte order mark decides. Without one, every encoding in which the bytes are valid is a candidate, and so is binary
+//! data. Each candidate has a cost: roughly the number of bits needed to describe the body if that candidate is right,
+//! so that one bit less means twice as likely. The cheapest candidate wins if it leads by [`MARGIN`]. Otherwise the
+//! body is not treated as text.
 //!
 //! Costs are computed on the first [`SAMPLE`] bytes. The rest of a body is only validated.
 

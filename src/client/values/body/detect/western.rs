@@ -40,9 +40,9 @@ pub(super) fn is_western(text: &str) -> bool {
 /// What the whole text says about characters that are more often letters of another code page.
 #[derive(Clone, Copy)]
 struct Clues {
-    /// Turkish has ğ, ı and ş in the places of ð, ý and þ, but none of the other letters of Icelandic.
+    /// Turkish has ğ, ı and ş at the byte values of ð, ý and þ, but none of the other letters of Icelandic.
     is_icelandic: bool,
-    /// Polish has ż in the place of ¿.
+    /// Polish has ż at the byte value of ¿.
     has_question: bool,
 }
 
