@@ -49,7 +49,8 @@ impl Initiator {
     /// Begins a login, and returns the first token for the server. The token is made from the ticket in the ticket
     /// cache, or from a ticket that the library gets with the client's keytab (`KRB5_CLIENT_KTNAME`).
     ///
-    /// # Errors When there is no ticket and none can be had; [`Failure::cause`] says why.
+    /// # Errors
+    /// When there is no ticket and none can be obtained; [`Failure::cause`] says why.
     pub fn begin(service: &ServiceName) -> Result<(Self, Vec<u8>), Failure> {
         let name = service.name()?;
         let mut context = Context::new()?;
@@ -99,7 +100,8 @@ impl Keytab {
 
     /// Accepts a client's first token. The second value is the response to send to the client.
     ///
-    /// # Errors When the token is not for this service, has expired, was sent before, or is not a token.
+    /// # Errors
+    /// When the token is not for this service, has expired, was sent before, or is not a token.
     pub fn accept(&self, token: &[u8]) -> Result<(Acceptor, Vec<u8>), Failure> {
         let mut acceptor = Acceptor { keytab: self.clone(), context: Context::new()?, client: None };
         let answer = acceptor.go_on(token)?;

@@ -61,8 +61,9 @@ impl Broker {
 
     /// Checks many queues for ready messages in one request. The result has one entry for each, in order.
     ///
-    /// # Errors As [`has_ready_messages`](Self::has_ready_messages), if the error occurs for any one of the queues.
-    /// Cancelling is safe.
+    /// # Errors
+    /// As [`has_ready_messages`](Self::has_ready_messages), if the error occurs for any one of the queues. Cancelling
+    /// is safe.
     #[doc(hidden)]
     pub async fn ready_queues(&self, locations: &[QueueLocation]) -> Result<Vec<bool>> {
         queue::ready_queues(self.sessions(), locations).await

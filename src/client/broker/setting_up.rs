@@ -7,8 +7,9 @@ use crate::client::setup::{Table, Topology, Verification, create};
 impl Broker {
     /// Compares the database with a declaration, and changes nothing.
     ///
-    /// # Errors [`Config`](crate::client::ErrorKind::Config) for an invalid declaration; server errors. An object that
-    /// the login cannot see, for lack of VIEW DEFINITION, counts as missing. Cancelling is safe.
+    /// # Errors
+    /// [`Config`](crate::client::ErrorKind::Config) for an invalid declaration; server errors. An object that the login
+    /// cannot see, for lack of VIEW DEFINITION, counts as missing. Cancelling is safe.
     pub async fn verify_objects(&self, topology: &Topology) -> Result<Verification> {
         topology.check()?;
         create::verify_objects(&mut *self.session().await?, topology).await

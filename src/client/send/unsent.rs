@@ -123,9 +123,10 @@ impl DialogPool {
     /// transaction. Returns false if there is no such message. To keep the order of several messages, send them in the
     /// order of their ids.
     ///
-    /// # Errors As [`send`](DialogPool::send); `MessageRefused` and whatever else SEND rejects. The message then stays
-    /// in the table. [`CommitUnknown`](ErrorKind::CommitUnknown) when the response was lost: check whether it is still
-    /// listed. Dropping the future leaves it unknown whether it happened; it is not sent twice.
+    /// # Errors
+    /// As [`send`](DialogPool::send); `MessageRefused` and whatever else SEND rejects. The message then stays in the
+    /// table. [`CommitUnknown`](ErrorKind::CommitUnknown) when the response was lost: check whether it is still listed.
+    /// Dropping the future leaves it unknown whether it happened; it is not sent twice.
     pub async fn send_unsent(&self, id: i64) -> Result<bool> {
         let Some(unsent) = UnsentMessages::new(self.sessions().clone()).get(id).await? else {
             return Ok(false);

@@ -159,7 +159,8 @@ impl Snapshot {
 
     /// Reads what [`to_json`](Self::to_json) wrote, also in an earlier version.
     ///
-    /// # Errors [`ErrorKind::Config`] for other text, and for the format of a later version.
+    /// # Errors
+    /// [`ErrorKind::Config`] for other text, and for the format of a later version.
     pub fn from_json(text: &str) -> Result<Self> {
         let read: Self = serde_json::from_str(text)
             .map_err(|error| unreadable("this is not a doctor snapshot", &error))?;
