@@ -1,7 +1,7 @@
-//! How every command reaches a server: a connection string, or what users of sqlcmd type.
+//! The connection options that all commands share: a connection string, or sqlcmd-style options.
 //!
-//! A password is never an argument: it comes with the connection string, in `SQLCMDPASSWORD`, or from a
-//! person at a terminal.
+//! There is no password option. The password comes from the connection string, from `SQLCMDPASSWORD`, or from a
+//! terminal prompt.
 
 use std::fmt;
 use std::path::PathBuf;
@@ -50,7 +50,7 @@ pub(super) struct ServerArguments {
     login_timeout: Option<u32>,
 }
 
-/// Without the values, since a password may have been typed into any of them.
+/// Omits the values, since a password may have been typed into any of them.
 impl fmt::Debug for ServerArguments {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("ServerArguments").finish_non_exhaustive()
@@ -68,7 +68,7 @@ impl ServerArguments {
         self.server.is_some() || self.connection.is_some() || environment.get(CONNECTION).is_some()
     }
 
-    /// What to connect with.
+    /// The connection options from the arguments and the environment.
     pub(super) fn options(&self, environment: &Environment) -> Result<BrokerOptions, CliError> {
         self.reject_misplaced_connection()?;
         let mut options = match &self.server {
@@ -199,7 +199,7 @@ fn password(user: &str, environment: &Environment) -> Result<String, CliError> {
         .map_or_else(|| ask_for_password(user, PASSWORD), |password| Ok(password.to_owned()))
 }
 
-/// It can contain a password, so it cannot be printed.
+/// A connection string. It can contain a password, so it implements neither `Debug` nor `Display`.
 pub(super) struct ConnectionString(String);
 
 impl ConnectionString {
@@ -224,7 +224,7 @@ pub(super) async fn connect(options: BrokerOptions) -> Result<Broker, CliError> 
     })
 }
 
-/// Asks a person; `variable` is where the password can come from otherwise.
+/// Prompts for a password. Errors name `variable` as the other way to supply it.
 pub(super) fn ask_for_password(user: &str, variable: &str) -> Result<String, CliError> {
     let terminal = console::Term::stderr();
     if !console::user_attended() && !console::user_attended_stderr() {

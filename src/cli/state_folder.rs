@@ -23,7 +23,7 @@ impl StateFolder {
 
 impl Drop for StateFolder {
     fn drop(&mut self) {
-        // What cannot be removed stays in the folder for temporary files, where it does no harm.
+        // A folder that cannot be removed stays in the temp directory, where it does no harm.
         let _ = std::fs::remove_dir_all(&self.0);
     }
 }

@@ -12,7 +12,7 @@ impl StopSignals {
         signals.map(Self).map_err(|error| CliError::usage("cannot listen for signals").because(error))
     }
 
-    /// Waits for the next signal. Cancelling loses none.
+    /// Waits for the next signal. Cancel safe: no signal is lost.
     pub(super) async fn next(&mut self) {
         self.0.next().await;
     }

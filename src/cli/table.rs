@@ -1,4 +1,4 @@
-//! Tables for people. Pure.
+//! Formats tables and paragraphs as plain text. Pure.
 
 use std::fmt::Write;
 
@@ -6,12 +6,12 @@ use console::{Alignment, measure_text_width, pad_str, truncate_str};
 
 use crate::printable;
 
-/// How wide text for people is.
+/// The maximum line width, in columns.
 const WIDTH: usize = 100;
-/// What columns are apart.
+/// The number of spaces between columns.
 const GAP: usize = 2;
 
-/// Columns as wide as their widest cell; the last one is not filled up.
+/// Formats rows so that each column is as wide as its widest cell. The last column is not padded.
 pub(super) fn table<const N: usize>(rows: &[[String; N]]) -> String {
     let mut rows = rows.to_vec();
     escape(&mut rows);
@@ -61,7 +61,7 @@ fn escape<const N: usize>(rows: &mut [[String; N]]) {
     }
 }
 
-/// Lines of at most 100 columns with this in front of each. A word that is longer stays whole.
+/// Wraps text to 100 columns, with `indent` before each line. A longer word is not split.
 pub(super) fn paragraph(text: &str, indent: &str) -> String {
     let mut lines = String::new();
     let mut line = String::new();

@@ -9,7 +9,7 @@ use std::io::{self, IsTerminal, Write};
 
 /// Prints a result line.
 pub(super) fn say(line: impl fmt::Display) {
-    // Who reads the output may have gone, as in `ssbroker ... | head`.
+    // The reader may have exited, as in `ssbroker ... | head`.
     let _ = write(line);
 }
 
@@ -18,7 +18,7 @@ pub(super) fn write(line: impl fmt::Display) -> io::Result<()> {
     write_unescaped(&printable::lines(&line.to_string()))
 }
 
-/// Prints text with colours. The caller has escaped all of it that is not its own.
+/// Prints text with colours. The caller must have escaped all untrusted parts.
 pub(super) fn say_styled(text: &str) {
     let _ = write_unescaped(text);
 }
@@ -39,7 +39,7 @@ fn write_unescaped(line: &str) -> io::Result<()> {
     output.flush()
 }
 
-/// Prints a remark beside the result. A service has nobody who reads it, but an event log.
+/// Prints a diagnostic line to standard error. A service also writes it to the event log.
 pub(super) fn remark(line: impl fmt::Display) {
     report(Severity::Warning, line);
 }
@@ -58,7 +58,7 @@ pub(super) fn complain(error: &dyn Error) {
     report(Severity::Error, format_args!("error: {}", chain(error)));
 }
 
-/// An error and its causes on one line; a cause that only repeats what was said is left out.
+/// An error and its causes on one line. A cause whose text is already included is left out.
 pub(super) fn chain(error: &dyn Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();

@@ -1,4 +1,4 @@
-//! Scripts as sqlcmd reads them: batches between lines with `GO`, variables, other files.
+//! Parses scripts as sqlcmd does: batches separated by `GO` lines, variables, and included files.
 //!
 //! Pure: the caller supplies variables and files. sqlcmd commands for the terminal, other servers or programs are
 //! rejected by name. `GO` counts only outside comments and strings.
@@ -15,12 +15,12 @@ const DEEPEST: usize = 16;
 /// An included file counts as at least this many bytes, so that the size limit also bounds the number of files.
 const SMALLEST_FILE: usize = 4 << 10;
 
-/// What a script asks for while it is read.
+/// Supplies the variables, files and size limit that parsing a script needs.
 pub(in crate::cli) trait Surroundings {
     /// The value of a variable that the script has not set.
     fn variable(&self, name: &str) -> Option<String>;
 
-    /// The text of a file that `:r` names, and its name for messages.
+    /// Reads a file that `:r` names. Returns its display name and its text.
     fn file(&self, name: &str, named_in: &str) -> Result<(String, String), String>;
 
     /// The most bytes that the script, its included files and the values of its variables may add up to.
@@ -45,7 +45,7 @@ impl fmt::Display for ScriptLocation {
 /// One batch, ready to be sent.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Batch {
-    /// Its text with the values of variables in it.
+    /// Its text, with variables substituted.
     pub(super) text: String,
     lines: Lines,
     /// `GO 3` sends it three times.
@@ -55,7 +55,7 @@ pub(super) struct Batch {
 }
 
 impl Batch {
-    /// Where the line of that number stands; 0, or a line beyond the end, is the first one with text.
+    /// The script location of this line of the batch. Line 0, or a line past the end, maps to the first non-blank line.
     pub(super) fn place(&self, line: u32) -> ScriptLocation {
         let named = (line as usize).checked_sub(1).filter(|index| *index < self.lines.count);
         let first = || self.text.lines().position(|line| !line.trim().is_empty()).unwrap_or_default();
@@ -139,7 +139,7 @@ pub(super) fn read(
 
 struct Reader<'a> {
     surroundings: &'a dyn Surroundings,
-    /// Names in upper case: they compare without case.
+    /// Keyed by upper-case name, because variable names are case-insensitive.
     variables: HashMap<String, String>,
     batches: Vec<Batch>,
     text: String,
@@ -150,13 +150,13 @@ struct Reader<'a> {
     stops_on_error: bool,
 }
 
-/// What a line begins in.
+/// The lexical context at the start of a line.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Inside {
     Nothing,
-    /// A text or a quoted name, up to this character.
+    /// A string or a quoted name that this character closes.
     Quotes(char),
-    /// Comments, as deep as that.
+    /// A block comment, with its nesting depth.
     Comment(usize),
 }
 
@@ -315,7 +315,7 @@ impl Reader<'_> {
         Ok(())
     }
 
-    /// A line of T-SQL with the values of variables in it. Comments stay as they are.
+    /// Substitutes the variables in a line of T-SQL. Comments are left unchanged.
     fn filled(&mut self, line: &str) -> Result<String, Fault> {
         let mut filled = String::with_capacity(line.len());
         let mut rest = line;
@@ -337,7 +337,7 @@ impl Reader<'_> {
         Ok(filled)
     }
 
-    /// Follows quotes and comments over the next character, or two that belong together; gives their length.
+    /// Updates the quote and comment state for the next character, or two-character token. Returns its length in bytes.
     fn step(&mut self, next: char, rest: &str) -> usize {
         self.inside = match self.inside {
             Inside::Nothing if rest.starts_with("/*") => Inside::Comment(1),
@@ -387,7 +387,7 @@ impl Reader<'_> {
     }
 }
 
-/// A fault of the line that is being read, or of a line in a file that it names.
+/// An error in the current line, or in a file that it includes.
 enum Fault {
     Here(String),
     Placed(ScriptError),
@@ -439,7 +439,7 @@ fn split_comment(text: &str) -> (&str, &str) {
     (text, "")
 }
 
-/// `$(name)` at the beginning of a text: the name, and what follows.
+/// Parses `$(name)` at the start of a text. Returns the name and the rest of the text.
 fn variable(text: &str) -> Option<(&str, &str)> {
     let text = text.strip_prefix("$(")?;
     let (name, after) = text.split_at(text.find(|character| !is_name(character))?);

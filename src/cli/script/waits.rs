@@ -1,4 +1,4 @@
-//! Names the sessions that a command waits for. A script has no timeout, so it would otherwise wait in silence.
+//! Reports the sessions that block a command. A script has no timeout, so it would otherwise hang silently.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -19,8 +19,8 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 /// A report names at most this many sessions.
 const MAX_SESSIONS: usize = 10;
 
-/// Whether this login sees other sessions, and then those that a request of this command has waited for since `@P1`
-/// milliseconds. A statement that needs a whole database waits for every session in it.
+/// Selects whether this login can see other sessions, and then the sessions that have blocked a request of this command
+/// for at least `@P1` milliseconds. A statement that needs a whole database waits for every session in it.
 const BLOCKERS: &str = "SELECT CAST(ISNULL(HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW SERVER STATE'), 0)
         | ISNULL(HAS_PERMS_BY_NAME(NULL, NULL, N'VIEW SERVER PERFORMANCE STATE'), 0) AS bit);
     SELECT CAST(b.session_id AS int) AS id, b.login_name, b.host_name, b.program_name, CAST(b.open_transaction_count AS bit) AS has_transaction,
@@ -44,14 +44,15 @@ pub(in crate::cli) async fn connect(options: BrokerOptions) -> Result<(Broker, W
     connect_after(options, async |_| Ok(())).await.map(|(broker, (), report)| (broker, report))
 }
 
-/// The same, but the report begins after `first`, whose wait is no reason to end another session.
+/// Like `connect`, but runs `first` before reporting begins, because a wait in `first` is no reason to end another
+/// session.
 pub(in crate::cli) async fn connect_after<T>(
     mut options: BrokerOptions,
     first: impl AsyncFnOnce(&Broker) -> Result<T, CliError>,
 ) -> Result<(Broker, T, WaitReport), CliError> {
-    // Idle connections of its own would keep ENABLE_BROKER waiting.
+    // The command's own idle connections would block ENABLE_BROKER.
     options.min_pool_size = 0;
-    // The report finds the command's sessions by their program name. A name that the user has chosen stays.
+    // The report finds the command's sessions by their program name. A name that the user has chosen is kept.
     if options.application_name == "ssbroker" {
         options.application_name = format!("ssbroker (process {})", std::process::id());
     }
@@ -61,7 +62,7 @@ pub(in crate::cli) async fn connect_after<T>(
 }
 
 async fn report(options: BrokerOptions) {
-    // A connection to the command's own database could be what it waits for.
+    // Use master, because a connection to the command's own database could itself block the command.
     let options =
         options.with_database("master").with_connect_timeout(CONNECT_TIMEOUT).with_connect_retries(0);
     let (mut observer, mut last) = (None, None::<(String, Instant)>);
@@ -89,7 +90,7 @@ struct Blocker {
     id: i32,
     /// Its login, host and program, as far as they are known.
     details: Vec<String>,
-    /// The database that it has to leave.
+    /// The database that it must disconnect from.
     database: Option<String>,
 }
 

@@ -4,7 +4,7 @@ use crate::cli::exit::CliError;
 use crate::client::inspect::snapshot::Installed;
 use crate::client::{Broker, ROLES_SCRIPT, SCHEMA_VERSION, Table, WATCHES_SCRIPT};
 
-/// The procedure that states a watch's version has this prefix before the name of the watch.
+/// The name prefix of a watch's reader procedure, which carries the watch's version. The watch's name follows it.
 const READER: &str = "ssbroker_internal.read:";
 const SENDING: &str = "ssbroker.count_pending";
 const PUMP: &str = "ssbroker_internal.relay";

@@ -1,8 +1,8 @@
-//! `setup`: scripts that set Service Broker up, printed to be read, kept and run; and a runner for them.
+//! `setup`: prints Service Broker setup scripts for review, and runs scripts.
 //!
-//! `topology` is what a person says about both sides, `topics` the scripts as templates, `print` puts them
-//! together; `run` runs scripts, `results` shows what they select. `installation` knows the versions of
-//! ssbroker's own objects, and `upgrade` replaces the outdated ones. `lock` keeps two installations apart.
+//! `topology` holds the user's description of both sides, `topics` the script templates, and `print` combines them.
+//! `run` runs scripts, and `results` prints their result sets. `installation` reads the versions of ssbroker's own
+//! objects, and `upgrade` replaces the outdated ones. `lock` serializes concurrent installations.
 
 mod installation;
 mod lock;
@@ -35,7 +35,7 @@ pub(super) enum Command {
     Upgrade(Box<upgrade::Arguments>),
 }
 
-/// Prints at once.
+/// Prints a script without connecting to a server.
 pub(super) fn print(arguments: &print::Arguments) -> Result<ExitStatus, CliError> {
     print::run(arguments)
 }

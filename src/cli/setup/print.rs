@@ -1,4 +1,4 @@
-//! `setup print`: a script from its template and what was said about both sides.
+//! `setup print`: renders a script from its template and the topology.
 //!
 //! No value reaches a script unescaped. A template must mark each as a name or a string, or it is rejected.
 
@@ -15,7 +15,8 @@ use crate::client::{QueueName, ROLES_SCRIPT, Table, quote};
 
 /// Port that Microsoft's pages use for endpoints of Service Broker.
 const PORT: u16 = 4022;
-/// Stands for the `$` of a `$(` in a user's value until the script is complete. No value has a control character.
+/// A placeholder for the `$` of a `$(` in a user's value, until the script is complete. It is unambiguous because no
+/// value has a control character.
 const ESCAPED_DOLLAR: &str = "\u{1}";
 /// sqlcmd has no escape for `$(`, but it does not search the value of a variable for further variables.
 const DOLLAR_VARIABLE: &str = "\
@@ -192,7 +193,7 @@ fn escaped(quoted: &str) -> Value {
     Value::from_safe_string(quoted.replace("$(", &format!("{ESCAPED_DOLLAR}(")))
 }
 
-/// A queue with its schema, `dbo` unless it says another one.
+/// A quoted queue name with its schema, which defaults to `dbo`.
 fn queue(name: &str) -> Result<Value, Error> {
     let name =
         QueueName::new(name).map_err(|error| Error::new(ErrorKind::InvalidOperation, error.to_string()))?;
@@ -204,7 +205,7 @@ pub(in crate::cli) fn quoted_text(text: &str) -> String {
     format!("N'{}'", text.replace('\'', "''"))
 }
 
-/// A day, as `YYYYMMDD`, which every language of the server reads the same way.
+/// Converts `YYYY-MM-DD` to `YYYYMMDD`, which the server reads the same way under every language setting.
 fn date(text: &str) -> Result<String, String> {
     let parts: Vec<&str> = text.split('-').collect();
     let number =

@@ -14,7 +14,7 @@ use crate::client::{Broker, BrokerOptions};
 
 /// The database on the emulator.
 const DATABASE: &str = "scripts";
-/// Parts of names whose values are secrets.
+/// A variable whose name contains one of these is treated as a secret.
 const SECRETS: [&str; 3] = ["password", "secret", "pwd"];
 
 #[derive(Debug, clap::Args)]

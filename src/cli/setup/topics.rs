@@ -1,4 +1,4 @@
-//! The scripts: what each is for, its template, and what has to be said for it.
+//! The setup scripts: their purposes, templates and required options.
 
 use super::topology::Topology;
 
@@ -31,11 +31,11 @@ pub(super) enum Topic {
     Teardown,
 }
 
-/// Something a script cannot do without.
+/// An option that a script requires.
 pub(super) struct Need {
-    /// Whether it was said.
+    /// Whether the topology has a value for it.
     is_met: fn(&Topology) -> bool,
-    /// How to say it.
+    /// The command-line option that supplies it.
     pub(super) option: &'static str,
 }
 

@@ -1,4 +1,4 @@
-//! What a person says about a conversation's two sides: with options, in a file, or both.
+//! The user's description of a conversation's two sides, from options, a file, or both.
 //!
 //! Names are checked here and quoted where they are written into a script.
 
@@ -15,7 +15,7 @@ use crate::client::{ContractName, MessageTypeName, QueueName, ServiceName};
 /// Longest name of a database, user, login or instance.
 const LONGEST_NAME: usize = 128;
 
-/// Both sides and what they say to each other.
+/// Both sides of a conversation and the messages they exchange.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Topology {
@@ -23,11 +23,11 @@ pub(super) struct Topology {
     pub(super) from: Side,
     /// The service that answers.
     pub(super) to: Side,
-    /// The contract; without one that of the name DEFAULT.
+    /// The contract. Defaults to the contract named DEFAULT.
     pub(super) contract: Option<String>,
-    /// Message types that the one who begins sends.
+    /// Message types that the initiator sends.
     pub(super) messages: Vec<String>,
-    /// Message types that the one who answers sends.
+    /// Message types that the target sends.
     pub(super) replies: Vec<String>,
     /// An external activator that watches the queue of `to`.
     pub(super) activator: Activator,
@@ -43,11 +43,11 @@ pub(super) struct Side {
     pub(super) queue: Option<String>,
     /// Its database.
     pub(super) database: Option<String>,
-    /// The database user that owns the service and that its program works as.
+    /// The database user that owns the service and that its program connects as.
     pub(super) user: Option<String>,
-    /// The login of that user; without one nobody can log in as it.
+    /// The login of that user. If it is not set, the user has no login.
     pub(super) login: Option<String>,
-    /// Where the service is to be found by other servers; several for load balancing.
+    /// The addresses at which other servers reach the service. Several are used for load balancing.
     pub(super) brokers: Vec<Location>,
 }
 
@@ -67,7 +67,7 @@ pub(super) struct Location {
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub(super) struct Activator {
-    /// The login it works as.
+    /// The login that it connects as.
     pub(super) login: Option<String>,
     /// Its notification service.
     pub(super) service: Option<String>,
@@ -135,7 +135,7 @@ pub(super) struct TopologyArguments {
 }
 
 impl TopologyArguments {
-    /// The file with what the options say in its place, checked.
+    /// Reads the topology file, overrides it with the options, and validates the result.
     pub(super) fn topology(&self) -> Result<Topology, CliError> {
         let mut topology = match &self.topology {
             None => Topology::default(),
@@ -254,7 +254,7 @@ pub(in crate::cli) fn check_address(address: &str) -> Result<(), CliError> {
     Ok(())
 }
 
-/// A name that an identifier of the server can be.
+/// Checks that a name is a valid SQL Server identifier.
 pub(in crate::cli) fn check_name(name: &str) -> Result<(), CliError> {
     if name.is_empty() || name.encode_utf16().count() > LONGEST_NAME || name.chars().any(char::is_control) {
         return Err(CliError::usage(format!(

@@ -36,7 +36,7 @@ pub(in crate::cli) async fn run(
         apply(arguments, &broker, part, &script).await?;
         upgraded.push(part.to_owned());
     }
-    // One watch's trouble keeps no other from being upgraded.
+    // A failure of one watch does not stop the upgrade of the others.
     for name in installation.outdated_watches() {
         let part = format!("watch {name}");
         let outcome = match watch::upgrade(&broker, name).await? {

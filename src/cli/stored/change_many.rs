@@ -9,8 +9,8 @@ use crate::client::Error;
 /// How many messages are listed at once.
 pub(super) const PAGE: u32 = 1_000;
 
-/// Does `change` to every message that `page` lists, where `change` returns whether the message was there. A
-/// message that fails is reported and left; a lost connection stops the command.
+/// Applies `change` to every message that `page` lists. `change` returns whether the message existed. A message that
+/// fails is reported and skipped, and a lost connection stops the command.
 ///
 /// All pages are listed first, because a message that fails again returns to the table with a new number.
 pub(super) async fn change_many<L, C>(
@@ -35,7 +35,7 @@ where
     for id in ids {
         match change(id).await {
             Ok(true) => done += 1,
-            // Another session was faster.
+            // Another session handled it first.
             Ok(false) => {}
             Err(error) if error.is_unreachable() => return Err(error.into()),
             Err(error) => {

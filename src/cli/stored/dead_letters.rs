@@ -125,7 +125,7 @@ pub(in crate::cli) struct PurgeArguments {
     server: ServerArguments,
 }
 
-/// A cause by the name it has in the table.
+/// Parses a cause from its name in the table.
 fn cause(name: &str) -> Result<DeadLetterCause, &'static str> {
     match DeadLetterCause::read(name) {
         DeadLetterCause::Other => Err("use attempts, refused, retries, timed_out, expired or interrupted"),
@@ -155,7 +155,7 @@ async fn list(arguments: &ListArguments, environment: &Environment) -> Result<Ex
     status
 }
 
-/// The next letters with this cause; so many pages are read as that takes.
+/// The next dead letters with this cause. Reads as many pages as needed to find `max`.
 async fn filtered(
     letters: &DeadLetters,
     queue: Option<&QueueName>,
@@ -225,7 +225,7 @@ async fn requeue(arguments: &RequeueArguments, environment: &Environment) -> Res
     change_many("dead letters requeued", page, |id| requeue_one(&broker, id, arguments.from.as_deref())).await
 }
 
-/// One transaction: the letter is where it was, or where it goes.
+/// Requeues in one transaction, so the message is either still a dead letter or already requeued.
 async fn requeue_one(broker: &Broker, id: i64, from: Option<&str>) -> Result<bool, Error> {
     let letters = broker.dead_letters();
     match from {
@@ -259,7 +259,7 @@ async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<
     Ok(ExitStatus::Done)
 }
 
-/// Says what --yes would do.
+/// Reports what `--yes` would do.
 pub(super) fn would_do(verb: &str, count: usize) -> Result<ExitStatus, CliError> {
     let more = if count < PAGE as usize { "" } else { " or more" };
     terminal::remark(format_args!("would {verb} {count}{more}; add --yes to confirm"));

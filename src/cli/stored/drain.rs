@@ -42,8 +42,8 @@ pub(in crate::cli) async fn drain(
             let why = "only members of db_owner can see the transmission queue";
             return Err(crate::client::Error::new(ErrorKind::PermissionDenied, why).into());
         }
-        // A message moves from the delayed ones to the log and on to the transmission queue, against the order in which
-        // they are read. So one check could miss it, and three in a row cannot.
+        // A message moves from the delayed messages to the log and on to the transmission queue, the reverse of the
+        // order in which they are read. So one check could miss it, but three in a row cannot.
         let problem = waiting(&seen);
         clear_checks = if problem.is_some() { 0 } else { clear_checks + 1 };
         let Some(problem) = problem else {

@@ -46,7 +46,8 @@ pub(in crate::cli) async fn retries(
     let mut rows: Vec<_> =
         retries.iter().map(ShownRetry::of).chain(jobs.iter().map(ShownRetry::of_job)).collect();
     rows.sort_by_key(|row| row.id);
-    // Each table has ids of its own, and `--after` would skip a row that has the id of the last one.
+    // Each table has its own ids. If the next row has the same id as the last one shown, include it, or `--after` would
+    // skip it.
     let is_tied = rows
         .get((*max as usize).saturating_sub(1)..)
         .is_some_and(|rest| matches!(rest, [a, b, ..] if a.id == b.id));

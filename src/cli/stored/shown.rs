@@ -117,7 +117,7 @@ impl<'a> ShownUnsent<'a> {
     }
 }
 
-/// A message that is tried again.
+/// A message that is scheduled for a retry.
 #[derive(Serialize)]
 pub(super) struct ShownRetry<'a> {
     pub(super) id: i64,
@@ -174,7 +174,7 @@ impl<'a> ShownRetry<'a> {
     }
 }
 
-/// A request without a reply that was used.
+/// A request whose reply has not been consumed.
 #[derive(Serialize)]
 pub(super) struct ShownRequest<'a> {
     #[serde(skip)]
@@ -215,7 +215,7 @@ impl<'a> ShownRequest<'a> {
     }
 }
 
-/// How long ago a moment of the server was, by the clock of this machine.
+/// How long ago a server timestamp was, by this machine's clock.
 fn ago(moment: SqlDateTime) -> String {
     let passed = moment.to_system_time().and_then(|at| SystemTime::now().duration_since(at).ok());
     age(passed.map_or(0, |passed| i64::try_from(passed.as_secs()).unwrap_or(i64::MAX)))

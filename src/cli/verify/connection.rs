@@ -56,7 +56,7 @@ impl Connection {
         text.replace('#', &self.number.to_string())
     }
 
-    /// The same for a statement that is about to be sent.
+    /// Like `name`, and also records the statement in the transcript.
     pub(super) fn statement(&self, sql: &str) -> String {
         let sql = self.name(sql);
         self.transcript.add(&sql);
@@ -70,7 +70,7 @@ impl Connection {
         Ok(show(&results.map_err(|error| Problem::from(error).with_sql(&sql))?.into_rows()))
     }
 
-    /// The same, but an error of the server is a result too: `error 208`.
+    /// Like `run`, but returns a server error as a result, such as `error 208`.
     pub(super) async fn attempt(&self, sql: &str) -> Outcome<String> {
         self.run(sql)
             .await

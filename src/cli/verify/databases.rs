@@ -21,7 +21,7 @@ const SERVER: &str = "SELECT CAST(SERVERPROPERTY('ProductVersion') AS nvarchar(1
     CAST(SERVERPROPERTY('Edition') AS nvarchar(128)), CAST(SERVERPROPERTY('Collation') AS nvarchar(128)),
     CAST(SERVERPROPERTY('ServerName') AS nvarchar(128)), @@VERSION;";
 const IS_MANAGED_INSTANCE: &str = "SELECT 1 WHERE CAST(SERVERPROPERTY('EngineEdition') AS int) = 8;";
-/// A new database has it enabled, except on some editions.
+/// Enables Service Broker. A new database already has it enabled, except on some editions.
 pub(super) const ENABLE_BROKER: &str =
     "IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)
     ALTER DATABASE CURRENT SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE;";
@@ -155,7 +155,7 @@ impl Databases {
         self.drop_current().await;
         let name = format!("{PREFIX}{}", uuid::Uuid::new_v4().simple());
         let connection_string = self.connection_string.with_database(&name)?;
-        // It is noted first, so that an interrupted CREATE DATABASE is undone too.
+        // Record the database first, so that it is also dropped if CREATE DATABASE is interrupted.
         let is_kept = self.keeps && self.steps == 1;
         self.current = Some(Current { name: name.clone(), setup, prepared: None, is_kept });
         let create = format!("CREATE DATABASE {} {};", quote(&name), setup.create);

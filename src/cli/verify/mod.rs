@@ -1,7 +1,8 @@
 //! `verify`: runs the product against the user's own server, in scratch databases.
 //!
-//! `checks` and `questions` say what is run, `databases` creates and drops the databases, `scratch` and `connection` are
-//! what a check works with, `sentinel` notices a lost server, and `report` presents the result and the verdicts.
+//! `checks` and `questions` define what is run, and `databases` creates and drops the databases. `scratch` and
+//! `connection` are a check's tools, `sentinel` detects a lost server, and `report` presents the result and the
+//! verdicts.
 
 mod checks;
 mod connection;
@@ -203,7 +204,7 @@ async fn run_step(
     tokio::time::timeout(STEP_TIMEOUT, run).await.unwrap_or_else(|_| Ok(Err(too_slow())))
 }
 
-/// Leaves the file as it is, also if it does not exist.
+/// Checks that a file is writable, without changing it or leaving a new file behind.
 fn check_writable(path: &Path) -> Result<(), CliError> {
     let is_new = path.symlink_metadata().is_err();
     std::fs::File::options()

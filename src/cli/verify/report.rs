@@ -8,12 +8,12 @@ use super::questions::Question;
 
 /// An answer that starts with this says nothing about the server.
 const NOT_ASKED: &str = "not asked";
-/// What stands for the edition of the emulator, which calls itself Developer Edition.
+/// The text shown as the edition of the emulator, which reports itself as Developer Edition.
 pub(super) const EMULATOR: &str = "the ssbroker emulator, not SQL Server";
 
 #[derive(serde::Serialize)]
 pub(super) struct Server {
-    /// Its name and address, which stay out of what users pass on.
+    /// Its name and address. They are left out of the reports that users share.
     #[serde(skip)]
     pub(super) name: String,
     pub(super) version: String,
@@ -105,7 +105,7 @@ impl Answer {
 
 pub(super) struct Report {
     server: Server,
-    /// All that exist, also those that this run has not selected.
+    /// All requirements, including those that this run has not selected.
     requirements: Vec<Requirement>,
     checks: Vec<(String, Outcome<String>)>,
     answers: Vec<Answer>,

@@ -1,4 +1,4 @@
-//! What a check works with: a scratch database, the library, and the program's commands.
+//! The environment of a check: a scratch database, the library, and the program's commands.
 
 use std::ops::Deref;
 use std::path::PathBuf;
@@ -19,7 +19,7 @@ pub(super) const BEGIN_DIALOG: &str = "DECLARE @h uniqueidentifier; BEGIN DIALOG
 pub(super) const SEND_NOWHERE: &str = "DECLARE @h uniqueidentifier;
     BEGIN DIALOG @h FROM SERVICE [a_#] TO SERVICE N'nowhere_#' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h (0x01);";
 
-/// It dereferences to its first session.
+/// A check's scratch database. It dereferences to its first session.
 pub(super) struct Scratch {
     pub(super) database: String,
     /// It can contain a password.
@@ -76,7 +76,7 @@ impl Scratch {
         output.map_err(|error| Problem::Skipped(format!("cannot start {}: {error}", self.program.display())))
     }
 
-    /// The same for a command that must succeed. Returns its standard output.
+    /// Like `try_command`, but the command must succeed. Returns its standard output.
     pub(super) async fn command(&self, line: &str) -> Outcome<String> {
         let output = self.try_command(line).await?;
         if !output.status.success() {

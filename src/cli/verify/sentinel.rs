@@ -1,4 +1,4 @@
-//! Notices that the server has gone away, so that the checks which fail because of that lead to no verdict.
+//! Detects a lost server, so that checks which fail for that reason do not produce a verdict.
 
 use std::time::Duration;
 

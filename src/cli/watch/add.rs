@@ -103,7 +103,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
 }
 
 impl Arguments {
-    /// An option that is not given stays as it is, so that adding a watch again never widens it by accident.
+    /// Options that are not given keep their stored values, so that adding a watch again never widens it by accident.
     fn apply(&self, mut watch: Watch, filter: Option<Filter>, shape: &Shape) -> Watch {
         if self.columns.is_some() || self.all_columns {
             watch.columns.clone_from(&self.columns);
@@ -132,8 +132,8 @@ fn exact_name(name: &str, shape: &Shape) -> String {
     shape.column(name).map_or(name, |column| &column.name).to_owned()
 }
 
-/// The stored watch on the wanted table. Another table, mode or key would mix events that have no order among each
-/// other, so each can change only when the old one is gone.
+/// The stored watch, applied to the wanted table. Another table, mode or key would mix events that are not ordered
+/// relative to each other, so each can change only after the old one is gone.
 fn continued(stored: &Stored, wanted: &Watch, shape: &Shape) -> Result<Watch, CliError> {
     let (watch, _) = stored.on(shape);
     let is_its_table = !stored.has_table

@@ -29,7 +29,7 @@ async fn state(broker: &Broker, watch: &Watch) -> Result<Row, CliError> {
     row.ok_or_else(|| CliError::not_well("the watch was removed during its backfill"))
 }
 
-/// What the script of a watch has done.
+/// The outcome of a watch's script.
 #[derive(Clone, Copy)]
 pub(super) struct Outcome {
     /// As `ssbroker_internal.repair_of` returns it, or `None` if the script had nothing to do.
@@ -42,7 +42,7 @@ pub(super) async fn outcome(broker: &Broker, watch: &Watch) -> Result<Outcome, C
     Ok(Outcome { repair: state.get("repair")?, is_running: state.get("is_running")? })
 }
 
-/// Says what the script has started, and waits for that if the pump can run.
+/// Reports the backfill or reload that the script has started, and waits for it if the pump can run.
 pub(super) async fn follow(
     broker: &Broker,
     watch: &Watch,

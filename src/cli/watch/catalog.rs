@@ -51,7 +51,7 @@ const WATCH: &str = "DECLARE @named int, @bound int, @trigger int, @has_queue bi
     IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
         SELECT name, queue_name FROM [ssbroker_internal].[subscribers] WHERE watch_name = @P1 ORDER BY name;";
 
-/// The name `@P1` as a queue or a procedure of a watch spells it, and whether it is that of a subscriber's queue.
+/// Selects the name `@P1` as spelled by a watch's queue or procedure, and whether it names a subscriber's queue.
 const LEFT_OVER: &str = "DECLARE @is_subscriber bit = 0; IF OBJECT_ID(N'ssbroker_internal.subscribers') IS NOT NULL
         SELECT @is_subscriber = 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @P1;
     SELECT ISNULL(OBJECT_NAME(OBJECT_ID(N'ssbroker_watch.' + QUOTENAME(@P1), N'SQ')),
@@ -125,7 +125,7 @@ fn column(row: &Row) -> Result<Column, Error> {
     })
 }
 
-/// The stored watch with this name, which compares as the names of tables do.
+/// The stored watch with this name. Names are compared in the same way as table names.
 pub(super) async fn watch(
     broker: &Broker,
     database: &Database,

@@ -1,4 +1,4 @@
-//! Creates a watch or writes it again, for `watch add`, `refresh` and `reload`. A dry run says what that would send.
+//! Creates or rewrites a watch, for `watch add`, `refresh` and `reload`. A dry run reports what that would send.
 
 use super::backfill::{self, Outcome};
 use super::catalog::{self, Database};
@@ -119,7 +119,7 @@ async fn forecast(
     Ok(format!("the watch {name} would send {first}{} to each of its queues{why}", rows().await?))
 }
 
-/// What can keep a watch from capturing every change in order.
+/// Warnings about anything that can keep a watch from capturing every change in order.
 pub(super) fn warnings(watch: &Watch, shape: &Shape, database: &Database) -> Vec<String> {
     let is_trigger = watch.capture == Capture::Trigger;
     let earlier = shape.earlier_triggers.iter().filter(|_| is_trigger).map(|trigger| {

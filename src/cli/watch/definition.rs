@@ -1,4 +1,4 @@
-//! What a watch is: its name, its options and the names of its objects. Pure.
+//! The definition of a watch: its name, its options and the names of its objects. Pure.
 
 use serde::Serialize;
 
@@ -60,7 +60,7 @@ impl Operation {
     }
 }
 
-/// When the existing rows are sent, although the watch is not stale.
+/// Whether the existing rows are sent even if the watch is not stale.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub(super) enum Backfill {
@@ -108,7 +108,7 @@ pub(super) struct Watch {
     pub(super) operations: Vec<Operation>,
     /// `None` is all columns.
     pub(super) columns: Option<Vec<String>>,
-    /// The column whose values keep their order. `None` is the key of the table.
+    /// The column that orders events: those with the same value stay in order. `None` means the table's key.
     pub(super) key: Option<String>,
     pub(super) filter: Option<Filter>,
     /// An update is sent only if one of these columns has changed. Empty means every update.
@@ -189,7 +189,7 @@ pub(super) fn qualified(schema: &str, name: &str) -> String {
     format!("{}.{}", quote(schema), quote(name))
 }
 
-/// A name as people type it, with brackets only where T-SQL needs them.
+/// A name as a user would type it, with brackets only where T-SQL needs them.
 pub(super) fn typed(schema: &str, name: &str) -> String {
     let part = |part: &str| {
         let is_word = part.starts_with(|first: char| first.is_ascii_alphabetic())

@@ -17,7 +17,7 @@ const LANES: u8 = 16;
 const MAX_KEY_BYTES: usize = 1700;
 
 impl Selection<'_> {
-    /// What the trigger and the reader share.
+    /// The template values that the trigger and the reader share.
     pub(super) fn common_parts(&self) -> Value {
         let columns: Vec<_> = self.columns.iter().map(|column| (*column, quote(&column.name))).collect();
         context! {
@@ -41,7 +41,7 @@ impl Selection<'_> {
             .collect();
         context! {
             key_json => row_json::object(&keys),
-            // One conversation keeps the order of the commits, and that of a reload.
+            // Change tracking uses a single conversation, which preserves the order of commits and of a reload.
             lane => match capture {
                 Capture::Tracking => "0".to_owned(),
                 Capture::Trigger => self.lane(castable),
@@ -122,8 +122,8 @@ impl Selection<'_> {
         parts.collect::<Vec<_>>().join(separator)
     }
 
-    /// Whether another row has exactly the key of `d`. SQL Server finds texts equal that differ in case or in trailing
-    /// spaces, but they are different keys in a consumer's copy.
+    /// Whether another row has exactly the key of `d`. SQL Server treats strings that differ in case or trailing spaces
+    /// as equal, but they are different keys in a consumer's copy.
     fn is_same_key(&self, other: impl Fn(usize, &str) -> String) -> String {
         self.each_key(" AND ", |at, name, _| {
             let (column, ours, other) = (self.key[at].0, format!("d.k{at}"), other(at, name));
@@ -138,8 +138,8 @@ impl Selection<'_> {
         })
     }
 
-    /// Selects a conversation by the values of the columns that keep their order. Texts that differ only in case or
-    /// trailing spaces can be the same key, so they get the same conversation.
+    /// Selects a conversation by hashing the ordering columns. Strings that differ only in case or trailing spaces can
+    /// be the same key, so they get the same conversation.
     ///
     /// This hash is a stored format: changing it would reorder the unread events of existing watches.
     fn lane(&self, value: impl Fn(&Column) -> String) -> String {
@@ -195,7 +195,7 @@ fn is_after_position(key: &[(&Column, bool)], at: usize) -> String {
     format!("t.{name} {beyond}= p.k{at} AND ({is_beyond} OR {})", is_after_position(key, at + 1))
 }
 
-/// The type of a column that holds and sorts the same values as this column of a key, also if that gets longer.
+/// A column type that holds and sorts the same values as this key column, even if a migration widens that column.
 fn declared_type(column: &Column) -> String {
     let Column { type_name, max_length, digits, scale, .. } = column;
     let declared = match type_name.as_str() {

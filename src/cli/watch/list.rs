@@ -12,7 +12,7 @@ use crate::client::{Broker, WATCH_SCHEMA, WATCH_SERVICES, counted};
 use crate::diagnosis::{Finding, STALE_WATCH, Severity, age, findings_of_orphans, findings_of_watch};
 
 const HEADING: [&str; 8] = ["name", "table", "capture", "queue", "unread", "waiting", "lag", "state"];
-/// Stands for a number or a state that this login cannot see.
+/// Shown for a number or a state that this login cannot see.
 pub(in crate::cli) const UNKNOWN: &str = "unknown";
 
 #[derive(Serialize)]
@@ -146,7 +146,8 @@ impl ShownWatch {
             .collect()
     }
 
-    /// Whether a pipeline can go on. Most warnings pass, because some never end.
+    /// Whether the watch passes the health check for deployment pipelines. Most warnings pass, because some are
+    /// permanent.
     fn passes_check(&self) -> bool {
         let fails = |it: &Finding| it.severity == Severity::Error || it.id == "dead-letters";
         let is_known = self.backlog.is_known && self.subscribers.iter().all(|it| it.backlog.is_known);

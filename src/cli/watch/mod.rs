@@ -1,8 +1,8 @@
 //! `watch`: puts the changes of a table on a queue, through objects that run inside the database.
 //!
-//! `definition` says what a watch is, `catalog` reads it and its table, `stored` follows renamed columns, `shape`
-//! decides which columns it captures, and `script` writes its T-SQL, which `change` runs. The other files are the commands.
-//! The objects that all watches share are in `sql/15-pump.sql` and `sql/17-watches.sql`.
+//! `definition` defines a watch, `catalog` reads it and its table, `stored` follows renamed columns, `shape` decides
+//! which columns it captures, and `script` writes its T-SQL, which `change` runs. The other files are the commands. The
+//! objects that all watches share are in `sql/15-pump.sql` and `sql/17-watches.sql`.
 
 mod add;
 mod backfill;

@@ -1,5 +1,5 @@
-//! `watch refresh`, `watch reload` and the watches' part of `setup upgrade`: they write a stored watch again for its
-//! table as that is now.
+//! `watch refresh`, `watch reload` and the watches' part of `setup upgrade`. They recreate a stored watch for the
+//! current definition of its table.
 
 use super::change::{self, Changed, warnings};
 use super::definition::{Backfill, Capture, Repair, Watch, typed};
@@ -64,7 +64,7 @@ async fn rewrite_one(
     Ok(ExitStatus::Done)
 }
 
-/// One watch's trouble keeps no other from being refreshed.
+/// Refreshes every watch. A failure of one does not stop the others.
 async fn rewrite_all(
     mut target: Target<'_>,
     repair: Repair,
@@ -119,7 +119,7 @@ async fn rewrite(
     change::apply(target, watch, &shape, plan).await
 }
 
-/// The stored watch on its table as that is now, the table, and the chosen columns that are gone.
+/// Returns the stored watch adapted to its current table, that table, and the chosen columns that no longer exist.
 pub(super) async fn continued(
     broker: &Broker,
     stored: &Stored,

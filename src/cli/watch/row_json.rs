@@ -14,8 +14,8 @@ const AS_OBJECT: &str = "FOR JSON PATH, WITHOUT_ARRAY_WRAPPER, INCLUDE_NULL_VALU
 
 /// The columns as a JSON object. Each comes with the expression that reads it.
 ///
-/// What FOR JSON cannot write gets a placeholder that is replaced afterwards. A placeholder cannot match in a value,
-/// where quotes are escaped.
+/// Names and values that FOR JSON cannot write get a placeholder that is replaced afterwards. A placeholder cannot
+/// match inside a value, where quotes are escaped.
 pub(super) fn object(columns: &[(&Column, String)]) -> String {
     let (mut fields, mut replacements, mut numbers) = (Vec::new(), Vec::new(), Vec::new());
     for (column, value) in columns {

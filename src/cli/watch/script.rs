@@ -19,7 +19,7 @@ const ADD: &str = concat!(
     include_str!("templates/add.sql")
 );
 
-/// What the script that adds or refreshes a watch does besides.
+/// The extra actions of a script that adds or refreshes a watch.
 #[derive(Clone, Copy)]
 pub(super) struct Plan {
     pub(super) repair: Repair,
@@ -40,7 +40,7 @@ pub(super) fn dry_run(watch: &Watch, selection: &Selection<'_>, plan: Plan) -> R
     render_batch(&template, values).map_err(unwritable)
 }
 
-/// Identifies the objects that a script creates, whatever it sends.
+/// A hash of the objects that a script creates, independent of its repair and backfill settings.
 fn fingerprint(watch: &Watch, selection: &Selection<'_>, plan: Plan) -> Result<String, CliError> {
     let plain = Plan { repair: Repair::Auto, backfill: Backfill::Never, ..plan };
     let script = write(&format!("{ASSESS}{ADD}"), values(watch, selection, plain, ""))?;

@@ -41,23 +41,23 @@ pub(super) struct Shape {
     pub(super) columns: Vec<Column>,
     /// The primary key comes first.
     pub(super) keys: Vec<Key>,
-    /// Triggers that can run before the watch's trigger, because that cannot be the first.
+    /// Triggers that can run before the watch's trigger, because another trigger is already set to fire first.
     pub(super) earlier_triggers: Vec<String>,
 }
 
 /// The columns that a watch uses.
 #[derive(Debug)]
 pub(super) struct Selection<'a> {
-    /// Those of an event, in the order of the table.
+    /// The columns of an event, in table order.
     pub(super) columns: Vec<&'a Column>,
-    /// Those that identify a row, and whether each is descending.
+    /// The columns that identify a row, and whether each is descending.
     pub(super) key: Vec<(&'a Column, bool)>,
-    /// Those whose values keep their order.
+    /// The ordering columns: events with the same values in them stay in order.
     pub(super) order: Vec<&'a Column>,
-    /// Those of `--where`, and its condition in T-SQL.
+    /// The columns of `--where`, and its condition in T-SQL.
     pub(super) filtered: Vec<&'a Column>,
     pub(super) filter: Option<String>,
-    /// Those of `--changed`.
+    /// The columns of `--changed`.
     pub(super) compared: Vec<&'a Column>,
     /// All of the above, in the order of the table.
     pub(super) used: Vec<&'a Column>,
@@ -70,7 +70,7 @@ impl Column {
 }
 
 impl Shape {
-    /// The column with this name. Another case is accepted where that is unambiguous.
+    /// The column with this name. A case-insensitive match is accepted if it is unambiguous.
     pub(super) fn column(&self, name: &str) -> Result<&Column, String> {
         let mut alike =
             self.columns.iter().filter(|column| column.name.to_lowercase() == name.to_lowercase());

@@ -6,8 +6,8 @@ use super::shape::Shape;
 
 #[derive(Debug)]
 pub(super) struct Stored {
-    /// Its table is the one that has the stored name, or else the one that it was capturing. Its columns have the
-    /// names that they had when it was last refreshed.
+    /// Its table is the one with the stored name, or else the one that it was capturing. Its columns have their names
+    /// from the last refresh.
     pub(super) watch: Watch,
     pub(super) has_table: bool,
     /// Whether no table has the stored name, so that the watch follows its table to another one.
@@ -27,8 +27,8 @@ impl Stored {
         self.captured.as_ref().map(|(schema, name)| qualified(schema, name))
     }
 
-    /// The present name of a stored column: the same name if the table still has it, as with tables, and else the
-    /// name of the column with its id.
+    /// The current name of a stored column. As with tables, a match by name comes first. Otherwise the column is found
+    /// by its id.
     pub(super) fn follow(&self, name: &str, shape: &Shape) -> Option<String> {
         let by_id = || {
             let is_same_table = self.captured_table() == Some(qualified(&shape.schema, &shape.name));

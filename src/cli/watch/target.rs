@@ -42,7 +42,7 @@ impl<'a> Target<'a> {
         })
     }
 
-    /// Lets other commands change the database, or prints the scripts of a dry run.
+    /// Releases the setup lock, or prints the scripts of a dry run.
     pub(super) async fn finish(&mut self) {
         if let Some(lock) = self.lock.take() {
             lock.release().await;

@@ -21,7 +21,8 @@ pub(in crate::cli::verify) const NOTIFICATION: &str = "CREATE QUEUE [qe_#];
 pub(super) async fn launches_a_handler(scratch: &Scratch) -> Outcome<String> {
     scratch.run(NOTIFICATION).await?;
     scratch.run(&format!("{BEGIN_DIALOG} SEND ON CONVERSATION @h (0x01);")).await?;
-    // The activator also polls. With the notification waiting, it is sure to see both.
+    // The activator also polls. Waiting until the notification is queued ensures that it sees both the notification and
+    // the message.
     scratch.wait_for_row("SELECT TOP (1) 1 FROM [qe_#] WITH (NOLOCK);").await?;
 
     let folder = StateFolder::create("verify")?;
@@ -45,7 +46,7 @@ pub(super) async fn launches_a_handler(scratch: &Scratch) -> Outcome<String> {
             true => scratch.wait_for("SELECT COUNT(*) FROM [qb_#];", "0").await,
             false => Err(Problem::failed("the activator reads the notification", "it did not")),
         };
-        // An activator that has stopped by itself reports why.
+        // If the activator has already stopped, its result reports why.
         let _ = stop.send(()).await;
         outcome
     };

@@ -8,7 +8,7 @@ use super::watches::Events;
 
 const UNKNOWN_TYPE: u32 = 2715;
 
-/// A type, a literal of it, and its JSON in an event. Without JSON, any string is right.
+/// A type, a literal of it, and its JSON in an event. If the JSON is empty, any string is accepted.
 type Sample = (&'static str, &'static str, &'static str);
 
 pub(super) const COMMON: &[Sample] = &[

@@ -10,7 +10,7 @@ const EXAMPLE: [(&str, &str); 2] = [
     ("sql/03-external-activation.sql", include_str!("../../../../sql/03-external-activation.sql")),
 ];
 const TEARDOWN: &str = include_str!("../../../../sql/99-teardown.sql");
-/// What the first version with watches installed, and its trigger watch on `dbo.Orders`.
+/// The scripts of schema version 1: its shared objects, and a trigger watch on `dbo.Orders`.
 const VERSION_1: [&str; 2] =
     [include_str!("version_1/tables.sql"), include_str!("version_1/watch-orders.sql")];
 

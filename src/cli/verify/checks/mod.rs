@@ -15,7 +15,7 @@ use super::Step;
 use super::databases::Setup;
 
 const CASE_SENSITIVE: Setup = Setup { create: "COLLATE Latin1_General_CS_AS", ..Setup::SHARED };
-/// The lowest level of SQL Server 2016 to 2025.
+/// The lowest compatibility level of SQL Server 2016 to 2025.
 const LOWEST_LEVEL: Setup = Setup { option: Some("COMPATIBILITY_LEVEL = 100"), ..Setup::SHARED };
 const SNAPSHOT: Setup = Setup { option: Some("ALLOW_SNAPSHOT_ISOLATION ON"), ..Setup::OWN };
 const ROW_VERSIONS: Setup = Setup { option: Some("READ_COMMITTED_SNAPSHOT ON"), ..Setup::OWN };

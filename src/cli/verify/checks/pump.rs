@@ -1,4 +1,4 @@
-//! The pump waits for no writer, and writes nothing to the server's error log.
+//! Checks that the pump is not blocked by writers, and writes nothing to the server's error log.
 
 use std::time::Duration;
 

@@ -16,7 +16,7 @@ use crate::client::{
 /// More than the five rollbacks that disable a queue.
 const ROLLBACKS: usize = 8;
 
-/// What a handler needs. It fails or rejects its message while `is_broken` is set.
+/// A handler's state. The handler fails or rejects its message while `is_broken` is set.
 #[derive(Clone)]
 struct Job {
     insert: String,

@@ -5,7 +5,7 @@ use super::super::problem::{Outcome, Problem, same};
 use super::super::scratch::Scratch;
 
 const ESCALATIONS: &str = include_str!("escalations.sql");
-/// Errors that deny a statement. Any other one would mean that the statement itself is wrong.
+/// The permission-denied errors. Any other error would mean that the statement itself is wrong.
 const DENIALS: [u32; 11] = [229, 230, 262, 1088, 2104, 3701, 8197, 15151, 15517, 33504, 50000];
 
 /// Creates the user `u_#` in a role, and a watch on `dbo.t_#`. Returns a session of that user.

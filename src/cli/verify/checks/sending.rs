@@ -1,4 +1,4 @@
-//! Messages that the library and `ssbroker.send` accept arrive, and only those.
+//! Checks that the messages accepted by the library and `ssbroker.send` arrive, and no others.
 
 use std::time::Duration;
 

@@ -32,7 +32,7 @@ impl Events {
     }
 }
 
-/// A copy of `dbo.t_#` that is kept by the manual's rule.
+/// A copy of `dbo.t_#` that is maintained from events as the manual describes.
 struct TableCopy<'a> {
     scratch: &'a Scratch,
     events: Events,
@@ -95,7 +95,7 @@ pub(super) async fn changes(scratch: &Scratch, mode: &str) -> Outcome<String> {
         let operations = copy.follow(sql).await?;
         same("the events", &operations, &expected).map_err(|problem| problem.with_sql(&scratch.name(sql)))?;
     }
-    // It frees a key and takes it again, so the order of the trigger's firings matters.
+    // This MERGE deletes a key and inserts it again, so the order of the trigger's firings matters.
     copy.follow(
         "MERGE dbo.t_# AS t USING (VALUES (4, 6)) AS s (id, n) ON 1 = 0 WHEN NOT MATCHED THEN INSERT VALUES (s.id, s.n)
          WHEN NOT MATCHED BY SOURCE AND t.id = 4 THEN DELETE;",
@@ -113,7 +113,7 @@ pub(super) async fn changes(scratch: &Scratch, mode: &str) -> Outcome<String> {
     Ok("a copy follows a backfill, INSERT, UPDATE, DELETE, MERGE and TRUNCATE".to_owned())
 }
 
-/// What `watch list` says about the watch `t_#`.
+/// Whether `watch list` reports the watch `t_#` as stale.
 pub(super) async fn is_stale(scratch: &Scratch) -> Outcome<bool> {
     let listed = scratch.command("watch list --json").await?;
     let mut watches = listed.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());

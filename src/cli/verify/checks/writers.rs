@@ -1,5 +1,5 @@
-//! A writer notices nothing of a watch: the same writes give the same row counts, errors and session state as on a
-//! table without one.
+//! Checks that a watch is invisible to writers: the same writes give the same row counts, errors and session state as
+//! on an unwatched table.
 
 use super::super::connection::show;
 use super::super::databases::OPTION_NOT_SUPPORTED;
@@ -25,7 +25,7 @@ pub(super) async fn unnoticed(scratch: &Scratch, mode: &str, settings: &[&str]) 
     let writes = compare_writes(scratch, settings).await?;
     scratch.run("INSERT INTO dbo.t_# (n) VALUES (9);").await?;
     events.take(1).await?;
-    // A trigger that meets an error hides it from the writer.
+    // The trigger hides its errors from the writer, so check that none has made the watch stale.
     same("whether the watch is stale", &is_stale(scratch).await?, &false)?;
     scratch.command("watch remove t_# --yes").await?;
     Ok(format!("{writes} writes get the same responses as without the watch"))

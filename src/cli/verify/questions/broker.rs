@@ -1,4 +1,4 @@
-//! Event notifications, errors of SEND, and who sees what.
+//! Questions about event notifications, SEND errors and metadata visibility.
 
 use super::super::checks::activator::NOTIFICATION;
 use super::super::problem::Outcome;
@@ -58,7 +58,8 @@ pub(super) async fn body_as_xml(scratch: &Scratch) -> Outcome<String> {
     scratch.attempt("SELECT CAST(CAST(message_body AS xml) AS nvarchar(max)) FROM [qb_#];").await
 }
 
-/// The procedures of `sql/07-sending.sql` rely on the first, and fail in the second case.
+/// Counts pending messages as `dbo` and as a schema's owner. The procedures of `sql/07-sending.sql` rely on the first
+/// case, and fail in the second.
 pub(super) async fn pending_seen_by_modules(scratch: &Scratch) -> Outcome<String> {
     scratch.run(SEND_NOWHERE).await?;
     scratch

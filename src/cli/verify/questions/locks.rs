@@ -70,7 +70,7 @@ pub(super) async fn readpast(scratch: &Scratch) -> Outcome<String> {
     .await
 }
 
-/// `doctor` takes a lock together with a write for an uncommitted RECEIVE.
+/// `doctor` interprets a lock combined with a write as an uncommitted RECEIVE.
 pub(super) async fn open_transactions(scratch: &Scratch) -> Outcome<String> {
     let session = scratch.session().await?;
     let id = session.run("SELECT CAST(@@SPID AS int);").await?;

@@ -1,4 +1,4 @@
-//! What the pump and the triggers of watches rely on.
+//! Questions about server behaviour that the pump and the triggers of watches rely on.
 
 use super::super::problem::{Outcome, Problem};
 use super::super::scratch::{BEGIN_DIALOG, Scratch};

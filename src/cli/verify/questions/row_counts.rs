@@ -1,5 +1,5 @@
-//! Whether `sys.partitions` has the exact number of rows. Microsoft calls it approximate, and a trigger watch takes any
-//! difference for a TRUNCATE.
+//! Whether `sys.partitions` has the exact number of rows. Microsoft calls it approximate, and a trigger watch
+//! interprets any difference as a TRUNCATE.
 
 use super::super::problem::Outcome;
 use super::super::scratch::Scratch;

@@ -92,7 +92,7 @@ fn run(first: char, chars: &mut Peekable<Chars<'_>>, continues: impl Fn(char, ch
     text
 }
 
-/// The text up to the closing character, which stands for itself when it is doubled.
+/// Reads up to the closing character. A doubled closing character is an escape for a literal one.
 fn quoted(chars: &mut Peekable<Chars<'_>>, closing: char) -> Result<String, String> {
     let mut text = String::new();
     loop {

@@ -163,7 +163,8 @@ fn number(text: &str, digits: usize, limit: u16) -> Option<u16> {
     text.parse().ok().filter(|number| is_plain && *number <= limit)
 }
 
-/// `YYYY-MM-DD` or `YYYYMMDD`, with an optional time and offset, in the form that every language reads the same way.
+/// Parses `YYYY-MM-DD` or `YYYYMMDD`, with an optional time and offset. Returns a form that the server reads the same
+/// way under every language setting.
 fn moment(text: &str) -> Option<String> {
     let (day, rest) = text.split_once(['T', ' ']).unwrap_or((text, "00:00"));
     let digits = match day.split('-').collect::<Vec<_>>()[..] {

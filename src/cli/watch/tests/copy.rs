@@ -1,4 +1,4 @@
-//! The copy that consumers keep by the manual's rule, although some events fail and arrive late.
+//! A table copy that consumers maintain as the manual describes, while some events fail and arrive late.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -16,7 +16,7 @@ pub(super) enum Rule {
     /// They compare its `seq`, as `samples/copy` does.
     #[default]
     ComparesSeq,
-    /// They apply it like any other event, as that sample did in release 002fba74.
+    /// They apply it like any other event.
     IgnoresSeq,
 }
 
@@ -38,7 +38,7 @@ pub(super) struct TableCopy {
     pub(super) applied: Vec<String>,
 }
 
-/// Numbers compare as text, because a `bigint` is a string in an event.
+/// Converts a row's values to text for comparison, because a `bigint` is a string in an event.
 pub(super) fn row(json: &Value) -> Row {
     let text = |value: &Value| value.as_str().map_or_else(|| value.to_string(), str::to_owned);
     json.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), text(value))).collect()
