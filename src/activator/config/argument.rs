@@ -33,7 +33,7 @@ impl Target {
 
 /// One argument of a handler, with macros still to be filled in.
 ///
-/// A value is always within one argument, whatever characters it holds: arguments are split first and substituted
+/// A value always stays within one argument, whatever characters it contains. Arguments are split first and substituted
 /// afterwards, so a queue name with a space or a quote can neither split nor join arguments.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ArgumentTemplate {
@@ -54,7 +54,7 @@ enum Macro {
     Queue,
 }
 
-/// A text of the form `%name%` whose name is none of the four.
+/// The error for a `%name%` that is not one of the four macros.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UnknownMacro(String);
 
@@ -71,10 +71,11 @@ impl fmt::Display for UnknownMacro {
 impl std::error::Error for UnknownMacro {}
 
 impl ArgumentTemplate {
-    /// Reads macros, without regard to case; `%%` is a percent sign, and so is a `%` that begins no `%name%`.
+    /// Parses the macros, ignoring case. `%%` is a literal percent sign, and so is a `%` that does not start a
+    /// `%name%`.
     ///
     /// # Errors
-    /// A `%name%` that is none of the four is rejected, since it is most likely a misspelt one.
+    /// A `%name%` that is not one of the four macros is rejected, since it is most likely a typo.
     pub fn parse(text: &str) -> Result<Self, UnknownMacro> {
         let mut parts = Vec::new();
         let mut plain = String::new();
@@ -103,7 +104,7 @@ impl ArgumentTemplate {
         Ok(Self { parts })
     }
 
-    /// An argument that is this text, whatever it holds.
+    /// A literal argument, in which no macros are expanded.
     pub(super) fn text(text: String) -> Self {
         Self { parts: vec![Part::Text(text)] }
     }
@@ -136,7 +137,7 @@ impl Macro {
     }
 }
 
-/// If `rest`, which follows a percent sign, begins with `name%`: the name and what follows it.
+/// `rest` is the text after a percent sign. If it starts with `name%`, returns the name and the remaining text.
 fn macro_name(rest: &str) -> Option<(&str, &str)> {
     let (name, after) = rest.split_once('%')?;
     let is_name = !name.is_empty() && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_');

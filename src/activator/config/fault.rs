@@ -8,7 +8,7 @@ use std::fmt;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// One thing that is wrong (or, as a warning, doubtful) in a configuration file.
+/// One error or warning in a configuration file.
 ///
 /// Displays as `file:line: message`, the form editors and terminals can jump to.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -27,7 +27,7 @@ impl fmt::Display for Fault {
     }
 }
 
-/// Why no configuration came out of a file.
+/// Why a configuration file could not be loaded.
 #[derive(Debug)]
 #[non_exhaustive]
 pub enum LoadError {
@@ -35,10 +35,10 @@ pub enum LoadError {
     Unreadable {
         /// The file as the caller named it.
         file: PathBuf,
-        /// The system's reason.
+        /// The operating system error.
         source: io::Error,
     },
-    /// The file was read, but holds no text; exit code 2.
+    /// The file was read, but is not valid text; the command line exits with code 2.
     NotText {
         /// The file as the caller named it.
         file: PathBuf,
@@ -59,7 +59,7 @@ impl LoadError {
         }
     }
 
-    /// Whether the file could not be read, as opposed to being read and found wrong.
+    /// Whether the file could not be read as text, as opposed to containing an invalid configuration.
     #[must_use]
     pub fn is_unreadable(&self) -> bool {
         !matches!(self, Self::Invalid(_))
@@ -93,10 +93,10 @@ impl Error for LoadError {
     }
 }
 
-/// A report lists at most this many faults and this many warnings.
+/// A report lists at most this many errors and this many warnings.
 const MOST_LISTED: usize = 1_000;
 
-/// Collects faults and warnings of one file while it is read and validated.
+/// Collects the errors and warnings of one file while it is read and validated.
 #[derive(Debug)]
 pub(crate) struct Report {
     file: PathBuf,
@@ -111,13 +111,13 @@ impl Report {
         Self { file: file.to_owned(), faults: Vec::new(), warnings: Vec::new(), lenient: false }
     }
 
-    /// Ignores deviations from now on.
+    /// From now on, treats deviations from the format as warnings.
     pub(crate) fn be_lenient(&mut self) {
         self.lenient = true;
     }
 
-    /// Notes a deviation from the format that does not keep the rest from being understood: a fault, or a
-    /// warning where the reading is lenient.
+    /// Records a deviation from the format that does not prevent parsing the rest. It is an error, or a warning in
+    /// lenient mode.
     pub(crate) fn deviation(&mut self, line: u32, message: impl Into<String>) {
         if self.lenient {
             self.warn(line, format!("{}; ignored", message.into()));
@@ -126,12 +126,12 @@ impl Report {
         }
     }
 
-    /// Notes something that makes the configuration unusable.
+    /// Records an error, which makes the configuration unusable.
     pub(crate) fn fault(&mut self, line: u32, message: impl Into<String>) {
         list(&mut self.faults, &self.file, line, message.into());
     }
 
-    /// Notes something that is allowed, but probably not meant.
+    /// Records a warning about something that is allowed, but probably unintended.
     pub(crate) fn warn(&mut self, line: u32, message: impl Into<String>) {
         list(&mut self.warnings, &self.file, line, message.into());
     }

@@ -22,7 +22,7 @@ pub struct ConfigFile {
 }
 
 impl ConfigFile {
-    /// The file at `path`, read as `reading` says; `resolver` is asked for what it refers to, each time.
+    /// The file at `path`, to be read with the options in `reading`. `resolver` resolves its references on every load.
     pub fn new(
         path: impl Into<PathBuf>,
         reading: Reading,

@@ -1,9 +1,9 @@
-//! The activator's configuration: two file formats, one validated meaning.
+//! The activator's configuration: two file formats that are validated into one model.
 //!
-//! A file is first parsed into a raw form in which every value has its line number ([`xml`] for
-//! `EAService.config`, [`toml`] for `activator.toml`). [`validate`] turns that into a [`Config`], and reports
-//! all errors together, each with its file and line. This module does not read the environment: it resolves
-//! references through the caller's [`Resolver`].
+//! A file is first parsed into a raw form in which every value has its line number ([`xml`] for `EAService.config`,
+//! [`toml`] for `activator.toml`). [`validate`] turns that into a [`Config`], and reports all errors together, each
+//! with its file and line. This module does not read the environment: it resolves references through the caller's
+//! [`Resolver`].
 
 mod argument;
 mod convert;
@@ -54,13 +54,13 @@ use fault::Report;
 use raw::RawConfig;
 use std::path::{Path, PathBuf};
 
-/// A configuration and what is doubtful about it.
+/// A configuration and its warnings.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Loaded {
     /// The configuration.
     pub config: Config,
-    /// Things that are allowed, but probably not meant; ordered by line. The daemon logs them, `check` prints
+    /// Settings that are allowed, but probably unintended; ordered by line. The daemon logs them, and `check` prints
     /// them.
     pub warnings: Vec<Fault>,
 }
@@ -78,7 +78,7 @@ pub fn load(path: &Path, resolver: &dyn Resolver) -> Result<Loaded, LoadError> {
     load_with(path, Reading::default(), resolver)
 }
 
-/// As [`load`], as strictly as `reading` says.
+/// Like [`load`], but with the strictness that `reading` specifies.
 ///
 /// # Errors
 /// As for [`load`].
@@ -94,8 +94,8 @@ pub fn load_with(path: &Path, reading: Reading, resolver: &dyn Resolver) -> Resu
     judge(path, folder, &bytes, reading, resolver, report)
 }
 
-/// The state folder that the file at `path` names, for asking the daemon that runs with it. Nothing that the
-/// file refers to is looked at, and a fault elsewhere in it does not matter.
+/// Returns the state folder configured in the file at `path`, so that a command can contact the running daemon.
+/// References are not resolved, and invalid settings elsewhere in the file are tolerated where possible.
 pub(crate) fn state_dir(path: &Path) -> Result<PathBuf, LoadError> {
     let unreadable = |source| LoadError::Unreadable { file: path.to_owned(), source };
     let (bytes, _) = source::read(path).map_err(unreadable)?;
@@ -109,7 +109,7 @@ pub(crate) fn state_dir(path: &Path) -> Result<PathBuf, LoadError> {
         Some(Err(message)) => report.fault(written.map_or(1, |dir| dir.line), message),
         None => {}
     }
-    // Without a folder the default is meant, unless another word was written for it.
+    // No folder is set, so use the default, unless `[state]` has an unknown key that may be a misspelt `dir`.
     let mut passed_over = report.finish()?;
     passed_over.retain(|warning| warning.message.contains("is not a key of [state]"));
     match passed_over.is_empty() {
@@ -118,8 +118,8 @@ pub(crate) fn state_dir(path: &Path) -> Result<PathBuf, LoadError> {
     }
 }
 
-/// As [`load`], from bytes that are already at hand: `path` names them in errors and is not opened, and
-/// relative paths in the configuration are taken from `folder`.
+/// Like [`load`], but from bytes in memory. `path` names the file in errors and is not opened. Relative paths in the
+/// configuration are resolved against `folder`.
 ///
 /// # Errors
 /// As for [`load`].
@@ -127,7 +127,7 @@ pub fn parse(path: &Path, folder: &Path, bytes: &[u8], resolver: &dyn Resolver) 
     parse_with(path, folder, bytes, Reading::default(), resolver)
 }
 
-/// As [`parse`], as strictly as `reading` says.
+/// Like [`parse`], but with the strictness that `reading` specifies.
 ///
 /// # Errors
 /// As for [`load`].
@@ -156,7 +156,7 @@ fn judge(
     Ok(Loaded { config, warnings })
 }
 
-/// What is written in a file, by the reader of its format.
+/// Decodes a file and parses it with the reader for its format.
 fn read_raw(
     path: &Path,
     bytes: &[u8],

@@ -5,8 +5,8 @@
 use crate::activator::platform::HAS_DRIVES;
 use std::path::{Path, PathBuf};
 
-/// Resolves a program: an absolute path stays, a bare name is left for a search on `PATH`, and anything else
-/// is taken from `folder`.
+/// Resolves a program path. An absolute path is kept, a bare name is left for a search on `PATH`, and any other path is
+/// relative to `folder`.
 pub(super) fn program(written: &str, folder: &Path) -> Result<PathBuf, String> {
     if written.contains(['/', '\\']) || has_drive(written) {
         path(written, folder)
@@ -16,7 +16,7 @@ pub(super) fn program(written: &str, folder: &Path) -> Result<PathBuf, String> {
     }
 }
 
-/// Resolves a path other than a program: an absolute one stays, a relative one is taken from `folder`.
+/// Resolves a path other than a program. An absolute path is kept, and a relative path is joined to `folder`.
 pub(super) fn path(written: &str, folder: &Path) -> Result<PathBuf, String> {
     refuse_macros(written)?;
     if written.starts_with('/') || is_windows_absolute(written) {
@@ -39,8 +39,8 @@ fn has_drive(written: &str) -> bool {
     matches!(written.as_bytes(), [letter, b':', ..] if letter.is_ascii_alphabetic())
 }
 
-/// The old product replaces macros in arguments only; in a path they would be taken literally and never be
-/// found.
+/// Rejects macros in a path. Microsoft's External Activator replaces macros only in arguments. In a path they would be
+/// taken literally, and the file would never be found.
 fn refuse_macros(written: &str) -> Result<(), String> {
     if written.contains('\0') {
         return Err("a path cannot contain a NUL character".to_owned());

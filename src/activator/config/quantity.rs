@@ -6,14 +6,15 @@
 use super::model::{Account, Rate};
 use std::time::Duration;
 
-/// A year is far beyond any sensible grace or timeout, and keeps every later sum of times in range.
+/// The longest duration, in milliseconds. A year is far beyond any sensible grace period or timeout, and prevents later
+/// time arithmetic from overflowing.
 const LONGEST: u64 = 366 * 86_400_000;
 /// Units of durations in milliseconds, from the largest.
 const TIMES: [(&str, u64); 5] = [("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1_000), ("ms", 1)];
 /// Units of sizes in bytes, from the largest.
 const SIZES: [(&str, u64); 5] =
     [("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10), ("B", 1)];
-/// What launches are counted in.
+/// The periods of a launch rate, in seconds.
 const PERIODS: [(&str, u64); 3] = [("s", 1), ("m", 60), ("h", 3600)];
 
 /// Reads `250ms`, `30s`, `15m`, `2h` or `1d`.
@@ -85,7 +86,7 @@ pub(crate) fn parse_umask(text: &str) -> Result<u32, String> {
 /// Reads the name or the number of a user or a group.
 pub(crate) fn parse_account(text: &str) -> Result<Account, String> {
     if let Some(number) = digits(text) {
-        // The largest number means "leave it as it is" to the system.
+        // System calls treat `u32::MAX` as "leave the id unchanged".
         let id = number.parse().ok().filter(|id| *id != u32::MAX);
         return id
             .map(Account::Id)

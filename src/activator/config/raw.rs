@@ -16,7 +16,7 @@ pub(crate) struct Located<T> {
     pub(crate) line: u32,
 }
 
-/// Which format a file is in; the older ones promise less.
+/// The format of a file. The older formats have fewer features.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Format {
     /// `EAService.config`: one enabled notification service, names and ids unique.
@@ -44,15 +44,15 @@ pub(crate) struct RawConfig {
     pub(crate) state_dir: Option<Located<String>>,
     /// Name of the notification service whose database has a table of runs.
     pub(crate) history_table: Option<Located<String>>,
-    /// Address to be measured at.
+    /// Listen address for metrics.
     pub(crate) metrics: Option<Located<SocketAddr>>,
     /// Where warnings are sent.
     pub(crate) alerts: RawAlerts,
-    /// Whether there are two daemons.
+    /// The active/standby pair settings.
     pub(crate) pair: RawPair,
 }
 
-/// Whether there are two daemons.
+/// The active/standby pair settings.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RawPair {
     /// Name of the notification service whose database has the lease.
@@ -61,12 +61,12 @@ pub(crate) struct RawPair {
     pub(crate) takeover: Option<Located<Duration>>,
 }
 
-/// Where warnings are sent. Its `Debug` shows nothing of the address, which may hold a token.
+/// Where alerts are sent. Its `Debug` omits the URL, which may hold a token.
 #[derive(Clone, Default)]
 pub(crate) struct RawAlerts {
-    /// Program and arguments; an absent one is empty.
+    /// Program and arguments; empty if not set.
     pub(crate) command: Vec<Located<String>>,
-    /// Address with its references.
+    /// Webhook URL, with unresolved references.
     pub(crate) url: Option<Located<String>>,
 }
 
@@ -81,11 +81,11 @@ impl std::fmt::Debug for RawAlerts {
 pub(crate) struct RawNotification {
     /// Service name.
     pub(crate) name: Option<Located<String>>,
-    /// What people call it; the old format only.
+    /// Description; XML format only.
     pub(crate) description: Option<Located<String>>,
-    /// Number; the old format only.
+    /// Numeric id; XML format only.
     pub(crate) id: Option<Located<u32>>,
-    /// Connection string with its references.
+    /// Connection string, with unresolved references.
     pub(crate) connection: Option<Located<String>>,
     /// Whether it is listened on.
     pub(crate) enabled: Option<Located<bool>>,
@@ -114,19 +114,19 @@ pub(crate) struct RawApplication {
     pub(crate) schema: Option<Located<String>>,
     /// Queue name.
     pub(crate) queue: Option<Located<String>>,
-    /// Whether the server name decides.
+    /// Whether a notification's server name must match.
     pub(crate) strict_server: Option<Located<bool>>,
     /// Program.
     pub(crate) command: Option<Located<String>>,
-    /// Arguments, one each.
+    /// Arguments, one per item.
     pub(crate) arguments: Vec<Located<String>>,
     /// Working folder; may be blank.
     pub(crate) work_dir: Option<Located<String>>,
-    /// Processes at the first notification.
+    /// Number of processes that the first notification starts.
     pub(crate) min: Option<Located<u32>>,
-    /// Most processes.
+    /// Maximum number of processes.
     pub(crate) max: Option<Located<u32>>,
-    /// How its processes are kept.
+    /// Process settings.
     pub(crate) process: RawProcess,
     /// Environment variables.
     pub(crate) environment: Vec<(Located<String>, Located<String>)>,
@@ -145,28 +145,28 @@ impl std::fmt::Debug for RawApplication {
 /// When a queue is re-enabled.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RawReenable {
-    /// How long it stays off.
+    /// How long the queue stays disabled.
     pub(crate) after: Option<Located<Duration>>,
-    /// Most times within an hour.
+    /// Maximum number of re-enables per hour.
     pub(crate) at_most: Option<Located<u32>>,
 }
 
 /// Log settings.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RawLog {
-    /// Least important level.
+    /// Minimum level to log.
     pub(crate) level: Option<LogLevel>,
-    /// Form of a line.
+    /// Line format.
     pub(crate) format: Option<LogFormat>,
     /// File.
     pub(crate) file: Option<Located<String>>,
-    /// When a new file is begun.
+    /// When the file is rotated.
     pub(crate) rotation: Option<LogRotation>,
     /// How many old files are kept.
     pub(crate) keep: Option<Located<u32>>,
 }
 
-/// Which kind of process, as a word only.
+/// The kind of handler, without its settings.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum RawKind {
     /// `launch`
@@ -179,7 +179,7 @@ pub(crate) enum RawKind {
     Http,
 }
 
-/// How the processes of an application are kept; the native format only.
+/// The process settings of an application; `activator.toml` only.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RawProcess {
     /// Kind.
@@ -192,17 +192,17 @@ pub(crate) struct RawProcess {
     pub(crate) group: Option<Located<Account>>,
     /// File mode creation mask.
     pub(crate) umask: Option<Located<u32>>,
-    /// Longest run.
+    /// Maximum run time.
     pub(crate) timeout: Option<Located<Duration>>,
-    /// Time between end signal and kill.
+    /// Time between the request to exit and the kill.
     pub(crate) stop_grace: Option<Located<Duration>>,
-    /// When it counts as hanging.
+    /// Hang detection.
     pub(crate) hang: RawHang,
-    /// Pauses after failures.
+    /// Backoff after failures.
     pub(crate) backoff: RawBackoff,
-    /// Most launches within a time.
+    /// Launch rate limit.
     pub(crate) rate: Option<Located<Rate>>,
-    /// What one process may use.
+    /// Resource limits for each process.
     pub(crate) limits: RawLimits,
     /// The settings of its feed.
     pub(crate) feed: Option<Located<RawFeed>>,
@@ -220,29 +220,29 @@ impl RawProcess {
 /// When a process counts as hanging.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RawHang {
-    /// Time without a sign of work; 0 is never.
+    /// Time without activity; 0 disables the check.
     pub(crate) after: Option<Located<Duration>>,
-    /// Whether it is ended then.
+    /// Whether a hung process is stopped.
     pub(crate) end: Option<Located<bool>>,
 }
 
-/// Pauses after failures.
+/// Backoff after failures.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RawBackoff {
     /// First pause.
     pub(crate) first: Option<Located<Duration>>,
     /// Longest pause.
     pub(crate) max: Option<Located<Duration>>,
-    /// Run that makes good.
+    /// Run time after which the failure count is reset.
     pub(crate) reset_after: Option<Located<Duration>>,
     /// Failures until it is no longer restarted; 0 is never.
     pub(crate) give_up_after: Option<Located<u32>>,
 }
 
-/// What one process may use.
+/// Resource limits for each process.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RawLimits {
-    /// Bytes of address space.
+    /// Bytes of private memory.
     pub(crate) memory: Option<Located<u64>>,
     /// Processor time.
     pub(crate) cpu: Option<Located<Duration>>,
@@ -253,21 +253,21 @@ pub(crate) struct RawLimits {
 /// The settings of a handler's feed.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct RawFeed {
-    /// Messages at a time.
+    /// Maximum number of messages per transaction.
     pub(crate) batch: Option<Located<u32>>,
-    /// Attempts with one message.
+    /// Maximum number of attempts per message.
     pub(crate) attempts: Option<Located<u32>>,
-    /// Pause between them.
+    /// Delay between attempts.
     pub(crate) retry: Option<Located<Duration>>,
-    /// What becomes of a message that has failed too often.
+    /// What happens to a message that has failed too often.
     pub(crate) dead_letter: Option<Located<DeadLetter>>,
     /// Whether the sender of a dead letter gets an error.
     pub(crate) notify_sender: Option<Located<bool>>,
     /// Whether the handler also gets system messages.
     pub(crate) system: Option<Located<bool>>,
-    /// Size above which a body is a file.
+    /// Size above which a body is passed as a file.
     pub(crate) file_above: Option<Located<u64>>,
-    /// Time without a message.
+    /// How long a handler is kept without a message.
     pub(crate) idle: Option<Located<Duration>>,
     /// Messages after which a handler is replaced; 0 means never.
     pub(crate) restart_after: Option<Located<u32>>,

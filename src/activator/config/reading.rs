@@ -10,18 +10,20 @@ pub struct Reading {
 }
 
 impl Reading {
-    /// Whether deviations from the format are ignored with a warning: elements, attributes and keys it does
-    /// not know, elements out of order, several enabled notification services in `EAService.config`, and
-    /// elements left out there that may be empty. A file can ask for the same by itself: `lenient = true` in
-    /// `activator.toml`, `<?ssbroker lenient?>` in `EAService.config`.
+    /// Sets whether deviations from the format are ignored with a warning. Deviations are unknown elements, attributes
+    /// and keys, and elements out of order. In `EAService.config` they also include several enabled notification
+    /// services, and missing elements that may be empty.
+    ///
+    /// A file can also request lenient mode itself: `lenient = true` in `activator.toml`, or `<?ssbroker lenient?>` in
+    /// `EAService.config`.
     #[must_use]
     pub fn lenient(mut self, lenient: bool) -> Self {
         self.lenient = lenient;
         self
     }
 
-    /// Whether the format of the sample program of 2005 is read too; for conversion only, since it lacks what
-    /// is needed.
+    /// Also accepts the format of the 2005 sample program. For conversion only, because that format lacks required
+    /// settings.
     pub(super) fn with_ancestor(mut self) -> Self {
         self.ancestor = true;
         self

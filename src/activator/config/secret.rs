@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 
 use crate::client::{BrokerOptions, embed_value, expects_access_token};
 
-/// What a configuration may refer to outside its own file.
+/// Resolves a configuration's references to environment variables and files.
 pub trait Resolver {
     /// The value of an environment variable, `None` if it is not set.
     fn environment(&self, name: &str) -> Option<String>;
@@ -16,19 +16,20 @@ pub trait Resolver {
     /// The content of a secret file.
     ///
     /// # Errors
-    /// The system's reason when the file cannot be read as text.
+    /// An I/O error if the file cannot be read as text.
     fn file(&self, path: &Path) -> io::Result<String>;
 
-    /// The content of a file of certificates, which can be much larger than a secret. The default reads it with
+    /// The content of a certificate file, which can be much larger than a secret. The default reads it with
     /// [`file`](Self::file).
     ///
     /// # Errors
-    /// The system's reason when the file cannot be read as text.
+    /// An I/O error if the file cannot be read as text.
     fn certificates(&self, path: &Path) -> io::Result<String> {
         self.file(path)
     }
 
-    /// What is doubtful about a secret file that was read; a warning. The default doubts nothing.
+    /// Returns a warning about a secret file that was read, for example about its permissions. The default returns
+    /// `None`.
     fn doubt_about_file(&self, _path: &Path) -> Option<String> {
         None
     }
@@ -79,7 +80,7 @@ impl fmt::Display for ConnectionString {
     }
 }
 
-/// The secret files that `written` refers to; relative ones are taken from `folder`.
+/// The secret files that `written` refers to. Relative paths are resolved against `folder`.
 pub(crate) fn files(written: &str, folder: &Path) -> impl Iterator<Item = PathBuf> {
     references(written, "${file:").map(|path| folder.join(path))
 }
@@ -93,14 +94,13 @@ fn references<'t>(written: &'t str, kind: &'static str) -> impl Iterator<Item = 
     written.split(kind).skip(1).filter_map(|rest| rest.split_once('}')).map(|(name, _)| name)
 }
 
-/// Replaces the references in `written`; relative paths are taken from `folder`, that of the configuration.
+/// Replaces the references in `written`. Relative paths are resolved against `folder`, the configuration's folder.
 ///
-/// A reference that is the whole text is inserted as it is. Inside a connection string it must be the whole
-/// value of a keyword, and is quoted there when it holds a character that would end the value. In a URL it
-/// is percent-encoded.
+/// A reference that is the whole text is inserted unchanged. Inside a connection string it must be the whole value of a
+/// keyword, and is quoted there if it contains a character that would end the value. In a URL it is percent-encoded.
 ///
-/// The file of `Access Token` stays a reference, with its absolute path, because the client reads it for each
-/// connection.
+/// A file reference for `Access Token` stays a reference, with an absolute path, because the client reads the file for
+/// each connection.
 pub(crate) fn resolve(
     written: &str,
     folder: &Path,
@@ -130,8 +130,8 @@ pub(crate) fn resolve(
     Ok(ConnectionString(resolved))
 }
 
-/// Replaces the references in any other text, such as `Bearer ${file:token}`, without quoting their values.
-/// An empty value is an error, because a failed export of a secret leaves one.
+/// Replaces the references in any other text, such as `Bearer ${file:token}`, without quoting their values. An empty
+/// value is an error, because a failed export of a secret leaves an empty value.
 pub(super) fn substitute(written: &str, folder: &Path, resolver: &dyn Resolver) -> Result<String, String> {
     let (mut resolved, mut rest) = (String::new(), written);
     while let Some((before, name, after)) = next_reference(rest)? {

@@ -9,11 +9,11 @@ use std::fs::{File, Metadata};
 use std::io;
 use std::path::Path;
 
-/// No configuration is near this size; a device or a wrongly named file may be far above it.
+/// The size limit for a configuration. No real one comes close, but a device or a wrong file may be far larger.
 pub(crate) const MAX_CONFIGURATION: u64 = 16 * 1024 * 1024;
-/// No password is near this size.
+/// The size limit for a secret file. No password comes close.
 const MAX_SECRET: u64 = 64 * 1024;
-/// Reads a configuration file, and says why it must not be used if it must not.
+/// Reads a configuration file. Also returns the reason if the file is unsafe to use.
 pub(super) fn read(path: &Path) -> io::Result<(Vec<u8>, Option<String>)> {
     let (file, metadata) = open(path)?;
     let bytes = read_at_most(file, MAX_CONFIGURATION, "the file is larger than 16 MiB")?;
@@ -23,13 +23,13 @@ pub(super) fn read(path: &Path) -> io::Result<(Vec<u8>, Option<String>)> {
 /// Reads a secret file for a [`Resolver`](super::Resolver): a regular file in UTF-8 or UTF-16.
 ///
 /// # Errors
-/// The system's reason; also when this process is root and another user can write the file or its folder,
-/// with the mode in the text.
+/// The I/O error. Also fails if this process is root and another user can write the file or its folder; the message
+/// then includes the mode.
 pub fn read_secret(path: &Path) -> io::Result<String> {
     read_trusted(path, MAX_SECRET, "the file is larger than 64 KiB")
 }
 
-/// Reads a bundle of certificates of up to 16 MiB, by the other rules of [`read_secret`].
+/// Reads a certificate bundle of up to 16 MiB. Otherwise the rules of [`read_secret`] apply.
 ///
 /// # Errors
 /// As for [`read_secret`].
@@ -56,7 +56,7 @@ pub fn doubt_about_secret(path: &Path) -> Option<String> {
     Some(format!("secret file '{}' can be read by {readers}", path.display()))
 }
 
-/// A pipe would block the reader indefinitely, and a folder is not a file.
+/// Opens a regular file. Rejects folders and special files; a pipe would block the reader indefinitely.
 fn open(path: &Path) -> io::Result<(File, Metadata)> {
     let metadata = std::fs::metadata(path)?;
     if metadata.is_dir() {

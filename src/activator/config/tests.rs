@@ -1,5 +1,5 @@
-//! The files in `activator-config/`: the references are accepted and mean the same, each broken file gets its
-//! report.
+//! Tests the files in `activator-config/`. The reference files must load and be equivalent, and each invalid file must
+//! produce its expected report.
 
 use super::{
     Application, BackoffSettings, Config, Fault, FeedSettings, Hang, HistorySettings, HttpSettings, Kind,
@@ -40,7 +40,7 @@ fn both_reference_files_mean_the_same() {
     let old = load(&folder().join("EAService.config"), &TestResolver).unwrap();
     let mut new = load(&folder().join("activator.toml"), &TestResolver).unwrap();
     assert_eq!(new.config.state.dir, Path::new("/var/lib/ssbroker"));
-    // The old format cannot name it, and the default is that of the system.
+    // The XML format cannot set the state folder, so it gets this platform's default.
     new.config.state.dir = STATE_FOLDER.into();
     assert_eq!(old, new);
     assert_eq!(report(&old.warnings), "");
@@ -67,7 +67,7 @@ fn every_key() -> String {
 #[test]
 fn the_native_reference_shows_every_key() {
     let config = parse_named("a.toml", every_key().as_bytes()).unwrap().config;
-    // Named one by one, so that a new field cannot be forgotten in the reference.
+    // List every field, so that a new field cannot be forgotten in the reference file.
     let Config {
         notifications,
         applications,
@@ -188,7 +188,7 @@ fn c067_names_are_compared_without_case_and_two_entries_for_one_queue_are_refuse
     assert!(blank.contains("the schema name is empty"), "{blank}");
 }
 
-/// Where paths have drives, one that begins in the folder of the file is as good as any.
+/// Whether this error is expected on this platform. A relative Windows path is valid on Windows.
 fn is_told_here(line: &str) -> bool {
     !(HAS_DRIVES && line.contains("is a relative Windows path"))
 }

@@ -6,7 +6,7 @@ use super::fault::Report;
 use super::raw::{Format, Located, RawApplication, RawNotification};
 use std::collections::HashMap;
 
-/// Reports notification services that are alike.
+/// Reports duplicate notification services.
 pub(super) fn notifications(format: Format, all: &[RawNotification], report: &mut Report) {
     let mut names = Seen::new("notification service name");
     let mut ids = Seen::new("notification service id");
@@ -67,7 +67,8 @@ impl Seen {
     }
 }
 
-/// The old product listened on one service only; which one of several was never said.
+/// Reports a second enabled service. Microsoft's External Activator listened on only one service, and never documented
+/// which one it chose from several.
 fn one_enabled(all: &[RawNotification], report: &mut Report) {
     let mut enabled = all.iter().filter_map(|raw| raw.enabled.as_ref()).filter(|enabled| enabled.value);
     if let (Some(first), Some(second)) = (enabled.next(), enabled.next()) {

@@ -15,13 +15,13 @@ use std::time::Duration;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 
-/// A save is over when nothing has happened for this long.
+/// A save is considered complete after no events for this long.
 const QUIET: Duration = Duration::from_millis(100);
-/// A file that is written again and again is looked at all the same.
+/// The longest wait for a save to complete, so that a file that changes constantly is still reloaded.
 const LONGEST_UNREST: Duration = Duration::from_secs(2);
-/// How often the file is looked at without a sign.
+/// How often the file is polled when no event arrives.
 const SLOW_LOOK: Duration = Duration::from_secs(30);
-/// More symbolic links than this are a circle.
+/// A chain of more symbolic links than this is treated as a loop.
 const MOST_LINKS: u32 = 40;
 
 /// Watches one file, and the files that it refers to.
@@ -29,13 +29,13 @@ pub(crate) struct FileWatch {
     path: PathBuf,
     included: BTreeSet<PathBuf>,
     shared: Arc<WatcherState>,
-    /// `None` where the system offers no watches.
+    /// `None` if the system provides no file watches.
     watcher: Option<RecommendedWatcher>,
     folders: BTreeSet<PathBuf>,
     next_look: Instant,
 }
 
-/// What the watcher's own thread sees and says.
+/// The state shared with the watcher's thread.
 #[derive(Default)]
 struct WatcherState {
     changed: Notify,
@@ -44,10 +44,10 @@ struct WatcherState {
 }
 
 impl FileWatch {
-    /// Watches `path`; an error is answered if the system has no watches, and then only the slow look is
-    /// left.
+    /// Watches `path`. If file watches are unavailable, it also returns that error, and only the slow poll detects
+    /// changes.
     ///
-    /// To be called within a runtime.
+    /// Must be called within a Tokio runtime.
     pub(crate) fn new(path: &Path) -> io::Result<(Self, Option<notify::Error>)> {
         let path = std::path::absolute(path)?;
         let shared = Arc::new(WatcherState::default());
@@ -80,8 +80,8 @@ impl FileWatch {
         self.shared.changed.notify_one();
     }
 
-    /// Waits until the file may have changed and nothing more happens to it. Dropping the future may lose a
-    /// change that is under way, not one that comes later.
+    /// Waits until the file may have changed and the events have stopped. Dropping the future may lose a change that is
+    /// in progress, but not a later one.
     pub(crate) async fn changed(&mut self) {
         let unrest = async {
             self.shared.changed.notified().await;
@@ -102,7 +102,7 @@ impl FileWatch {
         let _ = self.follow();
     }
 
-    /// Watches the folders the file is in by now.
+    /// Updates the watches to the folders that now contain the files and their links.
     fn follow(&mut self) -> Result<(), notify::Error> {
         let included = self.included.iter().filter_map(|file| std::path::absolute(file).ok());
         let trail: BTreeSet<PathBuf> =
@@ -112,13 +112,14 @@ impl FileWatch {
         *self.shared.trail.lock().unwrap_or_else(PoisonError::into_inner) = trail;
         let Some(watcher) = &mut self.watcher else { return Ok(()) };
         for gone in self.folders.difference(&folders) {
-            // A folder that does not exist any more is not watched any more either.
+            // If the folder no longer exists, its watch is already gone.
             let _ = watcher.unwatch(gone);
         }
         let mut outcome = Ok(());
         let mut watched = BTreeSet::new();
         for folder in folders {
-            // Watched anew even if it was before: it may be another folder of the same name.
+            // Watch it again even if it was watched before, because the folder may have been replaced under the same
+            // name.
             match watcher.watch(&folder, RecursiveMode::NonRecursive) {
                 Ok(()) => {
                     watched.insert(folder);
@@ -140,7 +141,7 @@ impl WatcherState {
         self.changed.notify_one();
     }
 
-    /// Our own reading causes events too, and so does every other file in the folder.
+    /// Filters out the events caused by our own reads and by unrelated files in the folder.
     fn is_relevant(&self, event: &notify::Event) -> bool {
         let is_reading =
             matches!(event.kind, EventKind::Access(kind) if kind != AccessKind::Close(AccessMode::Write));
@@ -155,7 +156,8 @@ impl WatcherState {
     }
 }
 
-/// Every symbolic link on the way to what `path` names, and the file at its end, by names free of links.
+/// Every symbolic link that is followed while resolving `path`, and the final file. Their parent paths contain no
+/// links.
 fn trail(path: &Path) -> BTreeSet<PathBuf> {
     let mut entries = BTreeSet::new();
     let mut ahead = names(path);
@@ -187,7 +189,7 @@ fn trail(path: &Path) -> BTreeSet<PathBuf> {
     entries
 }
 
-/// Where an absolute path begins: with a drive, where there are drives.
+/// The root of an absolute path, including the drive on Windows.
 fn root(path: &Path) -> PathBuf {
     path.ancestors().last().unwrap_or(path).to_owned()
 }

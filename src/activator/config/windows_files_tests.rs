@@ -25,7 +25,7 @@ fn config(name: &str, bytes: &[u8]) -> Config {
     loaded.unwrap_or_else(|error| panic!("{name}: {error:?}")).config
 }
 
-/// The old product's file with this declaration, program, arguments and working folder.
+/// An `EAService.config` with this declaration, program, arguments and working directory.
 fn old(declaration: &str, program: &str, arguments: &str, folder: &str) -> String {
     format!(
         r#"{declaration}

@@ -33,17 +33,17 @@ pub struct Converted {
     pub text: String,
     /// Its format.
     pub target: Target,
-    /// What is left out or doubtful, at its line in the old file; ordered by line.
+    /// Warnings about omitted or questionable settings, with their lines in the source file; ordered by line.
     pub remarks: Vec<Fault>,
 }
 
-/// Converts the configuration in `bytes` to `target`, or without one to the other of the two formats. `path` names it
-/// in errors and determines its format as for [`load`](super::load).
+/// Converts the configuration in `bytes` to `target`. Without a target, TOML becomes XML and XML becomes TOML. `path`
+/// names the file in errors and determines its format as for [`load`](super::load).
 ///
-/// Secrets are neither needed nor resolved. The format of the sample program of 2005 is read too.
+/// Secrets are neither needed nor resolved. The format of the 2005 sample program is also accepted.
 ///
 /// # Errors
-/// As for [`load`](super::load); also for a value that the other format has no way to write.
+/// As for [`load`](super::load); also for a value that the target format cannot represent.
 pub fn convert(
     path: &Path,
     bytes: &[u8],

@@ -226,7 +226,7 @@ fn a_wildcard_of_the_ancestor_is_refused_by_its_element() {
     assert_eq!(faults, [(16, blank("Queue").as_str()), (18, blank("Schema").as_str())]);
 }
 
-/// The file with each of its lines left out, and with each pair of neighbours exchanged.
+/// Variants of the file: with each line removed, and with each pair of adjacent lines swapped.
 fn mutants(text: &str) -> impl Iterator<Item = String> {
     let lines: Vec<&str> = text.lines().collect();
     let count = lines.len();

@@ -9,7 +9,7 @@ use super::super::raw::{
 };
 use std::fmt::Write;
 
-/// The content of a file that says the same as `raw`.
+/// Returns the TOML text that is equivalent to `raw`.
 pub(super) fn write(raw: &RawConfig, report: &mut Report) -> String {
     let mut blocks = Vec::new();
     blocks.extend(section("[log]", log(&raw.log)));
@@ -88,7 +88,7 @@ fn notification(raw: &RawNotification) -> String {
     keys.extend(boolean("enabled", raw.enabled.as_ref()));
     let block = section("[[notification]]", keys).unwrap_or_default();
     let description = raw.description.as_ref().map_or("", |description| description.value.as_str());
-    // What is for people stays for people.
+    // The description is only for human readers, so it becomes a comment.
     let comment: String = description.lines().map(|line| format!("# {}\n", without_control(line))).collect();
     comment + &block
 }

@@ -9,12 +9,12 @@ use super::super::xml::NAMESPACE;
 use crate::activator::text::command_line::join_command_line;
 use std::fmt::Write;
 
-/// The most that the schema allows for `min`.
+/// The highest `min` that the schema allows.
 const MOST_MIN: u32 = 16;
-/// The first number of a notification service; they mean nothing, and this one is in every published file.
+/// The id of the first notification service. Ids have no meaning, and every published file uses this value.
 const FIRST_ID: u32 = 100;
 
-/// The content of a file that says as much as it can of `raw`, whose meaning is `config`.
+/// Returns XML text that expresses as much of `raw` as possible. `config` is the validated form of `raw`.
 pub(super) fn write(raw: &RawConfig, config: &Config, report: &mut Report) -> String {
     let mut xml = Xml { text: String::new(), report };
     xml.line(0, "<?xml version=\"1.0\" encoding=\"utf-8\"?>");
@@ -44,7 +44,8 @@ struct Xml<'a> {
 }
 
 impl Xml<'_> {
-    /// The old product takes one; this program takes several if the file asks for a lenient reading.
+    /// Microsoft's External Activator accepts only one enabled service. This program accepts several if the file
+    /// requests lenient parsing.
     fn several_services(&mut self, raw: &RawConfig) {
         let is_enabled = |one: &&RawNotification| one.enabled.as_ref().is_none_or(|enabled| enabled.value);
         if raw.notifications.iter().filter(is_enabled).count() > 1 {
@@ -155,7 +156,7 @@ impl Xml<'_> {
             LogLevel::Info => "Information",
             LogLevel::Debug | LogLevel::Trace => "Verbose",
         };
-        // Without a flag the level is the default, which need not be written down.
+        // Without a flag the default level applies, so write the flag only if a level was set.
         if raw.level.is_some() {
             self.line(3, &format!("<TraceFlag>{flag}</TraceFlag>"));
         }
@@ -218,7 +219,7 @@ impl Xml<'_> {
         text.map_or_else(String::new, |text| escaped(&text.value))
     }
 
-    /// Some characters cannot be in XML, not even escaped.
+    /// Reports characters that XML cannot contain, even when escaped.
     fn writable(&mut self, text: &Located<String>) {
         let is_bad = |c: &char| c.is_control() && !matches!(c, '\t' | '\n' | '\r') && u32::from(*c) < 0x80;
         if let Some(bad) = text.value.chars().find(|c| is_bad(c) || matches!(c, '\u{FFFE}' | '\u{FFFF}')) {
@@ -232,8 +233,8 @@ impl Xml<'_> {
     }
 }
 
-/// Text for an element or an attribute. White space other than a blank is written by number, since readers
-/// change it.
+/// Escapes text for an element or an attribute. Tabs and line breaks become character references, because XML parsers
+/// would otherwise normalize them.
 fn escaped(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     for c in text.chars() {

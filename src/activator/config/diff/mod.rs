@@ -7,12 +7,12 @@ use super::model::{Application, Config, NotificationService, QueueAddress};
 use std::collections::BTreeSet;
 use std::fmt;
 
-/// How to go over from one configuration to another.
+/// The plan for switching from one configuration to another.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct Plan {
-    /// The new configuration, with its notification services in their places.
+    /// The new configuration, with existing notification services at their previous positions.
     pub(crate) config: Config,
-    /// What is different; empty if nothing is.
+    /// The differences; empty if there are none.
     pub(crate) changes: Vec<Change>,
 }
 
@@ -22,21 +22,21 @@ pub(crate) struct Plan {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Change {
-    /// A notification service is listened on from now on: it is new, or enabled.
+    /// A notification service was added or enabled, so the activator starts listening on it.
     ServiceStarted {
         /// Its position.
         listener: usize,
         /// Its name.
         service: String,
     },
-    /// A notification service is listened on no more: it is gone, or not enabled.
+    /// A notification service was removed or disabled, so the activator stops listening on it.
     ServiceStopped {
         /// Its position.
         listener: usize,
         /// Its name.
         service: String,
     },
-    /// A notification service has another connection.
+    /// A notification service has a new connection string.
     ServiceRebound {
         /// Its position.
         listener: usize,
@@ -48,12 +48,12 @@ pub enum Change {
         /// Its name.
         app: String,
     },
-    /// An application is configured no more: what runs of it is asked to end.
+    /// An application was removed, so its running handlers are asked to exit.
     AppRemoved {
         /// Its name.
         app: String,
     },
-    /// An application is enabled or not.
+    /// An application was enabled or disabled.
     AppEnabled {
         /// Its name.
         app: String,
@@ -69,7 +69,7 @@ pub enum Change {
         /// `min` and `max` now.
         to: (u32, u32),
     },
-    /// An application is for another queue.
+    /// An application now reads a different queue.
     AppRebound {
         /// Its name.
         app: String,
@@ -78,7 +78,7 @@ pub enum Change {
         /// The queue now.
         to: QueueAddress,
     },
-    /// Other keys of an application are different; they count from its next launch on.
+    /// Other keys of an application have changed. They take effect from its next launch.
     AppChanged {
         /// Its name.
         app: String,
@@ -90,12 +90,12 @@ pub enum Change {
         /// Its name.
         app: String,
     },
-    /// Other processes of an application count as hanging, or something else is done about them.
+    /// The rules for detecting and handling an application's hung handlers have changed.
     AppHang {
         /// Its name.
         app: String,
     },
-    /// A setting is different that takes effect at the next start only.
+    /// A setting has changed that takes effect only after a restart.
     NeedsRestart {
         /// The setting.
         key: &'static str,
@@ -115,7 +115,7 @@ impl Change {
         }
     }
 
-    /// The application it is about.
+    /// The application that this change affects, if any.
     #[must_use]
     pub fn app(&self) -> Option<&str> {
         match self {
@@ -186,7 +186,7 @@ impl fmt::Display for Change {
     }
 }
 
-/// Plans the way from `old`, which is in effect, to `new`.
+/// Plans the switch from `old`, which is in effect, to `new`.
 pub(crate) fn plan(old: &Config, mut new: Config) -> Plan {
     let mut changes = Vec::new();
     new.notifications = in_their_places(&old.notifications, new.notifications);
@@ -196,10 +196,10 @@ pub(crate) fn plan(old: &Config, mut new: Config) -> Plan {
     Plan { config: new, changes }
 }
 
-/// The services of `new`, each at the position that it has in `old`.
+/// Returns the services of `new`, each at the position that it has in `old`.
 ///
-/// The same is one of that name and connection; where a name occurs with another connection, it was given
-/// another one.
+/// Services are matched by name and connection string first. The rest are matched by name alone, which means that their
+/// connection string has changed.
 fn in_their_places(old: &[NotificationService], new: Vec<NotificationService>) -> Vec<NotificationService> {
     let mut free: BTreeSet<usize> = (0..old.len()).collect();
     let mut places: Vec<Option<usize>> = vec![None; new.len()];
@@ -278,7 +278,7 @@ fn application(before: &Application, after: &Application, changes: &mut Vec<Chan
 }
 
 fn changed_keys(before: &Application, after: &Application) -> Vec<&'static str> {
-    // Named one by one, so that a new field cannot be forgotten here.
+    // List every field, so that the compiler reports a new field that is not handled here.
     let Application {
         name: _,
         enabled: _,
@@ -300,7 +300,7 @@ fn changed_keys(before: &Application, after: &Application) -> Vec<&'static str> 
         limits,
         environment,
         pass_connection,
-        // Changes of their own: they say nothing of launches.
+        // These are reported as separate changes, because they do not affect launches.
         reenable: _,
         hang: _,
     } = after;

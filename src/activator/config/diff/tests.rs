@@ -36,7 +36,7 @@ fn told(changes: &[Change]) -> Vec<String> {
     changes.iter().map(ToString::to_string).collect()
 }
 
-/// The changes of the one application when its last lines become `after`.
+/// The changes reported when the last lines of the only application change from `before` to `after`.
 fn app_changes(before: &str, after: &str) -> Vec<String> {
     let with = |more: &str| config(&format!("{}{}", service("n", "x", ""), app("a", "q", more)));
     told(&plan(&with(before), with(after)).changes)

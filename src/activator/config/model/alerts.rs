@@ -9,9 +9,9 @@ use std::path::PathBuf;
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct AlertSettings {
-    /// A program that is started for each alert. `None`, the default: none is.
+    /// A program that is started for each alert. Default `None`: no program.
     pub command: Option<AlertCommand>,
-    /// Where each alert is sent by POST. `None`, the default: nowhere.
+    /// The webhook URL to which each alert is sent by POST. Default `None`: no webhook.
     pub url: Option<AlertUrl>,
 }
 
@@ -25,13 +25,12 @@ pub struct AlertCommand {
     pub arguments: Vec<String>,
 }
 
-/// An address with `http` or `https`. It often holds a token, so neither `Debug` nor `Display` shows any of
-/// it.
+/// An `http` or `https` URL. It often holds a token, so neither `Debug` nor `Display` shows any of it.
 #[derive(Clone, PartialEq, Eq)]
 pub struct AlertUrl(pub(in crate::activator::config) String);
 
 impl AlertUrl {
-    /// The whole address, for the request only; never for a log.
+    /// The full URL. Use it only for the request, and never log it.
     #[must_use]
     pub fn expose(&self) -> &str {
         &self.0

@@ -11,21 +11,21 @@ use std::fmt;
 use std::path::PathBuf;
 use std::time::Duration;
 
-/// Grace between end signal and kill where none is given.
+/// The default time between the request to exit and the kill.
 pub(in crate::activator::config) const DEFAULT_STOP_GRACE: Duration = Duration::from_secs(30);
 
 /// One kind of handler process and the queue for which it is launched.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Application {
-    /// Unique name, for people and for `SSBROKER_APP`.
+    /// Unique name, shown to users and passed in `SSBROKER_APP`.
     pub name: String,
     /// Notifications for a disabled application are consumed and launch nothing.
     pub enabled: bool,
     /// The queue it reads.
     pub on: QueueAddress,
-    /// Whether a notification from another server than `on.server` is left alone (true) or acted on with a
-    /// warning (false, the default). True requires `on.server`.
+    /// Whether a notification from a server other than `on.server` is ignored (true) or acted on with a warning (false,
+    /// the default). True requires `on.server`.
     pub strict_server: bool,
     /// The program: an absolute path, or a bare name that is looked up on the daemon's `PATH` at each launch.
     /// Empty for kind `http`.
@@ -34,12 +34,12 @@ pub struct Application {
     pub arguments: Vec<ArgumentTemplate>,
     /// Its working folder, absolute; `None` means the daemon's own.
     pub work_dir: Option<PathBuf>,
-    /// What kind of process it is, and what belongs to that kind alone. Default [`Kind::Launch`].
+    /// The kind of handler, with the settings specific to that kind. Default [`Kind::Launch`].
     pub kind: Kind,
-    /// Processes started by the first notification while none runs; 0 means one. Never above `max`. Kept
-    /// alive only where `kind` is [`Kind::Resident`]; there it is at least 1. Default 1.
+    /// How many processes a notification starts when none is running; 0 means one. Never above `max`. This many are
+    /// kept alive only if `kind` is [`Kind::Resident`], where it is at least 1. Default 1.
     pub min: u32,
-    /// Most processes alive at one time, or most concurrent requests for kind `http`; at least 1. Default 1.
+    /// The maximum number of concurrent processes, or of concurrent requests for kind `http`; at least 1. Default 1.
     pub max: u32,
     /// The user that the process runs as. `None` (the default) is the daemon's own. Another user requires root.
     pub user: Option<Account>,
@@ -47,19 +47,19 @@ pub struct Application {
     pub group: Option<Account>,
     /// File mode creation mask, 0 to 0o777; `None` (the default) is the daemon's own.
     pub umask: Option<u32>,
-    /// The longest time that one process may run; for [`Kind::Feed`] the longest time for the answers to one message.
-    /// Never zero, never given for [`Kind::Resident`]; `None` (the default) is no limit. After it, the process is
+    /// The longest time that one process may run; for [`Kind::Feed`], the time limit for answering one message. Never
+    /// zero, and never set for [`Kind::Resident`]. `None` (the default) means no limit. On timeout, the process is
     /// asked to exit, and is killed after `stop_grace`.
     pub timeout: Option<Duration>,
     /// Time between the request to exit and the kill. Default 30 s; zero kills at once.
     pub stop_grace: Duration,
-    /// When a process counts as hanging, which is a warning, and whether it is ended then.
+    /// When a process counts as hung, which raises a warning, and whether it is then stopped.
     pub hang: Hang,
-    /// Pauses after processes that failed.
+    /// The backoff after failed processes.
     pub backoff: BackoffSettings,
     /// The maximum launch rate; `None` (the default) means no limit. Launches over the limit wait and are not lost.
     pub rate: Option<Rate>,
-    /// What one process may use.
+    /// The resource limits for each process.
     pub limits: Limits,
     /// Variables added to the handler's environment. None of them begins with `SSBROKER_`.
     pub environment: Environment,
@@ -71,7 +71,7 @@ pub struct Application {
 }
 
 impl Application {
-    /// One of which nothing is known but its name: what an earlier configuration said of it is gone.
+    /// A placeholder for an application that is no longer configured, so only its name is known.
     pub(crate) fn unconfigured(name: &str) -> Self {
         let none = String::new;
         Self {
@@ -111,7 +111,7 @@ impl Application {
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct QueueAddress {
-    /// The server's own name as its notifications give it; `None` accepts any without a warning.
+    /// The server's name as it appears in notifications. `None` accepts any server without a warning.
     pub server: Option<String>,
     /// Database of the queue.
     pub database: String,

@@ -11,20 +11,20 @@ use crate::client::Charset;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct FeedSettings {
-    /// Most messages that are received in one transaction, 1 to 1000; a batch is also limited to 16 MiB. The
+    /// The maximum number of messages received in one transaction, 1 to 1000; a batch is also limited to 16 MiB. The
     /// handler gets them one at a time. Default 50.
     pub batch: u32,
-    /// How often a message is tried before it goes to `dead_letter`, 1 to 1000. An attempt counts only if
-    /// the handler read the message, and a `retry` answer counts none. Default 3.
+    /// How many times a message is tried before it goes to `dead_letter`, 1 to 1000. An attempt counts only if the
+    /// handler read the message, and a `retry` answer does not count. Default 3.
     pub attempts: u32,
-    /// Pause before a message is tried again when the handler failed or asked for no other pause; may be
-    /// zero. Default 5 s.
+    /// The delay before a message is retried, if the handler failed or did not request a different delay; may be zero.
+    /// Default 5 s.
     pub retry: Duration,
     /// What happens to a message that has failed `attempts` times, or that the handler answers with `dead`. Default
     /// [`DeadLetter::Table`].
     pub dead_letter: DeadLetter,
-    /// Whether a dead letter also ends its conversation with an error, if that has carried no other message. A caller
-    /// that waits for a reply then gets the error instead of a timeout. Default false.
+    /// Whether dead-lettering a message also ends its conversation with an error, if the conversation has carried no
+    /// other message. A caller that waits for a reply then gets the error instead of a timeout. Default false.
     pub notify_sender: bool,
     /// Whether the handler also gets system messages (end of dialog, error, timer). Default false: the
     /// activator ends their conversation once none of its messages is unread.
@@ -46,7 +46,7 @@ pub struct FeedSettings {
     pub(crate) jobs: Option<JobSettings>,
 }
 
-/// Which of the defaults of jobs a file replaces.
+/// Which of the default job settings the configuration overrides.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct JobSettings {
     /// Whether it sets `attempts` or `retry_schedule`. Otherwise a job is retried for a day.
@@ -82,11 +82,10 @@ impl BodyEncoding {
     }
 }
 
-/// What becomes of a message that has failed permanently.
+/// What happens to a message that has failed permanently.
 ///
-/// Both choices use the dead-letter table (`sql/05-dead-letters.sql`). Without it, a conversation that has
-/// carried only this message is ended with an error. On any other conversation the feed stops and the message
-/// stays in the queue.
+/// Both choices use the dead-letter table (`sql/05-dead-letters.sql`). Without it, a conversation that has carried only
+/// this message is ended with an error. On any other conversation the feed stops and the message stays in the queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum DeadLetter {
     /// `"table"`: a row in the table of dead letters; its conversation continues.

@@ -10,9 +10,9 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Hang {
-    /// How long; `None`, written 0, is never. Default 10 min.
+    /// The time without activity. `None`, written as 0, disables the check. Default 10 min.
     pub after: Option<Duration>,
-    /// Whether it is ended then, which counts as a failure. Default false: it is warned of.
+    /// Whether a hung process is stopped, which counts as a failure. Default false: it only raises a warning.
     pub end: bool,
 }
 

@@ -8,13 +8,13 @@ use std::path::PathBuf;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LogSettings {
-    /// Least important level that is written. Default `Info`.
+    /// The minimum level to log. Default `Info`.
     pub level: LogLevel,
-    /// Form of a line. Default `Text`.
+    /// The line format. Default `Text`.
     pub format: LogFormat,
     /// File to write to, absolute; `None` (the default) is standard error.
     pub file: Option<PathBuf>,
-    /// When a new file is begun; without effect on standard error. Default `Daily`.
+    /// When to rotate the log file; has no effect on standard error. Default `Daily`.
     pub rotation: LogRotation,
     /// How many rotated files are kept, at least 1. Default 14.
     pub keep: u32,
@@ -32,14 +32,14 @@ impl Default for LogSettings {
     }
 }
 
-/// Importance of a log line.
+/// The severity of a log line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum LogLevel {
     /// Something is lost or cannot be done.
     Error,
     /// Something needs attention.
     Warn,
-    /// Launches, exits, and what else happened.
+    /// Launches, exits and other normal events.
     Info,
     /// Details for troubleshooting.
     Debug,
@@ -47,16 +47,16 @@ pub enum LogLevel {
     Trace,
 }
 
-/// Form of a log line.
+/// The format of a log line.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LogFormat {
-    /// For people.
+    /// Human-readable text.
     Text,
-    /// One JSON object a line.
+    /// One JSON object per line.
     Json,
 }
 
-/// When a new log file is begun.
+/// When the log file is rotated.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum LogRotation {
     /// At midnight, UTC.

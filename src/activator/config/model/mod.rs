@@ -36,24 +36,24 @@ use std::sync::Arc;
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Config {
-    /// The notification services to listen on, in file order. A position in this list names a listener.
+    /// The notification services to listen on, in file order. A listener is identified by its index in this list.
     pub notifications: Vec<NotificationService>,
     /// The applications to launch, in file order; their names differ, and so do their queues.
     pub applications: Vec<Arc<Application>>,
     /// How the daemon logs.
     pub log: LogSettings,
-    /// Where the daemon keeps what must survive it.
+    /// Where the daemon stores its persistent state.
     pub state: StateSettings,
-    /// Where the daemon can be measured.
+    /// Where the daemon serves metrics and health checks.
     pub metrics: MetricsSettings,
-    /// Where runs are kept besides the state folder.
+    /// Where runs are recorded in addition to the state folder.
     pub history: HistorySettings,
     /// Where alerts are sent.
     pub alerts: AlertSettings,
-    /// Whether this daemon is one of two. `None`, the default: it is alone.
+    /// The settings of the active/standby pair. Default `None`: the daemon runs alone.
     pub pair: Option<PairSettings>,
-    /// Names of the environment variables that connection strings, the address for alerts and the secrets of
-    /// HTTP endpoints are taken from. Handlers do not inherit them.
+    /// Names of the environment variables that supply connection strings, the alert URL and the secrets of HTTP
+    /// endpoints. Handlers do not inherit them.
     pub secret_variables: BTreeSet<String>,
 }
 
@@ -69,7 +69,7 @@ pub struct NotificationService {
     pub enabled: bool,
 }
 
-/// Where the daemon keeps what must survive it.
+/// Where the daemon stores its persistent state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct StateSettings {
@@ -84,16 +84,16 @@ impl Default for StateSettings {
     }
 }
 
-/// Where runs of handlers are kept besides the state folder; `[history]`.
+/// Where handler runs are recorded in addition to the state folder; `[history]`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct HistorySettings {
-    /// Name of the notification service in whose database the table `ssbroker.runs` (`sql/13-runs.sql`) is
-    /// written. `None`, the default: no table is.
+    /// Name of the notification service whose database has the table `ssbroker.runs` (`sql/13-runs.sql`). Default
+    /// `None`: runs are not written to a table.
     pub table: Option<String>,
 }
 
-/// Where the daemon can be measured; `[metrics]`.
+/// Where the daemon serves metrics and health checks; `[metrics]`.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct MetricsSettings {

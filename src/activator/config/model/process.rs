@@ -7,15 +7,15 @@ use super::http::HttpSettings;
 use std::fmt;
 use std::time::Duration;
 
-/// What kind of process an application is; `kind` in `activator.toml`.
+/// The kind of handler that an application has; `kind` in `activator.toml`.
 #[derive(Debug, Clone, PartialEq, Eq, Default)]
 pub enum Kind {
     /// `"launch"`: started by notifications; receives from the queue by itself and ends when that is empty.
     #[default]
     Launch,
-    /// `"resident"`: `min` processes (at least one) are kept alive, whether messages wait or not, and started
-    /// again after the pauses of `backoff`. A notification adds one more up to `max`, and those are not
-    /// started again.
+    /// `"resident"`: `min` processes (at least one) are kept alive even if no messages are waiting, and are restarted
+    /// with the delays in `backoff`. Each notification adds a process, up to `max`. These extra processes are not
+    /// restarted.
     Resident,
     /// `"feed"`: started by notifications; the activator receives and passes messages over standard input.
     ///
@@ -25,7 +25,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// The word for it, as in the configuration and in `SSBROKER_KIND`.
+    /// The kind's name, as used in the configuration and in `SSBROKER_KIND`.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
@@ -47,7 +47,7 @@ impl Kind {
         self.feed().is_some() && self.http().is_none()
     }
 
-    /// The settings of an application for which the activator receives: one of kind `feed` or `http`.
+    /// The feed settings for kinds `feed` and `http`, where the activator receives the messages.
     #[must_use]
     pub fn feed(&self) -> Option<&FeedSettings> {
         match self {
@@ -57,7 +57,8 @@ impl Kind {
     }
 }
 
-/// A user or a group. A text of digits is a number, anything else a name that is looked up at each launch.
+/// A user or a group. A value that has only digits is an id. Anything else is a name, which is looked up at each
+/// launch.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Account {
     /// By name.
@@ -107,13 +108,13 @@ impl Default for BackoffSettings {
     }
 }
 
-/// Most launches within a time, as in `"10/s"`.
+/// A launch rate limit, such as `"10/s"`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Rate {
     /// The number of launches, at least 1. They may all happen at once.
     pub launches: u32,
-    /// Within this time: a second, a minute or an hour.
+    /// The period: a second, a minute or an hour.
     pub per: Duration,
 }
 
@@ -121,8 +122,8 @@ pub struct Rate {
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Limits {
-    /// Private memory in bytes (RLIMIT_DATA), at least 1 MiB. Not the address space, of which run-time
-    /// environments reserve far more than they use.
+    /// Private memory in bytes (`RLIMIT_DATA`), at least 1 MiB. This does not limit the address space, because language
+    /// runtimes reserve far more of that than they use.
     pub memory: Option<u64>,
     /// Processor time in whole seconds, at least one; the system ends a process that uses more.
     pub cpu: Option<Duration>,

@@ -10,10 +10,10 @@ use std::time::Duration;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Reenable {
-    /// How long it stays off. Default 30 s.
+    /// How long the queue stays disabled. Default 30 s.
     pub after: Duration,
-    /// The most times within an hour, at least 1. Default 3. If the queue is disabled again, it stays
-    /// disabled until an administrator enables it.
+    /// The maximum number of re-enables per hour, at least 1. Default 3. If the queue is disabled again after that, it
+    /// stays disabled until an administrator enables it.
     pub at_most: u32,
 }
 

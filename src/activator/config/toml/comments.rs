@@ -27,7 +27,7 @@ fn after_string<'t>(text: &'t str, quote: &str) -> &'t str {
             escaped = true;
         } else if text[at..].starts_with(quote) {
             let after = &text[at + quote.len()..];
-            // A string in three quotes may end with quotes of its own.
+            // A triple-quoted string may end with extra quotes that are part of its content.
             return if quote.len() == 3 { after.trim_start_matches(&quote[..1]) } else { after };
         }
     }

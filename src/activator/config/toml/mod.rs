@@ -1,4 +1,4 @@
-//! Reads `activator.toml`, the native format, into the raw shape.
+//! Parses `activator.toml`, the native format, into the raw configuration.
 //!
 //! Every key is read by name and type. An unknown key is reported together with the most similar valid key.
 
@@ -21,7 +21,7 @@ use toml::de::DeTable;
 /// In a longer file only the first syntax error is reported, because the parser keeps every error in memory.
 const LONGEST_RECOVERED: usize = 64 << 10;
 
-/// Reads a whole file. `None` if it is not TOML; the report says so then.
+/// Reads a whole file. Returns `None` if it is not valid TOML; the errors are then in the report.
 pub(crate) fn read(text: &str, report: &mut Report) -> Option<RawConfig> {
     let lines = LineIndex::new(text);
     let (document, errors) = match DeTable::parse(text) {
@@ -39,16 +39,16 @@ pub(crate) fn read(text: &str, report: &mut Report) -> Option<RawConfig> {
     Some(RawConfig { has_comments: has_comments(text), ..config(&mut root, report) })
 }
 
-/// What to say of a value that is a word without quotes, as in `max = four`.
+/// The error message for a value that is an unquoted word, as in `max = four`.
 fn bare_word(text: &str, offset: usize) -> Option<String> {
     let start = text[..offset].rfind('\n').map_or(0, |newline| newline + 1);
     let (key, value) = text[start..].lines().next()?.split_once('=')?;
     let word = value.trim_start().split([' ', '\t', ',', '#', ']', '}']).next()?;
     let is_word = word.starts_with(char::is_alphabetic) && !word.contains(['"', '\'', '=']);
-    // The fault is in the value, and not behind it.
+    // The error position must be within this key's value, not after it.
     let is_there = offset >= start + key.len() && offset <= start + key.len() + 1 + value.len();
     let is_fault = is_word && is_there && !["true", "false", "inf", "nan"].contains(&word);
-    // Any other line may hold a password.
+    // Show the value only for these keys, because any other line may hold a password.
     let is_shown = ["min", "max", "keep", "kind", "level", "format", "rotation"].contains(&key.trim());
     let place = if is_shown { format!("{} = {word}: ", key.trim()) } else { String::new() };
     is_fault.then(|| format!("{place}write a number in digits, and a string in quotes"))

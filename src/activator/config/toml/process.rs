@@ -6,7 +6,7 @@ use super::super::quantity::{parse_account, parse_duration, parse_rate, parse_si
 use super::super::raw::{Located, RawBackoff, RawFeed, RawHang, RawHttp, RawKind, RawLimits, RawProcess};
 use super::table::Table;
 
-/// Takes the keys out of `app`.
+/// Reads the process keys from `app`.
 pub(super) fn read(app: &mut Table<'_>, report: &mut Report) -> RawProcess {
     let kinds = [
         ("launch", RawKind::Launch),

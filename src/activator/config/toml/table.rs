@@ -14,10 +14,10 @@ use toml::de::{DeTable, DeValue};
 pub(super) struct Table<'t> {
     content: &'t DeTable<'t>,
     lines: &'t LineIndex,
-    /// What people call this table, as in `[[app]]`.
+    /// The table's name in messages, such as `[[app]]`.
     name: String,
     line: u32,
-    /// Every key that was asked for, and so is known.
+    /// Every key that has been requested. All other keys are unknown.
     known: Vec<&'static str>,
 }
 
@@ -37,7 +37,7 @@ impl<'t> Table<'t> {
         self.content.get_key_value(key).map_or(self.line, |(key, _)| self.lines.line(key.span().start))
     }
 
-    /// What `read` finds under `key`, which must be there.
+    /// Reads `key` with `read`, and reports an error if it is missing.
     pub(super) fn required<T>(
         &mut self,
         report: &mut Report,
@@ -90,7 +90,7 @@ impl<'t> Table<'t> {
         }
     }
 
-    /// A string that `parse` makes something of, such as a duration.
+    /// A string that is converted with `parse`, such as a duration.
     pub(super) fn parsed<T>(
         &mut self,
         report: &mut Report,
@@ -124,7 +124,7 @@ impl<'t> Table<'t> {
         found.map(|(_, value)| Located { value: *value, line: text.line })
     }
 
-    /// An array of strings; an absent one is empty.
+    /// An array of strings. Empty if the key is absent.
     pub(super) fn strings(&mut self, report: &mut Report, key: &'static str) -> Vec<Located<String>> {
         let Some(value) = self.take(key) else { return Vec::new() };
         let DeValue::Array(array) = value.get_ref() else {
@@ -144,7 +144,7 @@ impl<'t> Table<'t> {
         strings
     }
 
-    /// A string, or an array of at least one string. An absent key gives none.
+    /// A string, or an array of at least one string. Empty if the key is absent.
     pub(super) fn one_or_more_strings(
         &mut self,
         report: &mut Report,
@@ -162,7 +162,7 @@ impl<'t> Table<'t> {
         }
     }
 
-    /// A table whose keys are free and whose values are strings; an absent one is empty.
+    /// A table with arbitrary keys and string values. Empty if the key is absent.
     pub(super) fn variables(
         &mut self,
         report: &mut Report,
@@ -198,7 +198,7 @@ impl<'t> Table<'t> {
         }
     }
 
-    /// The tables of an array such as `[[app]]`; an absent one is empty.
+    /// The tables of an array such as `[[app]]`. Empty if the key is absent.
     pub(super) fn tables(&mut self, report: &mut Report, key: &'static str) -> Vec<Table<'t>> {
         let Some(value) = self.take(key) else { return Vec::new() };
         let DeValue::Array(array) = value.get_ref() else {

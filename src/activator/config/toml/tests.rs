@@ -29,7 +29,7 @@ fn parsed(text: &str) -> Result<Loaded, LoadError> {
     parse(Path::new("a.toml"), Path::new("/etc/ea"), text.as_bytes(), &Nothing)
 }
 
-/// The faults of a file whose application ends with `more`, which begins on line 8.
+/// The errors of a file whose application ends with `more`, which begins on line 8.
 fn faults(more: &str) -> Vec<(u32, String)> {
     let error = parsed(&format!("{NOTIFICATION}{APP}{more}")).unwrap_err();
     error.faults().iter().map(|fault| (fault.line, fault.message.clone())).collect()

@@ -26,7 +26,7 @@ impl Judge<'_> {
     fn url(&mut self, written: &Located<String>) -> Option<AlertUrl> {
         let judged = address(&written.value).and_then(|()| {
             let resolved = resolve(&written.value, self.folder, self.resolver)?;
-            // What it says is not repeated: it may be a token.
+            // Errors do not quote the URL, because it may contain a token.
             let uri = encode_url(resolved.expose())?;
             match (uri.scheme_str(), uri.host()) {
                 (Some("http" | "https"), Some(_)) => Ok(AlertUrl(uri.to_string())),
@@ -37,7 +37,7 @@ impl Judge<'_> {
     }
 }
 
-/// An address is written out, or is one reference.
+/// Checks that the URL is either literal text or a single reference.
 fn address(written: &str) -> Result<(), String> {
     let is_one_reference = written.starts_with("${") && written.find('}') == Some(written.len() - 1);
     match written.contains("${") && !is_one_reference {

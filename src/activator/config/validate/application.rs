@@ -8,9 +8,9 @@ use super::Judge;
 use crate::activator::platform::HAS_DRIVES;
 use std::path::{Path, PathBuf};
 
-/// `min` and `max` where `activator.toml` does not give them.
+/// The default for `min` and `max` in `activator.toml`.
 const DEFAULT_CONCURRENCY: u32 = 1;
-/// The program that starts libraries of .NET.
+/// The program that runs .NET assemblies (`.dll`).
 const DOTNET: &str = "dotnet";
 /// Longest name SQL Server accepts (`sysname`), in UTF-16 units.
 const MAX_NAME: usize = 128;
@@ -92,7 +92,7 @@ impl Judge<'_> {
         }
     }
 
-    /// A name of something on the server, without quotes; matched without regard to case.
+    /// Validates the name of a server object. Names are written without quotes, and matched case-insensitively.
     fn name(&mut self, what: &str, written: Option<Located<String>>) -> Option<String> {
         let written = written?;
         if written.value.is_empty() {
@@ -132,14 +132,14 @@ impl Judge<'_> {
         self.place(place::program(&written.value, self.folder), written.line)
     }
 
-    /// A .NET library, which the program `dotnet` starts. Libraries are not looked up on `PATH`.
+    /// If `command` is a .NET assembly, returns its path for `dotnet` to run. Assemblies are not looked up on `PATH`.
     fn library(&self, command: &Path) -> Option<String> {
         let is_library = command.extension().is_some_and(|extension| extension.eq_ignore_ascii_case("dll"));
         let path = self.folder.join(command);
         path.to_str().filter(|path| is_library && !place::is_windows_absolute(path)).map(str::to_owned)
     }
 
-    /// A blank working folder means the daemon's own, as in the old product.
+    /// A blank working directory means the daemon's own, as in Microsoft's External Activator.
     fn work_dir(&mut self, written: &Located<String>) -> Option<PathBuf> {
         if written.value.is_empty() {
             return None;

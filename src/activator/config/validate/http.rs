@@ -242,7 +242,7 @@ fn parse_header(text: &str) -> Result<HeaderValue, &'static str> {
     Ok(value)
 }
 
-/// Returns the certificates, and how many of them cannot be used. Large bundles often have such ones.
+/// Returns the certificates, and how many of them are invalid. Large bundles often contain invalid ones.
 fn parse_certificates(pem: &str) -> Result<(Vec<CertificateDer<'static>>, usize), String> {
     let certificates: Vec<_> = CertificateDer::pem_slice_iter(pem.as_bytes())
         .collect::<Result<_, _>>()

@@ -24,11 +24,11 @@ use std::time::Duration;
 /// With a shorter time, a busy machine would be mistaken for a dead one. With a longer time, a pair would be pointless.
 const TAKEOVER: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(600);
 
-/// Judges `raw`; relative paths are taken from `folder`, the folder of the configuration file.
+/// Validates `raw`. Relative paths are resolved against `folder`, the folder of the configuration file.
 ///
-/// Without a resolver, as for a conversion, only the form of references is checked.
+/// Without a resolver, as for a conversion, only the syntax of references is checked.
 ///
-/// The result is to be used only if the report holds no fault afterwards.
+/// Use the result only if the report has no errors afterwards.
 pub(super) fn validate(
     raw: RawConfig,
     folder: &Path,
@@ -80,7 +80,7 @@ struct Judge<'a> {
     report: &'a mut Report,
 }
 
-/// Replaces secrets, for which only the position of their references is validated.
+/// Resolves every secret to a placeholder, so that only the placement of references is validated.
 struct Placeholder;
 
 impl Resolver for Placeholder {
@@ -94,7 +94,8 @@ impl Resolver for Placeholder {
 }
 
 impl Judge<'_> {
-    /// The old schema demands one of each; here the same is demanded of `activator.toml`.
+    /// Requires at least one notification service and one application in `activator.toml`, as the XML schema does for
+    /// `EAService.config`.
     fn something_to_do(&mut self, raw: &RawConfig) {
         if raw.format == Format::Toml && raw.notifications.is_empty() {
             self.report.fault(1, "the file lacks a [[notification]], so no notification could arrive");
@@ -111,7 +112,8 @@ impl Judge<'_> {
         }
     }
 
-    /// Our tables must be in the database of a notification service that is listened on. `key` names the setting.
+    /// Checks that `written` names an enabled notification service, whose database must hold our tables. `key` is the
+    /// setting's name for error messages.
     fn service(&mut self, key: &str, raw: &RawConfig, written: Option<&Located<String>>) -> Option<String> {
         let Located { value: name, line } = written?;
         let is_named = |one: &&RawNotification| one.name.as_ref().is_some_and(|other| other.value == *name);

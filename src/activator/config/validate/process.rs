@@ -8,10 +8,10 @@ use super::super::raw::{Located, RawBackoff, RawFeed, RawHang, RawHttp, RawKind,
 use super::Judge;
 use std::time::Duration;
 
-/// A process with less address space cannot even load its libraries.
+/// A process with less memory cannot even load its libraries.
 const LEAST_MEMORY: u64 = 1 << 20;
 
-/// How the processes of an application are kept: a part of [`Application`](super::super::model::Application).
+/// The validated process settings, which become part of an [`Application`](super::super::model::Application).
 pub(super) struct ProcessSettings {
     pub(super) kind: Kind,
     pub(super) user: Option<Account>,
@@ -26,7 +26,7 @@ pub(super) struct ProcessSettings {
 }
 
 impl Judge<'_> {
-    /// Judges `raw`, whose kind also has a say in `min`.
+    /// Validates `raw`. Also checks `min`, whose valid range depends on the kind.
     pub(super) fn process(&mut self, raw: RawProcess, min: Option<&Located<u32>>) -> ProcessSettings {
         let kind = raw.kind.as_ref().map_or(RawKind::Launch, |kind| kind.value);
         self.fits_resident(kind, raw.timeout.as_ref(), min);
@@ -146,7 +146,7 @@ impl Judge<'_> {
         let line = raw.first.as_ref().or(raw.max.as_ref()).map_or(1, |pause| pause.line);
         let first = raw.first.map(|first| first.value);
         let max = raw.max.map(|max| max.value);
-        // If only one of them is set, the other follows it.
+        // If only one of them is set, the other's default is adjusted so that `first` does not exceed `max`.
         let (first, max) = match (first, max) {
             (Some(first), None) => (first, default.max.max(first)),
             (None, Some(max)) => (default.first.min(max), max),

@@ -30,7 +30,7 @@ const RECORD: [&str; 12] = [
     "StandardErr",
 ];
 
-/// Whether `root` is that of such a file.
+/// Whether `root` is the root element of this format.
 pub(super) fn is_root(root: &Element) -> bool {
     let own = |child: &Element| matches!(child.name.as_str(), "Setup" | "ConfigurationRecord");
     root.name == "Activator" && root.namespace.is_none() && root.children.iter().any(own)
@@ -125,7 +125,7 @@ fn record(element: &Element, names: &mut HashMap<String, u32>, report: &mut Repo
     }
 }
 
-/// A record is off unless it says otherwise.
+/// A record is disabled unless its `Enabled` attribute says otherwise.
 fn enabled(element: &Element, report: &mut Report) -> Option<Located<bool>> {
     let mut enabled = Some(Located { value: false, line: element.line });
     for attribute in &element.attributes {
@@ -180,8 +180,8 @@ fn arguments(line: Located<String>) -> Vec<Located<String>> {
     words.into_iter().map(|value| Located { value, line: line.line }).collect()
 }
 
-/// The sample names programs only; an application is called after its program, the second of a kind with a
-/// number.
+/// The 2005 format has no application names, so an application is named after its program. Duplicates get a numeric
+/// suffix.
 fn name_for(command: &Located<String>, names: &mut HashMap<String, u32>) -> Located<String> {
     let file = command.value.rsplit(['/', '\\']).next().unwrap_or_default();
     let stem = file.strip_suffix(".exe").unwrap_or(file);

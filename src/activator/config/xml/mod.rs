@@ -24,8 +24,8 @@ use value::{boolean, unsigned};
 pub(crate) const NAMESPACE: &str =
     "http://schemas.microsoft.com/sqlserver/2008/10/servicebroker/externalactivator";
 
-/// The words of the processing instruction that asks for a lenient reading. The schema allows instructions
-/// anywhere, so a file that holds it is as valid as before.
+/// The words of the processing instruction that requests lenient mode. The schema allows processing instructions
+/// anywhere, so adding it keeps a file valid.
 const LENIENT: [&str; 2] = ["ssbroker", "lenient"];
 
 /// Reads a whole file. `None` if it is not XML or has a different root element; the error is then added to the report.
@@ -66,7 +66,7 @@ fn check_encoding(declared: Option<&str>, actual: Encoding, report: &mut Report)
             );
             true
         }
-        // The byte-order mark outranks the declaration, as it does for the XML reader of the old product.
+        // The byte order mark overrides the declaration, as it does in Microsoft's External Activator.
         Encoding::Utf16 | Encoding::Declared | Encoding::Named => true,
     };
     if !agrees {
@@ -231,9 +231,9 @@ fn log_settings(element: &Element, report: &mut Report) -> RawLog {
     RawLog { level, ..RawLog::default() }
 }
 
-/// The level a trace flag asks for. How levels, modules and entities combine was never documented: the most
-/// talkative level counts, and a narrower choice of modules or entities is answered with a warning, since all
-/// of them are logged.
+/// The log level that a trace flag selects. Microsoft never documented how levels, modules and entities combine. Here
+/// the most verbose level wins. A flag for a specific module or entity produces a warning, because all of them are
+/// always logged.
 fn trace_flag(element: &Element, report: &mut Report) -> Option<LogLevel> {
     let flag = string(report, element);
     let collapsed = flag.value.split_ascii_whitespace().collect::<Vec<_>>().join(" ");

@@ -26,7 +26,7 @@ impl Slot {
         Self { name, required: true, repeated: false, may_be_empty: false }
     }
 
-    /// The same place, whose element says nothing if it is empty: a lenient reading does without it.
+    /// Marks the element as one that may be empty, so lenient mode accepts a file without it.
     pub(super) fn may_be_empty(mut self) -> Self {
         self.may_be_empty = true;
         self
@@ -37,13 +37,13 @@ impl Slot {
         Self { name, required: true, repeated: true, may_be_empty: false }
     }
 
-    /// Any number of times, also never.
+    /// Any number of times, including zero.
     pub(super) fn any_number(name: &'static str) -> Self {
         Self { name, required: false, repeated: true, may_be_empty: false }
     }
 }
 
-/// The children of `parent` for each place of the sequence; everything that does not fit is reported.
+/// Returns the children of `parent` for each slot of the sequence, and reports everything that does not fit.
 pub(super) fn sequence<'a, const N: usize>(
     report: &mut Report,
     parent: &'a Element,
@@ -72,10 +72,9 @@ pub(super) fn sequence<'a, const N: usize>(
     found
 }
 
-/// The text of an element that holds nothing else, on the line where it begins.
+/// The text of a text-only element, with the line where the text begins.
 ///
-/// White space around it is dropped: none of the values may begin or end with it, and editors that indent put
-/// it there.
+/// Surrounding white space is trimmed, because no value may begin or end with it, and editors add it when indenting.
 pub(super) fn string(report: &mut Report, element: &Element) -> Located<String> {
     let [] = attributes(report, element, []);
     for child in &element.children {
@@ -120,7 +119,7 @@ fn refuse_text(report: &mut Report, parent: &Element) {
     }
 }
 
-/// Which place of the sequence `child` belongs to, if any.
+/// The index of the slot that `child` belongs to, if any.
 fn place_of(report: &mut Report, parent: &Element, child: &Element, slots: &[Slot]) -> Option<usize> {
     let place = slots.iter().position(|slot| slot.name == child.name);
     if place.is_none() {

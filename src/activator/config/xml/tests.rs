@@ -18,7 +18,7 @@ impl Resolver for Nothing {
     }
 }
 
-/// The form in which the old product's files were published, with Windows paths.
+/// A file like the published examples for Microsoft's External Activator, with Windows paths.
 fn published(filter: &str) -> String {
     format!(
         r#"<?xml version="1.0" encoding="utf-8"?>
