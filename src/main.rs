@@ -1,5 +1,5 @@
-//! The program `ssbroker`: takes arguments and environment, runs, ends with an exit code. Nothing else does
-//! any of these.
+//! The `ssbroker` program. It reads the arguments and the environment, runs the command line, and returns an exit code.
+//! No other module does any of these.
 
 use std::process::ExitCode;
 
@@ -13,8 +13,8 @@ fn main() -> ExitCode {
     cli::run_command_line(&command_line, environment).into()
 }
 
-/// A program that is linked statically crashes when the C library loads what `/etc/nsswitch.conf` names for
-/// host names. So it keeps to what is part of it: `/etc/hosts` and DNS.
+/// A statically linked program crashes when the C library loads the modules that `/etc/nsswitch.conf` lists for host
+/// names. So this restricts lookups to the built-in sources: `/etc/hosts` and DNS.
 #[cfg(all(target_env = "gnu", target_feature = "crt-static"))]
 #[expect(unsafe_code, reason = "no crate has this function of the C library")]
 fn look_up_hosts_without_modules() {
@@ -22,6 +22,6 @@ fn look_up_hosts_without_modules() {
     unsafe extern "C" {
         fn __nss_configure_lookup(database: *const c_char, services: *const c_char) -> c_int;
     }
-    // SAFETY: both are texts with a zero at their end, and there is one thread.
+    // SAFETY: both arguments are NUL-terminated strings, and no other thread is running.
     unsafe { __nss_configure_lookup(c"hosts".as_ptr(), c"files dns".as_ptr()) };
 }

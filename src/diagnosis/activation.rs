@@ -113,7 +113,7 @@ pub(super) fn switched_off(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// Stays silent where another check names why the procedure cannot start.
+/// Reports nothing if another check explains why the procedure cannot start.
 pub(super) fn fails(facts: &Facts<'_>, found: &mut Sightings) {
     for (queue, procedure) in activated(facts) {
         let Some(monitor) = facts.monitor(queue) else { continue };

@@ -1,6 +1,8 @@
-//! The table of all checks. A check is a pure function over the facts; its source says where the rule comes
-//! from: pages of the manual by their names, measured facts as M-numbers of `contributing/measured.md`, articles of
-//! the Service Broker team's blog and of rusanu.com by their titles, cases of `contributing/reports.md` as C-numbers.
+//! The table of all checks. A check is a pure function over the facts.
+//!
+//! Its `source` says where the rule comes from. It names pages of the manual, and gives the titles of articles on the
+//! Service Broker team's blog and on rusanu.com. M-numbers are measured facts in `contributing/measured.md`, and
+//! C-numbers are cases in `contributing/reports.md`.
 
 use super::facts::Facts;
 use super::finding::Severity::{self, Error, Info, Warning};
@@ -16,7 +18,7 @@ use super::{
 pub struct Check {
     /// Its name, which findings carry.
     pub id: &'static str,
-    /// How much it matters.
+    /// The severity of its findings.
     pub severity: Severity,
     /// The problem in one short sentence.
     pub summary: &'static str,

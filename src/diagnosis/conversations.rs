@@ -1,4 +1,4 @@
-//! Checks of conversations that are never ended, half ended or too many, and of the one that the user names.
+//! Checks of conversations that are never ended, half ended or too many, and of the conversation that the user names.
 
 use super::facts::{Facts, age, typed};
 use super::finding::{Sightings, Subject, with_safe_order};
@@ -105,7 +105,7 @@ pub(super) fn half_closed(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// A pool begins a second dialog in a slot if it cannot see the first, or if its scan has missed that.
+/// A pool begins a second dialog in a slot if it cannot see the first dialog, or if its scan has missed it.
 pub(super) fn doubled_slots(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.conversations("CO").filter(|it| it.is_initiator && it.extra_in_slots > 0) {
         found.add(
@@ -137,7 +137,7 @@ pub(super) fn in_error(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// The server keeps the target's side of a dialog that its initiator has sent and ended at once.
+/// The server keeps the target's endpoint of a dialog whose initiator ended it right after sending.
 pub(super) fn leaking(facts: &Facts<'_>, found: &mut Sightings) {
     let kept = |it: &&Conversations| !it.is_initiator && it.kept_for_good >= 10 * MANY;
     for it in facts.conversations("CD").filter(kept) {

@@ -6,7 +6,7 @@ use super::fix;
 use crate::client::counted;
 use crate::client::quote;
 
-/// What master and model have instead of a guid (M141).
+/// The all-zero broker identifier of master and model (M141).
 pub(super) const NO_BROKER: &str = "00000000-0000-0000-0000-000000000000";
 
 /// Whether Service Broker is disabled, and not merely inactive because the database is offline or a secondary.

@@ -1,4 +1,4 @@
-//! A snapshot with the questions that several checks ask of it.
+//! A snapshot with the queries that several checks share.
 
 use super::finding::Subject;
 use super::fix;
@@ -13,7 +13,7 @@ use crate::printable::shell_word;
 /// The contract of event notifications.
 pub(super) const EVENT_CONTRACT: &str =
     "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
-/// Ids from here on belong to objects that users made.
+/// Objects that users have created have ids from this value on.
 const FIRST_USER_ID: i32 = 65_536;
 /// `execute_as_principal_id` of EXECUTE AS OWNER.
 pub(super) const OWNER: i32 = -2;
@@ -27,19 +27,19 @@ pub(super) struct Facts<'a> {
     pub(super) seen: &'a Snapshot,
     /// The database the snapshot was taken in.
     pub(super) here: Database,
-    /// Who talks to whom.
+    /// The pairs of services that have dialogs, and the pair that the user asks about.
     pub(super) pairs: Vec<Pair<'a>>,
-    /// The activator that asks, if the snapshot is of a queue that it watches.
+    /// The activator that runs the checks, if the snapshot is of a queue that it watches.
     pub(super) watcher: Option<&'a Watcher<'a>>,
 }
 
-/// A service of this database that has begun dialogs with another one, or is asked about.
+/// An initiating service of this database and its target. The pair has dialogs, or the user asks about it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Pair<'a> {
     pub(super) from: &'a str,
     pub(super) to: &'a str,
     pub(super) contract: Option<&'a str>,
-    /// The broker that the dialogs name or have found.
+    /// The broker instance that the dialogs name or were routed to.
     pub(super) broker: Option<&'a str>,
 }
 
@@ -68,7 +68,7 @@ impl<'a> Facts<'a> {
         let asked = asked.map(|(from, to)| Pair { from, to, contract: None, broker: None });
         let mut pairs: Vec<Pair<'a>> = Vec::new();
         for pair in open.chain(held).chain(asked) {
-            // Replies and events have their own ways.
+            // Replies and event notifications have checks of their own.
             let is_plain = pair.contract != Some(EVENT_CONTRACT);
             let is_ours = self.seen.services.iter().any(|service| service.name == pair.from);
             if is_plain && is_ours && !pairs.contains(&pair) {
@@ -78,7 +78,7 @@ impl<'a> Facts<'a> {
         pairs
     }
 
-    /// Whether something that is not listed does not exist.
+    /// Whether the login sees all definitions, so that an object missing from the snapshot does not exist.
     pub(super) fn sees_all(&self) -> bool {
         self.seen.server.sees_definitions
     }
@@ -215,7 +215,7 @@ impl<'a> Facts<'a> {
         found.map_or_else(|| format!("principal {id}"), |it| it.name.clone())
     }
 
-    /// The contracts that services of that name accept, in the databases whose id passes.
+    /// The contracts that services of this name accept, in the databases for whose id `database` returns true.
     pub(super) fn accepted(&self, service: &str, database: impl Fn(i32) -> bool) -> Vec<&'a str> {
         let here = self.seen.services.iter().filter(|it| it.name == service && database(self.here.id));
         let here = here.flat_map(|it| self.seen.offers.iter().filter(|offer| offer.service == it.id));
@@ -226,13 +226,13 @@ impl<'a> Facts<'a> {
             .collect()
     }
 
-    /// Every name of a service on this server.
+    /// The names of all services on this server.
     pub(super) fn service_names(&self) -> impl Iterator<Item = &'a str> {
         let elsewhere = self.seen.elsewhere.iter().map(|it| it.service.as_str());
         self.seen.services.iter().map(|it| it.name.as_str()).chain(elsewhere)
     }
 
-    /// A service that differs from the name by upper and lower case alone.
+    /// The name of a service that differs from `name` only in case, unless a service matches exactly.
     pub(super) fn other_case(&self, name: &str) -> Option<&'a str> {
         if self.service_names().any(|it| it == name) {
             return None;
@@ -266,12 +266,13 @@ impl<'a> Facts<'a> {
         !self.seen.routes.iter().all(super::routing::is_local)
     }
 
-    /// Whether a broker is one of this server.
+    /// The database of this server that has this broker instance.
     pub(super) fn database_of(&self, broker: &str) -> Option<&'a Database> {
         self.seen.databases.iter().find(|it| it.broker.eq_ignore_ascii_case(broker))
     }
 
-    /// Whether a user has a right on a thing of that class, by itself, by a role, or as an owner of all.
+    /// Whether a user is granted a permission on any of the securables in `on`, each a class and an id. The grant can
+    /// be direct or through a role. dbo and members of db_owner have every permission.
     pub(super) fn has_right(&self, user: i32, right: &str, on: &[(i32, i32)]) -> bool {
         let roles = self.roles(user);
         let is_owner = roles.iter().any(|role| self.user(*role) == "db_owner");
@@ -282,7 +283,7 @@ impl<'a> Facts<'a> {
         user == DBO || is_owner || self.seen.permissions.iter().any(|it| granted(&it))
     }
 
-    /// A user with all its roles; everybody is in `public` (0).
+    /// The ids of a user and of all its roles. Every user is in `public` (0).
     fn roles(&self, user: i32) -> Vec<i32> {
         let mut all = vec![user, 0];
         let mut at = 0;
@@ -299,7 +300,7 @@ impl<'a> Facts<'a> {
         self.seen.conversations.iter().filter(move |it| it.state == state)
     }
 
-    /// The conversations that carry events, or ask for them, belong to the server.
+    /// Whether these conversations carry event or query notifications, which the server manages.
     pub(super) fn is_for_events(&self, it: &Conversations) -> bool {
         self.contract(it.contract).is_some_and(|name| name.contains("/SQL/Notifications/"))
     }
@@ -322,7 +323,7 @@ impl<'a> Facts<'a> {
     }
 }
 
-/// A queue as a shell takes it.
+/// The name of a queue as a shell argument.
 pub(super) fn typed(queue: &Queue) -> String {
     let is_plain = |name: &str| name.chars().all(|c| c.is_alphanumeric() || c == '_');
     match is_plain(&queue.schema) && is_plain(&queue.name) {

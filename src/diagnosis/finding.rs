@@ -1,4 +1,4 @@
-//! What a judgement says: findings, and what could not be judged.
+//! The result of a diagnosis: the findings, and what could not be checked.
 
 use serde::Serialize;
 
@@ -15,21 +15,21 @@ macro_rules! with_safe_order {
 }
 pub(super) use with_safe_order;
 
-/// How much a finding matters.
+/// The severity of a finding.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Severity {
     /// Something does not work.
     Error,
-    /// It works, and will cost or break something.
+    /// It works now, but wastes resources or will break later.
     Warning,
-    /// Worth knowing; often meant to be so.
+    /// Worth knowing, but often intentional.
     Info,
 }
 
 impl Severity {
-    /// The word for it.
+    /// The name of the severity, in lowercase.
     #[must_use]
     pub fn word(self) -> &'static str {
         match self {
@@ -40,55 +40,55 @@ impl Severity {
     }
 }
 
-/// One thing that is not as it should be.
+/// A problem that a check has found.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Finding {
-    /// What kind of thing: that of a [`Check`](super::Check), the same in every version.
+    /// The id of the [`Check`](super::Check) that found it. It is stable across versions.
     pub id: &'static str,
-    /// How much it matters.
+    /// Its severity.
     pub severity: Severity,
-    /// What it is about.
+    /// The object that it is about.
     pub subject: String,
-    /// What is wrong, in words.
+    /// A description of the problem.
     pub seen: String,
-    /// What that rests on: the columns and their values.
+    /// The evidence: the columns and their values.
     pub evidence: String,
     /// The suggested fix: a T-SQL batch, a shell command, or advice.
     pub cure: String,
 }
 
-/// Something the login does not see, so that nothing is said about it.
+/// Something that was not checked because the login cannot see it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct NotVisible {
     /// What is hidden.
     pub what: String,
-    /// The right that shows it.
+    /// The permission that is needed to see it, or another reason why it was not read.
     pub right: String,
 }
 
-/// The judgement of a snapshot.
+/// The result of running the checks on a snapshot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Diagnosis {
     /// How many checks ran.
     pub checks: usize,
-    /// What they found, the worst first.
+    /// The findings, the most severe first.
     pub findings: Vec<Finding>,
-    /// What they could not judge.
+    /// What could not be checked.
     pub not_visible: Vec<NotVisible>,
 }
 
 impl Diagnosis {
-    /// Whether something does not work.
+    /// Whether any finding is an error.
     #[must_use]
     pub fn has_errors(&self) -> bool {
         self.findings.iter().any(|finding| finding.severity == Severity::Error)
     }
 }
 
-/// What a finding is about, and which services and queues that touches: none means all of them.
+/// The subject of a finding, with the services and queues that it affects. If both are empty, it affects all.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Subject {
     pub(super) label: String,
@@ -112,7 +112,7 @@ impl Subject {
     }
 }
 
-/// One thing seen by a check, before it is known which check that was.
+/// A finding before the id and severity of its check are added.
 pub(super) struct Sighting {
     pub(super) subject: Subject,
     pub(super) seen: String,
@@ -120,7 +120,7 @@ pub(super) struct Sighting {
     pub(super) cure: String,
 }
 
-/// Collects what a check sees.
+/// Collects the findings of one check.
 #[derive(Default)]
 pub(super) struct Sightings(pub(super) Vec<Sighting>);
 

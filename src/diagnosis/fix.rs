@@ -99,7 +99,8 @@ pub(super) fn usable_master_key(facts: &Facts<'_>, database: &str) -> String {
     with_note(&in_database(database, &statements), note)
 }
 
-/// Lets the dialogs of this database into other databases of the server. `safer` names the alternative.
+/// Makes this database TRUSTWORTHY, so that its dialogs can reach other databases of the server. `safer` names the
+/// alternative.
 pub(super) fn trust(facts: &Facts<'_>, safer: &str) -> String {
     after_note(
         &format!(

@@ -4,7 +4,7 @@ use super::facts::Facts;
 use super::finding::Subject;
 use crate::client::inspect::Snapshot;
 
-/// What findings are wanted about; by default everything.
+/// Limits a diagnosis to some services or a queue. The default includes everything.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Focus {
     from: Option<String>,
@@ -13,19 +13,20 @@ pub struct Focus {
 }
 
 impl Focus {
-    /// The service that begins dialogs, the one they go to, or both.
+    /// Focuses on the initiating service, the target service, or both.
     #[must_use]
     pub fn services(from: Option<String>, to: Option<String>) -> Self {
         Self { from, to, queue: None }
     }
 
-    /// A queue with its services; `dbo.Orders` and `[dbo].[Orders]` are the same.
+    /// Focuses on a queue and its services. `dbo.Orders` and `[dbo].[Orders]` are the same.
     #[must_use]
     pub fn queue(name: &str) -> Self {
         Self { queue: Some(plain(name)), ..Self::default() }
     }
 
-    /// What is asked about and is not there, as a text that names the nearest; `None` if all is known.
+    /// An error text if the queue or the initiating service is not in the snapshot, with a similar name if there is
+    /// one. Otherwise `None`.
     #[must_use]
     pub fn unknown(&self, snapshot: &Snapshot) -> Option<String> {
         let database = snapshot.database();
@@ -56,7 +57,7 @@ impl Focus {
         Some((self.from.as_deref()?, self.to.as_deref()?))
     }
 
-    /// Which services and queues that touches.
+    /// The services and queues that the focus includes.
     pub(super) fn scope(&self, facts: &Facts<'_>) -> Scope {
         if *self == Self::default() && facts.seen.conversation.is_none() {
             return Scope(None);
@@ -87,22 +88,22 @@ impl Focus {
     }
 }
 
-/// Whether a queue is meant by a name, which may leave out the schema.
+/// Whether `name`, which may omit the schema, refers to the queue `full`.
 fn is_queue(full: &str, name: &str) -> bool {
     let full = plain(full);
     full == name || full.rsplit('.').next() == Some(name)
 }
 
-/// The name without brackets, in small letters: queues compare without case.
+/// The name without brackets and in lowercase, because queue names are compared case-insensitively.
 fn plain(name: &str) -> String {
     name.replace(['[', ']'], "").to_lowercase()
 }
 
-/// The services and queues in question; `None` is all.
+/// The services and queues in focus. `None` means all.
 pub(super) struct Scope(Option<(Vec<String>, Vec<i32>)>);
 
 impl Scope {
-    /// What touches no service and no queue in particular concerns all of them.
+    /// A subject without any particular service or queue is always included.
     pub(super) fn includes(&self, subject: &Subject) -> bool {
         let Some((services, queues)) = &self.0 else { return true };
         let is_general = subject.services.is_empty() && subject.queues.is_empty();

@@ -10,7 +10,7 @@ pub(super) struct Reason {
     pub(super) id: &'static str,
     /// The numbers of its texts in `sys.messages`, for readers of error logs.
     pub(super) numbers: &'static str,
-    /// Parts of the server's English texts; one of them is enough.
+    /// Fragments of the server's English texts. Any one of them is a match.
     phrases: &'static [&'static str],
     /// What it means.
     pub(super) means: &'static str,
@@ -38,7 +38,7 @@ const QUOTED_ERRORS: &[(&str, &str)] = &[
     ("916", "held-no-access"),
 ];
 
-/// The reasons; the first that fits counts.
+/// The reasons. The first match wins.
 const REASONS: &[Reason] = &[
     because(
         "held-owner",

@@ -31,7 +31,7 @@ pub(super) fn outdated(facts: &Facts<'_>, found: &mut Sightings) {
     );
 }
 
-/// The pump runs in db_owner, and so would a trigger on one of the tables that it writes.
+/// The pump runs as a member of db_owner, and so would a trigger on one of the tables that it writes.
 pub(super) fn foreign_control(facts: &Facts<'_>, found: &mut Sightings) {
     // Without VIEW DEFINITION, the members of db_owner are hidden.
     if facts.seen.pump_queue().is_none() || !facts.sees_all() {

@@ -11,9 +11,9 @@
 //! # Ok(()) }
 //! ```
 
-// Pure: no server, no file, no clock. `facts` answers what several checks ask, `checks` is the table, the
-// others hold the checks by subject. `routing` also serves the command that explains routes, and `watching`
-// runs the same checks for the activator.
+// Pure: no server, no file, no clock. `facts` has the queries that checks share, `checks` is the table of all checks,
+// and the other modules hold the checks by subject. `routing` also serves the command that explains routes, and
+// `watching` runs the same checks for the activator.
 
 mod activation;
 mod availability;

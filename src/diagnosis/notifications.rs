@@ -178,7 +178,7 @@ pub(super) fn broker_unknown(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// A notification with the wrong broker is reported as that: creating it again as it is would not help.
+/// Skips a notification with the wrong broker, which has its own check. Recreating it unchanged would not help.
 pub(super) fn dead(facts: &Facts<'_>, found: &mut Sightings) {
     for (it, queue) in all(facts).into_iter().filter(|_| facts.sees_all()) {
         let has_conversation = facts.seen.conversations.iter().any(|conversation| {

@@ -173,7 +173,7 @@ pub(super) fn unexplained(facts: &Facts<'_>, found: &mut Sightings) {
     held_for(None, facts, found);
 }
 
-/// C107 and C108: sent, never acknowledged.
+/// C107 and C108: messages that were sent but never acknowledged.
 pub(super) fn unacknowledged(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.held.iter().filter(|it| it.status.trim().is_empty() && it.seconds >= UNACKNOWLEDGED)
     {

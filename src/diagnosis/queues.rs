@@ -13,7 +13,7 @@ const STUCK_SECONDS: i64 = 600;
 /// This many messages make a backlog.
 const BACKLOG: i64 = 100;
 
-/// Enables a queue, after the advice that keeps it from being disabled again.
+/// The fix that enables a queue, preceded by advice on how to keep it from being disabled again.
 pub(super) fn enable(facts: &Facts<'_>, queue: &Queue) -> String {
     fix::after_note(
         &format!(

@@ -1,5 +1,5 @@
-//! Routes: missing, expired, contradicting, or leading one dialog to two places. And the transport that
-//! carries what leaves the server.
+//! Checks of routes that are missing, expired or contradictory, or that lead one dialog to two servers. Also checks of
+//! the endpoint that carries messages to other servers.
 
 use super::facts::{Facts, of_route};
 use super::finding::{Sightings, Subject};
@@ -21,7 +21,7 @@ fn is_transport(route: &Route) -> bool {
     route.address.eq_ignore_ascii_case("TRANSPORT")
 }
 
-/// Each service that routes name, once.
+/// The services that routes name, without duplicates.
 fn routed_services<'a>(facts: &Facts<'a>) -> Vec<&'a str> {
     let mut names: Vec<&str> =
         facts.seen.routes.iter().filter_map(|route| route.service.as_deref()).collect();
@@ -285,7 +285,7 @@ pub(super) fn transport_stopped(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// C107: what comes from other servers, acknowledgements included, is routed by msdb.
+/// C107: msdb routes everything that comes from other servers, including acknowledgements.
 pub(super) fn no_way_in(facts: &Facts<'_>, found: &mut Sightings) {
     let incoming = &facts.seen.incoming_routes;
     let is_read = !facts.seen.unread.iter().any(|it| it.part == "incoming_routes") && facts.sees_all();

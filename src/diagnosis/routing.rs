@@ -1,7 +1,7 @@
-//! Which route a new dialog takes, and which broker gets it (specification section 1.6).
+//! Determines which route a new dialog takes, and which broker gets it (specification section 1.6).
 //!
-//! The steps are those of the manual's page on routing. What it leaves open stays open here: a dialog that
-//! names no broker may have several to go to, and [`RouteExplanation`] lists them all.
+//! The steps follow the manual's page on routing. Where the manual leaves the choice open, so does this module: a
+//! dialog that names no broker may go to one of several, and [`RouteExplanation`] lists them all.
 
 use serde::Serialize;
 
@@ -9,11 +9,11 @@ use super::facts::Facts;
 use crate::client::inspect::Snapshot;
 use crate::client::inspect::snapshot::Route;
 
-/// What a dialog names.
+/// The target of a dialog.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wanted<'a> {
     pub(super) service: &'a str,
-    /// The broker, if the dialog names one or has found one.
+    /// The broker instance, if the dialog names one or was routed to one.
     pub(super) broker: Option<&'a str>,
 }
 
@@ -28,26 +28,26 @@ pub(super) struct Host<'a> {
     pub(super) has_service: bool,
 }
 
-/// Why these routes and no others: the first rule that has any counts.
+/// The rule that selected the routes. The first rule that matches any route wins.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum RouteRule {
-    /// They name the service and the broker that the dialog names.
+    /// The routes name the same service and broker as the dialog.
     ServiceAndBroker,
-    /// They name the service and no broker.
+    /// The routes name the service and no broker.
     Service,
-    /// They name the service and a broker each, and the dialog names none.
+    /// The routes name the service and one broker each, and the dialog names no broker.
     OneBrokerOfSeveral,
-    /// They name nothing, and are for all.
+    /// The routes name neither a service nor a broker, so they match every dialog.
     CatchAll,
-    /// There is none, but a database of this server has the broker and the service.
+    /// No route matches, but a database of this server has the broker and the service.
     NoneNeeded,
-    /// There is none.
+    /// No route matches.
     None,
 }
 
-/// What becomes of the first message of a dialog.
+/// What happens to the first message of a dialog.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
@@ -58,11 +58,11 @@ pub enum RouteEnd<'a> {
     Refused,
     /// It leaves over the network.
     Leaves,
-    /// It waits; its status is the text of this number in `sys.messages`.
+    /// It waits in the transmission queue. Its status is the text of this number in `sys.messages`.
     Waits(u16),
 }
 
-/// One broker that new dialogs may get.
+/// One broker that new dialogs may be routed to.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct RouteChoice<'a> {
@@ -70,9 +70,9 @@ pub struct RouteChoice<'a> {
     pub broker: Option<&'a str>,
     /// The routes for it, all of which are used.
     pub routes: Vec<&'a str>,
-    /// Their addresses on the network.
+    /// Their network addresses.
     pub addresses: Vec<&'a str>,
-    /// What becomes of a dialog that gets it.
+    /// What happens to a dialog that is routed to this broker.
     pub end: RouteEnd<'a>,
 }
 
@@ -82,22 +82,24 @@ pub struct RouteChoice<'a> {
 pub struct RouteExplanation<'a> {
     /// The rule that decides.
     pub rule: RouteRule,
-    /// One for each broker they may get. A dialog keeps the one it gets; its id decides, so they spread evenly.
+    /// One choice for each possible broker. A dialog stays with its broker. The dialog's id selects the broker, so
+    /// dialogs spread evenly.
     pub choices: Vec<RouteChoice<'a>>,
-    /// Routes for the service that are not looked at, since a rule before theirs has some.
+    /// Routes for the service that are ignored because an earlier rule has matched.
     pub ignored: Vec<&'a str>,
 }
 
 impl<'a> RouteExplanation<'a> {
-    /// Addresses that may lead to different servers, as far as the routes tell. The server may use all of
-    /// them for one message: then two targets handle it, and the dialog can get stuck between them.
+    /// A choice whose addresses may lead to different servers, judging by the routes. The server may use all of them
+    /// for one message. Two targets then handle the message, and the dialog can get stuck between them.
     #[must_use]
     pub fn split(&self) -> Option<&RouteChoice<'a>> {
         self.choices.iter().find(|choice| choice.broker.is_none() && choice.addresses.len() > 1)
     }
 }
 
-/// Where new dialogs from the database of a snapshot to a service go, with or without the broker they name.
+/// Explains where new dialogs from the snapshot's database to `service` go. `broker` is the broker instance that they
+/// name, if any.
 #[must_use]
 pub fn explain_route<'a>(
     snapshot: &'a Snapshot,
@@ -137,10 +139,10 @@ pub(super) fn explain<'a>(
     RouteExplanation { rule, choices, ignored }
 }
 
-/// Whether a rule is about a route.
+/// Tests whether a route matches a rule.
 type Test<'a> = &'a dyn Fn(&Route) -> bool;
 
-/// The routes of the first rule that has any.
+/// The first rule that matches any route, with the routes that it matches.
 fn matching<'a>(routes: &[&'a Route], wanted: Wanted<'_>) -> (RouteRule, Vec<&'a Route>) {
     let of_service = |route: &Route| route.service.as_deref() == Some(wanted.service);
     let is_broker = |route: &Route| match (&route.broker, wanted.broker) {
@@ -164,7 +166,7 @@ fn matching<'a>(routes: &[&'a Route], wanted: Wanted<'_>) -> (RouteRule, Vec<&'a
     (RouteRule::None, Vec::new())
 }
 
-/// The brokers that routes name, each once.
+/// The brokers that the routes name, without duplicates.
 fn brokers<'a>(routes: &[&'a Route]) -> impl Iterator<Item = Option<&'a str>> + use<'a> {
     let mut brokers: Vec<&str> = routes.iter().filter_map(|route| route.broker.as_deref()).collect();
     brokers.sort_unstable_by_key(|broker| broker.to_uppercase());
@@ -172,7 +174,7 @@ fn brokers<'a>(routes: &[&'a Route]) -> impl Iterator<Item = Option<&'a str>> + 
     brokers.into_iter().map(Some)
 }
 
-/// What becomes of a dialog that gets this broker, or of every dialog if the routes name none.
+/// What happens to a dialog that is routed to this broker, or to every dialog if the routes name no broker.
 fn choice<'a>(
     broker: Option<&'a str>,
     matching: &[&'a Route],
@@ -211,7 +213,7 @@ fn locate<'a>(hosts: &[Host<'a>], broker: Option<&str>) -> RouteEnd<'a> {
         let found = open().find(|host| host.is_home).or_else(|| open().next());
         return found.map_or(RouteEnd::Waits(9793), |host| RouteEnd::Arrives(host.database));
     }
-    // master and model share a broker of zeros, so the home database comes first.
+    // master and model share the all-zero broker identifier, so the sender's own database is preferred.
     let named = || hosts.iter().filter(|host| is_named(host, broker));
     named().find(|host| host.is_home).or_else(|| named().next()).map_or(RouteEnd::Waits(9795), reach)
 }
@@ -228,7 +230,7 @@ fn is_named(host: &Host<'_>, broker: Option<&str>) -> bool {
     broker.is_some_and(|broker| host.broker.eq_ignore_ascii_case(broker))
 }
 
-/// A mirrored route is a pair of network addresses.
+/// A route with a mirror address is never local, because both its addresses are on the network.
 pub(super) fn is_local(route: &Route) -> bool {
     route.mirror.is_none() && route.address.eq_ignore_ascii_case("LOCAL")
 }

@@ -196,7 +196,7 @@ pub(super) fn binding_case(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// The owner of a secured service must be a separate user, because a peer that maps to dbo would act as the
+/// The user of a remote service binding must be a separate user, because a peer that maps to dbo would act as the
 /// database's owner.
 pub(super) fn peer_is_owner(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts

@@ -73,7 +73,7 @@ pub(super) fn no_return_route(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// The target drops the first message of a sender whose certificate it lacks, and tells nobody.
+/// The target silently drops the first message of a sender whose certificate it lacks.
 pub(super) fn no_trusted_sender(facts: &Facts<'_>, found: &mut Sightings) {
     if !facts.has_remote_route() || facts.seen.transports.is_empty() || !facts.sees_all() {
         return;

@@ -1,4 +1,4 @@
-//! Services, contracts and message types: whether the two sides of a dialog mean the same, and who may send.
+//! Checks of services, contracts and message types: whether both sides of a dialog agree, and who may send.
 
 use super::facts::{DBO, Facts, Pair};
 use super::finding::{Sightings, Subject};
@@ -8,10 +8,10 @@ use crate::client::quote;
 
 /// Class of a service in `sys.database_permissions` (M026).
 pub(super) const SERVICE: i32 = 17;
-/// What the manual prints where the server has `http:`.
+/// The prefix of system names as the manual prints it. The server uses `http:`.
 const WITH_S: &str = "https://schemas.microsoft.com/SQL/";
 
-/// The ways of a pair that end in a service of this server.
+/// The pairs whose dialogs arrive in a database of this server, each with the id of that database.
 fn arriving<'a>(facts: &Facts<'a>) -> Vec<(Pair<'a>, i32)> {
     let mut all = Vec::new();
     for pair in &facts.pairs {
@@ -23,7 +23,7 @@ fn arriving<'a>(facts: &Facts<'a>) -> Vec<(Pair<'a>, i32)> {
     all
 }
 
-/// The server does not find a service whose broker is disabled either, but that service exists.
+/// The server also fails to find a service whose broker is disabled. That service exists, so it is not reported here.
 pub(super) fn target_missing(facts: &Facts<'_>, found: &mut Sightings) {
     for pair in facts.pairs.iter().filter(|_| facts.sees_neighbours()) {
         let way = facts.way_to(pair.to, pair.broker);
@@ -141,7 +141,7 @@ pub(super) fn secure_scheme(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-/// What of the three kinds users have made.
+/// The names of all message types, contracts and services in the snapshot, each with its kind.
 fn names<'a>(facts: &Facts<'a>) -> impl Iterator<Item = (&'static str, &'a str)> {
     let types = facts.seen.message_types.iter().map(|it| ("message type", it.name.as_str()));
     let contracts = facts.seen.contracts.iter().map(|it| ("contract", it.name.as_str()));

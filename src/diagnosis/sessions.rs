@@ -12,7 +12,7 @@ use crate::client::inspect::snapshot::{Queue, Session};
 const BLOCKED_SECONDS: i64 = 10;
 /// An open RECEIVE is reported after this many seconds.
 const UNCOMMITTED_SECONDS: i64 = 20;
-/// Statements that wait for conversation group locks, as `sys.dm_exec_requests.command` begins.
+/// The statements that wait for conversation group locks, as prefixes of `sys.dm_exec_requests.command`.
 const BROKER_COMMANDS: [&str; 5] =
     ["SEND", "RECEIVE", "END CONVERSATION", "GET CONVERSATION", "MOVE CONVERSATION"];
 
@@ -197,7 +197,7 @@ fn wait_evidence(waiter: &Session) -> String {
     )
 }
 
-/// A session with what helps to find its program.
+/// Describes a session with its login, host and program, so that the user can find it.
 fn described(facts: &Facts<'_>, id: i32) -> String {
     let details =
         session(facts, id).map(|it| [("login", &it.login), ("host", &it.host), ("program", &it.program)]);

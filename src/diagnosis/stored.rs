@@ -11,7 +11,7 @@ use crate::printable::shell_word;
 const OVERDUE_SECONDS: i64 = 60;
 /// A snapshot counts this many rows of the dead-letter table.
 const COUNTED_DEAD_LETTERS: i64 = 1_000;
-/// Follows a command that lists dead letters.
+/// The advice that follows a command that lists dead letters.
 const REQUEUE: &str = "This shows why each message failed. Fix the handler, then use ssbroker dlq requeue.";
 
 /// `name` is quoted.

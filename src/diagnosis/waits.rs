@@ -1,4 +1,4 @@
-//! What the server's broker threads wait for: which wait types are healthy, and which mean trouble.
+//! Checks of Service Broker's wait statistics: which values are healthy, and which indicate a problem.
 
 use serde::Serialize;
 
@@ -12,14 +12,14 @@ use crate::client::inspect::snapshot::Wait;
 pub struct WaitType {
     /// Its name.
     pub name: &'static str,
-    /// What is waited for.
+    /// What the thread waits for.
     pub means: &'static str,
-    /// What is healthy.
+    /// The values that are normal.
     pub healthy: &'static str,
-    /// From this average of milliseconds on it means trouble.
+    /// An average wait of at least this many milliseconds indicates a problem.
     #[serde(skip)]
     slow: Option<i64>,
-    /// More waits than these mean trouble.
+    /// More than this many waits indicate a problem.
     #[serde(skip)]
     often: Option<i64>,
 }
@@ -34,7 +34,7 @@ const fn wait(
     WaitType { name, means, healthy, slow, often }
 }
 
-/// The wait types that the team of Service Broker has explained.
+/// The wait types that the Service Broker team has explained.
 pub const WAIT_TYPES: &[WaitType] = &[
     wait(
         "BROKER_CONNECTION_RECEIVE_TASK",
@@ -80,7 +80,7 @@ pub const WAIT_TYPES: &[WaitType] = &[
     ),
 ];
 
-/// What is known of a wait type.
+/// Looks up a wait type by name.
 fn known(name: &str) -> Option<&'static WaitType> {
     WAIT_TYPES.iter().find(|it| it.name == name)
 }

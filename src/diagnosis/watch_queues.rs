@@ -1,7 +1,8 @@
-//! The consumers of watches, as `ssbroker.watch_states` shows them to a login that cannot read their queues or ssbroker's
-//! tables.
+//! Checks of the consumers of watches, as `ssbroker.watch_states` shows them to a login that cannot read their queues
+//! or ssbroker's tables.
 //!
-//! Each function completes a check of all queues, and reports only the queues for which that has found nothing.
+//! Each function supplements a general check of all queues, and reports only the queues for which that check has found
+//! nothing.
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
@@ -11,13 +12,13 @@ use crate::client::inspect::snapshot::WatchQueue;
 use crate::client::{WATCH_SCHEMA, counted, quote};
 use crate::printable::shell_word;
 
-/// Follows a command that lists the dead letters of a watch.
+/// The advice that follows a command that lists the dead letters of a watch.
 pub(super) const REQUEUE_EVENTS: &str = "This shows why each event failed. Fix the handler, then use ssbroker dlq requeue. \
      The events then arrive late, so a copy must compare their seq. If it does not, or if you delete them, also run ssbroker \
      watch reload.";
 /// An event counts as unread after this many seconds.
 const UNREAD_SECONDS: i64 = 600;
-/// The same if the server has notified an activator, which has not begun to read.
+/// The shorter limit that applies if the server has notified an activator that has not begun to read.
 const NOTIFIED_SECONDS: i64 = 60;
 
 fn unreported<'a>(facts: &Facts<'a>, found: &Sightings) -> Vec<&'a WatchQueue> {
@@ -34,7 +35,7 @@ fn quoted(queue: &WatchQueue) -> String {
     shell_word(format!("{}.{}", quote(WATCH_SCHEMA), quote(&queue.name)))
 }
 
-/// Unlike other queues, this one fills by itself, so its age counts whatever is meant to read it.
+/// Unlike other queues, a watch's queue fills by itself. So old events are reported regardless of how it is read.
 pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
     for it in unreported(facts, found) {
         let queue = facts.queues().find(|queue| queue.id == it.id);

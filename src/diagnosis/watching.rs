@@ -31,7 +31,7 @@ const OF_APPLICATION: &[(&str, &str)] = &[
     ("objects-outdated", "objects-outdated"),
 ];
 
-/// The same for a notification service and its queue.
+/// The checks for a notification service and its queue, each with the id under which the activator reports it.
 const OF_NOTIFICATION_SERVICE: &[(&str, &str)] = &[
     ("database-offline", "database-offline"),
     ("broker-disabled", "broker-disabled"),
@@ -91,7 +91,7 @@ impl Watcher<'_> {
     /// Checks an application's queue.
     pub(crate) fn check_application(&self, snapshot: &Snapshot) -> Vec<Finding> {
         let mut findings = self.run(OF_APPLICATION, snapshot);
-        // One warning stands for every reason why the queue's watch is stale.
+        // A single warning covers all the reasons why the queue's watch is stale.
         findings.extend(self.run(&STALE_WATCH.map(|id| (id, "watch-stale")), snapshot).into_iter().take(1));
         findings
     }

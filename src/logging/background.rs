@@ -21,7 +21,7 @@ enum Entry {
         text: Vec<u8>,
         dropped_before: u64,
     },
-    /// Asks for an answer when the earlier lines are written.
+    /// Requests an acknowledgement once the earlier lines are written.
     Flush(mpsc::Sender<()>),
 }
 

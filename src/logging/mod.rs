@@ -1,5 +1,4 @@
-//! Sets up logging for the program: where lines go, in which form, from which level on. A library never calls
-//! this.
+//! Sets up the program's logging: destination, format and level. Library code never calls this.
 
 mod background;
 
@@ -33,7 +32,7 @@ pub fn start(settings: &LogSettings) -> Result<(), InitError> {
     Ok(())
 }
 
-/// The same for a service, whose work must not wait for the log. Keep the guard until the process exits.
+/// Like `start`, but for a service, whose work must not block on the log. Keep the guard until the process exits.
 pub(crate) fn start_in_background(settings: &LogSettings) -> io::Result<FlushGuard> {
     let (queue, guard) = background::spawn(open(settings).map_err(io_error)?)?;
     install(settings, queue);
@@ -77,7 +76,7 @@ fn install(settings: &LogSettings, output: impl Write + Send + 'static) {
     };
 }
 
-/// Warnings and errors for the event log of the system, where this process has one.
+/// A layer that writes warnings and errors to the system's event log, if this process has one.
 fn events<S>() -> Option<impl Layer<S>>
 where
     S: tracing::Subscriber + for<'a> LookupSpan<'a>,
@@ -86,7 +85,7 @@ where
     platform::has_event_log().then(|| lines.with_writer(EventLog.with_max_level(Level::WARN)))
 }
 
-/// Makes an event of each line.
+/// Writes each line as one entry of the event log.
 #[derive(Clone, Copy)]
 struct EventLog;
 
@@ -116,7 +115,7 @@ impl Write for EventWriter {
     }
 }
 
-/// The driver logs every error of the server at ERROR, also those that are handled; so it is left out.
+/// The driver logs every server error at ERROR, including those that are handled, so its logging is disabled.
 fn filter(level: LogLevel) -> EnvFilter {
     let level = match level {
         LogLevel::Error => "error",
@@ -125,8 +124,8 @@ fn filter(level: LogLevel) -> EnvFilter {
         LogLevel::Debug => "debug",
         LogLevel::Trace => "trace",
     };
-    // hyper_util logs parts of secret URLs. notify logs each write to a log file beside the configuration, which is
-    // another write.
+    // hyper_util logs parts of secret URLs. notify logs each write to a log file next to the configuration, and logging
+    // that causes another write.
     EnvFilter::new(format!("{level},tiberius=off,hyper_util=off,notify=off"))
 }
 
@@ -138,8 +137,8 @@ fn rotation(rotation: LogRotation) -> Rotation {
     }
 }
 
-/// Writes lines, each of them whole: one that a full disk has cut does not begin the next one, and those that
-/// are lost are counted.
+/// Writes whole lines. After a partial write, such as on a full disk, the next line still starts on a new line. Lost
+/// lines are counted.
 struct WholeLines<W> {
     output: W,
     format: LogFormat,
@@ -163,7 +162,7 @@ impl<W: Write> WholeLines<W> {
         }
     }
 
-    /// Writes all of it, or as much as goes.
+    /// Writes as much of `text` as possible, and tracks whether the output ends within a line.
     fn put(&mut self, text: &[u8]) -> io::Result<()> {
         let mut rest = text;
         while !rest.is_empty() {
@@ -194,7 +193,7 @@ impl<W: Write> WholeLines<W> {
 
     fn notice(&self) -> String {
         let mut time = String::new();
-        // A clock that cannot be read leaves the place empty.
+        // If the clock cannot be read, the timestamp stays empty.
         let _ = SystemTime.format_time(&mut Writer::new(&mut time));
         let message = format!("{} lines of this log could not be written and are lost", self.lost);
         match self.format {
@@ -223,7 +222,7 @@ mod tests {
     use super::{LogFormat, WholeLines};
     use std::io::{self, Write};
 
-    /// A disk with room for so many bytes.
+    /// A simulated disk with `room` free bytes.
     struct Disk {
         written: Vec<u8>,
         room: usize,

@@ -1,8 +1,8 @@
 //! Makes text safe to print: control characters become escapes such as `\u001b`.
 //!
-//! Names, bodies, reasons and the output of handlers are other people's text. Printed raw, their control
-//! characters could move the cursor, change colours or reorder a line. The escapes are those of JSON, so
-//! compact JSON stays valid and keeps its meaning.
+//! Names, bodies, reasons and the output of handlers are untrusted text. Printed raw, their control characters could
+//! move the cursor, change colours or reorder a line. The escapes are those of JSON, so compact JSON stays valid and
+//! keeps its meaning.
 
 use std::borrow::Cow;
 
@@ -18,7 +18,7 @@ pub(crate) fn lines(text: &str) -> Cow<'_, str> {
     escape(text, |rest| rest.starts_with(['\n', '\t']) || rest.starts_with("\r\n"))
 }
 
-/// `is_kept` gets the text from a control character on.
+/// `is_kept` receives the rest of the text from a control character on, and returns whether to leave that unescaped.
 fn escape(text: &str, is_kept: impl Fn(&str) -> bool) -> Cow<'_, str> {
     let (mut escaped, mut copied) = (String::new(), 0);
     for (at, control) in text.match_indices(is_control).filter(|(at, _)| !is_kept(&text[*at..])) {

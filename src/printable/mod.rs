@@ -1,4 +1,5 @@
-//! Other people's text in our output: escaped for terminals and logs, and quoted for suggested shell commands.
+//! Makes untrusted text safe in our output: escapes it for terminals and logs, and quotes it for suggested shell
+//! commands.
 
 #[cfg(feature = "cli")]
 mod escape;

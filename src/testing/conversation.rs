@@ -1,4 +1,4 @@
-//! The other side of a handler under test: sends it a message, and finds out what has arrived where.
+//! The peer of a handler under test. It sends the handler a message, and collects the resulting messages.
 
 use super::handled::SentMessage;
 use crate::client::{
@@ -60,7 +60,7 @@ pub(super) async fn deliver(broker: &Broker, service: &str, message_type: &str, 
     ))
 }
 
-/// What has arrived at the sender's side of a conversation.
+/// The messages that have arrived at the sender's side of a conversation.
 pub(super) async fn answers(broker: &Broker, initiator: ConversationHandle) -> Result<Vec<Message>> {
     broker.peek(QueueName::new(QUEUE)?, Some(initiator), i32::MAX.unsigned_abs()).await
 }

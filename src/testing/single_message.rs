@@ -22,7 +22,7 @@ struct OneCall<H> {
     has_left_queue: bool,
 }
 
-/// Has `handler` handle the only message of a conversation, and leaves nothing of it in the queue.
+/// Runs `handler` on the only message of a conversation, and removes the message from the queue afterwards.
 pub(super) async fn handle(
     broker: &Broker,
     queue: QueueName,

@@ -17,12 +17,12 @@ use crate::diagnosis::watching::Watcher;
 use serde::Serialize;
 use std::fmt;
 
-/// How much something found matters.
+/// The severity of a finding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum Severity {
-    /// The activator works without it; what is lost is said.
+    /// The activator still works, with the limitation that the finding describes.
     Warning,
     /// Something does not work until it is fixed.
     Fault,
@@ -32,19 +32,19 @@ pub enum Severity {
     Unreachable,
 }
 
-/// One thing that is not as it should be.
+/// A problem that the check has found.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct LiveFinding {
-    /// How much it matters.
+    /// Its severity.
     pub severity: Severity,
     /// The application or notification service it is about.
     pub subject: String,
-    /// What kind of thing it is; the same text for the same kind.
+    /// A stable identifier for the kind of problem.
     pub id: &'static str,
     /// What is wrong.
     pub text: String,
-    /// What helps, often as T-SQL.
+    /// The suggested fix, often as T-SQL.
     pub cure: String,
 }
 
@@ -69,7 +69,7 @@ pub async fn check_live(config: &Config) -> Vec<LiveFinding> {
     [servers, endpoints].concat()
 }
 
-/// The same without the endpoints.
+/// Like `check_live`, but without checking the HTTP endpoints.
 pub(crate) async fn check_servers(config: &Config) -> Vec<LiveFinding> {
     let (placed, sessions) = (vec![false; config.applications.len()], SessionsOfPoll::default());
     let mut check = Check { config, findings: Vec::new(), placed, sessions };
@@ -82,10 +82,10 @@ pub(crate) async fn check_servers(config: &Config) -> Vec<LiveFinding> {
     check.findings
 }
 
-/// Tables that a feature cannot do without.
+/// The severity and extra text for tables that a feature requires.
 const NEEDED: (Severity, &str) = (Severity::Fault, "");
 
-/// Where tables are looked for, and for whom.
+/// The database and login with which tables are checked, and the subject of the findings.
 #[derive(Clone, Copy)]
 struct TableScope<'a> {
     subject: &'a str,
@@ -98,7 +98,7 @@ struct Check<'a> {
     findings: Vec<LiveFinding>,
     /// Whether the queue of the application at the same position was found anywhere.
     placed: Vec<bool>,
-    /// Those of the server that is being checked.
+    /// The sessions of the server that is being checked.
     sessions: SessionsOfPoll,
 }
 
@@ -242,7 +242,7 @@ impl Check<'_> {
         }
     }
 
-    /// What the activator needs to receive for a handler, and to put failed messages aside.
+    /// Checks the tables that the activator needs to receive for a handler and to dead-letter failed messages.
     async fn feed(
         &mut self,
         service: &NotificationService,
@@ -293,7 +293,8 @@ impl Check<'_> {
         }
     }
 
-    /// Whether tables of ours are as they have to be. `lost` says what follows from a missing one.
+    /// Checks that ssbroker's tables exist and have the expected definition. `lost` describes the effect of a missing
+    /// table.
     async fn tables(
         &mut self,
         broker: &Broker,
@@ -336,7 +337,7 @@ impl Check<'_> {
         );
     }
 
-    /// Applications whose database is on no server that could be asked.
+    /// Reports the applications whose database is on none of the servers, unless a server was unreachable.
     fn nowhere(&mut self) {
         if self.findings.iter().any(|found| found.severity == Severity::Unreachable) {
             return;

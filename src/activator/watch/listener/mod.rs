@@ -26,15 +26,15 @@ use std::time::{Duration, Instant};
 use tokio_util::sync::CancellationToken;
 use uuid::Uuid;
 
-/// Pauses while the server cannot be reached.
+/// The backoff while the server is unreachable.
 const UNREACHABLE: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
 /// The backoff for errors that an operator must fix.
 const REFUSED: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(30));
 /// A receive that has not failed for this long is assumed to work.
 const SETTLED: Duration = Duration::from_secs(1);
-/// Most notifications in one transaction.
+/// The maximum number of notifications in one RECEIVE.
 const BATCH: u32 = 32;
-/// The most notifications in one transaction.
+/// A transaction takes no further batch once it holds this many notifications.
 const IN_ONE_TRANSACTION: usize = 256;
 
 /// The task of one notification service.
@@ -48,25 +48,25 @@ pub(crate) struct Listener {
     events: EventSender,
     stop: CancellationToken,
     health: Health,
-    /// When a foreign message was last seen on the queue, for as long as that makes the listener poll.
+    /// When a foreign message was last seen on the queue. While this is set, the listener polls instead of waiting.
     foreign_seen: Option<Instant>,
 }
 
 /// The listener was stopped.
 struct Stopped;
 
-/// Why waiting or polling has come to an end.
+/// Why waiting or polling has ended.
 #[derive(Debug, PartialEq, Eq)]
 enum Turn {
     Stopped,
-    /// From waiting to polling, or back.
+    /// The listener switches from waiting to polling, or back.
     Switch,
 }
 
 /// The outcome of a batch.
 #[derive(Debug, PartialEq, Eq)]
 enum Delivered {
-    /// It is committed.
+    /// The batch is committed.
     All,
     /// The batch held a foreign message, and was returned to the queue.
     Nothing,
@@ -110,7 +110,7 @@ impl Listener {
         }
     }
 
-    /// From connecting to the first failure.
+    /// Connects and listens until the listener is stopped or fails.
     async fn listen(&mut self) -> client::Result<Stopped> {
         let Some(opened) = self.stop.run_until_cancelled(self.open()).await else { return Ok(Stopped) };
         let (mut receiver, queue) = opened?;
@@ -144,7 +144,7 @@ impl Listener {
             }
             tokio::select! {
                 () = stop.cancelled() => return Ok(Turn::Stopped),
-                // Nothing is lost: what comes meanwhile is for the next call.
+                // Cancelling the receive loses nothing: the next call gets any message that arrives meanwhile.
                 Ok(()) = connectivity.changed() => self.show(&connectivity.borrow_and_update()),
                 next = receiver.next() => batch = Some(next?),
             }
@@ -158,12 +158,11 @@ impl Listener {
         Ok((receiver, queue))
     }
 
-    /// Acts on every message and commits. Whatever fails before the commit gives the messages back, and they
-    /// come again.
+    /// Acts on every message and commits. Any failure before the commit returns the messages to the queue.
     ///
-    /// Each queue's notifications are a conversation group of their own, and a commit waits for the disk. So
-    /// all that are ready share one. Mostly there is a single one, whose process starts sooner if the question for
-    /// more comes after it.
+    /// Each queue's notifications are a conversation group of their own, and a commit waits for the disk. So all ready
+    /// groups share one commit. Usually there is only one group, so it is acted on before the next RECEIVE, which
+    /// starts its process sooner.
     async fn deliver(&mut self, mut batch: Batch, queue: &QueueName) -> client::Result<Delivered> {
         let services = self.board.service_names();
         let (mut outcomes, mut ended, mut is_first) = (Vec::new(), Vec::new(), true);
@@ -197,8 +196,7 @@ impl Listener {
             messages = batch.receive_more().await?;
         }
         try_join_all(outcomes).await.map_err(not_handled)?;
-        // Should it fail now, the same notifications come again and launch, at worst, a handler that finds
-        // nothing to do.
+        // If the commit fails, the notifications are redelivered. At worst that launches a handler that finds no work.
         batch.commit().await.map(|()| Delivered::All)
     }
 
@@ -279,7 +277,7 @@ fn not_handled(cause: impl std::error::Error + Send + Sync + 'static) -> Error {
     Error::new(ErrorKind::Handler, "a notification is returned to its queue").with_cause(cause)
 }
 
-/// A random number from 0 to 1, so that many activators do not come back at the same moment.
+/// A random number from 0 to 1, so that many activators do not reconnect at the same moment.
 fn jitter() -> f64 {
     f64::from(Uuid::new_v4().as_fields().0) / f64::from(u32::MAX)
 }

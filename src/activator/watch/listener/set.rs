@@ -1,4 +1,4 @@
-//! The listeners of all notification services: each can be started and stopped by itself, and all together.
+//! The listeners of all notification services. They can be started and stopped individually, or stopped together.
 
 use super::Listener;
 use crate::activator::config::Config;
@@ -15,7 +15,7 @@ use std::time::Duration;
 use tokio::task::{JoinError, JoinSet};
 use tokio_util::sync::CancellationToken;
 
-/// How long the listeners may take to commit what is in their hands when everything else has stopped.
+/// How long the listeners may take to commit their in-flight notifications after everything else has stopped.
 const PATIENCE: Duration = Duration::from_secs(2);
 
 /// The listener tasks. Dropping this stops them all, and their in-flight messages are delivered again.
@@ -38,7 +38,7 @@ impl fmt::Debug for Listeners {
 }
 
 impl Listeners {
-    /// None so far; what they hear goes to `events`, and how they do to `board`.
+    /// Creates an empty set. The listeners send notifications to `events`, and report their state to `board`.
     pub(crate) fn new(
         config: Arc<Config>,
         events: EventSender,
@@ -56,7 +56,7 @@ impl Listeners {
         }
     }
 
-    /// Listens on `service`, the one at position `index`; instead of the former one there, if any.
+    /// Starts listening on `service` at position `index`, replacing any earlier listener there.
     pub(crate) fn start(&mut self, index: usize, service: &str, link: Link) {
         self.stop(index);
         let stop = self.all.child_token();
@@ -72,12 +72,11 @@ impl Listeners {
             stop.clone(),
         ));
         self.stops.insert(index, stop);
-        // Those that have ended since are not kept for ever.
+        // Remove the tasks that have ended, so that they do not accumulate.
         while self.tasks.try_join_next().is_some() {}
     }
 
-    /// Listens no more on the service at position `index`. What is in the listener's hands is brought to its
-    /// end.
+    /// Stops listening on the service at position `index`. The listener finishes its batch in flight.
     pub(crate) fn stop(&mut self, index: usize) {
         if let Some(stop) = self.stops.remove(&index) {
             stop.cancel();
@@ -101,15 +100,14 @@ impl Listeners {
         self.reconcilers.looks()
     }
 
-    /// Listens no more. What is not received any more stays on its queue, for another activator or the next
-    /// start.
+    /// Stops all listeners. Unread notifications stay on their queues for another activator or the next start.
     pub(crate) fn stop_all(&mut self) {
         self.all.cancel();
         self.reconcilers.stop_all();
     }
 
-    /// Lets the listeners commit what they have. One that does not come to an end is dropped: its
-    /// notification comes again.
+    /// Lets the listeners commit their batches in flight. A listener that does not finish in time is dropped, and its
+    /// notifications are redelivered.
     pub(crate) async fn finish(mut self) {
         self.stop_all();
         let all = async { while self.tasks.join_next().await.is_some() {} };

@@ -17,7 +17,7 @@ const REST: u32 = 10;
 const QUIET: Duration = Duration::from_secs(15);
 
 impl Listener {
-    /// Notes a message for `service` that is not ours, and raises the warning.
+    /// Records a foreign message for `service`, and raises the warning.
     pub(super) fn found_foreign(&mut self, queue: &QueueName, service: &str, message_type: &str) {
         self.foreign_seen = Some(Instant::now());
         let found = findings::shared_queue(queue, service, message_type);

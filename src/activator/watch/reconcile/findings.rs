@@ -13,7 +13,7 @@ use crate::client::{QueueName, QueueState, ServiceState};
 use crate::diagnosis::Finding;
 use crate::diagnosis::watching::Watcher;
 
-/// The contract of event notifications, byte by byte.
+/// The exact name of the contract of event notifications.
 pub(crate) const CONTRACT: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
 /// The warnings that explain why no notification arrives.
 const EXPLAIN_SILENCE: [&str; 8] = [
@@ -37,7 +37,7 @@ pub(crate) fn missing_queue(on: &QueueAddress, nearest: Option<&str>) -> Found {
     }
 }
 
-/// The server does not show one queue, for a reason that need not be that of any other.
+/// The warning for a queue that cannot be polled, for a reason that may not affect other queues.
 pub(crate) fn unseen(on: &QueueAddress, reason: &str) -> Found {
     Found {
         id: "queue-unseen",
@@ -56,7 +56,7 @@ pub(crate) fn of_queue(
     watcher.check_application(snapshot).into_iter().map(warning).chain(rights::missing(on, state)).collect()
 }
 
-/// Whether a finding of [`of_queue`] is a standing warning. The others describe a set-up that works, so only
+/// Whether a finding of [`of_queue`] is shown as a status warning. The others describe a set-up that works, so only
 /// `check --live` mentions them.
 pub(super) fn is_standing(found: &Found, watcher: &Watcher<'_>) -> bool {
     match found.id {
@@ -165,7 +165,7 @@ pub(super) fn in_schema(on: &QueueAddress) -> String {
     format!("{}.{}", bracketed(&on.schema), bracketed(&on.queue))
 }
 
-/// A quoted identifier, for statements a person is shown.
+/// Quotes an identifier for statements that are shown to the user.
 pub(crate) fn bracketed(name: &str) -> String {
     format!("[{}]", name.replace(']', "]]"))
 }

@@ -15,7 +15,7 @@ pub(crate) fn on() -> QueueAddress {
     QueueAddress { server: None, database: "Sales".into(), schema: "dbo".into(), queue: "Orders".into() }
 }
 
-/// A queue with which everything is well.
+/// A healthy queue.
 pub(crate) fn queue() -> QueueState {
     let database = DatabaseState {
         server_name: "S".into(),

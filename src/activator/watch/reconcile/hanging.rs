@@ -10,22 +10,22 @@ use crate::activator::monitoring::status::{Silence, Work};
 use crate::client::{MonitorState, QueueState};
 use std::time::{Duration, Instant};
 
-/// Ages are in whole seconds, so the same message may seem this much younger at another look.
+/// Ages are in whole seconds, so the same message may seem this much younger at another poll.
 const TOLERANCE: Duration = Duration::from_secs(2);
 
-/// The messages of one queue, from look to look.
+/// Tracks the waiting messages of one queue across polls.
 #[derive(Debug, Default)]
 pub(super) struct Backlog {
     last: Option<Waiting>,
-    /// Since when messages wait and none was taken.
+    /// Since when messages have been waiting without any being received.
     unread_since: Option<Instant>,
 }
 
-/// What one look showed of the messages that wait.
+/// The waiting messages as one poll saw them.
 #[derive(Debug, Clone, Copy)]
 struct Waiting {
     depth: Option<u64>,
-    /// When the oldest of them came.
+    /// When the oldest of them arrived.
     oldest: Option<Instant>,
 }
 
@@ -92,7 +92,7 @@ pub(super) fn hanging(
     processes.iter().filter_map(idle).filter(|(_, idle)| *idle >= after).collect()
 }
 
-/// The warning that names them.
+/// The warning that names the hanging processes.
 pub(super) fn found(on: &QueueAddress, settings: Hang, hanging: &[(Silence, Duration)]) -> Option<Found> {
     let pids: Vec<String> = hanging.iter().map(|(process, _)| process.pid.to_string()).collect();
     let first = pids.first()?;

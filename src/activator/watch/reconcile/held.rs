@@ -41,7 +41,7 @@ impl Held {
             return Ok(None);
         }
         let mut locked = count_locked(broker, queue, state).await?;
-        // A message that was committed between the counts looks like a locked one, but not twice.
+        // A message that was committed between the counts looks locked, so count again to rule that out.
         if locked > Some(0)
             && let Some(state) = broker.inspect_queue(queue).await?
         {

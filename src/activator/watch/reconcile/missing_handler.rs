@@ -1,26 +1,26 @@
-//! When a handler is started without a notification.
+//! Decides when a handler is started without a notification.
 //!
 //! Pure: it takes the observations, the number of processes and the time, and returns the next step.
 //!
 //! SQL Server notifies once, and not again until a RECEIVE runs. So a lost notification, or a handler that exits
 //! without receiving, strands messages. This module starts a handler when messages have waited longer than a
-//! notification takes, without a process of ours or a sign of another reader. A handler that exits without progress
-//! is restarted with exponential backoff.
+//! notification takes, without a process of ours or a sign of another reader. A handler that exits without progress is
+//! restarted with exponential backoff.
 
 use crate::activator::monitoring::status::Handlers;
 use crate::client::MonitorState;
 use std::time::{Duration, Instant};
 
-/// How long a notification may take before it counts as lost, or another activator to react.
+/// How long to wait for a notification before it counts as lost, or for another activator to react.
 const PATIENCE: Duration = Duration::from_millis(700);
 /// How long to wait for the server's own timer while a reader is active. It notifies after five seconds
 /// (specification 5.2).
 const READING: Duration = Duration::from_secs(8);
-/// Pauses after handlers that ended without receiving.
+/// The backoff after handlers that exited without receiving.
 const FIRST_PAUSE: Duration = Duration::from_secs(1);
 const LONGEST_PAUSE: Duration = Duration::from_secs(60);
-/// The same if the login cannot see whether a RECEIVE ran. Messages may only have arrived faster than they were
-/// taken.
+/// The longest backoff if the login cannot see whether a RECEIVE ran. It is short because messages may simply have
+/// arrived faster than they were received.
 const LONGEST_BLIND_PAUSE: Duration = Duration::from_secs(5);
 
 /// The result of polling a queue. A field is `None` if the login may not see it.
@@ -32,29 +32,29 @@ pub(super) struct Look {
     pub(super) monitor: Option<Option<MonitorState>>,
 }
 
-/// What follows from it.
+/// The action that a poll calls for.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum NextStep {
-    /// Nothing.
+    /// No action is needed.
     Fine,
-    /// To be looked at again at this time at the latest.
+    /// Poll again no later than this time.
     LookAgain(Instant),
-    /// A handler is to be started.
+    /// Start a handler.
     Launch,
 }
 
-/// Judges one queue.
+/// Detects that one queue lacks a handler.
 #[derive(Debug, Clone, Default)]
 pub(super) struct MissingHandler {
-    /// Since when messages wait and no process of ours runs.
+    /// Since when messages have been waiting while none of our processes runs.
     waiting_since: Option<Instant>,
     not_before: Option<Instant>,
-    /// Launches that were judged already.
+    /// The number of launches that have already been evaluated.
     launches: u64,
     futile: u32,
-    /// When the last process of ours was seen to have ended: for a while the one who reads was that one.
+    /// When our last process was seen to have exited. For a while afterwards, signs of a reader are attributed to it.
     ended_at: Option<Instant>,
-    /// Whether messages were found for which no notification came, and nothing better is known since.
+    /// Whether messages were found for which no notification came. Reset when no message waits.
     lost: bool,
     /// Whether this daemon has just taken over from its peer. The peer's handlers are gone and its notifications will
     /// not come again, so no other reader is about to start.
@@ -68,7 +68,7 @@ impl MissingHandler {
         Self { launches, has_taken_over, ..Self::default() }
     }
 
-    /// Whether there is anything to look at while these processes run.
+    /// Whether the queue needs polling: no process is running or pending, and the application is not paused.
     pub(super) fn is_idle(handlers: Handlers) -> bool {
         handlers.running == 0 && !handlers.pending && !handlers.paused
     }
@@ -103,7 +103,7 @@ impl MissingHandler {
         NextStep::Launch
     }
 
-    /// How many handlers in a row ended and left the messages, without one RECEIVE as far as can be seen.
+    /// How many handlers in a row exited and left messages, without any RECEIVE that the login could see.
     pub(super) fn futile(&self) -> u32 {
         self.futile
     }
@@ -113,7 +113,7 @@ impl MissingHandler {
         self.lost
     }
 
-    /// Nothing waits, so nothing is held against anybody.
+    /// Resets the backoff and the warnings, because no message waits.
     fn rest(&mut self) {
         *self = Self { launches: self.launches, ended_at: self.ended_at, ..Self::default() };
     }
@@ -121,7 +121,7 @@ impl MissingHandler {
     /// Our last process has exited. If messages wait, it may have made no progress.
     fn ended(&mut self, look: &Look, now: Instant) {
         let longest = match look.monitor {
-            // Only RECEIVE leads from there to any other state.
+            // The monitor leaves NOTIFIED only through a RECEIVE, so the handler has not received.
             Some(Some(MonitorState::Notified)) => LONGEST_PAUSE,
             Some(_) => {
                 (self.futile, self.not_before) = (0, None);
@@ -238,7 +238,7 @@ mod tests {
         }
         assert_eq!(pauses[..3], [FIRST_PAUSE, FIRST_PAUSE * 2, FIRST_PAUSE * 4]);
         assert_eq!(pauses[10], LONGEST_PAUSE);
-        // It receives at last: everything is forgotten.
+        // Once a handler receives, the backoff is reset.
         judge.judge(&look(true, MonitorState::ReceivesOccurring), handlers(0, 12), now);
         assert_eq!((judge.futile(), judge.not_before), (0, None));
     }

@@ -2,8 +2,8 @@
 //!
 //! One task for each notification service, which uses that service's connection and no other. It polls as follows:
 //!
-//! - *sweep*, every second while something is idle: one request for all queues without a process, which asks
-//!   for the first row that can be received and never counts. What it finds is judged by the pure
+//! - *sweep*, every second while an application is idle: one request for all queues without a process, which asks
+//!   for the first row that can be received and never counts rows. Its results are evaluated by the pure
 //!   [`missing_handler`].
 //! - *full poll*, at start, once a minute, after an outage, and for each status request: the settings, permissions,
 //!   depth, age, monitor and event notifications of each queue. The pure [`findings`] turn them into warnings.
@@ -64,7 +64,7 @@ const MIN_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// Time to the next attempt after a failure.
 const RETRY: Duration = Duration::from_secs(3);
 
-/// What the task of one notification service works with.
+/// The inputs and handles of the reconciler of one notification service.
 #[derive(Debug, Clone)]
 pub(crate) struct Parts {
     /// Position of the service in the configuration.
@@ -99,7 +99,7 @@ struct Reconciler {
     parts: Parts,
     queues: Vec<Watched>,
     full_look_at: Instant,
-    /// When the last full look was taken.
+    /// When the last full poll ran.
     looked_at: Instant,
     health: Health,
     stored: StoredPoll,
@@ -125,7 +125,7 @@ impl Reconciler {
         reconciler
     }
 
-    /// Takes over the configuration; what is known of a queue that stays is kept.
+    /// Applies the current configuration. A queue that remains keeps its state.
     fn configure(&mut self) {
         let config = Arc::clone(&self.parts.config.borrow_and_update());
         let mut before = std::mem::take(&mut self.queues);
@@ -201,7 +201,7 @@ impl Reconciler {
         Ok(next.min(self.full_look_at).min(self.stored.poll(broker, &self.parts, &self.queues).await?))
     }
 
-    /// A process that hangs is to be found in time.
+    /// Moves the next full poll forward, so that a hanging process is found in time.
     fn look_sooner_at_those_that_run(&mut self) {
         let pauses = self.queues.iter().filter_map(Watched::longest_pause);
         if let Some(pause) = pauses.min() {
@@ -239,7 +239,7 @@ impl Reconciler {
 
     async fn look_at_service(&self, broker: &Broker, service: &str) -> client::Result<()> {
         let Some(state) = broker.inspect_service(&ServiceName::new(service)?).await? else {
-            // The listener says that it cannot work, and why.
+            // The listener already reports the missing service.
             self.parts.board.look_at_service(self.parts.index, None, Vec::new());
             return Ok(());
         };
@@ -306,10 +306,10 @@ impl Reconciler {
             NextStep::Launch => {
                 let Some(target) = queue.target.clone() else { return Ok(far) };
                 let event = Event::Reconcile { listener: self.parts.index, target };
-                // A loop that has ended needs nothing more; a receipt is of no use, since the next look
-                // shows.
+                // Sending fails only if the event loop has ended. No receipt is needed, because the next poll shows the
+                // result.
                 let _ = self.parts.events.send(event, Until::Safe).await.map(drop);
-                // Why no notification came is looked for now.
+                // Run a full poll soon, to find out why no notification came.
                 self.full_look_at = self.full_look_at.min(Instant::now() + SWEEP);
                 Ok(far)
             }

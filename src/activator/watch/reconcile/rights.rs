@@ -17,7 +17,7 @@ pub(super) fn missing(on: &QueueAddress, state: &QueueState) -> Vec<Found> {
     rights.into_iter().map(|right| one(on, &state.database, right)).collect()
 }
 
-/// Which it is, and what is lost without it.
+/// The warning for one missing permission, with its effect.
 fn one(on: &QueueAddress, database: &DatabaseState, right: Right) -> Found {
     let (login, queue) = (bracketed(&database.login), in_schema(on));
     let in_database = format!("USE {};", bracketed(&database.database));
@@ -73,7 +73,7 @@ pub(crate) fn no_alter(on: &QueueAddress, state: &QueueState) -> Found {
     }
 }
 
-/// A queue that is to be received from for a handler, by a login that may not.
+/// The warning for a queue that the activator must receive from, with a login that lacks RECEIVE on it.
 pub(crate) fn no_receive(on: &QueueAddress, state: &QueueState) -> Found {
     let login = &state.database.login;
     let (database, bracketed_login) = (bracketed(&on.database), bracketed(login));

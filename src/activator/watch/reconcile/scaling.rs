@@ -15,7 +15,7 @@ use crate::activator::tasks::beat;
 use crate::client::{self, Broker};
 use std::time::{Duration, Instant};
 
-/// Another handler is started each time that every poll has found a ready message for this long.
+/// Another handler is started whenever all polls during this time have found a ready message.
 const BEHIND: Duration = Duration::from_secs(2);
 /// A feed is checked this often for [`GROWING`] after its number of handlers has changed.
 const WHILE_GROWING: Duration = Duration::from_millis(200);
@@ -59,7 +59,7 @@ impl Scaling {
 }
 
 impl Watched {
-    /// Polls the queue if it has handlers and room for more. Returns when to do that again.
+    /// Polls the queue if it has handlers but fewer than `max`. Returns when to poll it again.
     pub(super) async fn scale(&mut self, broker: &Broker, parts: &Parts) -> client::Result<Option<Instant>> {
         if self.app.kind.has_feed_handlers() {
             return self.scale_feed(broker, parts).await;

@@ -16,9 +16,9 @@ use std::time::{Duration, Instant};
 use fastrand::Rng;
 
 const APPS: [&str; 3] = ["max = 1", "min = 2\nmax = 3", "min = 0\nmax = 2"];
-/// How fine the world's time is.
+/// The time step of the simulation.
 const STEP: Duration = Duration::from_millis(50);
-/// Time between two sweeps, as the reconciler has it.
+/// The time between two sweeps, as in the reconciler.
 const SWEEP: Duration = Duration::from_secs(1);
 /// The server's own timer while receives occur.
 const SERVER_TIMER: Duration = Duration::from_secs(5);
@@ -41,7 +41,7 @@ struct Queue {
     others_until: Instant,
 }
 
-/// A process. One that is futile ends without a RECEIVE.
+/// A simulated process. If `is_futile` is set, it exits without a RECEIVE.
 struct Handler {
     app: usize,
     is_futile: bool,
@@ -200,7 +200,7 @@ impl World {
     fn end(&mut self, launch: LaunchId) {
         let app = self.handlers.remove(&launch).unwrap().app;
         self.handle(Event::Exited { launch, outcome: Outcome::Code(0) });
-        // The reconciler is woken by every change about processes.
+        // Every change to the processes wakes the reconciler.
         self.queues[app].look_at = self.now;
     }
 
@@ -274,7 +274,7 @@ impl World {
         );
     }
 
-    /// From now on nothing fails; in the end every message is read.
+    /// Stops injecting failures, and checks that every message is eventually read.
     fn settle(&mut self) {
         self.is_unkind = false;
         for _ in 0..4_000 {

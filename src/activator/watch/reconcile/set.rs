@@ -26,7 +26,7 @@ pub(crate) struct Reconcilers {
 }
 
 impl Reconcilers {
-    /// None so far; what they find goes to `board` and `events`.
+    /// Creates an empty set. The reconcilers report to `board` and `events`.
     pub(crate) fn new(
         config: Arc<Config>,
         board: Board,
@@ -53,7 +53,7 @@ impl Reconcilers {
         };
         let (look, requests) = mpsc::channel(1);
         self.looks.add(index, look);
-        // The former one stops with its guard.
+        // Dropping the guard of an earlier reconciler stops it.
         self.stops.insert(index, stop.drop_guard());
         self.tasks.spawn(super::run(parts, requests));
         while self.tasks.try_join_next().is_some() {}
@@ -71,7 +71,7 @@ impl Reconcilers {
         self.stops.clear();
     }
 
-    /// Takes over a new configuration.
+    /// Passes a new configuration to the reconcilers.
     pub(crate) fn configure(&self, config: Arc<Config>) {
         self.config.send_replace(config);
     }

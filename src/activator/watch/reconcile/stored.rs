@@ -68,7 +68,7 @@ impl StoredPoll {
         Ok(self.due_at)
     }
 
-    /// An error that concerns only this database is logged once, and leaves what is known as it is.
+    /// An error that concerns only this database is logged once, and the last known counts are kept.
     async fn poll_database(
         &mut self,
         broker: &Broker,
@@ -105,7 +105,7 @@ impl StoredPoll {
             let is_wanted = app.kind.feed().is_some() && stored.has_due(name) && queue.is_idle(&parts.board);
             if let Some(target) = queue.target.clone().filter(|_| is_wanted) {
                 let event = Event::Reconcile { listener: parts.index, target };
-                // A loop that has ended needs nothing more, and the next poll shows whether a row is left.
+                // Sending fails only if the event loop has ended. The next poll shows whether a row is left.
                 let _ = parts.events.send(event, Until::Safe).await.map(drop);
             }
         }

@@ -18,15 +18,15 @@ use crate::activator::watch::reenabling::Decision;
 use crate::client::{Broker, Error, QueueState, Visible};
 use std::time::{Duration, Instant, SystemTime};
 
-/// How long the server's word may take that it has switched a queue off; an off queue without it is a
-/// person's doing.
+/// How long to wait for the BROKER_QUEUE_DISABLED event of a disabled queue. Without that event, an operator is assumed
+/// to have disabled the queue.
 const TOLD_WITHIN: Duration = Duration::from_secs(5);
 
-/// What came of it.
+/// The warnings and the next poll time that result from handling a queue's enabled state.
 #[derive(Debug, Default)]
 pub(super) struct Attended {
     pub(super) found: Vec<Found>,
-    /// When to look again at the latest.
+    /// The latest time for the next poll.
     pub(super) look_at: Option<Instant>,
 }
 
@@ -112,7 +112,7 @@ impl Watched {
         match broker.enable_queue(&self.location).await {
             Ok(()) => {
                 parts.board.reenabled(app);
-                // What waits in it is to be found, and its warnings are to go.
+                // Poll again immediately, to find its waiting messages and to clear its warnings.
                 Attended::at(Instant::now())
             }
             Err(error) => {
@@ -125,7 +125,7 @@ impl Watched {
     }
 }
 
-/// For an hour after it was re-enabled.
+/// The warning that is shown for an hour after a queue was re-enabled.
 fn recently(parts: &Parts, target: &Target, settings: Reenable) -> Option<Found> {
     let times = parts.reenabling.recent(&parts.link.address(), target, Instant::now());
     let last = SystemTime::UNIX_EPOCH + Duration::from_millis(*times.last()?);

@@ -23,7 +23,7 @@ use crate::diagnosis::watching::Watcher;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-/// A queue that is looked at.
+/// A queue that is polled.
 #[derive(Debug)]
 pub(super) struct Watched {
     pub(super) app: Arc<Application>,
@@ -37,11 +37,11 @@ pub(super) struct Watched {
     backlog: Backlog,
     held: Held,
     can_select: bool,
-    /// Whether the login could enter the queue's database at the last look.
+    /// Whether the login could access the queue's database at the last poll.
     is_accessible: bool,
-    /// The queue's database and number, where its monitor may be seen.
+    /// The queue's database and `object_id`, if the login can see its monitor.
     monitor: Option<(String, i32)>,
-    /// Since when it is seen to be off.
+    /// When a poll first found the queue disabled.
     pub(super) off_since: Option<Instant>,
 }
 
@@ -76,7 +76,7 @@ impl Watched {
         has_processes && self.target.is_some() && MissingHandler::is_idle(board.handlers(&self.app.name))
     }
 
-    /// Whether it may be asked for messages.
+    /// Whether the login may SELECT from the queue.
     pub(super) fn is_readable(&self) -> bool {
         self.can_select
     }
@@ -86,7 +86,8 @@ impl Watched {
         self.target.as_ref().filter(|_| self.is_accessible).map(|target| target.database.as_str())
     }
 
-    /// Adds the state of the monitor to what a sweep saw, where that says anything and may be seen.
+    /// Adds the state of the queue monitor to the result of a sweep, if messages may be waiting and the login can see
+    /// the monitor.
     pub(super) async fn see(&self, ready: Option<bool>, broker: &Broker) -> client::Result<Look> {
         let mut look = Look { ready, monitor: None };
         if let (true, Some((database, id))) = (ready != Some(false), &self.monitor) {
@@ -154,7 +155,7 @@ impl Watched {
         self.app.hang.after.and_then(|after| i64::try_from(after.as_secs()).ok()).unwrap_or(i64::MAX)
     }
 
-    /// Finds processes that hang, and has them ended where that is wanted.
+    /// Finds hanging processes, and asks the supervisor to stop them if `hang.end` is set.
     async fn attend_to_hanging(&mut self, parts: &Parts, state: &QueueState) -> Option<Found> {
         let now = Instant::now();
         let unread_since = self.backlog.see(state, now);
@@ -163,7 +164,7 @@ impl Watched {
         let found = hanging::found(&self.app.on, self.app.hang, &hanging)?;
         for (process, _) in hanging.iter().filter(|_| self.app.hang.end) {
             let event = Event::Unfit { launch: process.launch, reason: found.text.clone() };
-            // A loop that has ended has asked every process to end.
+            // Sending fails only if the event loop has ended, and then every process has been asked to exit.
             let _ = parts.events.send(event, Until::Safe).await.map(drop);
         }
         let running = parts.board.handlers(&self.app.name).running;
@@ -182,13 +183,13 @@ impl Watched {
         let _ = parts.events.send(event, Until::Safe).await.map(drop);
     }
 
-    /// How long it may be left alone, so that a hanging process or a held message is found in time.
+    /// The longest time between full polls that still finds a hanging process or a held message in time.
     pub(super) fn longest_pause(&self) -> Option<Duration> {
         self.app.hang.after.map(|after| after / 2)
     }
 
-    /// An application that names a server is looked at there; elsewhere only if no listener is on that
-    /// server, and never if it insists.
+    /// Whether to skip this queue because its application names another server. That is the case with `strict_server`,
+    /// or if the queue was found on the named server.
     fn belongs_elsewhere(&self, parts: &Parts, server: &str) -> bool {
         let Some(wanted) = &self.app.on.server else { return false };
         let is_other = wanted.to_lowercase() != server.to_lowercase();
@@ -200,11 +201,11 @@ impl Watched {
         parts.board.look(parts.index, &self.app.name, None, nothing(), Vec::new());
     }
 
-    /// Handles a queue that the server cannot show now. The other queues are still polled. Returns when to poll this
-    /// one again.
+    /// Handles a queue that cannot be polled now. The other queues are still polled. Returns when to poll this one
+    /// again.
     ///
     /// # Errors
-    /// The same one, if it says nothing of a single queue: the server does not answer, or is about to leave.
+    /// Returns `error` if it concerns the whole connection: the server does not respond, or is failing over.
     pub(super) fn set_aside(&mut self, parts: &Parts, error: Error) -> client::Result<Instant> {
         if !concerns_only(&self.app.on.database, parts.link.options().database(), &error) {
             return Err(error);
@@ -244,7 +245,7 @@ pub(crate) async fn missing_queue(broker: &Broker, app: &Application) -> client:
     Ok(findings::missing_queue(&app.on, nearest(&wanted, names.iter().map(String::as_str))))
 }
 
-/// What is shown.
+/// The status of a queue, for the board.
 fn status(state: &QueueState, to: &Watcher<'_>) -> QueueStatus {
     let monitor = state.monitor.as_ref().known();
     let monitor =

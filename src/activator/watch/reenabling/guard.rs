@@ -8,14 +8,14 @@
 use crate::activator::config::Reenable;
 use serde::{Deserialize, Serialize};
 
-/// What is counted within.
+/// The window within which re-enabling is counted, in milliseconds.
 pub(super) const HOUR: u64 = 3_600_000;
 
-/// What is known of one queue.
+/// The re-enabling state of one queue.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub(super) struct Guard {
-    /// When the server said that it switched the queue off, if it was not seen on since.
+    /// When the server reported that it disabled the queue, unless the queue has been seen enabled since.
     told: Option<u64>,
     /// When it was re-enabled within the last hour, oldest first.
     switched_on: Vec<u64>,
@@ -23,10 +23,10 @@ pub(super) struct Guard {
     gave_up: bool,
 }
 
-/// What is to be done about a queue that is off.
+/// What to do about a disabled queue.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Decision {
-    /// Nothing: the server has not said that it switched it off, so a person may have.
+    /// Do nothing: the server has not reported that it disabled the queue, so an operator may have done it.
     Untold,
     /// Nothing to do: it has been re-enabled this time, or that is in progress.
     InHand,
@@ -36,13 +36,13 @@ pub(crate) enum Decision {
     SwitchOn(usize),
     /// Do nothing until an operator enables the queue. `is_news` is set the first time.
     GaveUp {
-        /// Whether it was decided now.
+        /// Whether the limit was reached just now.
         is_news: bool,
     },
 }
 
 impl Guard {
-    /// The server says that it has switched the queue off.
+    /// Records the server's report that it has disabled the queue.
     pub(super) fn told(&mut self, now: u64) {
         self.told = Some(now);
     }
@@ -59,7 +59,7 @@ impl Guard {
         }
     }
 
-    /// Decides for a queue that is off.
+    /// Decides what to do about the disabled queue.
     pub(super) fn decide(&mut self, settings: Reenable, now: u64) -> Decision {
         self.forget_before(now.saturating_sub(HOUR));
         if self.gave_up {

@@ -21,18 +21,18 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
-/// The queues.
+/// The re-enabling state of all queues.
 #[derive(Debug, Clone)]
 pub(crate) struct Reenabling {
     clock: Clock,
     state: Arc<Mutex<State>>,
 }
 
-/// The wall clock as it was read once, and the time since then.
+/// One reading of the wall clock, from which later times are derived with the monotonic clock.
 #[derive(Debug, Clone, Copy)]
 struct Clock {
     read_at: Instant,
-    /// What it showed, in milliseconds since 1970.
+    /// The reading, in milliseconds since 1970.
     shown: u64,
 }
 
@@ -63,7 +63,7 @@ impl Reenabling {
         Self { clock, state: Arc::new(Mutex::new(State { path, guards })) }
     }
 
-    /// The server at this address says that it has switched a queue off.
+    /// Records that the server at this address has reported a disabled queue.
     pub(crate) fn told(&self, server: &str, queue: &Target, now: Instant) {
         self.change(server, queue, |guard| guard.told(self.clock.at(now)));
     }
@@ -93,7 +93,7 @@ impl Reenabling {
         state.guards.get(&key(server, queue)).map(|guard| guard.recent(now)).unwrap_or_default()
     }
 
-    /// The moment of a decision to wait.
+    /// Converts the time in a `Decision::Wait` to an `Instant`.
     pub(crate) fn time_of(&self, moment: u64) -> Instant {
         self.clock.read_at + Duration::from_millis(moment.saturating_sub(self.clock.shown))
     }
@@ -126,7 +126,7 @@ impl Clock {
 }
 
 impl State {
-    /// Short enough to be waited for. What cannot be written holds until the end of this daemon.
+    /// Writes the file synchronously, because it is small. If that fails, the state lasts only until this daemon exits.
     fn write(&self) {
         if let Err(error) = self.try_write() {
             let path = self.path.display();
@@ -142,7 +142,7 @@ impl State {
     }
 }
 
-/// Names of queues are compared without case, as those of applications are.
+/// Queue names are compared case-insensitively, like application names.
 fn key(server: &str, queue: &Target) -> String {
     format!("{server}/{}.{}.{}", queue.database, queue.schema, queue.queue).to_lowercase()
 }
@@ -191,7 +191,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (start, after) = (Instant::now(), Duration::from_secs(30));
         let (settings, orders) = (Reenable { after, at_most: 1 }, queue("Orders"));
-        // Of the wall clock only this reading counts, here one that is years off.
+        // Only this one reading of the wall clock is used. Here it is years off.
         let shown = SystemTime::UNIX_EPOCH + Duration::from_secs(86_400);
         let reenabling = Reenabling::open(folder.path(), start, shown);
         let told_at = start + Duration::from_secs(5);
