@@ -68,7 +68,7 @@ impl<'a> Facts<'a> {
         let asked = asked.map(|(from, to)| Pair { from, to, contract: None, broker: None });
         let mut pairs: Vec<Pair<'a>> = Vec::new();
         for pair in open.chain(held).chain(asked) {
-            // Replies and event notifications have checks of their own.
+            // Skip event notifications, which have their own checks, and senders that are not in this database.
             let is_plain = pair.contract != Some(EVENT_CONTRACT);
             let is_ours = self.seen.services.iter().any(|service| service.name == pair.from);
             if is_plain && is_ours && !pairs.contains(&pair) {
