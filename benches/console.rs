@@ -1,5 +1,5 @@
-//! How long the console's pages take beside many messages, queues or dead letters, and beside a tenth of them.
-//! `cargo bench --bench console`.
+//! Measures the console's page times with many messages, queues or dead letters, and with a tenth as many. `cargo bench
+//! --bench console`.
 //!
 //! The emulator runs in this process, and the console in its own. The exit code is 1 if a target is missed.
 #![allow(clippy::print_stdout, reason = "printing the numbers is what this program is for")]
@@ -15,8 +15,8 @@ use tokio::net::TcpStream;
 use tokio::process::Command;
 
 const SAMPLES: usize = 21;
-/// A page may take this long, or three times as long as beside a tenth. The list of dead letters may only take
-/// twice as long.
+/// A page may take this long, or three times as long as with a tenth of the load. The list of dead letters may only
+/// take twice as long.
 const QUICK: Duration = Duration::from_millis(200);
 
 const OBJECTS: &str = "CREATE QUEUE web; CREATE SERVICE web ON QUEUE web;
@@ -32,7 +32,7 @@ const PAGES: [&str; 7] = [
     "/watches",
 ];
 
-/// What there is much of, how much, and a batch that adds 100 of it. `{n}` is the number of the batch.
+/// Each load: its name, its size, and a batch that adds 100 items. `{n}` is the number of the batch.
 const LOADS: [(&str, usize, &str); 3] = [
     (
         "messages",

@@ -1,8 +1,8 @@
-//! What it costs to have a handler fed by the activator instead of writing it with the library: requests and time per message.
+//! Compares a feed-mode handler with a library worker: requests and time per message.
 //!
-//! The same messages go through a [`Worker`](ssbroker::client::Worker) in this process, and through an activator whose handler
-//! (this program again) reads lines and answers them. Requests are counted by the embedded broker, so they do not depend on the
-//! machine; times are of one run each, worth their ratio. `cargo bench --bench feed`.
+//! The same messages go through a [`Worker`](ssbroker::client::Worker) in this process, and through an activator whose
+//! handler (this program again) reads lines and answers them. The emulator counts the requests, so they do not depend
+//! on the machine. The times come from one run each, so only their ratio is meaningful. `cargo bench --bench feed`.
 #![allow(clippy::print_stdout, reason = "printing the numbers is what this program is for")]
 
 use std::error::Error;
@@ -57,10 +57,10 @@ async fn main() -> Outcome {
     Ok(())
 }
 
-/// The handler that is fed: answers each message with its own body.
+/// The feed-mode handler. It answers each message with its own body.
 fn handle_lines() -> Outcome {
     let mut answers = std::io::stdout().lock();
-    // The first line says what is fed.
+    // Skip the first line, which describes the feed.
     for line in std::io::stdin().lock().lines().skip(1) {
         let message: serde_json::Value = serde_json::from_str(&line?)?;
         let reply = serde_json::json!({ "type": "//b/answer", "body": message["body"] });
@@ -71,7 +71,7 @@ fn handle_lines() -> Outcome {
     Ok(())
 }
 
-/// What it took to have every message answered.
+/// The time and requests needed to answer every message.
 struct Cost {
     seconds: f64,
     requests: u64,
@@ -165,7 +165,7 @@ impl Stage {
         Cost { seconds: begun.elapsed().as_secs_f64(), requests: self.requests() - before - looks }
     }
 
-    /// Waits until every message is answered; says how often it looked.
+    /// Waits until every message is answered. Returns the number of polls.
     async fn answered(&self) -> Outcome<u64> {
         let (end, mut looks) = (Instant::now() + PATIENCE, 0);
         loop {

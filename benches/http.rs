@@ -158,8 +158,8 @@ fn start_activator(emulator: &Emulator, url: &str, folder: &TempDir) -> Result<C
     Ok(command.stdout(Stdio::null()).kill_on_drop(true).spawn()?)
 }
 
-/// The median time from the start of a send to the endpoint and to the worker's handler, which take turns. The
-/// commit itself has no time that a client can see: a message can arrive before its send has returned.
+/// The median times from the start of a send to the endpoint and to the worker's handler, measured alternately. A
+/// client cannot observe the time of the commit: a message can arrive before its send has returned.
 async fn latencies(broker: &Broker, arrivals: &mut UnboundedReceiver<Instant>) -> Result<[Duration; 2]> {
     let dialogs =
         [broker.dialog("//web", "//hooks").begin().await?, broker.dialog("//web", "//work").begin().await?];

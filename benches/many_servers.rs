@@ -1,9 +1,10 @@
-//! One activator for many servers, idle: goal D8. Fifty embedded brokers with twenty queues each, one daemon in a process.
+//! Goal D8: the cost of one idle activator for many servers. It runs fifty emulators with twenty queues each, and one
+//! daemon in its own process.
 //!
-//! `cargo bench --bench many_servers`. Sessions are counted by the brokers, memory and processor time by the system over ten
-//! seconds; afterwards one message to a queue of each broker shows that every one is listened on. Fails when there are more
-//! sessions or more memory than the goal. Processor time is told only: one look each second at every server, which D6 needs,
-//! is most of it.
+//! `cargo bench --bench many_servers`. The emulators count the sessions, and the operating system reports memory and
+//! CPU time over ten seconds. Afterwards, one message to each server shows that the daemon listens to all of them.
+//! Fails if sessions or memory exceed the goal. CPU time is only reported, because most of it is the poll of every
+//! server once a second that D6 needs.
 #![allow(clippy::print_stdout, reason = "printing the numbers is what this program is for")]
 
 use std::error::Error;
@@ -26,7 +27,7 @@ const QUEUES: usize = 20;
 const IDLE: Duration = Duration::from_secs(10);
 /// How long it may take to get ready, and to answer the messages.
 const PATIENCE: Duration = Duration::from_secs(120);
-/// Ticks of processor time in a second, as the system counts them for programs.
+/// Clock ticks per second, the unit of CPU time in `/proc`.
 const TICKS: f64 = 100.0;
 
 const CONTRACT: &str = "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
@@ -45,7 +46,7 @@ async fn main() -> Outcome {
     for (_, broker) in &servers {
         listened_on(broker).await?;
     }
-    // The first looks at all queues are over then.
+    // Let the first polls of all queues finish.
     tokio::time::sleep(IDLE).await;
     let before = Usage::of(&daemon)?;
     tokio::time::sleep(IDLE).await;
@@ -79,7 +80,8 @@ async fn server(at: usize) -> Outcome<(Emulator, Broker)> {
     Ok((emulator, broker))
 }
 
-/// Every server is a notification service of its own; an application reads the queues of the same name at all of them.
+/// The activator's configuration. Each server has its own notification service, and each application reads the queue of
+/// the same name on all servers.
 fn text(folder: &Path, servers: &[(Emulator, Broker)]) -> Outcome<String> {
     let mut text = format!("[state]\ndir = \"{}/state\"\n[log]\nlevel = \"error\"\n", folder.display());
     for (at, (emulator, _)) in servers.iter().enumerate() {
@@ -114,14 +116,14 @@ async fn listened_on(broker: &Broker) -> Outcome {
     Ok(())
 }
 
-/// Sessions of others than this program.
+/// The number of sessions other than this program's.
 async fn sessions(broker: &Broker) -> Outcome<i32> {
     let text =
         "SELECT COUNT(*) AS n FROM sys.dm_exec_sessions WHERE is_user_process = 1 AND session_id <> @@SPID";
     Ok(broker.batch(text).await?.first_row().ok_or("no count")?.get("n")?)
 }
 
-/// One message to the first queue of each server; how long it takes until a process ran for each.
+/// Sends one message to the first queue of each server, and returns the time until a handler has run for each.
 async fn everyone_answers(servers: &[(Emulator, Broker)], folder: &Path) -> Outcome<Duration> {
     let begun = Instant::now();
     for (_, broker) in servers {
@@ -141,7 +143,7 @@ async fn everyone_answers(servers: &[(Emulator, Broker)], folder: &Path) -> Outc
     Ok(begun.elapsed())
 }
 
-/// What a process has used.
+/// The resource usage of a process.
 struct Usage {
     resident_mib: f64,
     ticks: f64,
@@ -161,7 +163,7 @@ impl Usage {
     }
 }
 
-/// Prints a number beside its goal; answers whether it is met.
+/// Prints a number next to its goal. Returns whether the goal is met.
 fn report(what: &str, value: f64, goal: f64) -> bool {
     let met = value <= goal;
     println!("{what}: {value:.2} (goal {goal}) {}", if met { "met" } else { "MISSED" });

@@ -1,4 +1,4 @@
-//! How many requests, transactions and dialogs the library needs, counted by the embedded broker: goals P1, P2 and P3.
+//! Goals P1, P2 and P3: how many requests, transactions and dialogs the library needs, as counted by the emulator.
 //!
 //! On one thread and virtual time, the counts do not depend on the machine. It runs each case once, prints a line, and fails
 //! when a goal is missed. `cargo bench --profile dev --bench round_trips`, and `cargo test` runs it too.
@@ -111,7 +111,7 @@ async fn recycling() -> Outcome<bool> {
         & report("P3 dialogs leaked, by the pool's own count", pool.leaked() as f64, 0.0))
 }
 
-/// What the embedded broker has counted.
+/// The emulator's counters.
 #[derive(Clone, Copy)]
 struct Counts {
     requests: u64,
@@ -157,7 +157,7 @@ async fn send_all(pool: &DialogPool) -> Outcome {
     Ok(())
 }
 
-/// Prints a number beside its goal; says whether it is met.
+/// Prints a number next to its goal. Returns whether the goal is met.
 fn report(what: &str, number: f64, at_most: f64) -> bool {
     let met = number <= at_most;
     let verdict = if met { "met" } else { "MISSED" };

@@ -177,7 +177,7 @@ impl Shop {
     }
 }
 
-/// Receives this many events. Returns when the last one arrived.
+/// Receives `count` events. Returns the time at which the last one arrived.
 async fn receive(receiver: &mut Receiver, mut count: usize) -> Outcome<Instant> {
     loop {
         let mut batch = receiver.next().await?;

@@ -1,9 +1,10 @@
-//! Two drivers read the same rows: tiberius, which the client library stands on, and Microsoft's mssql-tds.
+//! Compares two drivers reading the same rows: tiberius, which the client library uses, and Microsoft's mssql-tds.
 //!
-//! `cargo run --release --manifest-path benches/drivers/Cargo.toml -- DRIVER CONNECTION ROWS`, with the connection string that
-//! `ssbroker emulator` or the benchmark `messages` prints. Each row has the columns of a received message with a body of
-//! 1,000 bytes. Prints rows per second and microseconds of processor time for each row. Under `valgrind --tool=callgrind` the
-//! counts of two runs, less each other, are the instructions of the rows alone.
+//! `cargo run --release --manifest-path benches/drivers/Cargo.toml -- DRIVER CONNECTION ROWS`, with the connection
+//! string that `ssbroker emulator` or the benchmark `messages` prints. Each row has the columns of a received message
+//! with a body of 1,000 bytes. Prints rows per second and microseconds of CPU time per row. Under `valgrind
+//! --tool=callgrind`, the difference between two runs with different row counts gives the instructions for the rows
+//! alone.
 
 use std::collections::HashMap;
 use std::error::Error;
@@ -18,7 +19,7 @@ use tokio_util::compat::TokioAsyncWriteCompatExt as _;
 
 type Outcome<T = ()> = Result<T, Box<dyn Error>>;
 
-/// Rows in an answer, as in a large receive.
+/// Rows per response, as in a large receive.
 const EACH: usize = 100;
 
 /// A hundred rows like those of RECEIVE.

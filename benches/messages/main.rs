@@ -1,14 +1,14 @@
-//! Messages per second and processor time for each, beside what a user would take instead.
+//! Messages per second and CPU time per message, compared with other SQL Server clients.
 //!
-//! `cargo bench --bench messages` prints the tables of `docs/operations/performance.md`: pymssql, python-tds, mssql-python and tedious do
-//! the same work over TCP against the same embedded broker, and a ping-pong of a thousand bytes over loopback is the floor.
-//! They are taken from PyPI and npm into `target`, with pinned versions; without Python or Node.js their rows are missing.
+//! `cargo bench --bench messages` prints the tables of `docs/operations/performance.md`. pymssql, python-tds,
+//! mssql-python and tedious do the same work over TCP against the same emulator, and a ping-pong of a thousand bytes
+//! over loopback is the baseline. The clients are installed from PyPI and npm into `target`, with pinned versions.
+//! Without Python or Node.js their rows are missing.
 //!
-//! Everything measured is a process of its own. They are also what a profiler is given: `set-up` takes the connection string
-//! of an `ssbroker emulator`; `one`, `send`, `fill`, `drain`, `cycle` and `wake` take that and a number of messages, and
-//! `waiting` the size of a body; `pong`,
-//! `ping` and `ping-idle` are the floor, `pong-async` and `ping-async` that of tokio.
-//! Activation is measured by `benches/activation`.
+//! Each measurement runs as a separate process, which can also be run under a profiler. `set-up` takes the connection
+//! string of an `ssbroker emulator`. `one`, `send`, `fill`, `drain`, `cycle` and `wake` take that and a number of
+//! messages, and `waiting` that and a body size. `pong`, `ping` and `ping-idle` are the baseline, and `pong-async` and
+//! `ping-async` the baseline with tokio. Activation is measured by `benches/activation`.
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -28,7 +28,7 @@ use support::{Outcome, PROGRAM, Peer, Server, measured};
 const ONE_BY_ONE: usize = 20_000;
 const BATCHED: usize = 200_000;
 const WOKEN: usize = 500;
-/// Every figure is the median of so many.
+/// Every figure is the median of this many rounds.
 const ROUNDS: usize = 5;
 
 const PYTHON: [&str; 3] = ["pymssql", "python-tds", "mssql-python"];
@@ -67,7 +67,7 @@ fn compare() -> Outcome {
     Ok(())
 }
 
-/// The clients take turns within each round, so that a slow minute of the machine is one for all of them.
+/// The clients take turns within each round, so that a slow period of the machine affects all of them.
 fn throughput(server: &str, floor: &str) -> Outcome {
     let waiting = Server::start(Command::new(std::env::current_exe()?).arg("pong-async"))?;
     let peers = Peer::install("benches/messages", &PYTHON);

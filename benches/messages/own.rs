@@ -1,4 +1,4 @@
-//! The library's part of the comparison, and the floor. Each role prints what `main.rs` reads.
+//! The library's part of the comparison, and the loopback baseline. Each role prints numbers that `main.rs` reads.
 
 use std::alloc::System;
 use std::io::{Read as _, Write as _};
@@ -26,14 +26,14 @@ static ALLOCATOR: &StatsAlloc<System> = &INSTRUMENTED_SYSTEM;
 /// Messages in a request.
 const EACH: usize = 100;
 const BODY: usize = 1_024;
-/// Requests under way at the same time, where there are many: while one is answered, the next is written.
+/// The number of concurrent requests in bulk runs, so that one is written while another is being answered.
 const ABREAST: usize = 4;
 const PAUSE: Duration = Duration::from_millis(5);
 const PATIENCE: Duration = Duration::from_millis(100);
 const OBJECTS: &str = "CREATE MESSAGE TYPE [//b/m] VALIDATION = NONE; CREATE CONTRACT [//b/c] ([//b/m] SENT BY ANY);
     CREATE QUEUE bi; CREATE QUEUE bt; CREATE SERVICE [//b/i] ON QUEUE bi; CREATE SERVICE [//b/t] ON QUEUE bt ([//b/c]);";
 
-/// Plays one of the roles.
+/// Runs one of the roles.
 pub(super) fn run(role: &str, rest: &[&str]) -> Outcome {
     let mut runtime = match role {
         "wake" => tokio::runtime::Builder::new_multi_thread(),
@@ -88,7 +88,7 @@ async fn send(to: &str, count: usize, each: usize, abreast: usize) -> Outcome {
     Ok(())
 }
 
-/// Receives until so many messages have come, with as many receivers as there are dialogs.
+/// Receives `count` messages, with as many receivers as there are dialogs.
 async fn drain(from: &str, count: usize) -> Outcome {
     let broker = Broker::connect(from).await?;
     let received = Arc::new(AtomicUsize::new(0));
@@ -120,7 +120,7 @@ async fn drain(from: &str, count: usize) -> Outcome {
     }
 }
 
-/// Sends a hundred and receives a hundred in turn, so that the queue stays as long as it is.
+/// Alternately sends and receives a hundred messages, so that the queue's depth stays constant.
 async fn cycle(to: &str, count: usize) -> Outcome {
     let broker = Broker::connect(to).await?;
     let pool = broker.dialog_pool(PoolOptions::default().width(1))?;
@@ -141,7 +141,7 @@ async fn cycle(to: &str, count: usize) -> Outcome {
     Ok(())
 }
 
-/// From the call of `send` to the handler of a worker that waits, one message at a time.
+/// Measures the time from the call of `send` to the handler of an idle worker, one message at a time.
 async fn wake(to: &str, count: usize) -> Outcome {
     let broker = Broker::connect(to).await?;
     let sender = broker.sender("//b/i", "//b/t").contract("//b/c");
@@ -219,7 +219,7 @@ async fn pong_async() -> Outcome {
     loop {
         let (mut stream, _) = listener.accept().await?;
         stream.set_nodelay(true)?;
-        // With room to spare, a read tells that nothing more is there.
+        // The buffer is larger than a message, so a short read tells tokio that no more data is waiting.
         let mut message = [0; 2 * BODY];
         while stream.read(&mut message).await? == BODY {
             stream.write_all(&message[..64]).await?;
@@ -227,7 +227,7 @@ async fn pong_async() -> Outcome {
     }
 }
 
-/// The ping-pong of two programs that wait as client and broker do, and do nothing else.
+/// A ping-pong between two programs that wait with tokio, as client and broker do, and do nothing else.
 async fn ping_async(to: &str, count: usize) -> Outcome {
     let mut stream = tokio::net::TcpStream::connect(to).await?;
     stream.set_nodelay(true)?;
@@ -242,7 +242,7 @@ async fn ping_async(to: &str, count: usize) -> Outcome {
     Ok(())
 }
 
-/// One ping after each pause: the least that two processes need to wake each other.
+/// One ping after each pause. This is the minimum time that two processes need to wake each other.
 fn ping_idle(to: &str, count: usize) -> Outcome {
     let mut stream = TcpStream::connect(to)?;
     stream.set_nodelay(true)?;

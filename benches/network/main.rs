@@ -5,8 +5,8 @@
 //! tedious do the same work with the same guarantee: in the plain way, batched by hand, or committing each message by
 //! itself. A peer gets the connections that the library used, or one where that had one batch in flight.
 //!
-//! Arguments select a part: delays in milliseconds, names of work, and `--no-peers`. For example:
-//! `cargo bench --bench network -- 2 send request`.
+//! Arguments select a part: delays in milliseconds, names of workloads, and `--no-peers`. For example: `cargo bench
+//! --bench network -- 2 send request`.
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
@@ -26,7 +26,7 @@ use support::{Outcome, Peer, Server, measured};
 
 const DELAYS: [f64; 4] = [0.0, 0.5, 2.0, 20.0];
 const STYLES: [&str; 3] = ["plain", "batched", "each"];
-/// Every figure is the median of so many runs.
+/// Every figure is the median of this many runs.
 const ROUNDS: usize = 3;
 /// A run ends after this time, or when its backlog is used up.
 const RUN_TIME: Duration = Duration::from_secs(1);

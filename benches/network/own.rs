@@ -1,4 +1,4 @@
-//! The kinds of work: what each needs on the server, and how the library does it with default settings.
+//! The workloads: what each needs on the server, and how the library runs it with default settings.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

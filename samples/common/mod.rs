@@ -1,19 +1,19 @@
-//! Where a sample's server comes from: the connection string in its first argument, or an embedded broker of its own.
+//! Provides a sample's server: the connection string in its first argument, or else the emulator (embedded broker).
 
 use std::error::Error;
 
 use ssbroker::Broker;
 use ssbroker_emulator::Emulator;
 
-/// A server for as long as the sample runs.
+/// The server that a sample runs against.
 pub(crate) struct Server {
     pub(crate) connection_string: String,
-    /// Goes with the sample.
+    /// The emulator, if one was started. It stops when this is dropped.
     embedded: Option<Emulator>,
 }
 
 impl Server {
-    /// Takes the argument, or starts the embedded broker.
+    /// Uses the connection string in the first argument, or starts the emulator.
     pub(crate) async fn from_arguments() -> Result<Self, Box<dyn Error>> {
         if let Some(connection_string) = std::env::args().nth(1) {
             return Ok(Self { connection_string, embedded: None });
@@ -22,13 +22,13 @@ impl Server {
         Ok(Self { connection_string: emulator.connection_string("msdb"), embedded: Some(emulator) })
     }
 
-    /// Whether it is an embedded broker.
+    /// Whether the server is the emulator.
     #[allow(dead_code, reason = "not every sample asks")]
     pub(crate) fn is_embedded(&self) -> bool {
         self.embedded.is_some()
     }
 
-    /// Connects, and makes the sample's objects unless they exist.
+    /// Connects, and creates the sample's objects unless they exist.
     pub(crate) async fn prepare(&self, script: &str) -> Result<Broker, Box<dyn Error>> {
         let broker = Broker::connect(&self.connection_string).await?;
         for batch in script.split("\nGO\n").filter(|batch| !batch.trim().is_empty()) {

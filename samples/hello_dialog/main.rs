@@ -1,7 +1,7 @@
-//! One dialog from its beginning to its end: a greeting goes out, an answer comes back, both sides end.
+//! One dialog from start to finish: the initiator sends a greeting, the target replies, and both sides end it.
 //!
-//! The order of the ends matters. The target ends first, when it has answered; the initiator ends when it has received
-//! that. So errors always find somebody, and nothing is left open on the server.
+//! The order of ending matters. The target ends first, after it has replied. The initiator ends when it receives the
+//! EndDialog message. That way an error always has a receiver, and no conversation stays open on the server.
 //!
 //! `cargo run --example hello_dialog [-- CONNECTION_STRING]`
 
@@ -42,7 +42,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     }
     batch.commit().await?;
 
-    // The initiator receives the answer and the end, and ends too.
+    // The initiator receives the reply and the EndDialog message, and ends its own side.
     let mut receiver = broker.receive("dbo.HelloInitiatorQueue").open().await?;
     let mut is_open = true;
     while is_open {

@@ -1,7 +1,7 @@
 //! Data integration: changes of many records are pushed over four dialogs, and those of one record stay in order.
 //!
-//! The dialog of a change is chosen by the id of its record, so a record always uses the same dialog, and a dialog keeps
-//! the order of its messages. Four dialogs are four conversation groups: four readers work side by side.
+//! The record's id selects the dialog for a change. So a record always uses the same dialog, and a dialog keeps its
+//! messages in order. Four dialogs are four conversation groups, so four readers can work concurrently.
 //!
 //! `cargo run --example keyed_push [-- CONNECTION_STRING]`
 
@@ -26,7 +26,7 @@ const DIALOGS: usize = 4;
 const RECORDS: u32 = 40;
 const CHANGES: u32 = 5;
 
-/// The version-th change of a record.
+/// One change of a record. `version` counts the record's changes.
 #[derive(Serialize, Deserialize)]
 struct Change {
     id: u32,

@@ -1,8 +1,8 @@
-//! A worker: orders come in, each is stored and confirmed in the transaction that received it.
+//! A worker that stores and confirms each order in the transaction that received it.
 //!
-//! An order that cannot be handled does not hold up the others: after three attempts it lies in the dead letters with its
-//! reason, and its neighbours are confirmed. One that cannot even be read goes there at once, since reading it again would
-//! change nothing. The worker goes when there is nothing to do, as a program does that an activator started.
+//! An order that fails does not block the others. After three attempts it moves to the dead-letter queue with its
+//! reason, and the other orders are confirmed. An order that cannot be parsed is dead-lettered at once, since a retry
+//! would not help. The worker exits when the queue is empty, as a handler launched by an activator does.
 //!
 //! `cargo run --example order_worker [-- CONNECTION_STRING]`
 
@@ -27,10 +27,10 @@ struct Order {
 
 /// Stores and confirms an order.
 async fn take(delivery: Delivery) -> HandlerResult {
-    // An order that is no JSON is refused here.
+    // An order that is not valid JSON is rejected here, without a retry.
     let order: Order = delivery.json()?;
     if order.item == "unicorn" {
-        // This may be over tomorrow, so it is tried again.
+        // This failure may be temporary, so the order is retried.
         return Err("there are no unicorns today".into());
     }
     let insert = "INSERT INTO [dbo].[Orders] (number, item) VALUES (@P1, @P2)";
@@ -61,7 +61,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// The customer: four orders, of which one is damaged and one cannot be had.
+/// The customer places four orders. One is malformed, and one is for an unavailable item.
 async fn place_orders(broker: &Broker) -> Result<(), Box<dyn Error>> {
     let order = |number: i32, item: &str| Body::json(&Order { number, item: item.to_owned() });
     let bodies =

@@ -1,7 +1,7 @@
 //! Request and reply: several callers ask a service for prices and wait, each for its own reply.
 //!
-//! Shows JSON bodies, progress messages, an error from the target, a time-out with its late reply, and requests that are
-//! remembered in a table, so that a program that starts again takes up the replies it has not used yet.
+//! Shows JSON bodies, progress messages, an error from the target, and a timeout with its late reply. It also stores
+//! requests in a table, so that a restarted program can resume those whose replies it has not used yet.
 //!
 //! `cargo run --example request_reply [-- CONNECTION_STRING]`
 
@@ -41,7 +41,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let late = ask(&requester, "palace").timeout(Duration::from_millis(20)).send().await;
     println!("late: {}", late.expect_err("a palace takes a second"));
 
-    // A program that ends here has a request open. Started again under the same name it finds and finishes it.
+    // Simulate an exit with a request still open. A requester with the same name then finds and finishes it.
     drop(ask(&requester, "saucer").note("for the shop window").post().await?);
     drop(requester);
     let requester = broker.requester("//quote/client", DiscardReplies).remember_as("quotes").open().await?;
@@ -60,12 +60,12 @@ fn ask(requester: &Requester, item: &str) -> Request {
     request.contract("//quote/contract").until(|message_type, _| message_type == "//quote/price")
 }
 
-/// Progress messages are of another type.
+/// Waits for the price, skipping progress messages, which have another type.
 fn final_price(wait: Wait) -> Wait {
     wait.until(|message_type, _| message_type == "//quote/price")
 }
 
-/// The service: a progress message, then the price, then the end.
+/// The service sends a progress message and the price, and then ends the dialog.
 async fn quote(delivery: Delivery) -> HandlerResult {
     let item = delivery.message().body.to_text()?;
     if item == "unicorn" {

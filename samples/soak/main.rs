@@ -1,8 +1,8 @@
-//! Long runs that try to break a promise: `cargo run --release --example soak -- NAME --minutes N`.
+//! Soak tests, long runs that try to break a guarantee: `cargo run --release --example soak -- NAME --minutes N`.
 //!
-//! Each soak is one file in `soaks`, named after what it tries, with a short form among the tests. It prints what it counted
-//! and fails when the promise was broken. Everything runs on the embedded broker. To add one: a file there, a line in
-//! `SOAKS` here.
+//! Each soak is one file in `soaks`, named after what it tests, and the test suite runs a short version of it. A soak
+//! prints its counts, and fails if the guarantee was broken. Everything runs on the emulator. To add a soak, create a
+//! file there and add an entry to `SOAKS`.
 #![expect(clippy::print_stdout, reason = "the numbers are this program's product")]
 #![expect(clippy::print_stderr, reason = "so are its complaints")]
 
@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use soaks::{Answer, Budget, Child};
 
-/// A soak as the command line knows it.
+/// A soak's name, description and entry point.
 struct Soak {
     name: &'static str,
     tries: &'static str,
@@ -102,12 +102,12 @@ async fn run(name: &str, minutes: &str) -> Answer {
     (soak.run)(Budget::time(Duration::from_secs_f64(minutes * 60.0))).await
 }
 
-/// This program as the child of a soak.
+/// Starts this program as the worker process of a soak.
 fn own_child(connection_string: &str) -> Result<Child, Box<dyn std::error::Error>> {
     itself("--child", connection_string)
 }
 
-/// This program as the requester of a soak.
+/// Starts this program as the requester process of a soak.
 fn requesting_child(connection_string: &str) -> Result<Child, Box<dyn std::error::Error>> {
     itself("--requester", connection_string)
 }
@@ -118,7 +118,7 @@ fn itself(role: &str, connection_string: &str) -> Result<Child, Box<dyn std::err
     Ok(command.spawn()?)
 }
 
-/// A program that was built with this one.
+/// The path of a program that was built with the same profile as this one.
 fn beside(name: &str) -> Result<PathBuf, Box<dyn std::error::Error>> {
     let program = std::env::current_exe()?.with_file_name("..").join(name);
     match program.canonicalize() {

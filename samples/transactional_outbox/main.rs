@@ -1,9 +1,9 @@
-//! Business data and a message in one transaction, on a connection of the program's own: both happen or neither.
+//! Business data and a message in one transaction, on the program's own connection: both commit or neither does.
 //!
-//! A shop takes a piece from its stock and tells dispatch. With a message queue beside the database that takes an outbox
-//! table and a program that empties it; here the SEND is part of the shop's transaction. Three sales show what that means:
-//! one is rolled back, one is committed, and of one nobody knows whether its commit happened. The last is simply done again
-//! under the same id, which says whether it was.
+//! A shop takes an item from its stock and notifies dispatch. With a separate message queue, that needs an outbox table
+//! and a relay process. Here the SEND is part of the shop's transaction. The sample makes three sales: one is rolled
+//! back, one is committed, and one has an unknown commit outcome. The last is repeated with the same id, which reveals
+//! whether it was committed.
 //!
 //! `cargo run --example transactional_outbox [-- CONNECTION_STRING]`
 
@@ -29,10 +29,10 @@ use common::Server;
 
 type Result<T> = std::result::Result<T, Box<dyn Error>>;
 
-/// The shop's own connection. The library neither makes it nor decides about its transactions.
+/// The shop's own connection. The library neither opens it nor controls its transactions.
 type Database = Client<Compat<TcpStream>>;
 
-/// What somebody wants to buy. Its id is chosen once, before the first attempt, and stays.
+/// A sale. Its id is chosen before the first attempt and reused for every retry.
 struct Sale {
     id: Uuid,
     item: &'static str,
@@ -59,25 +59,25 @@ async fn main() -> Result<()> {
     let sale = || Sale { id: Uuid::new_v4(), item: "teapot" };
     report("at first", &broker).await?;
 
-    // The card is refused: the piece stays in stock, and dispatch never hears of it.
+    // The card is declined: the item stays in stock, and dispatch gets no message.
     let joined = shop.sell(&mut database, &sale()).await?.ok_or("a new sale")?;
     run(&mut database, "ROLLBACK TRANSACTION").await?;
     joined.rolled_back();
     report("after the roll back", &broker).await?;
 
-    // The card is good.
+    // The card is accepted.
     let joined = shop.sell(&mut database, &sale()).await?.ok_or("a new sale")?;
     run(&mut database, "COMMIT TRANSACTION").await?;
     joined.committed();
     report("after the commit", &broker).await?;
 
-    // This time the connection breaks during the commit. Here the answer is thrown away instead.
+    // Simulate a connection that breaks during the commit, by discarding the commit's outcome.
     let doubtful = sale();
     let joined = shop.sell(&mut database, &doubtful).await?.ok_or("a new sale")?;
     run(&mut database, "COMMIT TRANSACTION").await?;
     drop((joined, database));
 
-    // Was it committed? The shop does all of it again, with the id of the first attempt.
+    // The outcome is unknown, so the shop repeats the sale with the id of the first attempt.
     let mut database = connect(&server).await?;
     match shop.sell(&mut database, &doubtful).await? {
         None => println!("the commit had happened"),
@@ -92,8 +92,8 @@ async fn main() -> Result<()> {
 }
 
 impl Shop {
-    /// Does everything but the commit: takes a piece from stock and sends the message, in one transaction. `None` if an
-    /// earlier attempt was committed; then this one is rolled back, or the piece would be taken twice.
+    /// Takes an item from stock and sends the message in one transaction, and leaves the commit to the caller. Returns
+    /// `None` if an earlier attempt was committed. This attempt is then rolled back, or the item would be taken twice.
     async fn sell(&self, database: &mut Database, sale: &Sale) -> Result<Option<Joined>> {
         run(database, "BEGIN TRANSACTION").await?;
         database
@@ -113,7 +113,7 @@ impl Shop {
     }
 }
 
-/// What anybody else sees: the stock, and what has reached dispatch.
+/// Prints what other sessions see: the stock, and the number of messages that have reached dispatch.
 async fn report(when: &str, broker: &Broker) -> Result<()> {
     let query = "SELECT (SELECT pieces FROM [dbo].[Stock] WHERE item = N'teapot') AS pieces, \
                  (SELECT COUNT(*) FROM [dbo].[DispatchQueue]) AS told";
@@ -139,7 +139,7 @@ async fn pack_one(delivery: Delivery) -> HandlerResult {
 async fn connect(server: &Server) -> Result<Database> {
     let mut config = Config::from_ado_string(&server.connection_string)?;
     if server.is_embedded() {
-        // It makes its certificate when it starts, so nobody can know it.
+        // The emulator generates its certificate at startup, so it cannot be verified.
         config.trust_cert();
     }
     let socket = TcpStream::connect(config.get_addr()).await?;

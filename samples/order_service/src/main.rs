@@ -80,7 +80,7 @@ async fn place_order(shop: &Shop, mut order: Order) -> anyhow::Result<Order> {
     Ok(order)
 }
 
-/// The shipment leaves in the transaction that takes the order from the queue, so there is exactly one.
+/// The shipment is sent in the transaction that receives the order, so each order is shipped exactly once.
 async fn ship(delivery: Delivery, shipments: Sender) -> HandlerResult {
     let order: Order = delivery.json()?;
     delivery.send_to(&shipments.key(order.customer), "DEFAULT", Body::json(&order)?).await

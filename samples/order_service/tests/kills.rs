@@ -45,7 +45,7 @@ async fn post(address: &str, customer: u64) -> Option<u64> {
     Body::utf8(body).to_json::<Order>().ok().map(|order| order.id)
 }
 
-/// Kills the service after so many orders of four customers and a further pause. Returns the confirmed ids.
+/// Lets four customers order, and kills the service `pause` after `orders` confirmations. Returns the confirmed ids.
 async fn order_and_kill(broker: &TestBroker, orders: u64, pause: Duration) -> Vec<u64> {
     let (mut service, address) = start(broker).await;
     let (confirm, mut confirmations) = mpsc::unbounded_channel();

@@ -1,5 +1,5 @@
-//! `receive | reader` and `dlq requeue`, killed at random moments: nothing is lost, and nothing comes twice but what a
-//! killed `receive` could not commit, under the same conversation and sequence.
+//! Kills `receive | reader` and `dlq requeue` at random moments. No message may be lost. The only duplicates allowed
+//! are messages that a killed `receive` could not commit, with the same conversation and sequence number.
 
 use std::collections::HashMap;
 use std::error::Error;
@@ -14,19 +14,19 @@ use tokio::process::{ChildStdout, Command};
 use super::stage::Stage;
 use super::{Answer, Budget, Child, ensure};
 
-/// Messages sent for each life of a command.
+/// Messages sent for each run of a command.
 const EACH: u64 = 60;
-/// Most messages that one killed command may bring again: those of one transaction.
+/// The most duplicates that one killed command may cause: the messages of one transaction.
 const AT_ONCE: u64 = 100;
 
-/// How the life of a command ends.
+/// How a run of a command ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum End {
-    /// Killed, with no time to do anything.
+    /// SIGKILL.
     Killed,
-    /// Asked to end.
+    /// SIGTERM.
     Asked,
-    /// Its reader goes away.
+    /// Its reader closes the pipe.
     Unread,
 }
 
@@ -73,7 +73,7 @@ pub(crate) async fn run(budget: Budget, program: &Path) -> Answer {
     ))
 }
 
-/// What the reader has got, by conversation and sequence.
+/// The messages that the reader has received, by conversation and sequence number.
 #[derive(Default)]
 struct Seen {
     texts: HashMap<(String, i64), String>,
@@ -81,11 +81,11 @@ struct Seen {
 }
 
 impl Seen {
-    /// Reads whole lines until the end of the output, or until about so many bytes.
+    /// Reads whole lines until the end of the output, or up to `bytes` bytes.
     async fn read_from(&mut self, output: ChildStdout, bytes: u64) -> Result<(), Box<dyn Error>> {
         let mut text = Vec::new();
         output.take(bytes).read_to_end(&mut text).await?;
-        // Whoever reads lines takes no half of one.
+        // A line-based reader ignores an incomplete last line.
         for line in text.split_inclusive(|byte| *byte == b'\n').filter(|line| line.ends_with(b"\n")) {
             let line: serde_json::Value = serde_json::from_slice(line)?;
             let place = (line["conversation"].to_string(), line["sequence"].as_i64().ok_or("no sequence")?);
@@ -120,7 +120,7 @@ async fn receive_until(
         seen.read_from(output, after * 200).await?;
     } else {
         let ending = async {
-            // Most of its life is its start.
+            // Startup takes most of the command's run time.
             tokio::time::sleep(Duration::from_millis(after * 3)).await;
             match end {
                 End::Killed => child.start_kill()?,

@@ -1,4 +1,4 @@
-//! Goal L1: receives that are dropped at random moments lose nothing, double nothing, and leave the queue on.
+//! Goal L1: cancelling receives at random moments loses and duplicates no message, and leaves the queue enabled.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use ssbroker::client::Batch;
 use super::stage::{Stage, target_queue};
 use super::{Answer, Budget, ensure};
 
-/// Drops receives until the budget is spent, then takes the rest and counts.
+/// Cancels receives until the budget is spent, then receives the remaining messages and counts them.
 pub(crate) async fn run(budget: Budget) -> Answer {
     let stage = Stage::set().await?;
     let receive = stage.broker.receive(target_queue()?).max_messages(3).hold(Duration::from_millis(2));

@@ -1,9 +1,9 @@
 //! Goal L12: a failover every few seconds loses no message and ends no sender, worker or feed, and sending resumes within
 //! two seconds of the new primary accepting logins.
 //!
-//! The old primary stays reachable and read-only, and logins are rejected for a while. Then, in turn, nothing
-//! more happens, the name still leads to the old primary, the access token has expired, or the token provider
-//! fails. The sender, the worker and the feed have their default settings.
+//! The old primary stays reachable and read-only, and logins are rejected for a while. Then the rounds cycle through
+//! four cases: no further fault, the name still leads to the old primary, the access token has expired, or the token
+//! provider fails. The sender, the worker and the feed have their default settings.
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -26,11 +26,11 @@ use super::{Answer, Budget, Child, ensure, limits};
 
 /// How long anything may take before the soak fails.
 const PATIENCE: Duration = Duration::from_secs(60);
-/// What a server that fails over answers to logins.
+/// The errors with which a server rejects logins during a failover.
 const REJECTIONS: [i32; 9] = [4060, 40613, 983, 4064, 904, 988, 40020, 40166, 40197];
 /// Shorter than a round, so that no token serves two failovers.
 const TOKEN_LIFETIME: Duration = Duration::from_secs(2);
-/// The feed's handler writes down each start and each message.
+/// The feed's handler, which logs each start and each message.
 const HANDLER: &str = r#"echo >> starts
 while IFS= read -r line; do
     case $line in *'"hello"'*) continue ;; esac

@@ -1,7 +1,8 @@
 //! Goal L3: failing handlers and killed processes leave no conversation open, lose no message and handle none twice.
 //!
-//! The initiator sends a dialog's messages and says which is the last; a worker in a child process handles them, fails at one
-//! in five, and ends its side at the last; a worker here ends the initiator's side. The child is killed again and again.
+//! The initiator sends a dialog's messages, followed by an end marker. A worker in a child process handles them, fails
+//! one in five, and ends its side at the marker. A worker in this process ends the initiator's side. The child is
+//! killed repeatedly.
 
 use std::error::Error;
 use std::time::{Duration, Instant};
@@ -12,12 +13,12 @@ use ssbroker::client::{Broker, PoisonPolicy, handler_fn};
 use super::stage::{LAST, Stage, initiator_queue, target_queue};
 use super::{Answer, Budget, Child, ensure};
 
-/// Messages of one dialog, the last one not counted.
+/// Messages per dialog, not counting the end marker.
 const DIALOG: u64 = 50;
-/// The most messages under way.
+/// The most messages in flight.
 const IN_FLIGHT: i32 = 5_000;
 const HANDLED: &str = "SELECT COUNT(*) AS n FROM dbo.handled";
-/// How long the rest may take.
+/// How long the remaining messages may take after sending stops.
 const PATIENCE: Duration = Duration::from_secs(120);
 
 /// Starts a process that runs [`child`] on this connection string.
@@ -43,7 +44,7 @@ pub(crate) async fn run(budget: Budget, most: u64, start: Start<'_>) -> Answer {
         } else {
             tokio::time::sleep(Duration::from_millis(10)).await;
         }
-        // Five deaths in a row before anything is committed would switch the queue off, as they should.
+        // Kill only after progress, because five kills in a row without a commit would rightly disable the queue.
         if Instant::now() >= kill_at && stage.count(HANDLED).await? > handled {
             open_most = open_most.max(open_conversations(&stage).await?);
             child.kill().await?;
@@ -83,7 +84,7 @@ async fn open_conversations(stage: &Stage) -> Result<i32, Box<dyn Error>> {
         .await
 }
 
-/// The worker of the target service, until it is killed.
+/// Runs the worker of the target service until it is killed.
 pub(crate) async fn child(connection_string: &str) -> Answer {
     let broker = Broker::connect(connection_string).await?;
     let random = std::sync::Mutex::new(Rng::with_seed(u64::from(std::process::id())));

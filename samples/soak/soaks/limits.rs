@@ -1,7 +1,9 @@
-//! Goals D5 and D6: whatever happens, never more than max processes, none unaccounted for, and every message read.
+//! Goals D5 and D6: under any fault, at most `max` handlers run, every process is accounted for, and every message is
+//! read.
 //!
-//! A schedule is one daemon's life, from a seed: messages, notifications that are lost or dropped, handlers that end without
-//! receiving, and the death of the daemon. The handlers write down that they run, so nothing here believes the daemon.
+//! A schedule is a seeded sequence of events for one daemon: messages, lost or dropped notifications, handlers that
+//! exit without receiving, and kills of the daemon. The handlers log their own starts, so the checks do not rely on the
+//! daemon's reports.
 
 use std::collections::HashSet;
 use std::error::Error;
@@ -17,9 +19,9 @@ use tempfile::TempDir;
 
 use super::{Answer, Budget, Child, ensure};
 
-/// Processes at most, in one schedule after the other.
+/// The values of `max` that the schedules cycle through.
 const MAX: [usize; 3] = [3, 1, 2];
-/// Events of a schedule.
+/// The number of events in a schedule.
 const EVENTS: u32 = 40;
 /// How long anything may take before the soak fails.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -39,7 +41,7 @@ const LOSE_NOTIFICATIONS: &str = "RECEIVE conversation_handle FROM dbo.Notificat
 pub(super) const SEND: &str = "DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE [//Orders] TO SERVICE '//Orders' WITH ENCRYPTION = \
                     OFF; SEND ON CONVERSATION @h (0x01)";
 
-/// Runs one schedule for each unit of the budget. `program` is the `ssbroker` that is the daemon and its handlers.
+/// Runs one schedule for each unit of the budget. `program` is the `ssbroker` binary for the daemon and its handlers.
 pub(crate) async fn run(budget: Budget, program: &Path) -> Answer {
     let mut counts = Counts::default();
     while budget.has_left(counts.schedules) {
@@ -72,12 +74,12 @@ struct Schedule {
     random: Rng,
     program: PathBuf,
     folder: TempDir,
-    /// Kept because the server ends with it.
+    /// Held because dropping it stops the server.
     _emulator: Emulator,
     broker: Broker,
     kills: u64,
     messages: u64,
-    /// Processes there may be.
+    /// The maximum number of handler processes.
     max: usize,
     most: usize,
 }
@@ -110,12 +112,12 @@ impl Schedule {
         self.folder.path().join("activator.toml")
     }
 
-    /// Where handlers write down that they run.
+    /// The file in which handlers log their starts.
     fn log(&self) -> PathBuf {
         self.folder.path().join("processes")
     }
 
-    /// One handler in four ends without a word to the server.
+    /// The activator's configuration. One handler in four exits without contacting the server.
     fn text(&self, connection: &str) -> String {
         let script = format!(
             "echo $$ $SSBROKER_LAUNCH_ID >> {}; [ $(($(od -An -N1 -tu1 /dev/urandom) % 4)) = 0 ] && exit 0; \
@@ -144,7 +146,7 @@ impl Schedule {
                     daemon = self.start()?;
                 }
                 5 => drop(self.broker.batch(LOSE_NOTIFICATIONS).await?),
-                // Either fails when it has been done before.
+                // Each of these fails if the notification is already in that state.
                 6 => drop(self.broker.batch(NO_ACTIVATION).await),
                 7 => drop(self.broker.batch(ACTIVATION).await),
                 _ => tokio::time::sleep(Duration::from_millis(self.random.u64(..400))).await,
@@ -206,7 +208,7 @@ impl Schedule {
         }
     }
 
-    /// The launches that the daemon tells of; none while it starts.
+    /// The launch ids that the daemon reports. Empty while it is starting.
     async fn known(&self) -> HashSet<String> {
         let state = self.folder.path();
         let mut known = HashSet::new();
@@ -232,7 +234,7 @@ pub(super) fn started(log: &Path) -> Vec<(u32, String)> {
     text.lines().filter_map(parse).collect()
 }
 
-/// Whether there is such a process and it is no zombie.
+/// Whether the process exists and is not a zombie.
 pub(super) fn is_running(pid: u32) -> bool {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(") ").is_some_and(|(_, rest)| !rest.starts_with(['Z', 'X']))

@@ -17,13 +17,13 @@ pub(crate) mod stage;
 use std::error::Error;
 use std::time::{Duration, Instant};
 
-/// The numbers of a soak, or how its promise was broken.
+/// A soak's counts, or the error that says which guarantee was broken.
 pub(crate) type Answer = Result<String, Box<dyn Error>>;
 
 /// A process that a soak may kill.
 pub(crate) type Child = tokio::process::Child;
 
-/// How long a soak goes on: for a time, and at most so many times.
+/// How long a soak runs: a deadline and a maximum number of iterations.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Budget {
     end: Instant,
@@ -31,24 +31,24 @@ pub(crate) struct Budget {
 }
 
 impl Budget {
-    /// For a time.
+    /// A budget that is limited only by time.
     pub(crate) fn time(span: Duration) -> Self {
         Self { end: Instant::now() + span, most: u64::MAX }
     }
 
-    /// So many times, as long as that takes.
+    /// A budget of `most` iterations, with a deadline of ten minutes.
     #[cfg_attr(not(test), expect(dead_code, reason = "for the tests, which count"))]
     pub(crate) fn times(most: u64) -> Self {
         Self { end: Instant::now() + Duration::from_secs(600), most }
     }
 
-    /// Whether to go on after so many times.
+    /// Whether to continue after `done` iterations.
     pub(crate) fn has_left(&self, done: u64) -> bool {
         done < self.most && Instant::now() < self.end
     }
 }
 
-/// Breaks off with what was expected when it does not hold.
+/// Returns `expected` as an error unless the condition holds.
 pub(crate) fn ensure(holds: bool, expected: impl Into<String>) -> Result<(), Box<dyn Error>> {
     if holds { Ok(()) } else { Err(expected.into().into()) }
 }

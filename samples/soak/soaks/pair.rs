@@ -1,8 +1,8 @@
-//! Two activators as a pair: whatever happens to the active one, the other takes over within three seconds, never more
-//! than max processes run on both together, and every message is read.
+//! Two activators as an active/standby pair. Whatever happens to the active one, the standby takes over within three
+//! seconds, at most `max` handlers run on both together, and every message is read.
 //!
-//! Each has a network of its own that can be cut; their handlers do not use it, so that those of one that is cut off could
-//! go on. A thread counts the processes all the time by what they write down themselves.
+//! Each activator connects through its own proxy, which can be cut. The handlers bypass it, so those of a disconnected
+//! activator could keep running. A thread continuously counts the handlers from their own start logs.
 
 use std::collections::HashMap;
 use std::error::Error;
@@ -22,13 +22,13 @@ use super::limits::{OBJECTS, SEND, is_running, started};
 use super::proxy::Proxy;
 use super::{Answer, Budget, Child, ensure};
 
-/// Processes there may be on both together.
+/// The maximum number of handlers on both activators together.
 const MAX: usize = 3;
 /// How long anything may take before the soak fails.
 const PATIENCE: Duration = Duration::from_secs(60);
 const LEASES: &str = include_str!("../../../sql/14-leases.sql");
 
-/// What happens to the active one.
+/// A failure that is inflicted on the active activator.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
 enum Blow {
     /// kill -9.
@@ -37,13 +37,13 @@ enum Blow {
     CutOff,
     /// SIGTERM.
     Stopped,
-    /// SIGSTOP: it lives and does nothing.
+    /// SIGSTOP: the process is alive but does nothing.
     Frozen,
 }
 
 const BLOWS: [Blow; 4] = [Blow::Killed, Blow::CutOff, Blow::Stopped, Blow::Frozen];
 
-/// Has the active one of a pair suffer one blow after the other.
+/// Inflicts each kind of failure in turn on the pair's active activator.
 pub(crate) async fn run(budget: Budget, program: &Path) -> Answer {
     let mut pair = Pair::start(program).await?;
     let (mut rounds, mut slowest) = (0, HashMap::new());
@@ -77,7 +77,7 @@ struct Pair {
     is_loaded: Arc<AtomicBool>,
 }
 
-/// One machine, as far as activators are concerned.
+/// A simulated machine with one activator.
 struct Host {
     program: PathBuf,
     folder: TempDir,
@@ -104,7 +104,7 @@ impl Pair {
         Ok(Self { emulator, broker, hosts, counter, load, sent, is_loaded })
     }
 
-    /// Deals the active one a blow; answers how long it took until the other one had started a handler.
+    /// Inflicts a failure on the active activator. Returns how long the standby took to start a handler.
     async fn suffer(&mut self, blow: Blow) -> Result<Duration, Box<dyn Error>> {
         let active = self.active().await?;
         let other = &self.hosts[1 - active];
@@ -125,7 +125,7 @@ impl Pair {
         match blow {
             Blow::CutOff => host.network.restore().await?,
             Blow::Killed | Blow::Stopped | Blow::Frozen => {
-                // One that is frozen is killed by its guard.
+                // A frozen activator is killed by its guard.
                 host.ended().await?;
                 host.activate()?;
             }
@@ -133,7 +133,7 @@ impl Pair {
         Ok(took)
     }
 
-    /// Waits until one is active and has a handler, and the other one stands by.
+    /// Waits until one activator is active with a handler and the other is on standby. Returns the active one's index.
     async fn active(&self) -> Result<usize, Box<dyn Error>> {
         let end = Instant::now() + PATIENCE;
         loop {
@@ -153,7 +153,7 @@ impl Pair {
         ensure(most <= MAX, format!("{most} processes at once, {MAX} may be"))
     }
 
-    /// Sends no more and waits until everything is read; answers how much that was.
+    /// Stops sending and waits until every message is read. Returns the number of messages.
     async fn drained(&mut self) -> Result<usize, Box<dyn Error>> {
         self.is_loaded.store(false, Ordering::Relaxed);
         (&mut self.load).await??;
@@ -167,7 +167,7 @@ impl Pair {
         Ok(self.sent.load(Ordering::Relaxed))
     }
 
-    /// Kills both in the same moment: nothing of them lives on.
+    /// Kills both activators at once, and checks that no handler survives.
     async fn end(&mut self) -> Result<(), Box<dyn Error>> {
         for host in &self.hosts {
             host.signal("KILL")?;
@@ -179,7 +179,7 @@ impl Pair {
     }
 }
 
-/// Sends without a pause that matters, so that handlers always have something to do.
+/// Sends continuously, so that the handlers always have work.
 async fn load(
     sender: Broker,
     sent: Arc<AtomicUsize>,
@@ -210,12 +210,12 @@ impl Host {
         self.folder.path().join("activator.toml")
     }
 
-    /// Where handlers write down that they run.
+    /// The file in which handlers log their starts.
     fn log(&self) -> PathBuf {
         self.folder.path().join("processes")
     }
 
-    /// The handlers have a connection that nobody cuts.
+    /// The activator's configuration. The handlers connect directly, so cutting the proxy does not affect them.
     fn text(&self, connection: &str, direct: &str) -> String {
         let script = format!(
             "echo $$ $SSBROKER_LAUNCH_ID >> {}; export SSBROKER_CONNECTION=\"{direct}\"; exec {} digest-handler x msdb dbo Orders",
@@ -253,7 +253,7 @@ impl Host {
         Ok(())
     }
 
-    /// What it is, and how many processes it has; `None` while it cannot be asked.
+    /// The activator's role and its number of running handlers. `None` while it does not answer.
     async fn role(&self) -> Option<(PairRole, u32)> {
         match control::ask(self.folder.path(), Request::Status).await {
             Ok(ControlAnswer::Status(status)) => Some((status.pair?.role, status.apps.first()?.running)),
@@ -308,7 +308,7 @@ impl Drop for Counter {
     }
 }
 
-/// Whether the process that has this id is still the one of that launch.
+/// Whether this process id still belongs to that launch.
 fn is_of(pid: u32, launch: &str) -> bool {
     let environment = std::fs::read(format!("/proc/{pid}/environ")).unwrap_or_default();
     environment.split(|byte| *byte == 0).any(|one| one == format!("SSBROKER_LAUNCH_ID={launch}").as_bytes())

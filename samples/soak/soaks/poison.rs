@@ -1,5 +1,5 @@
-//! Goal L5: errors, panics, doomed transactions and cancelled handlers neither switch the queue off nor cost a neighbour its
-//! place: every message is handled once or parked after at most three attempts.
+//! Goal L5: errors, panics, doomed transactions and cancelled handlers neither disable the queue nor affect other
+//! messages. Every message is handled once, or dead-lettered after at most three attempts.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -11,7 +11,7 @@ use ssbroker::client::{Delivery, Handler, HandlerError};
 use super::stage::{Stage, target_queue};
 use super::{Answer, Budget, ensure};
 
-/// Does to each message what a random number says, in three readers.
+/// A handler that randomly succeeds, fails, panics or stalls. It runs in three readers.
 struct Unreliable {
     random: Mutex<Rng>,
     calls: Arc<AtomicU64>,
@@ -35,7 +35,7 @@ impl Handler for Unreliable {
     }
 }
 
-/// Runs rounds of a hundred messages until the budget is spent; every second one is shut down in the middle.
+/// Runs rounds of a hundred messages until the budget is spent. In every second round the worker is shut down midway.
 pub(crate) async fn run(budget: Budget) -> Answer {
     let stage = Stage::set().await?;
     let calls = Arc::new(AtomicU64::new(0));

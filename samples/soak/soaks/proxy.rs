@@ -1,4 +1,4 @@
-//! A network that can go away: forwards one port to another, and cuts and refuses connections when told to.
+//! A TCP proxy that simulates network outages: on request it cuts its connections and refuses new ones.
 
 use std::net::SocketAddr;
 
@@ -67,7 +67,7 @@ impl Drop for Proxy {
     }
 }
 
-/// Ends when either side does; an error is a connection that was cut, which is what this is for.
+/// Returns when either side closes. Errors are ignored, because cut connections are expected.
 async fn forward(mut client: TcpStream, server: SocketAddr) {
     if let Ok(mut server) = TcpStream::connect(server).await {
         drop(copy_bidirectional(&mut client, &mut server).await);

@@ -1,4 +1,4 @@
-//! Goal L9: a receiver whose server was away is back within a second of its return.
+//! Goal L9: after a server outage, a receiver is receiving again within a second of the server's return.
 
 use std::time::{Duration, Instant};
 
@@ -8,8 +8,8 @@ use super::{Answer, Budget, ensure};
 
 use fastrand::Rng;
 
-/// Takes the server away for up to `longest`, again and again, and measures how long the first message after its return
-/// takes.
+/// Repeatedly makes the server unreachable for up to `longest`, and measures how long the first message takes after
+/// each outage.
 pub(crate) async fn run(budget: Budget, longest: Duration) -> Answer {
     let stage = Stage::set().await?;
     let mut proxy = Proxy::start(stage.server.address()).await?;

@@ -1,8 +1,8 @@
-//! Goal L7: a requester that is killed at random points and started again has every reply used exactly once.
+//! Goal L7: a requester that is killed at random points and restarted uses every reply exactly once.
 //!
-//! The requester in a child process remembers its requests. It takes up what an earlier life left, then asks and asks; every
-//! fourth request waits so short that its reply is usually late and goes to the recovery handler. Each reply is used by a
-//! row in a table, in the transaction that settles its request.
+//! The requester runs in a child process and stores its requests. It resumes those of the previous run, then sends new
+//! ones in a loop. Every fourth request has such a short timeout that its reply is usually late and goes to the
+//! recovery handler. Each reply is recorded as a table row, in the transaction that settles its request.
 
 use std::collections::BTreeSet;
 use std::error::Error;
@@ -47,7 +47,8 @@ pub(crate) async fn run(budget: Budget, start: Start<'_>) -> Answer {
     let (mut random, mut kills) = (Rng::with_seed(0x5EED), 0);
     while budget.has_left(kills) {
         let life = Duration::from_millis(10 + random.u64(..400));
-        // Every other life is counted from its first request, so that a slow machine does not only kill what starts.
+        // Every second run is timed from its first request, so that on a slow machine not all kills land during
+        // startup.
         let asks = kills % 2 == 0;
         live(start(&connection_string)?, async {
             if asks {
@@ -108,7 +109,7 @@ async fn use_reply(pending: PendingReply) -> Result<(), ssbroker::client::Error>
     }
 }
 
-/// The recovery handler: the same use, in the receiving transaction.
+/// The recovery handler. It records a late reply in the same table, in the receiving transaction.
 struct UseLate;
 
 impl Handler for UseLate {
@@ -132,7 +133,7 @@ impl Handler for Answering {
     }
 }
 
-/// Waits for a request that was not there before.
+/// Waits until a new request has arrived.
 async fn asked_more(broker: &Broker) -> Result<(), Box<dyn Error>> {
     const ASKED: &str = "SELECT COUNT(*) AS n FROM asked";
     let before = count(broker, ASKED).await?;
@@ -145,7 +146,7 @@ async fn asked_more(broker: &Broker) -> Result<(), Box<dyn Error>> {
     tokio::time::timeout(PATIENCE, more).await.map_err(|_| "the requester asks nothing")?
 }
 
-/// One life of the requester: killed when `end` is ready.
+/// Lets the requester run until `end` completes, then kills it.
 async fn live(
     mut child: Child,
     end: impl Future<Output = Result<(), Box<dyn Error>>>,
@@ -157,7 +158,7 @@ async fn live(
     Ok(child.kill().await?)
 }
 
-/// Nothing is remembered, waiting or open any more.
+/// Waits until no stored request, queued message or open conversation is left.
 async fn settled(broker: &Broker) -> Result<(), Box<dyn Error>> {
     let sql = "SELECT (SELECT COUNT(*) FROM ssbroker.waiters) + (SELECT COUNT(*) FROM KillsRequests) + \
                (SELECT COUNT(*) FROM KillsReplies) + (SELECT COUNT(*) FROM sys.conversation_endpoints WHERE \

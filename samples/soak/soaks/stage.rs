@@ -1,4 +1,4 @@
-//! An embedded broker with one contract and two services, and a look at what is left in it.
+//! An emulator with one contract and two services, and queries for its state.
 
 use std::borrow::Borrow;
 use std::error::Error;
@@ -51,7 +51,7 @@ impl<E: Borrow<Emulator>> Stage<E> {
         Ok(Self { server, broker })
     }
 
-    /// A new dialog that begins with requests of these texts.
+    /// Begins a dialog and sends these texts as requests. With `is_whole`, the end marker follows them.
     pub(crate) async fn begin(&self, texts: &[String], is_whole: bool) -> Result<Dialog, Box<dyn Error>> {
         let mut messages = Vec::with_capacity(texts.len() + 1);
         for text in texts {
@@ -69,14 +69,14 @@ impl<E: Borrow<Emulator>> Stage<E> {
         self.broker.dialog("//soak/initiator", "//soak/target").contract(CONTRACT)
     }
 
-    /// Whether the target's queue is switched on.
+    /// Whether the target's queue is enabled.
     pub(crate) async fn is_on(&self) -> Result<bool, Box<dyn Error>> {
         let on =
             "SELECT CAST(is_receive_enabled AS int) AS n FROM sys.service_queues WHERE name = 'soak_target'";
         Ok(self.count(on).await? == 1)
     }
 
-    /// The number a query answers in its column `n`.
+    /// The number that a query returns in its column `n`.
     pub(crate) async fn count(&self, sql: &str) -> Result<i32, Box<dyn Error>> {
         let results = self.broker.execute(sql, &[]).await?;
         Ok(results.first_row().ok_or("the query answered no row")?.get("n")?)

@@ -146,8 +146,7 @@ impl ShownWatch {
             .collect()
     }
 
-    /// Whether the watch passes the health check for deployment pipelines. Most warnings pass, because some are
-    /// permanent.
+    /// Whether the watch passes `watch list --check`. Most warnings pass, because some are permanent.
     fn passes_check(&self) -> bool {
         let fails = |it: &Finding| it.severity == Severity::Error || it.id == "dead-letters";
         let is_known = self.backlog.is_known && self.subscribers.iter().all(|it| it.backlog.is_known);

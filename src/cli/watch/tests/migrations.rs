@@ -1,4 +1,4 @@
-//! What deployments and administrators do to a watched table.
+//! The migrations that deployments and administrators apply to a watched table.
 
 use ssbroker_emulator::{Fault, Trigger};
 
@@ -140,7 +140,7 @@ impl Migration {
     }
 }
 
-/// Gives a table without a primary key one again.
+/// Restores the primary key if the table has lost it.
 pub(super) async fn restore_key(world: &World) {
     let Schema { id, key, .. } = world.schema.borrow().clone();
     if key.is_empty() {
@@ -240,7 +240,7 @@ async fn fail_command(world: &World, is_remove: bool, random: &mut fastrand::Rng
     let fault = if random.bool() { Fault::CutBefore } else { Fault::Deadlock };
     let statement = Trigger::statement().of_application(COMMANDS);
     let anywhere = faults.plan(statement.clone().nth(random.u64(1..120)), fault);
-    // A removal must not get to its end.
+    // A removal must never complete.
     let last = statement.containing("DELETE FROM [ssbroker_internal].[watches]");
     let at_last = is_remove.then(|| faults.plan(last, Fault::CutBefore));
     let outcome =

@@ -1,4 +1,4 @@
-//! A seeded simulation of migrations beside concurrent writers and consumers, on virtual time.
+//! A seeded simulation of migrations with concurrent writers and consumers, on virtual time.
 //!
 //! After each migration, the consumers' copy equals the table or the watch says that it is stale or has dead letters. After a
 //! refresh and a requeue, the copy equals the table, however late the failed events arrive. A second refresh does nothing.
@@ -20,7 +20,7 @@ use migrations::Migration;
 use world::World;
 
 const SEEDS: u64 = 200;
-/// So many consecutive seeds share an emulator for each mode, because installing the scripts takes time.
+/// This many consecutive seeds share an emulator for each mode, because installing the scripts takes time.
 const BLOCK: u64 = 20;
 /// Virtual time starts on 1 January 2030.
 const START: Duration = Duration::from_secs(1_893_456_000);
@@ -28,7 +28,7 @@ const START: Duration = Duration::from_secs(1_893_456_000);
 async fn simulate(world: &mut World, seed: u64) {
     world.begin(seed).await;
     let mut random = fastrand::Rng::with_seed(seed);
-    // The seeds take turns with the first migration, so that each kind is sure to run.
+    // The first migration rotates with the seed, so that every kind runs.
     let first = Migration::ALL[usize::try_from(seed / 2).unwrap() % Migration::ALL.len()];
     let max_later = if seed < SEEDS { 1 } else { 3 };
     let later: Vec<Migration> =
@@ -127,7 +127,7 @@ fn a_tracking_watch_survives_migrations() {
     run(Capture::Tracking, 1);
 }
 
-/// Shows that the simulation notices what a late event can do.
+/// Shows that the simulation detects the damage from a late event.
 #[test]
 #[should_panic(expected = "requeue: healthy, but")]
 fn a_copy_that_ignores_seq_does_not_survive_late_events() {

@@ -21,7 +21,7 @@ use crate::testing::TestBroker;
 
 /// The application name of the connections that run `watch` commands.
 pub(super) const COMMANDS: &str = "commands";
-/// What a write gets if a migration, or another writer, was faster.
+/// The errors that a write gets when it loses a race with a migration or another writer.
 const WRITERS_OWN_ERRORS: [u32; 5] = [207, 208, 1205, 2601, 2627];
 
 /// What the writers and the migrations know about the table.
@@ -150,7 +150,7 @@ impl World {
         format!("{}_{}", self.name, self.schema.borrow().names)
     }
 
-    /// Runs a statement of a migration, again if it loses a deadlock.
+    /// Runs a statement of a migration, and retries if it is a deadlock victim.
     pub(super) async fn sql(&self, sql: &str) -> Vec<crate::client::Row> {
         loop {
             match self.server.batch(sql).await {
@@ -273,7 +273,8 @@ impl World {
         self.findings().await.iter().any(|id| STALE_WATCH.contains(id))
     }
 
-    /// Whether that is the only reason why the watch is stale. The writers cause it during any later migration.
+    /// Whether the watch is stale only because of a delete after its table was renamed. The writers cause that during
+    /// any later migration.
     pub(super) async fn has_deleted_after_rename(&self) -> bool {
         let reasons = self.sql("SELECT reason FROM ssbroker_internal.watch_problems;").await;
         let is_that =
@@ -285,7 +286,7 @@ impl World {
         self.findings().await.contains(&"dead-letters")
     }
 
-    /// What `watch list` says.
+    /// The ids of the findings that `watch list` reports.
     async fn findings(&self) -> Vec<&'static str> {
         let snapshot = self.server.look_at(&["watches", "services"]).await.unwrap();
         assert_eq!(snapshot.unread, [], "{}", self.history());
