@@ -1,5 +1,5 @@
-//! Measures the console's page times with many messages, queues or dead letters, and with a tenth as many. `cargo bench
-//! --bench console`.
+//! Measures the console's page times with many messages, queues or dead letters, and with a tenth as many.
+//! `cargo bench --bench console`.
 //!
 //! The emulator runs in this process, and the console in its own. The exit code is 1 if a target is missed.
 #![allow(clippy::print_stdout, reason = "printing the numbers is what this program is for")]

@@ -2,9 +2,9 @@
 //!
 //! `cargo run --release --manifest-path benches/drivers/Cargo.toml -- DRIVER CONNECTION ROWS`, with the connection
 //! string that `ssbroker emulator` or the benchmark `messages` prints. Each row has the columns of a received message
-//! with a body of 1,000 bytes. Prints rows per second and microseconds of CPU time per row. Under `valgrind
-//! --tool=callgrind`, the difference between two runs with different row counts gives the instructions for the rows
-//! alone.
+//! with a body of 1,000 bytes. Prints rows per second and microseconds of CPU time per row.
+//! Under `valgrind --tool=callgrind`, the difference between two runs with different row counts gives the instructions
+//! for the rows alone.
 
 use std::collections::HashMap;
 use std::error::Error;

@@ -5,8 +5,8 @@
 //! tedious do the same work with the same guarantee: in the plain way, batched by hand, or committing each message by
 //! itself. A peer gets the connections that the library used, or one where that had one batch in flight.
 //!
-//! Arguments select a part: delays in milliseconds, names of workloads, and `--no-peers`. For example: `cargo bench
-//! --bench network -- 2 send request`.
+//! Arguments select a part: delays in milliseconds, names of workloads, and `--no-peers`. For example:
+//! `cargo bench --bench network -- 2 send request`.
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
