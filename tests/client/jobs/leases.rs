@@ -111,21 +111,22 @@ async fn a_job_that_kills_its_process_is_dead_lettered_and_its_neighbours_are_no
 #[tokio::test(start_paused = true)]
 async fn jobs_that_lost_leases_take_their_turn_among_many_due_jobs() {
     let (shop, calls) = (shop().await, Calls::default());
-    shop.send_jobs("job", 60).await;
+    shop.send_jobs("job", 300).await;
     let fails = |_: Delivery| async { Err("not yet".into()) };
     let failed = format!("{JOBS} WHERE attempts > 0");
-    shop.admin.worker(QUEUE, fails).jobs(4).run(shop.expect(&failed, 60, HOUR)).await.unwrap();
+    shop.admin.worker(QUEUE, fails).jobs(4).run(shop.expect(&failed, 300, HOUR)).await.unwrap();
     shop.run(
         "UPDATE ssbroker.work_items SET due = DATEADD(second, id - 1000, SYSUTCDATETIME()), \
-         lost_leases = CASE WHEN id IN (30, 31, 60) THEN 2 ELSE 0 END",
+         lost_leases = CASE WHEN id IN (150, 151, 300) THEN 2 ELSE 0 END",
     )
     .await;
-    let sql = "SELECT CAST(message_body AS varchar(20)) FROM ssbroker.work_items WHERE id = 30";
+    let sql = "SELECT CAST(message_body AS varchar(20)) FROM ssbroker.work_items WHERE id = 150";
     let suspect: String = shop.admin.execute(sql, &[]).await.unwrap().first_row().unwrap().get(0).unwrap();
     drain(shop.admin.worker(QUEUE, taking(1, &calls)).jobs(4)).await;
     let position = calls.all().iter().position(|(_, body, _)| *body == suspect).unwrap();
-    assert!(position >= 4, "the 30th job was among the first four to start");
-    assert_eq!((calls.all().len(), shop.count(DONE).await, shop.count(JOBS).await), (60, 60, 0));
+    // One request takes at most the four jobs that can start and 64 in advance.
+    assert!(position.abs_diff(149) <= 68, "the 150th job started at position {position}");
+    assert_eq!((calls.all().len(), shop.count(DONE).await, shop.count(JOBS).await), (300, 300, 0));
 }
 
 #[tokio::test(start_paused = true)]
