@@ -8,7 +8,9 @@ use crate::client::connect::SessionPool;
 use crate::client::engine::DeliveryRef;
 use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::statements::{self, Statement};
-use crate::client::values::{Body, ConversationHandle, ErrorBody, Message, Results, Row, SqlDateTime};
+use crate::client::values::{
+    Body, ConversationHandle, ErrorBody, Message, Results, Row, SqlDateTime, truncate_utf16,
+};
 
 /// A request that was remembered and is not settled yet.
 #[derive(Clone, Debug, PartialEq)]
@@ -131,7 +133,8 @@ pub(super) fn outcome_statement(conversation: ConversationHandle, outcome: &Outc
             statements::store_reply(conversation, *sequence_number, message_type, body, true)
         }
         Outcome::Failed(error) => {
-            statements::conclude_request(conversation, error.code, fitting(&error.description))
+            // An error body in a foreign format can be longer than the column.
+            statements::conclude_request(conversation, error.code, truncate_utf16(&error.description, 3_000))
         }
         Outcome::Ended => statements::conclude_request(conversation, 0, ""),
     }
@@ -188,16 +191,6 @@ fn unfinished_request(row: &Row) -> Result<UnfinishedRequest> {
     })
 }
 
-/// Truncates a text to 3,000 bytes, which always fit its column of 3,000 UTF-16 units. The broker limits a description
-/// to 3,000 characters, so this shortens only a long non-ASCII description or an error body in another format.
-fn fitting(text: &str) -> &str {
-    let mut end = text.len().min(3_000);
-    while !text.is_char_boundary(end) {
-        end -= 1;
-    }
-    &text[..end]
-}
-
 #[cfg(test)]
 mod tests {
     use std::sync::Arc;
@@ -238,13 +231,5 @@ mod tests {
         };
         let numbers: Vec<i64> = reply.behind.iter().map(|message| message.sequence_number).collect();
         assert_eq!((reply.sequence_number, numbers), (5, vec![6, 7]));
-    }
-
-    #[test]
-    fn a_long_text_is_cut_between_characters() {
-        assert_eq!(fitting("short"), "short");
-        assert_eq!(fitting(&"é".repeat(3_000)).len(), 3_000);
-        assert_eq!(fitting(&"日".repeat(3_000)).len(), 3_000);
-        assert_eq!(fitting(&format!("x{}", "é".repeat(3_000))).len(), 2_999);
     }
 }

@@ -25,6 +25,7 @@ mod row_deserializer;
 mod rows;
 mod sql;
 mod trace_context;
+mod truncation;
 
 pub use backoff::Backoff;
 pub use body::{Body, Charset, TextEncoding};
@@ -53,3 +54,4 @@ pub(crate) use retry_after::retry_after;
 pub use rows::{ColumnIndex, ResultSet, Results, Row};
 pub use sql::{FromSqlValue, SqlDateTime, SqlType, SqlValue};
 pub use trace_context::TraceContext;
+pub(crate) use truncation::truncate_utf16;

@@ -11,6 +11,7 @@ use futures_util::FutureExt;
 use super::decision::{DeadLetterCause, FailureKind};
 use super::handler_error::HandlerError;
 use crate::client::error::{Error, ErrorKind};
+use crate::client::values::truncate_utf16;
 
 /// Why an attempt failed.
 #[derive(Debug)]
@@ -125,14 +126,7 @@ fn panic_reason(panic: &(dyn Any + Send)) -> String {
 
 /// Truncates a reason to the 2,000 UTF-16 units that the reason columns hold.
 fn shortened(reason: &str) -> String {
-    let mut units = 0;
-    reason
-        .chars()
-        .take_while(|c| {
-            units += c.len_utf16();
-            units <= 2000
-        })
-        .collect()
+    truncate_utf16(reason, 2_000).to_owned()
 }
 
 #[cfg(test)]
