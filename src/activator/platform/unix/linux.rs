@@ -3,7 +3,7 @@
 use crate::activator::launch::Process;
 use crate::activator::platform::trampoline::SUBCOMMAND;
 use rustix::fs::Mode;
-use rustix::process::{Gid, PidfdFlags, Signal, Uid, pidfd_open, pidfd_send_signal};
+use rustix::process::{Gid, PidfdFlags, Signal, Uid, kill_process, pidfd_open, pidfd_send_signal};
 use rustix::thread::{set_thread_groups, set_thread_res_gid, set_thread_res_uid};
 use std::fs;
 use std::io;
@@ -138,11 +138,16 @@ pub(super) fn has_variable(pid: u32, variable: &[u8]) -> bool {
 /// Kills a process if `is_it` confirms its identity. The pidfd is opened first, so the signal cannot reach another
 /// process that reuses the id after the check.
 pub(super) fn kill_if(pid: u32, is_it: impl Fn(u32) -> bool) -> io::Result<()> {
-    let Ok(descriptor) = pidfd_open(raw(pid)?, PidfdFlags::empty()) else { return Ok(()) };
-    if !is_it(pid) {
-        return Ok(());
-    }
-    unless_gone(pidfd_send_signal(&descriptor, Signal::KILL))
+    let descriptor = pidfd_open(raw(pid)?, PidfdFlags::empty()).ok();
+    if is_it(pid) { kill(pid, descriptor) } else { Ok(()) }
+}
+
+/// Signals by process id if there is no pidfd, as before Linux 5.3 and in some sandboxes.
+fn kill(pid: u32, descriptor: Option<OwnedFd>) -> io::Result<()> {
+    unless_gone(match descriptor {
+        Some(descriptor) => pidfd_send_signal(&descriptor, Signal::KILL),
+        None => kill_process(raw(pid)?, Signal::KILL),
+    })
 }
 
 /// The ids of all processes.
@@ -159,7 +164,17 @@ pub(super) fn is_trampoline(pid: u32) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use super::Stat;
+    use std::os::unix::process::ExitStatusExt;
+    use std::process::Command;
+
+    use super::{Stat, kill};
+
+    #[test]
+    fn a_process_is_killed_without_a_pidfd() {
+        let mut child = Command::new("sleep").arg("60").spawn().unwrap();
+        kill(child.id(), None).unwrap();
+        assert_eq!(child.wait().unwrap().signal(), Some(9));
+    }
 
     #[test]
     fn a_name_with_parentheses_and_spaces_does_not_shift_the_fields() {
