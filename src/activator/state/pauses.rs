@@ -16,17 +16,14 @@ pub(crate) struct Pauses {
 }
 
 impl Pauses {
-    /// Reads the pauses. A missing, unreadable or invalid file pauses nothing. Only invalid contents are logged.
+    /// Reads the pauses. An unreadable or invalid file is logged as an error, and pauses nothing.
     pub(crate) fn open(state_dir: &Path) -> Self {
         let path = state_dir.join("paused.json");
-        let apps = match fs::read(&path) {
-            Ok(text) => serde_json::from_slice(&text).unwrap_or_else(|error| {
-                let path = path.display();
-                tracing::error!(target: "activator", "cannot read {path}, so no application is paused: {error}");
-                BTreeSet::new()
-            }),
-            Err(_) => BTreeSet::new(),
-        };
+        let apps = read(&path).unwrap_or_else(|error| {
+            let path = path.display();
+            tracing::error!(target: "activator", "cannot read {path}, so no application is paused: {error}");
+            BTreeSet::new()
+        });
         Self { path, apps }
     }
 
@@ -45,9 +42,23 @@ impl Pauses {
     }
 }
 
+fn read(path: &Path) -> io::Result<BTreeSet<String>> {
+    match fs::read(path) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(BTreeSet::new()),
+        text => Ok(serde_json::from_slice(&text?)?),
+    }
+}
+
 #[cfg(test)]
 mod tests {
-    use super::Pauses;
+    use super::{Pauses, read};
+
+    #[test]
+    fn an_unreadable_file_is_an_error_and_a_missing_one_is_not() {
+        let folder = tempfile::tempdir().unwrap();
+        assert!(read(&folder.path().join("paused.json")).unwrap().is_empty());
+        assert!(read(folder.path()).is_err());
+    }
 
     #[test]
     fn a_pause_survives_a_restart() {
