@@ -80,7 +80,8 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     let diagnosis = judge(&snapshot, &focus);
     if arguments.json {
         terminal::say(
-            serde_json::to_string(&diagnosis).map_err(|error| CliError::usage("no JSON").because(error))?,
+            serde_json::to_string(&diagnosis)
+                .map_err(|error| CliError::usage("cannot write the diagnosis as JSON").because(error))?,
         );
     } else {
         terminal::say_styled(report::diagnosis(&snapshot, &diagnosis).trim_end());

@@ -80,7 +80,8 @@ impl<T> Versioned<T> {
 
 /// Reads a request.
 pub(super) fn read_request(line: &str) -> Result<Request, String> {
-    let value: serde_json::Value = serde_json::from_str(line).map_err(|error| format!("no JSON: {error}"))?;
+    let value: serde_json::Value =
+        serde_json::from_str(line).map_err(|error| format!("the request is not valid JSON: {error}"))?;
     match value.get("v").and_then(serde_json::Value::as_u64) {
         Some(version) if version == u64::from(VERSION) => {}
         Some(version) => {
@@ -90,7 +91,7 @@ pub(super) fn read_request(line: &str) -> Result<Request, String> {
     }
     serde_json::from_value::<Versioned<Request>>(value)
         .map(|request| request.content)
-        .map_err(|error| format!("no request: {error}"))
+        .map_err(|error| format!("invalid request: {error}"))
 }
 
 #[cfg(test)]
@@ -108,13 +109,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_request_is_refused_with_its_reason() {
+    fn an_invalid_request_is_rejected_with_the_reason() {
         for (line, reason) in [
-            ("hello", "no JSON"),
+            ("hello", "not valid JSON"),
             (r#"{"op":"status"}"#, "no version"),
             (r#"{"v":2,"op":"status"}"#, "version 2"),
-            (r#"{"v":1,"op":"explode"}"#, "no request"),
-            (r#"{"v":1,"op":"kick"}"#, "no request"),
+            (r#"{"v":1,"op":"explode"}"#, "invalid request"),
+            (r#"{"v":1,"op":"kick"}"#, "invalid request"),
         ] {
             let told = read_request(line).unwrap_err();
             assert!(told.contains(reason), "{told}");

@@ -115,7 +115,7 @@ impl Journal {
         let (state, damaged) = State::replay(&bytes);
         if !damaged.is_empty() {
             let copy = dir.join("journal.damaged");
-            state_file::replace(&copy, &bytes).map_err(failed("rename the damaged journal to", &copy))?;
+            state_file::replace(&copy, &bytes).map_err(failed("copy the damaged journal to", &copy))?;
         }
         let replay = state.report(damaged);
         let (file, length) = write_temporary(dir, &state)?;
