@@ -360,7 +360,7 @@ async fn ask(port: u16, path: &str, accept: &str) -> String {
     page
 }
 
-/// Assumptions 8 and 9 of the activator: servers run systemd 247 to 252, and handlers outlive a restart.
+/// Assumed: servers run systemd 247 to 252, and handlers outlive a restart.
 #[test]
 fn the_unit_file_is_for_the_systemd_that_servers_have_and_leaves_handlers_their_files() {
     let unit = include_str!("../../packaging/ssbroker-activator.service");

@@ -184,7 +184,7 @@ async fn c104_a_login_that_may_not_see_pending_messages_is_told_so() {
     assert_ne!(status.is_delivered(), Some(true));
 }
 
-/// FIX-2 with the receiving database's broker disabled: the message waits in the sender's database (specification 4.3).
+/// While the receiving database's broker is disabled, the message waits in the sender's database (specification 4.3).
 #[tokio::test(start_paused = true)]
 async fn a_target_database_whose_broker_is_off_is_named_as_the_reason() {
     let stage = Stage::start().await;

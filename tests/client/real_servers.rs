@@ -31,7 +31,7 @@ fn options(embedded: &Embedded, rest: &str) -> BrokerOptions {
     format!("Server=127.0.0.1,{port};Authentication=AccessToken;{rest}").parse().unwrap()
 }
 
-/// Assumption 2: a token is a bearer secret, so the certificate is always validated, whatever the options say.
+/// A token is a bearer secret, so the certificate is always validated, whatever the options say.
 #[tokio::test]
 async fn an_access_token_goes_to_a_server_with_a_checked_certificate_only() {
     let embedded = Embedded::start().await;
@@ -51,7 +51,7 @@ async fn an_access_token_goes_to_a_server_with_a_checked_certificate_only() {
     assert_ne!(error.kind(), ErrorKind::Tls, "{error}");
 }
 
-/// Assumption 10: a self-signed leaf certificate is accepted as is. If its name does not match, the error says which
+/// A self-signed leaf certificate is accepted as is. If its name does not match, the error says which
 /// name must match.
 #[tokio::test]
 async fn a_self_signed_certificate_is_accepted_by_its_file_and_a_wrong_name_is_told() {
@@ -82,7 +82,7 @@ async fn a_password_with_encrypt_false_connects_without_a_look_at_the_certificat
     Broker::with_options(options.with_encryption(Encryption::LoginOnly)).await.unwrap();
 }
 
-/// Assumption 12: after a start or a failover, error 4060 can also mean that the database has not recovered yet.
+/// Assumed: after a start or a failover, error 4060 can also mean that the database has not recovered yet.
 #[tokio::test]
 async fn a_pool_waits_for_a_database_that_is_not_recovered_yet() {
     let embedded = Embedded::start().await;
@@ -97,7 +97,7 @@ async fn a_pool_waits_for_a_database_that_is_not_recovered_yet() {
     broker.execute("SELECT 1 AS one", &[]).await.unwrap();
 }
 
-/// Assumption 3, M061: another session has begun a dialog, sent a message and received one, and its transaction is
+/// M061: another session has begun a dialog, sent a message and received one, and its transaction is
 /// still open.
 #[tokio::test]
 async fn m061_looks_do_not_wait_for_open_transactions() {

@@ -138,7 +138,7 @@ async fn c040_a_code_of_the_peers_program_is_handed_to_the_user() {
     assert!(heard[0].is_from_peer() && !heard[0].is_resendable() && heard[0].advice().is_none());
 }
 
-/// FIX-2: two databases. `tests/architecture` checks that the library never uses WITH CLEANUP.
+/// Uses two databases. `tests/architecture` checks that the library never uses WITH CLEANUP.
 #[tokio::test(start_paused = true)]
 async fn c050_a_side_whose_peer_was_cleaned_away_notices_with_its_next_message_only() {
     let stage = Stage::start().await;

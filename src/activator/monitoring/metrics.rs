@@ -255,7 +255,7 @@ fn label(app: &AppCounts) -> Labels {
 mod tests {
     use super::Form;
 
-    /// Assumption 16 of the activator: scrapers that ask for plain text reject OpenMetrics.
+    /// Assumed: scrapers that ask for plain text reject OpenMetrics.
     #[test]
     fn a_scraper_gets_the_form_it_asks_for() {
         let prometheus = "application/openmetrics-text;version=1.0.0;q=0.5,\

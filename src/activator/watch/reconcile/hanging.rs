@@ -112,8 +112,8 @@ pub(super) fn found(on: &QueueAddress, settings: Hang, hanging: &[(Silence, Dura
     Some(Found {
         id: "handler-hangs",
         text: format!(
-            "{noun} {} {verb}, as it seems: messages of {on} wait, and for {after} {has} written nothing and \
-             taken none",
+            "{noun} {} {verb}: messages wait on {on}, and {has} neither written output nor \
+             received a message for {after}",
             pids.join(", ")
         ),
         cure,

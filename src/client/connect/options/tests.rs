@@ -93,7 +93,7 @@ fn what_cannot_be_honoured_is_refused_by_name() {
     }
 }
 
-/// Assumption 14 of the client: ADO.NET accepts these values.
+/// Assumed: ADO.NET accepts these values.
 #[test]
 fn values_at_the_limits_of_ado_net_are_accepted() {
     let options = read("server=db;user=u;MultiSubnetFailover=1;Packet Size=32768;Connect Timeout=0");

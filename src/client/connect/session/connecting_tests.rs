@@ -210,7 +210,7 @@ async fn c128_a_malformed_reply_is_an_error_within_the_deadline_and_never_a_pani
     }
 }
 
-/// Assumption 15: a server without a cipher in common rejects the handshake by an alert. A closed socket has many
+/// Assumed: a server without a cipher in common rejects the handshake by an alert. A closed socket has many
 /// other causes.
 #[tokio::test]
 async fn only_an_alert_is_blamed_on_the_ciphers() {

@@ -172,7 +172,7 @@ fn m061_what_only_looks_waits_for_nobody() {
     }
 }
 
-/// Assumption 5 of the client: with READ_COMMITTED_SNAPSHOT, READPAST alone returns rows that another session has
+/// Assumed: with READ_COMMITTED_SNAPSHOT, READPAST alone returns rows that another session has
 /// taken.
 #[test]
 fn what_skips_locked_rows_says_that_it_reads_by_locks() {
@@ -183,7 +183,7 @@ fn what_skips_locked_rows_says_that_it_reads_by_locks() {
     }
 }
 
-/// Assumption 7 of the client: how a server marks the conversations of event notifications has not been observed.
+/// How a server marks the conversations of event notifications has not been observed.
 #[test]
 fn no_text_relies_on_is_system() {
     for text in every_text() {
@@ -250,7 +250,7 @@ fn a_callers_values_are_numbered_from_one() {
     assert_eq!(statement.declarations(), "@P1 int, @P2 varbinary(max)");
 }
 
-/// Assumption 4 of the client: with row versioning, a plain read still sees a message that is being received, so a
+/// Assumed: with row versioning, a plain read still sees a message that is being received, so a
 /// reply would be mistaken for lost.
 #[tokio::test]
 async fn with_row_versions_a_queue_is_read_as_without() {
