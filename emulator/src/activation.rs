@@ -52,7 +52,10 @@ async fn run_in(
     session.call(ProcedureCall { procedure, parameters: Vec::new() }, &mut log, stop).await;
     let open = instance.look(|core| core.trancount(id)) > 0;
     drop(session);
-    tell_end(instance, request, open, log.last_error.as_ref());
+    // The emulator's shutdown interrupts a procedure anywhere, which is not the procedure's fault.
+    if !stop.is_cancelled() {
+        tell_end(instance, request, open, log.last_error.as_ref());
+    }
     if log.last_error.is_some() { TaskEnd::NotStarted } else { TaskEnd::Ran }
 }
 

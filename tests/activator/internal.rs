@@ -1,7 +1,7 @@
-//! What an internally activated procedure is not allowed to do, but a handler with its own login is.
+//! Internally activated procedures: what they may not do, unlike a handler with its own login, and what is logged.
 
 use super::site::Site;
-use crate::support::DEADLINE;
+use crate::support::{DEADLINE, Embedded, Log, run_script};
 use ssbroker::client::Broker;
 use std::time::{Duration, Instant};
 
@@ -44,6 +44,29 @@ async fn c061_an_activated_procedure_is_confined_to_its_database_and_a_handler_i
     handler.batch(&format!("RECEIVE conversation_handle FROM dbo.Orders; {LOOK}")).await.unwrap();
     let (rows, sessions) = seen(&site).await;
     assert!(rows == 2 && sessions > 1, "a handler's login: {rows} {sessions}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_open_transaction_is_reported_unless_the_emulator_interrupted_the_procedure() {
+    for (last_statement, warnings) in [("RETURN", 1), ("WAITFOR DELAY '01:00:00'", 0)] {
+        let log = Log::capture();
+        let embedded = Embedded::start().await;
+        let script = format!(
+            "CREATE PROCEDURE dbo.Reads AS RECEIVE message_body FROM dbo.Orders; BEGIN TRANSACTION; PRINT \
+             'begun'; {last_statement};\nGO\n\
+             CREATE QUEUE dbo.Orders WITH ACTIVATION (STATUS = ON, PROCEDURE_NAME = dbo.Reads, \
+             MAX_QUEUE_READERS = 1, EXECUTE AS OWNER); CREATE SERVICE [//Orders] ON QUEUE dbo.Orders \
+             ([DEFAULT]);\nGO\n\
+             DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE [//Orders] TO SERVICE '//Orders' WITH \
+             ENCRYPTION = OFF; SEND ON CONVERSATION @h (0x01);"
+        );
+        run_script(&embedded.create_database("Sales").await, &script).await;
+        tokio::time::sleep(Duration::from_secs(10)).await;
+        embedded.emulator.shutdown().await;
+        tokio::time::sleep(Duration::from_secs(10)).await;
+        assert_eq!(log.lines_with("says: begun").len(), 1, "{last_statement}");
+        assert_eq!(log.lines_with("its own transaction open").len(), warnings, "{last_statement}");
+    }
 }
 
 async fn set_up(site: &Site) -> Broker {

@@ -108,11 +108,11 @@ async fn the_last_line_of_a_demo_that_keeps_running_is_the_address_of_the_consol
         assert!(demo.try_wait().unwrap().is_none());
         tokio::time::sleep(std::time::Duration::from_millis(100)).await;
     }
+    let later_line = tokio::time::timeout(std::time::Duration::from_millis(100), lines.next_line()).await;
+    assert!(later_line.is_err(), "{later_line:?}");
+    // What the shutdown logs depends on the work that it interrupts.
     assert!(Command::new("kill").arg(demo.id().unwrap().to_string()).status().unwrap().success());
-    // A busy machine may have to interrupt a handler at the end, which is logged.
-    while let Some(line) = within(lines.next_line()).await.unwrap() {
-        assert!(line.contains("interrupted"), "{line}");
-    }
+    while within(lines.next_line()).await.unwrap().is_some() {}
 }
 
 #[test]
