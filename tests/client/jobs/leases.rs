@@ -122,7 +122,8 @@ async fn jobs_that_lost_leases_take_their_turn_among_many_due_jobs() {
     .await;
     let sql = "SELECT CAST(message_body AS varchar(20)) FROM ssbroker.work_items WHERE id = 150";
     let suspect: String = shop.admin.execute(sql, &[]).await.unwrap().first_row().unwrap().get(0).unwrap();
-    drain(shop.admin.worker(QUEUE, taking(1, &calls)).jobs(4)).await;
+    // The handler takes no time, because a prefetched job that waits too long is released and loses its place.
+    drain(shop.admin.worker(QUEUE, taking(0, &calls)).jobs(4)).await;
     let position = calls.all().iter().position(|(_, body, _)| *body == suspect).unwrap();
     // One request takes at most the four jobs that can start and 64 in advance.
     assert!(position.abs_diff(149) <= 68, "the 150th job started at position {position}");
