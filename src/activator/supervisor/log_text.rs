@@ -112,7 +112,7 @@ impl Record {
                 write!(f, "cannot launch {app} ({launch}): {reason}; ")?;
                 match retry_in {
                     Some(delay) => write!(f, "next try in {delay:?}"),
-                    None => f.write_str("there is no further attempt until `activator kick`, a change to its configuration or a restart"),
+                    None => f.write_str("there is no further attempt"),
                 }
             }
             Self::Exited { launch, app, pid, outcome, lasted, running, asked: _ } => {
