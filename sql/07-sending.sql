@@ -33,6 +33,10 @@ IF OBJECT_ID(N'ssbroker.unsent', N'U') IS NULL
         message_body varbinary(max) NULL
     );
 GO
+-- The broker instance to which a message is resent. NULL allows any instance that a route leads to.
+IF COL_LENGTH(N'ssbroker.unsent', N'broker_instance') IS NULL
+    ALTER TABLE [ssbroker].[unsent] ADD broker_instance nvarchar(128) NULL;
+GO
 IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_unsent_noted' AND object_id =
         OBJECT_ID(N'ssbroker.unsent'))
     CREATE INDEX [ix_unsent_noted] ON [ssbroker].[unsent] (noted);

@@ -42,6 +42,10 @@ IF USER_ID(N'ssbroker_pump') IS NULL CREATE USER [ssbroker_pump] WITHOUT LOGIN;
 ALTER ROLE [db_owner] ADD MEMBER [ssbroker_pump];
 IF SCHEMA_ID(N'ssbroker_internal') IS NULL EXEC (N'CREATE SCHEMA [ssbroker_internal] AUTHORIZATION [dbo]');
 GO
+-- The procedures need this column, which earlier versions of 07-sending.sql did not create.
+IF COL_LENGTH(N'ssbroker.unsent', N'broker_instance') IS NULL
+    ALTER TABLE [ssbroker].[unsent] ADD broker_instance nvarchar(128) NULL;
+GO
 -- An IDENTITY column would show its value in the caller's @@IDENTITY.
 IF OBJECT_ID(N'ssbroker_internal.numbers', N'SO') IS NULL
     CREATE SEQUENCE [ssbroker_internal].[numbers] AS bigint START WITH 1 CACHE 10000;
@@ -397,9 +401,9 @@ BEGIN
     IF @first IS NOT NULL
     BEGIN
         INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, from_service_name, to_service_name,
-            contract_name, message_type_name, error_code, reason, message_body)
-        SELECT SYSUTCDATETIME(), @handle, p.position, d.from_service_name, d.to_service_name, d.contract_name, p.type, @code,
-            ISNULL(@reason, N'the conversation failed for an unknown reason'), p.body
+            contract_name, broker_instance, message_type_name, error_code, reason, message_body)
+        SELECT SYSUTCDATETIME(), @handle, p.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
+            p.type, @code, ISNULL(@reason, N'the conversation failed for an unknown reason'), p.body
         FROM @pending AS p CROSS JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
         WHERE d.conversation_handle = @handle AND p.position <= @rejected ORDER BY p.position;
         DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
@@ -601,9 +605,9 @@ BEGIN
         END;
         -- The trigger on delayed_messages rejects these names, but older rows may have them.
         IF @is_taken = 1 AND 1 IN ([ssbroker_internal].[is_reserved](@from), [ssbroker_internal].[is_reserved](@to))
-            INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, message_type_name, reason,
-                message_body)
-            VALUES (@now, @from, @to, @contract, @type, N'the services of the pump and of watches are internal', @body);
+            INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance,
+                message_type_name, reason, message_body)
+            VALUES (@now, @from, @to, @contract, @instance, @type, N'the services of the pump and of watches are internal', @body);
         ELSE IF @is_taken = 1 EXEC [ssbroker_internal].[append] @from, @to, @contract, @instance, @key, @type, @body;
     END;
     COMMIT;
@@ -616,14 +620,15 @@ AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @rejected TABLE (number bigint NOT NULL, from_service nvarchar(256) NOT NULL, to_service nvarchar(256) NOT NULL,
-        contract nvarchar(256) NOT NULL, body varbinary(max) NULL);
+        contract nvarchar(256) NOT NULL, instance nvarchar(128) NULL, body varbinary(max) NULL);
     BEGIN TRANSACTION;
     DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-    OUTPUT deleted.number, deleted.from_service_name, deleted.to_service_name, deleted.contract_name, deleted.message_body
+    OUTPUT deleted.number, deleted.from_service_name, deleted.to_service_name, deleted.contract_name, deleted.broker_instance,
+        deleted.message_body
     INTO @rejected WHERE number <= @last AND route = @route AND message_type_name = @type;
-    INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, message_type_name, error_code,
-        reason, message_body)
-    SELECT SYSUTCDATETIME(), from_service, to_service, contract, @type, @error, @reason, body FROM @rejected ORDER BY number;
+    INSERT INTO [ssbroker].[unsent] (noted, from_service_name, to_service_name, contract_name, broker_instance, message_type_name,
+        error_code, reason, message_body)
+    SELECT SYSUTCDATETIME(), from_service, to_service, contract, instance, @type, @error, @reason, body FROM @rejected ORDER BY number;
     COMMIT;
 END;
 GO

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{ErrorKind, PoolOptions, UnsentMessage};
+use ssbroker::client::{Destination, ErrorKind, PoolOptions, UnsentMessage};
 
 use super::stage::Stage;
 use crate::support::Backend;
@@ -67,6 +67,45 @@ async fn a_dialog_that_is_over_is_replaced_before_an_unsent_message_goes() {
     assert!(pool.send_unsent(noted[0].id).await.unwrap());
     assert_eq!(stage.objects.waiting().await, ["before", "a"]);
     assert_eq!((pool.stats().replaced, stage.unsent().await.len()), (1, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_unsent_message_is_resent_to_the_broker_instance_that_it_named() {
+    let stage = Stage::start().await;
+    let (objects, far) = (&stage.objects, stage.far_database().await);
+    let contract = &objects.contract;
+    stage.run(&format!("CREATE QUEUE Twin; CREATE SERVICE [//far] ON QUEUE Twin ([{contract}])")).await;
+    let destination = Destination::new(&*objects.initiator, "//far").unwrap().contract(&**contract).unwrap();
+    let destination = destination.broker_instance(far.instance().await.unwrap().id.to_string());
+    let pool = stage.pool(PoolOptions::default());
+    let master = stage.master().await;
+    master.batch("ALTER DATABASE b SET DISABLE_BROKER WITH ROLLBACK IMMEDIATE").await.unwrap();
+    pool.send(&destination, &[objects.message("for b")]).await.unwrap();
+    stage.fail_all(8494).await;
+    stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
+    master.batch("ALTER DATABASE b SET ENABLE_BROKER WITH ROLLBACK IMMEDIATE").await.unwrap();
+
+    let noted = objects.broker.unsent().list(0, 100).await.unwrap();
+    assert!(pool.send_unsent(noted[0].id).await.unwrap());
+    let arrived = format!("SELECT COUNT(*) FROM b.dbo.q WHERE message_type_name = N'{}'", objects.request);
+    assert_eq!((stage.number(&arrived).await, stage.number("SELECT COUNT(*) FROM Twin").await), (1, 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_table_without_the_broker_instance_still_keeps_and_resends_messages() {
+    let stage = Stage::start().await;
+    let (objects, pool) = (&stage.objects, stage.pool(PoolOptions::default()));
+    stage.run("ALTER TABLE ssbroker.unsent DROP COLUMN broker_instance").await;
+    stage.target_takes_messages(false).await;
+    let destination = objects.destination().broker_instance("CURRENT DATABASE");
+    pool.send(&destination, &[objects.message("a")]).await.unwrap();
+    stage.fail_all(8494).await;
+    stage.repair_with_a_reader(&pool, Duration::from_millis(100)).await;
+    stage.target_takes_messages(true).await;
+
+    let noted = objects.broker.unsent().list(0, 100).await.unwrap();
+    assert!(pool.send_unsent(noted[0].id).await.unwrap());
+    assert_eq!(objects.waiting().await, ["a"]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -69,6 +69,23 @@ async fn messages_wait_for_a_disabled_queue_or_broker() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_unsent_message_keeps_its_broker_instance() {
+    let stage = Stage::start().await;
+    stage
+        .sql(
+            "CREATE MESSAGE TYPE m VALIDATION = WELL_FORMED_XML; CREATE CONTRACT c (m SENT BY INITIATOR);
+             ALTER SERVICE orders (ADD CONTRACT c);
+             INSERT INTO ssbroker.delayed_messages (due, from_service_name, to_service_name, contract_name,
+                 broker_instance, message_type_name, message_body)
+             SELECT '20000101', N'web', N'orders', N'c', N'CURRENT DATABASE', type, CAST(N'<a' AS varbinary(max))
+             FROM (VALUES (N'm'), (N'unknown')) AS types (type);",
+        )
+        .await;
+    stage.has(2, "ssbroker.unsent").await;
+    assert_eq!(stage.count("ssbroker.unsent WHERE broker_instance = N'CURRENT DATABASE'").await, 2);
+}
+
+#[tokio::test(start_paused = true)]
 async fn only_a_message_that_cannot_be_delivered_becomes_unsent() {
     let stage = Stage::start().await;
     stage

@@ -119,19 +119,21 @@ impl UnsentMessages {
 }
 
 impl DialogPool {
-    /// Sends an unsent message again on a dialog of the pool, to the service it was sent to, and removes it in the same
-    /// transaction. Returns false if there is no such message. To keep the order of several messages, send them in the
-    /// order of their ids.
+    /// Sends an unsent message again on a dialog of the pool, to the service and broker instance it was sent to, and
+    /// removes it in the same transaction. Returns false if there is no such message.
+    ///
+    /// Its key is not stored. To keep the order of several messages, send them in the order of their ids through a pool
+    /// with a `width` of 1.
     ///
     /// # Errors
     /// As [`send`](DialogPool::send); `MessageRefused` and whatever else SEND rejects. The message then stays in the
     /// table. [`CommitUnknown`](ErrorKind::CommitUnknown) when the response was lost: check whether it is still listed.
     /// Dropping the future leaves it unknown whether it happened; it is not sent twice.
     pub async fn send_unsent(&self, id: i64) -> Result<bool> {
-        let Some(unsent) = UnsentMessages::new(self.sessions().clone()).get(id).await? else {
+        let Some(row) = get_row(&mut *self.sessions().get().await?, id, false).await? else {
             return Ok(false);
         };
-        let destination = Destination::new(unsent.from, unsent.to)?.contract(unsent.contract)?;
+        let destination = destination_of(&row)?;
         let mut place = self.borrow_place(&destination).await?;
         for _ in 0..MOST_ATTEMPTS {
             let mut session = self.sessions().get().await?;
@@ -187,8 +189,22 @@ impl UnsentMessage {
 }
 
 async fn get(session: &mut Session, id: i64, lock: bool) -> Result<Option<UnsentMessage>> {
-    let results = session.execute(&statements::get_unsent(id, lock)).await?;
-    results.into_rows().into_iter().next().map(UnsentMessage::from_row).transpose()
+    get_row(session, id, lock).await?.map(UnsentMessage::from_row).transpose()
+}
+
+async fn get_row(session: &mut Session, id: i64, lock: bool) -> Result<Option<Row>> {
+    Ok(session.execute(&statements::get_unsent(id, lock)).await?.into_rows().into_iter().next())
+}
+
+fn destination_of(row: &Row) -> Result<Destination> {
+    let text = |column: &str| row.get::<String>(column);
+    let destination = Destination::new(text("from_service_name")?, text("to_service_name")?)?
+        .contract(text("contract_name")?)?;
+    Ok(match row.value("broker_instance") {
+        // The tables of earlier versions lack the column.
+        Ok(SqlValue::Null) | Err(_) => destination,
+        Ok(_) => destination.broker_instance(text("broker_instance")?),
+    })
 }
 
 /// Locks the row, sends its message and deletes it, in the open transaction. Returns false if another caller has

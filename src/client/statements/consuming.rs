@@ -2,6 +2,7 @@
 
 use super::jobs::HAS_JOB_COLUMNS;
 use super::receiving::{JOBS, REQUEUED, RETRIES};
+use super::unsent::insert_unsent;
 use super::{Argument, ReceiveSpec, Statement, quoted_text};
 use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessage, QueueName, SqlValue};
 
@@ -115,13 +116,16 @@ pub(crate) fn waits_in_table(table: &'static str, handle: ConversationHandle) ->
 }
 
 /// The text of [`keep_undelivered_reply`].
-pub(super) const KEEP_UNDELIVERED: &str = "DECLARE @kept int = ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.unsent', N'OBJECT', N'INSERT'), 0), @to \
-     nvarchar(256) = N'(unknown)'; IF @kept = 1 BEGIN SELECT @to = far_service FROM \
-     sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle; INSERT INTO \
-     [ssbroker].[unsent] (noted, conversation_handle, from_service_name, to_service_name, contract_name, \
-     message_type_name, error_code, reason, message_body) VALUES (SYSUTCDATETIME(), @handle, @from, @to, \
-     @contract, @type, @code, N'a reply to a conversation that had ended or failed', @body); END; SELECT \
-     @kept AS kept;";
+pub(super) fn keep_undelivered() -> String {
+    format!(
+        "DECLARE @kept int = ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.unsent', N'OBJECT', N'INSERT'), 0), @to nvarchar(256) = \
+         N'(unknown)', @instance nvarchar(128) = NULL, @sequence bigint, @reason nvarchar(3000) = N'a reply to a \
+         conversation that had ended or failed'; IF @kept = 1 BEGIN SELECT @to = far_service, @instance = \
+         far_broker_instance FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle; {} END; \
+         SELECT @kept AS kept;",
+        insert_unsent()
+    )
+}
 
 /// Keeps a reply that its conversation no longer accepts in `ssbroker.unsent`, if this login can. Returns one
 /// row: `kept`, 0 if it cannot.
@@ -132,7 +136,7 @@ pub(crate) fn keep_undelivered_reply<'a>(
     code: Option<i32>,
 ) -> Statement<'a> {
     let body = if reply.body.is_empty() { Argument::NoBytes } else { Argument::Bytes(reply.body.as_bytes()) };
-    Statement::new(KEEP_UNDELIVERED)
+    Statement::new(keep_undelivered())
         .bind_handle("@handle", handle)
         .bind("@from", "nvarchar(256)", Argument::Text(service))
         .bind("@contract", "nvarchar(256)", Argument::Text(contract))

@@ -5,6 +5,7 @@
 //! query checks the membership first. A procedure of `sql/07-sending.sql` gives other users access.
 
 use super::guard::COUNT_PENDING;
+use super::unsent::insert_unsent;
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{ConversationHandle, OutgoingMessage, QueueName, SqlValue};
 
@@ -140,21 +141,18 @@ pub(crate) fn note_unsent<'a>(
     };
     let body =
         if message.body.is_empty() { Argument::NoBytes } else { Argument::Bytes(message.body.as_bytes()) };
-    Statement::new(
-        "INSERT INTO [ssbroker].[unsent] (noted, conversation_handle, message_sequence_number, \
-         from_service_name, to_service_name, contract_name, message_type_name, error_code, reason, \
-         message_body) VALUES (SYSUTCDATETIME(), @handle, @sequence, @from, @to, @contract, @type, @code, \
-         @reason, @body);",
-    )
-    .bind("@handle", "uniqueidentifier", Argument::Value(handle))
-    .bind("@sequence", "bigint", Argument::Value(sequence))
-    .bind("@from", "nvarchar(256)", Argument::Text(spec.from.as_str()))
-    .bind("@to", "nvarchar(256)", Argument::Text(spec.to.as_str()))
-    .bind("@contract", "nvarchar(256)", Argument::Text(contract))
-    .bind("@type", "nvarchar(256)", Argument::Text(message.message_type.as_str()))
-    .bind("@code", "int", Argument::Value(code.map_or(SqlValue::Null, SqlValue::I32)))
-    .bind("@reason", "nvarchar(3000)", Argument::Text(reason))
-    .bind("@body", "varbinary(max)", body)
+    let instance = spec.broker_instance.as_deref().map_or(Argument::Value(SqlValue::Null), Argument::Text);
+    Statement::new(insert_unsent())
+        .bind("@instance", "nvarchar(128)", instance)
+        .bind("@handle", "uniqueidentifier", Argument::Value(handle))
+        .bind("@sequence", "bigint", Argument::Value(sequence))
+        .bind("@from", "nvarchar(256)", Argument::Text(spec.from.as_str()))
+        .bind("@to", "nvarchar(256)", Argument::Text(spec.to.as_str()))
+        .bind("@contract", "nvarchar(256)", Argument::Text(contract))
+        .bind("@type", "nvarchar(256)", Argument::Text(message.message_type.as_str()))
+        .bind("@code", "int", Argument::Value(code.map_or(SqlValue::Null, SqlValue::I32)))
+        .bind("@reason", "nvarchar(3000)", Argument::Text(reason))
+        .bind("@body", "varbinary(max)", body)
 }
 
 /// The queues that this login may receive from. Rows: `schema_name`, `queue_name`.

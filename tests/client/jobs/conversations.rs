@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use ssbroker::client::{DeliveryRef, Table};
+use ssbroker::client::{DeliveryRef, PoolOptions, Table};
 use ssbroker::{Delivery, Handler, HandlerError, Sender, with_state};
 use tokio::time::sleep;
 
@@ -97,6 +97,38 @@ async fn the_end_dialog_message_waits_for_the_jobs_and_a_late_reply_is_kept() {
     assert_eq!(shop.texts("SELECT body FROM Done ORDER BY id").await, ["job", "job", "end"]);
     let open = shop.count("sys.conversation_endpoints WHERE is_initiator = 0 AND state <> 'CD'").await;
     assert_eq!((open, shop.count("ssbroker.unsent").await, shop.count(JOBS).await), (0, 2, 0));
+    // The database's own id would change with NEW_BROKER.
+    assert_eq!(shop.count("ssbroker.unsent WHERE broker_instance = N'CURRENT DATABASE'").await, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_reply_is_resent_to_the_database_that_asked() {
+    for runs_jobs in [false, true] {
+        let shop = Shop::start(&Table::ALL).await;
+        shop.create_roles().await;
+        shop.run("ALTER SERVICE web (ADD CONTRACT [DEFAULT]); GRANT SEND ON SERVICE::orders TO public").await;
+        let tenant = shop.server.create_database("Tenant").await;
+        for sql in [
+            "ALTER DATABASE Shop SET TRUSTWORTHY ON; ALTER DATABASE Tenant SET TRUSTWORTHY ON",
+            "CREATE QUEUE Web; CREATE SERVICE web ON QUEUE Web ([DEFAULT]); GRANT SEND ON SERVICE::web TO public",
+            "DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;
+             SEND ON CONVERSATION @h (0x01); END CONVERSATION @h",
+        ] {
+            tenant.batch(sql).await.unwrap();
+        }
+        let grants = "ALTER ROLE ssbroker_consumer ADD MEMBER app; GRANT RECEIVE ON Orders TO app;
+            GRANT VIEW DEFINITION ON SERVICE::orders TO app";
+        let answer = async |delivery: Delivery| delivery.reply("DEFAULT", "too late").await;
+        let worker = shop.log_in(grants).await.worker(QUEUE, answer);
+        drain(if runs_jobs { worker.jobs(4) } else { worker }).await;
+
+        let noted = shop.admin.unsent().list(0, 100).await.unwrap();
+        let pool = shop.admin.dialog_pool(PoolOptions::default()).unwrap();
+        assert!(pool.send_unsent(noted[0].id).await.unwrap());
+        let replies =
+            async |queue| shop.count(&format!("{queue} WHERE message_type_name = N'DEFAULT'")).await;
+        assert_eq!((replies("Tenant.dbo.Web").await, replies("Web").await), (1, 0), "jobs: {runs_jobs}");
+    }
 }
 
 #[tokio::test(start_paused = true)]

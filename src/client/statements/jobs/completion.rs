@@ -1,7 +1,7 @@
 //! The steps that run before COMMIT in the request that commits a job: checking the lease, deleting the row, sending
 //! the replies and ending the conversation.
 
-use super::super::consuming::KEEP_UNDELIVERED;
+use super::super::consuming::keep_undelivered;
 use super::super::guard::{EndOptions, EndRule, end_guarded};
 use super::super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
 use super::super::{Argument, Statement};
@@ -42,8 +42,8 @@ impl Completion {
             Statement::new(format!(
                 "{VARIABLES} DECLARE @code int; WHILE @position < @count BEGIN {READ_RUN} BEGIN TRY {SEND_NEXT} END TRY \
                  BEGIN CATCH SET @code = ERROR_NUMBER(); IF @handle <> @own OR XACT_STATE() <> 1 OR @code NOT IN ({}, \
-                 {}) THROW; {KEEP_UNDELIVERED} END CATCH; END;",
-                is_over[0], is_over[1]
+                 {}) THROW; {} END CATCH; END;",
+                is_over[0], is_over[1], keep_undelivered()
             ))
             .bind_sends(sends)
             .bind_handle("@own", received.conversation)
