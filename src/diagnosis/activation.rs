@@ -4,7 +4,7 @@ use super::facts::{DBO, Facts, OWNER, age};
 use super::finding::Sightings;
 use super::fix;
 use crate::client::counted;
-use crate::client::inspect::snapshot::Queue;
+use crate::client::inspect::snapshot::{Permission, Queue};
 use crate::client::quote;
 
 /// An activated procedure should have executed RECEIVE after this many seconds.
@@ -20,13 +20,14 @@ fn is_missing(facts: &Facts<'_>, queue: &Queue) -> bool {
     queue.procedure_id.is_none() && facts.sees_all()
 }
 
-/// The user that the procedure runs as, if that user may not execute it.
-fn denied_user(facts: &Facts<'_>, queue: &Queue) -> Option<i32> {
+/// The user that the procedure runs as, if that user may not execute it, and the DENY if that is the reason.
+fn denied_user<'a>(facts: &Facts<'a>, queue: &Queue) -> Option<(i32, Option<&'a Permission>)> {
     let user = queue.execute_as.filter(|user| *user != OWNER).unwrap_or(DBO);
     let procedure = facts.seen.procedures.iter().find(|it| Some(it.id) == queue.procedure_id)?;
     let scopes = [(0, 0), (1, procedure.id), (3, procedure.schema)];
-    let may = procedure.owner == user || facts.has_right(user, "EXECUTE", &scopes);
-    (facts.sees_all() && !may).then_some(user)
+    let denial = facts.denial(user, "EXECUTE", &scopes, procedure.owner);
+    let may = denial.is_none() && (procedure.owner == user || facts.has_right(user, "EXECUTE", &scopes));
+    (facts.sees_all() && !may).then_some((user, denial))
 }
 
 /// Makes the queue monitor start the procedure again.
@@ -86,12 +87,28 @@ pub(super) fn user_missing(facts: &Facts<'_>, found: &mut Sightings) {
 
 pub(super) fn not_allowed(facts: &Facts<'_>, found: &mut Sightings) {
     for (queue, procedure) in activated(facts) {
-        let Some(user) = denied_user(facts, queue).map(|user| facts.user(user)) else { continue };
+        let Some((user, denial)) = denied_user(facts, queue) else { continue };
+        let user = facts.user(user);
+        let grant =
+            facts.sql(&format!("GRANT EXECUTE ON {procedure} TO {}; {}", quote(&user), restart(queue)));
+        let (evidence, cure) = match denial {
+            None => ("no EXECUTE in sys.database_permissions for that user or its roles".to_owned(), grant),
+            Some(denial) => {
+                let scope = match denial.class {
+                    0 => "the database",
+                    1 => "the procedure",
+                    _ => "the procedure's schema",
+                };
+                let denial = format!("DENY {} on {scope} to {}", denial.name, facts.user(denial.to));
+                let note = format!("First revoke the {denial}, which overrides a GRANT.");
+                (format!("{denial} in sys.database_permissions"), fix::after_note(&note, &grant))
+            }
+        };
         found.add(
             facts.queue(queue),
             format!("activation runs as {user}, who has no EXECUTE permission on {procedure}"),
-            "no EXECUTE in sys.database_permissions for that user or its roles",
-            facts.sql(&format!("GRANT EXECUTE ON {procedure} TO {}; {}", quote(&user), restart(queue))),
+            evidence,
+            cure,
         );
     }
 }

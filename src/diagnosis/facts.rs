@@ -6,7 +6,7 @@ use super::routing::{Host, RouteExplanation, Wanted, explain};
 use super::watching::Watcher;
 use crate::client::inspect::snapshot::read::services_part;
 use crate::client::inspect::snapshot::{
-    Contents, Conversations, Database, Monitor, Queue, Route, Service, Snapshot,
+    Contents, Conversations, Database, Monitor, Permission, Queue, Route, Service, Snapshot,
 };
 use crate::printable::shell_word;
 
@@ -274,13 +274,34 @@ impl<'a> Facts<'a> {
     /// Whether a user is granted a permission on any of the securables in `on`, each a class and an id. The grant can
     /// be direct or through a role. dbo and members of db_owner have every permission.
     pub(super) fn has_right(&self, user: i32, right: &str, on: &[(i32, i32)]) -> bool {
+        let is_owner = self.roles(user).iter().any(|role| self.user(*role) == "db_owner");
+        user == DBO || is_owner || self.permissions(user, right, on).iter().any(|it| it.state != "D")
+    }
+
+    /// A DENY that overrides the user's grants, even those of db_owner. It does not apply to dbo, or to the `owner` of
+    /// the securable.
+    pub(super) fn denial(
+        &self,
+        user: i32,
+        right: &str,
+        on: &[(i32, i32)],
+        owner: i32,
+    ) -> Option<&'a Permission> {
+        if user == DBO || self.roles(user).contains(&owner) {
+            return None;
+        }
+        self.permissions(user, right, on).into_iter().find(|it| it.state == "D")
+    }
+
+    /// The grants and denials of `right` and of CONTROL that apply to a user.
+    fn permissions(&self, user: i32, right: &str, on: &[(i32, i32)]) -> Vec<&'a Permission> {
         let roles = self.roles(user);
-        let is_owner = roles.iter().any(|role| self.user(*role) == "db_owner");
-        let names = |it: &str| it == right || it == "CONTROL";
-        let granted = |it: &&crate::client::inspect::snapshot::Permission| {
-            it.state != "D" && names(&it.name) && on.contains(&(it.class, it.on)) && roles.contains(&it.to)
+        let applies = |it: &&Permission| {
+            (it.name == right || it.name == "CONTROL")
+                && on.contains(&(it.class, it.on))
+                && roles.contains(&it.to)
         };
-        user == DBO || is_owner || self.seen.permissions.iter().any(|it| granted(&it))
+        self.seen.permissions.iter().filter(applies).collect()
     }
 
     /// The ids of a user and of all its roles. Every user is in `public` (0).

@@ -194,14 +194,20 @@ pub(super) fn blank_at_end(facts: &Facts<'_>, found: &mut Sightings) {
 
 pub(super) fn send_denied(facts: &Facts<'_>, found: &mut Sightings) {
     let denied = facts.seen.permissions.iter().filter(|it| it.class == SERVICE && it.state == "D");
-    for it in denied.filter(|it| it.name == "SEND") {
+    for it in denied.filter(|it| it.name == "SEND" || it.name == "CONTROL") {
         let Some(service) = facts.seen.services.iter().find(|service| service.id == it.on) else { continue };
         let user = facts.user(it.to);
+        let (securable, grantee) = (format!("SERVICE::{}", quote(&service.name)), quote(&user));
+        // A GRANT replaces only a DENY of the same permission.
+        let revoke = match it.name.as_str() {
+            "CONTROL" => format!("REVOKE CONTROL ON {securable} FROM {grantee}; "),
+            _ => String::new(),
+        };
         found.add(
             Subject::service(&service.name),
             format!("{user} is denied SEND on the service, so that user's dialogs fail with Error -8494"),
-            "DENY SEND in sys.database_permissions",
-            facts.sql(&format!("GRANT SEND ON SERVICE::{} TO {};", quote(&service.name), quote(&user))),
+            format!("DENY {} in sys.database_permissions", it.name),
+            facts.sql(&format!("{revoke}GRANT SEND ON {securable} TO {grantee};")),
         );
     }
 }

@@ -101,6 +101,40 @@ async fn activation_runs_after_its_fix() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_deny_that_overrides_the_grant_of_an_activation_user_is_named() {
+    for (permission, evidence) in [
+        ("EXECUTE ON dbo.work", "DENY EXECUTE on the procedure to r"),
+        ("CONTROL ON SCHEMA::dbo", "DENY CONTROL on the procedure's schema to r"),
+        ("EXECUTE", "DENY EXECUTE on the database to r"),
+    ] {
+        let street = Street::open().await;
+        let script = format!(
+            "CREATE USER u WITHOUT LOGIN; CREATE ROLE r; ALTER ROLE r ADD MEMBER u; GRANT RECEIVE ON dbo.Orders TO u; \
+             GRANT EXECUTE ON dbo.work TO u; DENY {permission} TO r; ALTER QUEUE dbo.Orders WITH ACTIVATION (STATUS = \
+             ON, PROCEDURE_NAME = dbo.work, MAX_QUEUE_READERS = 1, EXECUTE AS 'u')"
+        );
+        let shop = street.shop("").await;
+        shop.batch(&script).await.unwrap();
+        let found = problems(&shop).await;
+        assert_eq!(ids(&found), ["activation-not-allowed"], "{permission}: {found:#?}");
+        assert!(found[0].cure.contains(evidence), "{found:#?}");
+        shop.batch(&format!("REVOKE {permission} FROM r")).await.unwrap();
+        street.paste(&found[0]).await;
+        assert_eq!(problems(&street.connect("Shop").await).await, [], "{permission}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_denied_control_of_a_service_denies_sending() {
+    let street = Street::open().await;
+    let shop = street.shop("CREATE USER u WITHOUT LOGIN; DENY CONTROL ON SERVICE::[//orders] TO u").await;
+    let found = problems(&shop).await;
+    assert_eq!(ids(&found), ["send-denied"], "{found:#?}");
+    street.paste(&found[0]).await;
+    assert_eq!(problems(&street.connect("Shop").await).await, []);
+}
+
+#[tokio::test(start_paused = true)]
 async fn an_event_notification_is_created_again_with_all_its_events() {
     let street = Street::open().await;
     let shop = street
