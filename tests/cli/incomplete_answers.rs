@@ -37,8 +37,8 @@ async fn a_missing_table_is_reported_with_a_command_that_creates_it() {
 const THREE_OF_EACH: &str = "
     INSERT ssbroker.dead_letters SELECT SYSUTCDATETIME(), N'q', N's', N'c', N't', NEWID(), NEWID(), 0, 1, N'refused',
         N'bad', 0x61 FROM GENERATE_SERIES(1, 3);
-    INSERT ssbroker.unsent SELECT SYSUTCDATETIME(), NEWID(), 0, N'a', N'b', N'c', N't', 1, N'bad', 0x61
-        FROM GENERATE_SERIES(1, 3);
+    INSERT ssbroker.unsent (noted, from_service_name, to_service_name, contract_name, message_type_name, reason,
+        message_body) SELECT SYSUTCDATETIME(), N'a', N'b', N'c', N't', N'bad', 0x61 FROM GENERATE_SERIES(1, 3);
     INSERT ssbroker.retries SELECT N'q', SYSUTCDATETIME(), 1, 1, N'bad', NEWID(), NEWID(), 0, N's', N'c', N't', N'N',
         NULL, 5, 0x61 FROM GENERATE_SERIES(1, 3);
     INSERT ssbroker.waiters SELECT NEWID(), N'r', NULL, SYSUTCDATETIME(), SYSUTCDATETIME(), NULL, 0, NULL, NULL

@@ -61,7 +61,7 @@ struct TrafficState {
 }
 
 impl TrafficState {
-    /// The lock is held for one update at a time, so the ledger is still consistent after a task panics.
+    /// The lock is held for one update at a time, so the data is still consistent after a task panics.
     fn ledger(&self) -> std::sync::MutexGuard<'_, Requests> {
         self.ledger.lock().unwrap_or_else(PoisonError::into_inner)
     }
