@@ -259,6 +259,8 @@ pub(crate) struct RawFeed {
     pub(crate) attempts: Option<Located<u32>>,
     /// Delay between attempts.
     pub(crate) retry: Option<Located<Duration>>,
+    /// The delay after each failed attempt, in place of `attempts` and `retry`.
+    pub(crate) retry_schedule: Vec<Located<String>>,
     /// What happens to a message that has failed too often.
     pub(crate) dead_letter: Option<Located<DeadLetter>>,
     /// Whether the sender of a dead letter gets an error.
@@ -286,7 +288,6 @@ pub(crate) struct RawHttp {
     pub(crate) timeout: Option<Located<Duration>>,
     pub(crate) reply: Option<Located<String>>,
     pub(crate) max_response: Option<Located<u64>>,
-    pub(crate) retry_schedule: Vec<Located<String>>,
     /// The keys that it shares with `[app.feed]`.
     pub(crate) delivery: RawFeed,
 }

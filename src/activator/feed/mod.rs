@@ -33,7 +33,7 @@ pub(crate) use envelope_headers::HeaderValues;
 pub(crate) use header::{Header, rfc3339};
 pub(super) use records::log_broker_error;
 
-use crate::activator::config::{DeadLetter, FeedSettings};
+use crate::activator::config::{ConnectionString, DeadLetter, FeedSettings};
 use crate::activator::launch::LaunchId;
 use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::text::lines::readable;
@@ -60,9 +60,17 @@ pub(super) const FINISHING: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub(crate) struct FeedResources {
     deliveries: Deliveries,
-    /// The engine of each application on each server, which outlives its handler processes.
-    engines: Mutex<HashMap<[String; 3], Arc<Engine>>>,
+    /// By application, server and database.
+    engines: Mutex<HashMap<[String; 3], KeptEngine>>,
     spool: Spool,
+}
+
+/// The engine of an application on one server, which outlives its handler processes.
+#[derive(Debug)]
+struct KeptEngine {
+    engine: Arc<Engine>,
+    /// All jobs of an engine use the connection string of its first feed. Ordered feeds each have their own.
+    jobs_connection: Option<ConnectionString>,
 }
 
 impl FeedResources {
@@ -72,15 +80,18 @@ impl FeedResources {
         Ok(Self { deliveries, engines: Mutex::default(), spool })
     }
 
-    /// The engine of an application. A reload that changes its settings replaces it.
+    /// The engine of an application. A reload that changes its settings, or the connection of its jobs, replaces it.
     fn engine(&self, assignment: &Assignment, settings: EngineSettings) -> Arc<Engine> {
         let key = [assignment.app.clone(), assignment.options.describe_server(), assignment.database.clone()];
         let mut engines = self.engines.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(engine) = engines.get(&key).filter(|engine| engine.settings == settings) {
-            return Arc::clone(engine);
+        let jobs_connection = settings.runs_jobs().then(|| assignment.connection.clone());
+        let fits =
+            |kept: &&KeptEngine| kept.engine.settings == settings && kept.jobs_connection == jobs_connection;
+        if let Some(kept) = engines.get(&key).filter(fits) {
+            return Arc::clone(&kept.engine);
         }
         let engine = Arc::new(Engine::new(settings, Arc::default()));
-        engines.insert(key, Arc::clone(&engine));
+        engines.insert(key, KeptEngine { engine: Arc::clone(&engine), jobs_connection });
         engine
     }
 }
@@ -93,6 +104,7 @@ pub(super) fn engine_settings(settings: &FeedSettings, max_readers: u32, queue: 
     EngineSettings {
         policy: PoisonPolicy::without_limit(settings.attempts, action),
         retry_delay: match settings.jobs {
+            _ if !settings.schedule().is_empty() => RetryDelay::Scheduled(settings.schedule().to_vec()),
             Some(jobs) if !jobs.has_retry => RetryDelay::Growing(JOB_DELAYS),
             _ => RetryDelay::Fixed(settings.retry),
         },
@@ -120,6 +132,8 @@ pub(crate) struct Assignment {
     pub(crate) launch: LaunchId,
     /// The server and database of the queue.
     pub(crate) options: BrokerOptions,
+    /// The configured text that `options` come from.
+    pub(crate) connection: ConnectionString,
     pub(crate) database: String,
     pub(crate) schema: String,
     pub(crate) queue: String,

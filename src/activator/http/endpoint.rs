@@ -1,14 +1,14 @@
 //! Sends requests to one endpoint, with limits on their number, their time and the size of their responses.
 
 use super::request::Outgoing;
-use super::response::{Response, Verdict};
+use super::response::{DECISION, Response, Verdict};
 use crate::activator::config::{HttpSettings, write_duration};
 use crate::activator::http_client::{self, HttpClient};
 use crate::activator::monitoring::status::CANNOT_CONNECT;
 use crate::activator::text::errors::chain;
 use http_body_util::BodyExt;
 use hyper::StatusCode;
-use hyper::body::Incoming;
+use hyper::body::{Body, Incoming};
 use std::error::Error;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
@@ -110,11 +110,12 @@ impl Endpoint {
     async fn read(&self, response: hyper::Response<Incoming>, deadline: Instant) -> Verdict {
         let (head, incoming) = response.into_parts();
         let (status, mut body) = (head.status, Vec::new());
-        if self.settings.reply.is_none() || !status.is_success() || status == StatusCode::NO_CONTENT {
-            // The status decides, whatever happens to the body.
+        let is_handled = status.is_success() && !head.headers.contains_key(DECISION);
+        if self.settings.reply.is_none() || !is_handled || status == StatusCode::NO_CONTENT {
+            // The head decides, whatever happens to the body.
             let deadline = deadline.min(Instant::now() + LONGEST_DRAIN);
             let _ = timeout_at(deadline.into(), read_body(incoming, MOST_DRAINED, &mut body)).await;
-            return match status.is_success() {
+            return match is_handled {
                 true => Verdict::Handled(None),
                 false => {
                     Verdict::of_failure((status, &head.headers, &body), &self.settings, SystemTime::now())
@@ -122,9 +123,14 @@ impl Endpoint {
             };
         }
         let most = self.settings.max_response;
-        match timeout_at(deadline.into(), read_body(incoming, most, &mut body)).await {
+        // A declared length decides at once, even if the body would then be too slow or be cut off.
+        let read = match incoming.size_hint().lower() > most {
+            true => Ok(Ok(false)),
+            false => timeout_at(deadline.into(), read_body(incoming, most, &mut body)).await,
+        };
+        match read {
             Ok(Ok(true)) => Verdict::Handled(Some(Response::new(&head.headers, body))),
-            Ok(Ok(false)) => Verdict::Rejected(format!(
+            Ok(Ok(false)) => Verdict::Dead(format!(
                 "the endpoint answered {status}, but its response is larger than http.max_response ({most} bytes)"
             )),
             Ok(Err(error)) => Verdict::NoResponse(format!("the response was cut off: {}", chain(&error))),

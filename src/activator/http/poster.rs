@@ -41,6 +41,8 @@ impl Poster<'_> {
                 self.reply(delivery, response, is_text.then_some(&content));
                 return Ok(());
             }
+            Verdict::Dead(reason) => (FailureKind::Refused, Presumption::None, reason),
+            Verdict::Postponed(delay, reason) => (FailureKind::RetryAfter(delay), Presumption::None, reason),
             Verdict::Rejected(reason) => (FailureKind::Error, Presumption::InvalidMessage, reason),
             Verdict::Failed(reason) => (FailureKind::Error, Presumption::None, reason),
             Verdict::Unavailable(reason) => (FailureKind::Error, Presumption::Outage(wait), reason),

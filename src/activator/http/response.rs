@@ -1,7 +1,7 @@
 //! What the result of a request means for its message. Pure: the time is passed in.
 
 use super::media_type::MediaType;
-use crate::activator::config::HttpSettings;
+use crate::activator::config::{HttpSettings, parse_duration};
 use crate::activator::monitoring::status::ENDPOINT_ANSWERED;
 use crate::activator::text::lines::readable;
 use crate::client::{Body, Charset, redeclare_encoding, retry_after};
@@ -10,6 +10,8 @@ use hyper::{HeaderMap, StatusCode};
 use percent_encoding::percent_decode_str;
 use std::time::{Duration, SystemTime};
 
+/// The header with which an endpoint rejects or postpones a message.
+pub(super) const DECISION: &str = "ssbroker-decision";
 /// A longer `Retry-After` is shortened to this.
 const LONGEST_RETRY_AFTER: Duration = Duration::from_secs(3600);
 /// How many characters of a response body a reason quotes.
@@ -22,7 +24,11 @@ const SHORTEST_SECRET: usize = 8;
 pub(super) enum Verdict {
     /// Success. Holds the response if it is to be sent as a reply.
     Handled(Option<Response>),
-    /// The endpoint rejected the message, so a retry will probably fail too.
+    /// The message must not be posted again, whatever happens to other messages.
+    Dead(String),
+    /// The endpoint has asked for this message again after this delay.
+    Postponed(Duration, String),
+    /// The status says that the message is invalid, so a retry will probably fail too.
     Rejected(String),
     /// A failed attempt.
     Failed(String),
@@ -77,7 +83,7 @@ fn content_type(headers: &HeaderMap) -> Option<String> {
 }
 
 impl Verdict {
-    /// The meaning of a status other than 2xx. `body` is the start of the response body.
+    /// The meaning of a response with [`DECISION`], or with a status other than 2xx. `body` is the start of the response body.
     pub(super) fn of_failure(
         (status, headers, body): (StatusCode, &HeaderMap, &[u8]),
         settings: &HttpSettings,
@@ -85,7 +91,9 @@ impl Verdict {
     ) -> Self {
         let name = status.canonical_reason().map(|name| format!(" {name}")).unwrap_or_default();
         let mut reason = format!("{ENDPOINT_ANSWERED} {}{name}", status.as_u16());
-        if status.is_redirection() {
+        let decision = Decision::of(headers);
+        reason += decision.map_or("", Decision::describe);
+        if status.is_redirection() && decision.is_none() {
             reason += "; redirects are not followed";
             if let Some(location) = headers.get(LOCATION) {
                 reason += &format!(
@@ -99,12 +107,52 @@ impl Verdict {
             reason += &format!(": {}", excerpt(&text, settings, "(hidden)"));
         }
         let retry_after = retry_after(headers, now, LONGEST_RETRY_AFTER);
-        match status.as_u16() {
-            410 => Self::Gone(reason),
-            status if status == 429 || retry_after.is_some() => Self::Down { reason, retry_after },
-            400 | 413 | 415 | 422 => Self::Rejected(reason),
-            300..=399 | 401 | 403..=405 | 408 | 502..=504 => Self::Unavailable(reason),
-            _ => Self::Failed(reason),
+        match (decision, status.as_u16()) {
+            (Some(Decision::Dead), _) => Self::Dead(reason),
+            (Some(Decision::Retry(delay)), _) => Self::Postponed(delay, reason),
+            (Some(Decision::Invalid), _) => Self::Failed(reason),
+            (None, 410) => Self::Gone(reason),
+            (None, status) if status == 429 || retry_after.is_some() => Self::Down { reason, retry_after },
+            (None, 400 | 413 | 415 | 422) => Self::Rejected(reason),
+            (None, 300..=399 | 401 | 403..=405 | 408 | 502..=504) => Self::Unavailable(reason),
+            (None, _) => Self::Failed(reason),
+        }
+    }
+}
+
+/// The value of [`DECISION`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Decision {
+    Dead,
+    Retry(Duration),
+    Invalid,
+}
+
+impl Decision {
+    /// A repeated header is valid only if its values agree.
+    fn of(headers: &HeaderMap) -> Option<Self> {
+        let decisions = headers.get_all(DECISION).iter().map(|value| Self::parse(value.as_bytes()));
+        decisions.reduce(|first, next| if first == next { first } else { Self::Invalid })
+    }
+
+    fn parse(value: &[u8]) -> Self {
+        match String::from_utf8_lossy(value).trim() {
+            "dead" => Self::Dead,
+            other => {
+                let delay = other.strip_prefix("retry=").and_then(|delay| parse_duration(delay).ok());
+                delay.map_or(Self::Invalid, Self::Retry)
+            }
+        }
+    }
+
+    /// Follows the status in a reason. It has no colon, because that begins the quoted body.
+    fn describe(self) -> &'static str {
+        match self {
+            Self::Dead => " and rejected the message",
+            Self::Retry(_) => " and asked for a later attempt",
+            Self::Invalid => {
+                " with an invalid header ssbroker-decision (write dead, or a delay as in retry=30s)"
+            }
         }
     }
 }

@@ -184,12 +184,10 @@ impl Run {
         if !self.sources.lock().unwrap_or_else(PoisonError::into_inner).insert((name, database.broker_id)) {
             return Ok(Lookup::Duplicate);
         }
-        let (retry, schedule) = (self.settings.retry, &self.endpoint.settings.retry_schedule);
+        let retry = self.settings.retry;
         let mut settings = engine_settings(&self.settings, self.app.max, queue);
         settings.table_check_interval = TABLE_CHECK_INTERVAL;
-        if !schedule.is_empty() {
-            settings.retry_delay = RetryDelay::Scheduled(schedule.clone());
-        } else if matches!(settings.retry_delay, RetryDelay::Fixed(_)) {
+        if matches!(settings.retry_delay, RetryDelay::Fixed(_)) {
             settings.retry_delay = RetryDelay::Growing(Backoff::new(retry, retry.max(LONGEST_RETRY)));
         }
         Ok(Lookup::Found(Arc::new(Engine::new(settings, Arc::default())), pool))

@@ -261,9 +261,9 @@ impl Check<'_> {
         if settings.jobs.is_some() {
             return self.jobs(&broker, app).await;
         }
-        if settings.http.as_ref().is_some_and(|http| !http.retry_schedule.is_empty()) {
-            let needed = (Severity::Fault, "; http.retry_schedule needs it");
-            self.tables(&broker, Table::Retries, "feed-tables", place, needed).await?;
+        if !settings.schedule().is_empty() {
+            let needed = format!("; {}.retry_schedule needs it", app.kind.name());
+            self.tables(&broker, Table::Retries, "feed-tables", place, (Severity::Fault, &needed)).await?;
         }
         // With "end", a conversation that carries a single message needs no table.
         let severity = match settings.dead_letter {

@@ -11,5 +11,6 @@ mod jobs;
 mod pausing;
 mod put_off;
 mod samples;
+mod schedule;
 mod soak;
 mod stage;

@@ -2,6 +2,7 @@
 
 mod blame;
 mod configuration;
+mod decisions;
 mod failures;
 mod idle;
 mod init;

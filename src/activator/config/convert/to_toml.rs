@@ -184,6 +184,7 @@ fn feed(raw: &RawFeed) -> Keys {
     keys.extend(raw.batch.as_ref().map(|batch| ("batch", batch.value.to_string())));
     keys.extend(raw.attempts.as_ref().map(|attempts| ("attempts", attempts.value.to_string())));
     keys.extend(raw.retry.as_ref().map(|retry| ("retry", quoted(&write_duration(retry.value)))));
+    keys.extend(strings("retry_schedule", &raw.retry_schedule));
     keys.extend(raw.dead_letter.as_ref().map(|dead_letter| match dead_letter.value {
         DeadLetter::Table => ("dead_letter", quoted("table")),
         DeadLetter::EndConversation => ("dead_letter", quoted("end")),
@@ -207,7 +208,6 @@ fn http(raw: &RawHttp) -> Keys {
     keys.extend(raw.timeout.as_ref().map(|timeout| ("timeout", quoted(&write_duration(timeout.value)))));
     keys.extend(string("reply", raw.reply.as_ref()));
     keys.extend(raw.max_response.as_ref().map(|size| ("max_response", quoted(&write_size(size.value)))));
-    keys.extend(strings("retry_schedule", &raw.retry_schedule));
     keys.extend(feed(&raw.delivery));
     keys
 }

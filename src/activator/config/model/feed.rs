@@ -44,6 +44,15 @@ pub struct FeedSettings {
     pub http: Option<Box<HttpSettings>>,
     /// Present with `jobs = true`.
     pub(crate) jobs: Option<JobSettings>,
+    /// `feed.retry_schedule`. An endpoint has its own, and [`Self::schedule`] returns the one that applies.
+    pub(in crate::activator::config) retry_schedule: Vec<Duration>,
+}
+
+impl FeedSettings {
+    /// The delay after each failed attempt, or none if `attempts` and `retry` apply.
+    pub(crate) fn schedule(&self) -> &[Duration] {
+        self.http.as_ref().map_or(&self.retry_schedule, |http| &http.retry_schedule)
+    }
 }
 
 /// Which of the default job settings the configuration overrides.
@@ -110,6 +119,7 @@ impl Default for FeedSettings {
             encoding: None,
             http: None,
             jobs: None,
+            retry_schedule: Vec::new(),
         }
     }
 }

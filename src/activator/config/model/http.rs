@@ -74,12 +74,8 @@ impl HttpSettings {
     /// The default settings of a feed into this endpoint. A service returns an error by accident more often
     /// than a local process does, so a message gets more attempts.
     pub(crate) fn into_feed(self) -> FeedSettings {
-        let attempts = match self.retry_schedule.len() {
-            0 => 5,
-            delays => u32::try_from(delays + 1).unwrap_or(u32::MAX),
-        };
         let retry = Duration::from_secs(1);
-        FeedSettings { attempts, retry, http: Some(Box::new(self)), ..FeedSettings::default() }
+        FeedSettings { attempts: 5, retry, http: Some(Box::new(self)), ..FeedSettings::default() }
     }
 }
 

@@ -81,7 +81,6 @@ fn http(mut table: Table<'_>, report: &mut Report) -> Located<RawHttp> {
         timeout: table.parsed(report, "timeout", parse_duration),
         reply: table.string(report, "reply"),
         max_response: table.parsed(report, "max_response", parse_size),
-        retry_schedule: table.one_or_more_strings(report, "retry_schedule"),
         delivery: delivery(&mut table, report),
     };
     table.finish(report);
@@ -96,6 +95,7 @@ fn delivery(table: &mut Table<'_>, report: &mut Report) -> RawFeed {
         batch: table.number(report, "batch", 1, 1000),
         attempts: table.number(report, "attempts", 1, 1000),
         retry: table.parsed(report, "retry", parse_duration),
+        retry_schedule: table.one_or_more_strings(report, "retry_schedule"),
         dead_letter: table.choice(report, "dead_letter", &dead_letters),
         notify_sender: table.boolean(report, "notify_sender"),
         encoding: table.choice(report, "encoding", &encodings),

@@ -2,11 +2,10 @@
 
 use super::super::model::{FeedSettings, HttpSettings};
 use super::super::place;
-use super::super::quantity::parse_duration;
 use super::super::raw::{Located, RawApplication, RawHttp};
 use super::super::secret::{files, substitute};
 use super::Judge;
-use super::process::feed_settings;
+use super::feed::feed_settings;
 use crate::client::{MessageTypeName, counted};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -23,8 +22,6 @@ const MOST_REQUESTS: u32 = 256;
 /// A transaction stays open during a request.
 const LONGEST_TIMEOUT: Duration = Duration::from_secs(3600);
 const LARGEST_RESPONSE: u64 = 1 << 30;
-const MAX_RETRY_DELAY: Duration = Duration::from_secs(7 * 86_400);
-const MAX_RETRY_DELAYS: usize = 100;
 /// Standard Webhooks asks for a key of at least this many bytes.
 const SHORTEST_KEY: usize = 24;
 /// Headers that frame the request or identify the message.
@@ -49,7 +46,7 @@ impl Judge<'_> {
             name.map_err(|error| self.report.fault(line, format!("http.reply: {error}"))).ok()
         });
         let settings = HttpSettings {
-            retry_schedule: self.retry_schedule(&raw),
+            retry_schedule: self.retry_schedule("http", &raw.delivery),
             keys: raw.secrets.iter().filter_map(|secret| self.key(secret)).collect(),
             headers: self.headers(&raw.headers),
             authorities: raw.ca.and_then(|ca| self.authorities(&ca)).unwrap_or_default(),
@@ -107,32 +104,6 @@ impl Judge<'_> {
         if let Some(size) = raw.max_response.as_ref().filter(|size| size.value > LARGEST_RESPONSE) {
             self.report.fault(size.line, "http.max_response must be at most 1GiB");
         }
-    }
-
-    fn retry_schedule(&mut self, raw: &RawHttp) -> Vec<Duration> {
-        let (attempts, retry) = (raw.delivery.attempts.as_ref(), raw.delivery.retry.as_ref());
-        for (key, line) in [("attempts", attempts.map(|it| it.line)), ("retry", retry.map(|it| it.line))] {
-            if let Some(line) = line.filter(|_| !raw.retry_schedule.is_empty()) {
-                self.report.fault(
-                    line,
-                    format!("http.retry_schedule sets the attempts and their delays; remove http.{key}"),
-                );
-            }
-        }
-        if let Some(extra) = raw.retry_schedule.get(MAX_RETRY_DELAYS) {
-            self.report
-                .fault(extra.line, format!("http.retry_schedule takes at most {MAX_RETRY_DELAYS} delays"));
-        }
-        let delay = |Located { value, line }: &Located<String>| {
-            let reason = match parse_duration(value) {
-                Ok(delay) if !delay.is_zero() && delay <= MAX_RETRY_DELAY => return Some(delay),
-                Ok(_) => format!("'{value}' must be 1ms to 7d"),
-                Err(reason) => reason,
-            };
-            self.report.fault(*line, format!("http.retry_schedule: {reason}"));
-            None
-        };
-        raw.retry_schedule.iter().filter_map(delay).collect()
     }
 
     /// Resolves the references in the value of `key` and parses it. Returns `None` after reporting an error, and

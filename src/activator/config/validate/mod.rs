@@ -4,6 +4,7 @@
 
 mod alerts;
 mod application;
+mod feed;
 mod http;
 mod process;
 

@@ -1,7 +1,7 @@
 //! Validates the process settings of one application: their fit with its kind, and its delays and limits.
 
 use super::super::model::{
-    Account, BackoffSettings, DEFAULT_STOP_GRACE, FeedSettings, Hang, JobSettings, Kind, Limits, Rate,
+    Account, BackoffSettings, DEFAULT_STOP_GRACE, Hang, JobSettings, Kind, Limits, Rate,
 };
 use super::super::quantity::write_duration;
 use super::super::raw::{Located, RawBackoff, RawFeed, RawHang, RawHttp, RawKind, RawLimits, RawProcess};
@@ -66,9 +66,8 @@ impl Judge<'_> {
         if let Some(batch) = written.and_then(|it| it.batch.as_ref()) {
             self.report.warn(batch.line, "'batch' has no effect with jobs = true");
         }
-        let has_schedule = http.is_some_and(|http| !http.retry_schedule.is_empty());
         Some(JobSettings {
-            has_attempts: has_schedule || written.is_some_and(|it| it.attempts.is_some()),
+            has_attempts: written.is_some_and(|it| it.attempts.is_some() || !it.retry_schedule.is_empty()),
             has_retry: written.is_some_and(|it| it.retry.is_some()),
         })
     }
@@ -93,10 +92,7 @@ impl Judge<'_> {
         match (kind, http) {
             (RawKind::Launch, _) => Kind::Launch,
             (RawKind::Resident, _) => Kind::Resident,
-            (RawKind::Feed, _) => {
-                let written = feed.map(|feed| feed.value).unwrap_or_default();
-                Kind::Feed(feed_settings(written, FeedSettings::default()))
-            }
+            (RawKind::Feed, _) => Kind::Feed(self.feed(feed.map(|feed| feed.value).unwrap_or_default())),
             (RawKind::Http, Some(http)) => Kind::Feed(self.http(http.value)),
             (RawKind::Http, None) => {
                 self.report.fault(line, "kind = \"http\" needs a table [app.http] with a 'url'");
@@ -184,21 +180,5 @@ impl Judge<'_> {
         if let Some(zero) = duration.filter(|duration| duration.value.is_zero()) {
             self.report.fault(zero.line, format!("{key} = 0 {why}"));
         }
-    }
-}
-
-pub(super) fn feed_settings(raw: RawFeed, default: FeedSettings) -> FeedSettings {
-    FeedSettings {
-        batch: raw.batch.map_or(default.batch, |batch| batch.value),
-        attempts: raw.attempts.map_or(default.attempts, |attempts| attempts.value),
-        retry: raw.retry.map_or(default.retry, |retry| retry.value),
-        dead_letter: raw.dead_letter.map_or(default.dead_letter, |dead_letter| dead_letter.value),
-        notify_sender: raw.notify_sender.map_or(default.notify_sender, |notify| notify.value),
-        system: raw.system.map_or(default.system, |system| system.value),
-        file_above: raw.file_above.map_or(default.file_above, |size| size.value),
-        idle: raw.idle.map_or(default.idle, |idle| idle.value),
-        restart_after: raw.restart_after.map(|count| count.value).filter(|count| *count > 0),
-        encoding: raw.encoding.map(|encoding| encoding.value),
-        ..default
     }
 }

@@ -142,6 +142,7 @@ impl Plan {
         let (app, target) = (&self.order.app, &self.order.target);
         let settings = app.kind.feed()?.clone();
         Some(Assignment {
+            connection: self.endpoint.connection.clone(),
             app: app.name.clone(),
             launch: self.order.launch,
             options: self.endpoint.options.clone().with_database(&*target.database),
