@@ -159,6 +159,7 @@ const ABSENCES: &[Absence] = &[
             "src/client/engine/batch_size.rs",
             "src/client/engine/endings.rs",
             "src/client/engine/jobs/board.rs",
+            "src/client/engine/jobs/held.rs",
             "src/client/engine/jobs/retries.rs",
             "src/client/engine/parallelism.rs",
             "src/client/send/dialog_pool/waiting_calls.rs",

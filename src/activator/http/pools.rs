@@ -43,7 +43,7 @@ impl Pool {
         let connect = async || {
             let options = BrokerOptions::from_connection_string(self.connection.expose())?;
             let options = self.database.iter().fold(options, |options, name| options.with_database(name));
-            Broker::with_options(options.with_max_pool_size(POOL_SIZE)).await
+            Broker::with_options(options.with_own_pool_size(POOL_SIZE)).await
         };
         self.broker.get_or_try_init(connect).await
     }

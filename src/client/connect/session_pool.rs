@@ -149,13 +149,16 @@ impl SessionPool {
         self.sibling(1)
     }
 
-    /// Another pool of the same size, which is empty at first.
-    pub(crate) fn separate(&self) -> Self {
-        Self::with_manager(self.0.manager.clone(), false)
+    /// Another pool of this size, which is empty at first.
+    pub(crate) fn separate(&self, size: u32) -> Self {
+        let options = Arc::new(self.options().clone().with_own_pool_size(size));
+        Self::with_manager(SessionManager { options, ..self.0.manager.clone() }, false)
     }
 
     fn sibling(&self, index: usize) -> Self {
-        lock(&self.0.siblings)[index].get_or_insert_with(|| self.separate()).clone()
+        lock(&self.0.siblings)[index]
+            .get_or_insert_with(|| self.separate(self.options().max_pool_size))
+            .clone()
     }
 
     fn connections(&self) -> Result<bb8::Pool<SessionManager>> {

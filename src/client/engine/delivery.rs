@@ -1,12 +1,14 @@
 //! One message that a handler is processing, and the operations that it may run in the receiving transaction.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use uuid::Uuid;
 
 use super::effects::{Action, Effects};
 use super::failure::read_noted;
 use super::replies::{AcceptedReplies, Reply};
+use super::time_limit::{Stopwatch, TimeLimit};
 use crate::client::conversation::{self, guard::EndRule};
 use crate::client::error::{Error, Result};
 use crate::client::receive::Transaction;
@@ -41,9 +43,16 @@ pub(crate) struct MessageScope {
     pub(crate) position: usize,
     /// A job sends nothing before its commit, so that it locks no dialog while it works.
     pub(super) is_job: bool,
+    /// The time that a job has waited for its connection.
+    pub(super) connection_wait: Option<Arc<Stopwatch>>,
 }
 
 impl MessageScope {
+    /// A limit for the handler's own time.
+    pub(crate) fn time_limit(&self, length: Duration) -> TimeLimit {
+        TimeLimit { length, excluded: self.connection_wait.clone() }
+    }
+
     pub(crate) async fn run(&self, statement: Statement<'_>) -> Result<Results> {
         self.perform(Action::Run(statement.into_owned())).await
     }

@@ -89,6 +89,8 @@ struct Recorded {
     runs_statements: bool,
     /// Whether the last action has failed with a transient error.
     ends_with_transient: bool,
+    /// The position whose handler has last run a statement on the session.
+    session_user: Option<usize>,
     /// Whether a statement of a job may have sent a message.
     may_have_sent: bool,
 }
@@ -155,7 +157,10 @@ impl Effects {
         let result =
             transaction.on_session(move |session| Box::pin(async move { action.run(session).await })).await;
         lock(&self.0).ends_with_transient = result.as_ref().is_err_and(is_transient);
-        result.map(|(results, _)| results)
+        result.map(|(results, _)| results).map_err(|error| match error.kind() {
+            ErrorKind::Timeout => error.during("a statement exceeded the worker's `statement_timeout`"),
+            _ => error,
+        })
     }
 
     /// All deferred replies.
@@ -252,7 +257,7 @@ impl Effects {
         let (done, unrecorded) = {
             let mut recorded = lock(&self.0);
             recorded.undelivered.clear();
-            (recorded.sent, recorded.rejected) = (0, None);
+            (recorded.sent, recorded.rejected, recorded.session_user) = (0, None, None);
             (recorded.done.clone(), recorded.unrecorded)
         };
         if let Some(position) = unrecorded.filter(|position| *position < count) {
@@ -306,6 +311,10 @@ impl Effects {
             .on_session(move |session| {
                 Box::pin(async move {
                     effects.isolate(session, position, (deferred, &action)).await?;
+                    let earlier_user = lock(&effects.0).session_user.replace(position);
+                    if earlier_user != Some(position) {
+                        session.clear_handler_state().await;
+                    }
                     let result = effects.apply(session, deferred, &action).await;
                     lock(&effects.0).ends_with_transient = result.as_ref().is_err_and(is_transient);
                     result
@@ -431,9 +440,11 @@ impl Action {
 
     async fn run(&self, session: &mut Session) -> Result<(Results, Option<Undelivered>)> {
         let undelivered = match self {
-            Self::Run(statement) | Self::Store(statement) => {
+            Self::Run(statement) => {
+                session.note_handler_statement(statement);
                 return Ok((session.execute(statement).await?, None));
             }
+            Self::Store(statement) => return Ok((session.execute(statement).await?, None)),
             Self::Send(conversation, message) => {
                 conversation::send(session, Scope::Joined, *conversation, message).await.map(|()| None)?
             }

@@ -20,7 +20,7 @@
 //!
 //! `shared.rs` holds the `state.rs` that all readers of one consumer share, and `health.rs` and `stats.rs` report it.
 //! `in_flight.rs` keeps two readers from trying one message. `absent_requesters.rs` decides when the replies of a
-//! disconnected requester may be taken over.
+//! disconnected requester may be taken over. `time_limit.rs` measures a handler's time.
 
 mod absent_requesters;
 mod batch_run;
@@ -44,6 +44,7 @@ mod settings;
 mod shared;
 mod state;
 mod stats;
+mod time_limit;
 
 pub(crate) use absent_requesters::AbsentRequesters;
 pub(crate) use consumer::{Consumer, EndRequest, Outcome};
@@ -69,6 +70,7 @@ pub(crate) use settings::{EngineSettings, Leasing, RetryDelay, Source};
 pub(crate) use shared::Engine;
 pub use stats::WorkerStats;
 pub(crate) use stats::{Counters, count};
+pub(crate) use time_limit::TimeLimit;
 
 /// Locks state that stays valid even if another thread panicked while holding the lock.
 fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {

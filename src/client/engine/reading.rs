@@ -4,6 +4,8 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio_util::sync::CancellationToken;
+
 use super::consumer::Consumer;
 use super::reader::Reader;
 use super::shared::Engine;
@@ -17,6 +19,9 @@ pub(crate) trait Reading: Sized + Send {
     type Work: Send;
 
     fn open(engine: Arc<Engine>, sessions: SessionPool) -> impl Future<Output = Result<Self>> + Send;
+
+    /// Gives the reader the stop signal of its loop.
+    fn follow_stop(&mut self, _stop: &CancellationToken) {}
 
     fn engine(&self) -> &Arc<Engine>;
 

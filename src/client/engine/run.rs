@@ -85,7 +85,9 @@ impl Engine {
                     Ok(back_off(host, pause, reader.is_some(), stop).await)
                 }
                 (Phase::Opening, _) | (_, None) => match stop.run_until_cancelled(host.open()).await {
-                    Some(opened) => opened.map(|opened| reader = Some(opened)).map(|()| Event::Opened),
+                    Some(opened) => {
+                        opened.map(|opened| reader.insert(opened).follow_stop(stop)).map(|()| Event::Opened)
+                    }
                     None => Ok(Event::Ended(Exit::Stopped)),
                 },
                 (phase, Some(reader)) => {

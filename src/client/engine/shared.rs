@@ -17,7 +17,7 @@ use crate::client::connect::{Session, SessionPool};
 use crate::client::conversation::Ending;
 use crate::client::conversation::guard::{self, EndReport, EndRule};
 use crate::client::error::{CREATE_TABLES, ErrorKind, Result};
-use crate::client::runtime::Instant;
+use crate::client::runtime::{Instant, random_fraction};
 use crate::client::statements::{self, Statement, consuming};
 use crate::client::telemetry;
 use crate::client::values::{ConversationHandle, Message, QueueName, Results};
@@ -35,7 +35,7 @@ pub(crate) struct Engine {
     pub(super) changed: Notify,
     /// Wakes the readers that wait for messages in flight.
     pub(super) released: Notify,
-    /// The dispatcher that takes and extends leases. It lives as long as a job reader holds it.
+    /// The dispatcher that takes and renews leases. It lives as long as a job reader holds it.
     pub(super) dispatcher: tokio::sync::Mutex<Weak<Dispatcher>>,
     has_attempts_table: AtomicBool,
     facts: OnceLock<QueueFacts>,
@@ -160,6 +160,11 @@ impl Engine {
             item,
             "the lease on a work item was lost; this worker abandons the item"
         );
+    }
+
+    /// The delay before the next attempt of a message that has failed `earlier` times before this failure.
+    pub(crate) fn usual_delay(&self, earlier: u32) -> Duration {
+        self.settings.retry_delay.after(earlier, random_fraction())
     }
 
     /// How often a message has failed in this process without an attempt being counted.

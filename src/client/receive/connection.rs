@@ -7,15 +7,18 @@ use std::time::Duration;
 
 use tokio::sync::watch;
 
+use super::receiver::DEFAULT_WAIT;
 use crate::client::connect::{BrokerInstance, Session, SessionPool, instance_of};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::random_fraction;
-use crate::client::statements::{self, group_locks};
+use crate::client::statements;
 use crate::client::telemetry;
 use crate::client::values::{Backoff, ConversationGroup};
 
 /// How much longer than its wait a request of a receiver may take.
 const ALLOWANCE: Duration = Duration::from_secs(30);
+/// How long a handler's statement may take by default.
+pub(crate) const DEFAULT_STATEMENT_TIMEOUT: Duration = DEFAULT_WAIT.saturating_add(ALLOWANCE);
 
 /// Whether a receiver has its connection.
 #[derive(Clone, Debug)]
@@ -150,7 +153,7 @@ impl Connector {
         let mut session = self.sessions.dedicated().await?;
         let instance = instance_of(&mut session).await?;
         if let Some(group) = self.owned_group {
-            session.execute(&group_locks::hold_group(group)).await?;
+            session.hold_group(group).await?;
         }
         session.set_request_timeout(Some(self.wait.saturating_add(ALLOWANCE)));
         Ok((session, instance))

@@ -23,7 +23,7 @@ pub(crate) use at_most_once::receive_at_most_once;
 pub use batch::Batch;
 pub(crate) use batch::{BatchLimits, NextBatch};
 pub use connection::Connectivity;
-pub(crate) use connection::ReceiverConnection;
+pub(crate) use connection::{DEFAULT_STATEMENT_TIMEOUT, ReceiverConnection};
 pub(crate) use received::Earlier;
 #[cfg(feature = "scaler")]
 pub(crate) use received::Received;

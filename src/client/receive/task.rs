@@ -330,6 +330,9 @@ impl ReceiverTask {
         match outcome {
             Ok(()) => {
                 telemetry::batch_decided(self.connection.queue(), meaning);
+                if let Some(session) = self.connection.session() {
+                    session.clear_handler_state().await;
+                }
                 Ok(())
             }
             Err(error) => self.not_committed(error.into_commit_outcome()).await,
@@ -354,6 +357,7 @@ impl ReceiverTask {
     /// does not count towards disabling the queue.
     async fn close(&mut self) -> BatchOutcome {
         let Some(session) = self.connection.session() else { return BatchOutcome::RolledBack };
+        session.clear_handler_state().await;
         let Err(error) = session.batch(statements::GIVE_BACK).await else { return BatchOutcome::GivenBack };
         if error.is_connection_lost() {
             self.connection.lose(&error);

@@ -294,8 +294,9 @@ pub(crate) fn defer_left_job(
     delay: Duration,
 ) -> Statement<'static> {
     Statement::new(format!(
-        "UPDATE [ssbroker].[work_items] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET due = DATEADD(millisecond, @delay, \
-         SYSUTCDATETIME()), attempts = @attempts, last_reason = @reason, lease = NULL, leased_until = NULL WHERE {ROW};"
+        "UPDATE w SET due = DATEADD(millisecond, @delay, SYSUTCDATETIME()), attempts = @attempts, last_reason = @reason, \
+         lease = NULL, leased_until = NULL FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, \
+         FORCESEEK) WHERE {ROW};"
     ))
     .bind_message(message)
     .bind_count("@attempts", attempts)

@@ -16,7 +16,7 @@ pub(crate) fn next_due(spec: &ReceiveSpec, searches_all: bool, finds_jobs: bool)
     // An older table lacks a column of this query, so it is compiled only if it runs.
     let next_job = quoted_text(&format!(
         "SELECT TOP (1) @job = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), due) FROM {} ORDER BY due;",
-        spec.waiting_rows(JOBS, hints)
+        spec.waiting_rows(JOBS, &format!("{hints}, FORCESEEK"))
     ));
     Statement::look(format!(
         "DECLARE @retry bigint, @requeued bigint, @job bigint; IF HAS_PERMS_BY_NAME(N'ssbroker.retries', N'OBJECT', \

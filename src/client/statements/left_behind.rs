@@ -67,13 +67,23 @@ pub(crate) fn may_outlive_statement(sql: &str) -> bool {
     words.any(|word| OUTLIVING.iter().any(|known| word.eq_ignore_ascii_case(known)))
 }
 
+/// Whether a handler's statement may leave state on the connection, itself or through a procedure. The effects of
+/// triggers are not detected.
+pub(crate) fn may_leave_state(sql: &str) -> bool {
+    runs_procedure_or(sql, OUTLIVING)
+}
+
 /// Whether a statement may send a message, itself or through a procedure. Sends from triggers are not detected.
 pub(crate) fn may_send(sql: &str) -> bool {
+    runs_procedure_or(sql, &["SEND"])
+}
+
+/// Whether a statement may call a procedure, or has one of these keywords.
+fn runs_procedure_or(sql: &str, keywords: &[&str]) -> bool {
     let mut words = sql.split(|c: char| !(c.is_alphanumeric() || c == '_')).filter(|word| !word.is_empty());
     let is_one_of = |word: &str, list: &[&str]| list.iter().any(|known| word.eq_ignore_ascii_case(known));
-    let is_sending = |word| is_one_of(word, &["SEND", "EXEC", "EXECUTE"]);
-    words.next().is_some_and(|first| is_sending(first) || !is_one_of(first, BEGINNINGS))
-        || words.any(is_sending)
+    let matches = |word| is_one_of(word, keywords) || is_one_of(word, &["EXEC", "EXECUTE"]);
+    words.next().is_some_and(|first| matches(first) || !is_one_of(first, BEGINNINGS)) || words.any(matches)
 }
 
 /// Whether a statement may roll back to a savepoint that an earlier statement has set.

@@ -3,7 +3,8 @@
 //! Statements have a few fixed shapes, so that the server caches few plans. Values and message type names are
 //! parameters, and service and contract names are quoted identifiers (`values/names.rs`). A test checks every
 //! statement with Microsoft's T-SQL parser. This file has the statement type and the statements about the connection.
-//! The other files are named after their subjects. This module only builds statements, and never sends them.
+//! The other files are named after their subjects, and `template.rs` reads those that are kept as `.sql` files.
+//! This module only builds statements, and never sends them.
 
 #[cfg(feature = "activator")]
 pub(crate) mod activator_checks;
@@ -42,6 +43,7 @@ pub(crate) mod slots;
 pub(crate) mod snapshot;
 #[cfg(feature = "activator")]
 pub(crate) mod stored_messages;
+mod template;
 mod unsent;
 pub(crate) mod watches;
 
@@ -62,7 +64,9 @@ pub(crate) use handled_messages::{forget_handled, note_handled};
 pub(crate) use handler_runs::{forget_runs, keep_run};
 pub(crate) use jobs::{ItemOrder, release_work_item};
 pub(crate) use leases::{release_lease, renew_lease, see_lease, take_lease};
-pub(crate) use left_behind::{may_alter_session, may_outlive_statement, may_send, rolls_back_earlier_work};
+pub(crate) use left_behind::{
+    may_alter_session, may_leave_state, may_outlive_statement, may_send, rolls_back_earlier_work,
+};
 pub(crate) use once::{prune_sent, send_once};
 #[cfg(feature = "cli")]
 pub(crate) use pending::unread_counts;
@@ -248,6 +252,10 @@ const PATIENCE: &str = "SET LOCK_TIMEOUT 2000; ";
 /// Sent once on every new connection to override the server's defaults. An error in one statement must not abort the
 /// batch, and statements must report their row counts.
 pub(crate) const SESSION_SETTINGS: &str = "SET XACT_ABORT, NOCOUNT OFF;";
+
+/// Repeats [`SESSION_SETTINGS`] after a reset. Returns one row: `differences` is 0 if they are the server's defaults.
+pub(crate) const SETTINGS_AFTER_RESET: &str =
+    "SELECT @@OPTIONS & (512 | 16384) AS differences; SET XACT_ABORT, NOCOUNT OFF;";
 
 /// Checks a pooled connection that was idle, and rolls back any transaction that its last user left open.
 pub(crate) const SESSION_CHECK: &str = "IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION;";

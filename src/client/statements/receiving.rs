@@ -317,7 +317,7 @@ impl ReceiveSpec {
             "DECLARE @now datetime2(3) = SYSUTCDATETIME(); WITH taken AS (SELECT TOP (1) * FROM {} AND due <= @now AND \
              (lease IS NULL OR leased_until <= @now) AND {} = 0 ORDER BY due, id) DELETE FROM taken OUTPUT {}, \
              deleted.attempts",
-            self.waiting_rows(JOBS, LOCKING),
+            self.waiting_rows(JOBS, &format!("{LOCKING}, FORCESEEK")),
             super::jobs::waits_for_conversation("[work_items]"),
             deleted_columns()
         )
@@ -338,7 +338,7 @@ impl ReceiveSpec {
         format!(
             "{take}; {}; SELECT {HEADER_COLUMNS}, CAST(NULL AS varbinary(max)) AS message_body FROM @received ORDER BY \
              queuing_order",
-            insert_received(&quoted_text(&self.queue.quoted()), "SYSUTCDATETIME()", &[], "")
+            insert_received(&quoted_text(&self.queue.quoted()), "SYSUTCDATETIME()", &[])
         )
     }
 
@@ -357,19 +357,20 @@ fn waiting(receive: &str, wait: Option<Duration>) -> String {
 
 fn take_work_item() -> String {
     format!(
-        "DELETE FROM [ssbroker].[work_items] OUTPUT {}, deleted.attempts WHERE id = @id AND lease = @lease",
+        "DELETE w OUTPUT {}, deleted.attempts FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id \
+         AND lease = @lease",
         deleted_columns()
     )
 }
 
 /// Copies `@received` to the work items. The identity column preserves the order of the queue. `queue` and `due` are
-/// expressions, `more` holds extra columns with their expressions, and `output` is an OUTPUT clause or empty.
-pub(super) fn insert_received(queue: &str, due: &str, more: &[(&str, &str)], output: &str) -> String {
+/// expressions, and `more` holds extra columns with their expressions.
+pub(super) fn insert_received(queue: &str, due: &str, more: &[(&str, &str)]) -> String {
     let (columns, values): (String, String) =
         more.iter().map(|(column, value)| (format!("{column}, "), format!("{value}, "))).unzip();
     format!(
         "INSERT INTO [ssbroker].[work_items] (queue_name, stored, due, attempts, {columns}{HEADER_COLUMNS}, \
-         message_body){output} SELECT {queue}, SYSUTCDATETIME(), {due}, 0, {values}{HEADER_COLUMNS}, message_body FROM \
+         message_body) SELECT {queue}, SYSUTCDATETIME(), {due}, 0, {values}{HEADER_COLUMNS}, message_body FROM \
          @received ORDER BY queuing_order"
     )
 }

@@ -161,8 +161,8 @@ const IDLE_JOB: &str =
 /// Makes a job due, unless it is running. A job that is already due keeps its position.
 pub(crate) fn run_job_now(id: i64) -> Statement<'static> {
     let text = format!(
-        "UPDATE [ssbroker].[work_items] WITH (READPAST, READCOMMITTEDLOCK) SET due = CASE WHEN due < SYSUTCDATETIME() \
-         THEN due ELSE SYSUTCDATETIME() END WHERE {IDLE_JOB};"
+        "UPDATE w SET due = CASE WHEN due < SYSUTCDATETIME() THEN due ELSE SYSUTCDATETIME() END FROM \
+         [ssbroker].[work_items] AS w WITH (READPAST, READCOMMITTEDLOCK, FORCESEEK) WHERE {IDLE_JOB};"
     );
     with_id(text, id)
 }
@@ -174,13 +174,14 @@ pub(crate) fn dead_letter_job(id: i64) -> Statement<'static> {
 
 fn move_to_dead_letters(table: &str, attempts: &str, row: &str) -> String {
     format!(
-        "DELETE FROM [ssbroker].[{table}] WITH (READPAST, READCOMMITTEDLOCK) OUTPUT SYSUTCDATETIME(), \
+        "DELETE w OUTPUT SYSUTCDATETIME(), \
          deleted.queue_name, deleted.service_name, deleted.service_contract_name, deleted.message_type_name, \
          deleted.conversation_handle, deleted.conversation_group_id, deleted.message_sequence_number, {attempts}, \
          N'refused', LEFT(N'an operator has moved it to the dead letters' + ISNULL(N'; its last error: ' + \
          deleted.last_reason, N''), 2000), deleted.message_body INTO [ssbroker].[dead_letters] (parked, queue_name, \
          service_name, service_contract_name, message_type_name, conversation_handle, conversation_group_id, \
-         message_sequence_number, attempts, cause, reason, message_body) WHERE {row};"
+         message_sequence_number, attempts, cause, reason, message_body) FROM [ssbroker].[{table}] AS w WITH (READPAST, \
+         READCOMMITTEDLOCK, FORCESEEK) WHERE {row};"
     )
 }
 

@@ -11,6 +11,9 @@ use super::running_handlers::RunningHandlers;
 use crate::client::engine::{Counters, Engine, WorkerHealth, WorkerStats};
 use crate::client::runtime::Instant;
 
+/// How often an idle worker checks whether the jobs that keep it from exiting are still stored.
+const STORED_WORK_POLL: Duration = Duration::from_secs(1);
+
 /// Controls a running worker. [`Worker::handle`](super::Worker::handle) returns it. Clones control the same worker.
 #[derive(Clone, Debug)]
 pub struct WorkerHandle(Arc<Control>);
@@ -111,7 +114,7 @@ impl Control {
             cut: CancellationToken::new(),
             drained: CancellationToken::new(),
             paused: watch::Sender::new(false),
-            activity: Mutex::new(Activity { in_flight: 0, last: Instant::now() }),
+            activity: Mutex::new(Activity { in_flight: 0, last: Instant::now(), next_check: None }),
             handlers: RunningHandlers::default(),
             is_retrying: AtomicBool::new(false),
             counters: Arc::default(),
@@ -135,6 +138,24 @@ impl Control {
     pub(super) fn time_until_idle(&self, idle: Duration) -> Duration {
         let rest = self.quiet_since().map_or(idle, |since| idle.saturating_sub(since.elapsed()));
         if rest.is_zero() { idle } else { rest }
+    }
+
+    /// Whether the caller is to check now for stored work. The readers share that check.
+    pub(super) fn is_check_due(&self) -> bool {
+        let now = Instant::now();
+        self.with_activity(|activity| {
+            let is_due = activity.next_check.is_none_or(|next| next <= now);
+            if is_due {
+                activity.next_check = Some(now + STORED_WORK_POLL);
+            }
+            is_due
+        })
+    }
+
+    /// The time until [`is_check_due`](Self::is_check_due) is true.
+    pub(super) fn time_until_check(&self) -> Duration {
+        self.with_activity(|activity| activity.next_check)
+            .map_or(Duration::ZERO, |next| next - Instant::now())
     }
 
     /// The time since which no reader has had a message, if that was at least `idle` ago.
@@ -174,6 +195,8 @@ impl Control {
 struct Activity {
     in_flight: usize,
     last: Instant,
+    /// When stored work is checked again, unless a message is handled before that.
+    next_check: Option<Instant>,
 }
 
 /// Counts a batch or item as in flight until it is dropped.
@@ -190,7 +213,7 @@ impl Drop for Busy {
     fn drop(&mut self) {
         self.0.with_activity(|activity| {
             activity.in_flight -= 1;
-            activity.last = Instant::now();
+            (activity.last, activity.next_check) = (Instant::now(), None);
         });
     }
 }

@@ -48,7 +48,8 @@ impl<H: Handler> Consumer for &Handlers<H> {
         self.ask_breaker(message)?;
         let (span, begun) = (telemetry::handle_span(queue, message), Instant::now());
         let active = (telemetry::handling(queue, message.age()), self.control.handlers.begin(message));
-        let call = call_handler(self.settings.handler_timeout, self.call(delivery).instrument(span.clone()));
+        let limit = self.settings.handler_timeout.map(|length| delivery.scope.time_limit(length));
+        let call = call_handler(limit, self.call(delivery).instrument(span.clone()));
         let handled = tokio::select! {
             biased;
             handled = call => handled,

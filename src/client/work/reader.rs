@@ -10,6 +10,9 @@ use super::running::Running;
 use crate::client::engine::{Engine, ErrorRun, Exit, Host, Reaction, Reading};
 use crate::client::error::{Error, Result};
 
+/// The shortest wait for a job. It sends no request, so a wait of no time would spin while another reader is busy.
+const SHORTEST_JOB_WAIT: Duration = Duration::from_millis(50);
+
 /// What a reader does with its batches or jobs.
 pub(super) trait Duty<R: Reading>: Send {
     /// Runs before the reader is opened.
@@ -53,7 +56,9 @@ impl<R: Reading, D: Duty<R>> Host<R> for QueueReader<D> {
 
     fn idle_limit(&self) -> Option<Duration> {
         let idle = self.worker.settings.idle.filter(|_| self.duty.watches_idle_time());
-        idle.map(|idle| self.worker.control.time_until_idle(idle))
+        let Running { control, settings, .. } = &*self.worker;
+        let shortest = if settings.runs_jobs { SHORTEST_JOB_WAIT } else { Duration::ZERO };
+        idle.map(|idle| control.time_until_idle(idle).max(control.time_until_check()).max(shortest))
     }
 
     async fn interruption(&mut self) {
@@ -80,6 +85,7 @@ impl<R: Reading, D: Duty<R>> Host<R> for QueueReader<D> {
         };
         let engine = Arc::clone(reader.engine());
         if reader.any_expects_messages()
+            || (engine.settings.leasing.is_some() && !worker.control.is_check_due())
             || worker.has_work_items(&engine).await?
             || !reader.is_drained().await?
         {

@@ -194,7 +194,8 @@ impl<H: Handler> Worker<H> {
     /// Each message moves into the table `ssbroker.work_items` and is handled under a lease, so the worker needs
     /// [`Table::WorkItems`](crate::client::Table::WorkItems) and
     /// [`Table::DeadLetters`](crate::client::Table::DeadLetters). The first statement of a handler begins a transaction,
-    /// which also deletes the job. So its statements, replies and sends take effect exactly once.
+    /// which also deletes the job. So its statements, replies and sends take effect exactly once. Each such
+    /// handler has a connection of its own, up to 100 or up to `Max Pool Size` if that is set.
     ///
     /// A job that fails is retried for a day, with a delay that doubles from 2 s to 15 minutes, unless
     /// [`poison`](Self::poison) sets other rules. `count` replaces that of [`readers`](Self::readers), and is at most
@@ -280,7 +281,8 @@ impl<H: Handler> Worker<H> {
     /// last attempt times out, the message is dead-lettered with the cause
     /// [`TimedOut`](crate::client::DeadLetterCause::TimedOut). Code that does not await anything cannot be cancelled,
     /// and a statement that the handler has sent still runs until it finishes or reaches the
-    /// [`statement_timeout`](Self::statement_timeout). By default there is no limit.
+    /// [`statement_timeout`](Self::statement_timeout). The time that a job waits for a connection does not count. By
+    /// default there is no limit.
     pub fn handler_timeout(mut self, limit: Duration) -> Self {
         self.settings.handler_timeout = Some(limit);
         self

@@ -65,7 +65,8 @@ impl<H: Handler> Worker<H> {
     ///
     /// # Cancellation
     /// Dropping the future cancels the handlers, and their messages return to the queue. Attempts that `with_ledger`
-    /// has counted stay counted, whereas a graceful shutdown undoes them.
+    /// has counted stay counted, whereas a graceful shutdown undoes them. For [jobs](Self::jobs) it is a crash: they run
+    /// again when their leases end, after up to 30 s, and that counts as a lost lease.
     ///
     /// # Examples
     /// ```no_run

@@ -1,10 +1,13 @@
 //! A worker with `jobs(n)`, on default senders and virtual time.
 
 mod concurrency;
+mod connections;
 mod conversations;
 mod cost;
 mod failures;
+mod interruptions;
 mod leases;
+mod sessions;
 mod switching;
 
 use std::sync::{Arc, Mutex};

@@ -189,7 +189,9 @@ fn apply_number(options: &mut BrokerOptions, keyword: Keyword, written: &str, va
             within(written, count, 1..=60)?;
             options.connect_retry_interval = Some(seconds);
         }
-        Keyword::MaxPoolSize => options.max_pool_size = count.max(1),
+        Keyword::MaxPoolSize => {
+            (options.max_pool_size, options.chosen_pool_size) = (count.max(1), Some(count.max(1)))
+        }
         _ => options.min_pool_size = count,
     }
     Ok(())

@@ -142,6 +142,8 @@ pub struct BrokerOptions {
     pub(crate) command_timeout: Option<Duration>,
     pub(crate) acquire_timeout: Duration,
     pub(crate) max_pool_size: u32,
+    /// The `Max Pool Size` that the user has set, which also limits the connections of jobs.
+    pub(crate) chosen_pool_size: Option<u32>,
     pub(crate) min_pool_size: u32,
     pub(crate) connection_lifetime: Option<Duration>,
     pub(crate) max_body: Option<usize>,
@@ -186,6 +188,7 @@ impl BrokerOptions {
             command_timeout: Some(Duration::from_secs(30)),
             acquire_timeout: Duration::from_secs(30),
             max_pool_size: 10,
+            chosen_pool_size: None,
             min_pool_size: 0,
             connection_lifetime: None,
             max_body: None,
@@ -362,8 +365,17 @@ impl BrokerOptions {
     }
 
     /// The maximum number of pooled connections, at least 1. Receivers have connections of their own. Default: 10.
+    ///
+    /// If this is set, it also limits the separate pool of each worker with [`jobs`](crate::Worker::jobs). Otherwise that
+    /// has one connection for each job that can run, up to 100.
     #[must_use]
     pub fn with_max_pool_size(mut self, connections: u32) -> Self {
+        self.chosen_pool_size = Some(connections.max(1));
+        self.with_own_pool_size(connections)
+    }
+
+    /// Sets the size of a pool that ssbroker chooses itself, which does not limit jobs.
+    pub(crate) fn with_own_pool_size(mut self, connections: u32) -> Self {
         self.max_pool_size = connections.max(1);
         self.min_pool_size = self.min_pool_size.min(self.max_pool_size);
         self

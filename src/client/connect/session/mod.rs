@@ -16,6 +16,7 @@ mod handshake;
 mod kerberos;
 mod log_in;
 mod own_account;
+mod reset;
 mod socket;
 mod stream;
 mod token_inquiry;
@@ -37,6 +38,7 @@ use crate::client::statements::{self, Statement};
 use crate::client::telemetry;
 use crate::client::values::{Message, Results};
 use direct::{Direct, Request};
+use reset::Reset;
 use stream::Stream;
 
 #[cfg(feature = "cli")]
@@ -151,6 +153,9 @@ pub(crate) struct Session {
     was_refused: bool,
     has_timed_out: bool,
     request_timeout: Option<Duration>,
+    /// Whether the timeout starts again whenever bytes are transferred.
+    limits_silence: bool,
+    reset: Reset,
     max_body: Option<usize>,
     requests: RequestCounter,
     arrival: Arrival,
@@ -204,6 +209,8 @@ impl Session {
             was_refused: false,
             has_timed_out: false,
             request_timeout: None,
+            limits_silence: false,
+            reset: Reset::new(options.session_setup.is_some()),
             max_body: options.max_body,
             requests,
             arrival: Arrival::default(),
@@ -227,7 +234,12 @@ impl Session {
     ///
     /// A request that exceeds the timeout fails with `Timeout` and leaves the session unusable.
     pub(crate) fn set_request_timeout(&mut self, timeout: Option<Duration>) {
-        self.request_timeout = timeout;
+        (self.request_timeout, self.limits_silence) = (timeout, false);
+    }
+
+    /// Lets later requests take any time, but fails them with `Timeout` if no byte is transferred for this long.
+    pub(crate) fn set_silence_timeout(&mut self, timeout: Duration) {
+        (self.request_timeout, self.limits_silence) = (Some(timeout), true);
     }
 
     /// The current request timeout.
@@ -410,7 +422,7 @@ impl Session {
         self.finish(outcome)
     }
 
-    async fn start_with_driver(&mut self) -> Result<Option<Duration>> {
+    async fn start_with_driver(&mut self) -> Result<Option<Timeout>> {
         let timeout = self.start()?;
         if let Some(direct) = &mut self.direct {
             direct.hand_back(&mut self.driver).await?;
@@ -419,7 +431,7 @@ impl Session {
     }
 
     /// Marks the session busy before anything is written.
-    fn start(&mut self) -> Result<Option<Duration>> {
+    fn start(&mut self) -> Result<Option<Timeout>> {
         if !self.is_clean() {
             return Err(Error::new(
                 ErrorKind::ConnectionLost,
@@ -428,7 +440,8 @@ impl Session {
         }
         self.state = State::Busy;
         self.requests.count();
-        Ok(self.request_timeout)
+        let stream = self.limits_silence.then(|| self.stream.clone());
+        Ok(self.request_timeout.map(|limit| Timeout { limit, stream }))
     }
 
     /// Decides what the end of a request means for the connection.
@@ -449,26 +462,37 @@ impl Session {
     }
 }
 
+/// The time limit of one request.
+struct Timeout {
+    limit: Duration,
+    /// If this is set, the limit counts from its last transfer.
+    stream: Option<Stream>,
+}
+
 /// Applies the timeout to a request. The request is boxed, because otherwise it would enlarge the future of every
 /// caller, up to the user's.
 fn bounded(
-    timeout: Option<Duration>,
+    timeout: Option<Timeout>,
     request: impl Future<Output = Result<Response>>,
 ) -> impl Future<Output = Result<Response>> {
     within(timeout, Box::pin(request))
 }
 
 async fn within(
-    timeout: Option<Duration>,
-    request: impl Future<Output = Result<Response>>,
+    timeout: Option<Timeout>,
+    mut request: impl Future<Output = Result<Response>> + Unpin,
 ) -> Result<Response> {
-    let Some(limit) = timeout else { return request.await };
-    match tokio::time::timeout(limit, request).await {
-        Ok(outcome) => outcome,
-        Err(_elapsed) => Err(Error::new(
-            ErrorKind::Timeout,
-            format!("the server did not answer within {limit:?}; the connection was closed"),
-        )),
+    let Some(Timeout { limit, stream }) = timeout else { return request.await };
+    let mut left = limit;
+    loop {
+        if let Ok(outcome) = tokio::time::timeout(left, &mut request).await {
+            return outcome;
+        }
+        left = stream.as_ref().map_or(Duration::ZERO, |stream| limit.saturating_sub(stream.silent_for()));
+        if left.is_zero() {
+            let text = format!("the server did not answer within {limit:?}; the connection was closed");
+            return Err(Error::new(ErrorKind::Timeout, text));
+        }
     }
 }
 

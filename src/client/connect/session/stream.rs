@@ -1,10 +1,12 @@
 //! The driver's stream: the socket, or the layers that our login has put on top of it.
 
+use std::borrow::Cow;
 use std::collections::VecDeque;
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
+use std::time::Duration;
 
 use bytes::{Buf, Bytes};
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
@@ -12,9 +14,13 @@ use tokio_rustls::client::TlsStream;
 
 use super::handshake::Tunnel;
 use crate::client::connect::transport::Socket;
+use crate::client::runtime::Instant;
 
 /// How much is kept of the driver's discarded output: the headers of a packet and of its request.
 const OVERHEARD: usize = 32;
+/// The position of the status in a packet's header, and its flag RESETCONNECTIONSKIPTRAN.
+const STATUS: usize = 1;
+const RESET_KEEPING_TRANSACTION: u8 = 0x10;
 
 /// A connection to a server; clones are the same connection, used in turn.
 ///
@@ -32,6 +38,22 @@ struct StreamState {
     overheard: Vec<u8>,
     /// How many more bytes the server may send; `None` means no limit.
     allowance: Option<usize>,
+    /// How many bytes are still to be written before the status that asks for a reset, if one is due.
+    reset_after: Option<usize>,
+    last_transfer: Instant,
+}
+
+impl StreamState {
+    fn write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
+        let mut bytes = Cow::Borrowed(bytes);
+        if let Some(at) = self.reset_after.filter(|at| *at < bytes.len()) {
+            bytes.to_mut()[at] |= RESET_KEEPING_TRANSACTION;
+        }
+        let written = ready!(Pin::new(&mut self.carrier).poll_write(cx, &bytes))?;
+        self.reset_after = self.reset_after.and_then(|at| at.checked_sub(written));
+        self.last_transfer = Instant::now();
+        Poll::Ready(Ok(written))
+    }
 }
 
 /// The underlying transport.
@@ -58,9 +80,24 @@ impl Carrier {
 
 impl Stream {
     pub(super) fn new(carrier: Carrier) -> Self {
-        let shared =
-            StreamState { carrier, answers: VecDeque::new(), overheard: Vec::new(), allowance: None };
-        Self(Arc::new(Mutex::new(shared)))
+        Self(Arc::new(Mutex::new(StreamState {
+            carrier,
+            answers: VecDeque::new(),
+            overheard: Vec::new(),
+            allowance: None,
+            reset_after: None,
+            last_transfer: Instant::now(),
+        })))
+    }
+
+    /// Makes the next request ask the server to reset the session. Call this only between requests.
+    pub(super) fn reset_with_next_request(&self) {
+        self.shared().reset_after = Some(STATUS);
+    }
+
+    /// The time since bytes were last sent or received.
+    pub(super) fn silent_for(&self) -> Duration {
+        self.shared().last_transfer.elapsed()
     }
 
     /// Makes reads fail once the server has sent more than this many further bytes; `None` removes the limit.
@@ -106,6 +143,7 @@ impl AsyncRead for Stream {
         let Some(packet) = this.answers.front_mut() else {
             let before = target.filled().len();
             ready!(Pin::new(&mut this.carrier).poll_read(cx, target))?;
+            this.last_transfer = Instant::now();
             if let Some(allowance) = &mut this.allowance {
                 let left = allowance.checked_sub(target.filled().len() - before);
                 *allowance = left.ok_or_else(|| io::Error::other("the server's answer is too long"))?;
@@ -126,7 +164,7 @@ impl AsyncWrite for Stream {
     fn poll_write(self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let this = &mut *self.shared();
         if this.answers.is_empty() {
-            return Pin::new(&mut this.carrier).poll_write(cx, bytes);
+            return this.write(cx, bytes);
         }
         this.overheard.extend(bytes.iter().take(OVERHEARD - this.overheard.len()));
         Poll::Ready(Ok(bytes.len()))

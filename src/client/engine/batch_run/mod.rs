@@ -187,6 +187,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             queue: Arc::clone(&self.engine.queue),
             position: 0,
             is_job: false,
+            connection_wait: None,
         };
         if admitted > 1 && !self.engine.settings.shares_transactions {
             self.effects.isolate_statements(batch.shortener(&self.messages[..admitted]));

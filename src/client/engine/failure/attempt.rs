@@ -8,9 +8,11 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
+use super::super::time_limit::TimeLimit;
 use super::decision::{DeadLetterCause, FailureKind};
 use super::handler_error::HandlerError;
 use crate::client::error::{Error, ErrorKind};
+use crate::client::runtime::Instant;
 use crate::client::values::truncate_utf16;
 
 /// Why an attempt failed.
@@ -85,15 +87,16 @@ pub(crate) fn is_transient(error: &Error) -> bool {
 
 /// Calls a handler with an optional time limit. An error, a panic or a timeout is returned as the failure.
 pub(crate) async fn call_handler<T>(
-    limit: Option<Duration>,
+    limit: Option<TimeLimit>,
     handler: impl Future<Output = Result<T, HandlerError>>,
 ) -> Result<T, FailedAttempt> {
     let handled = AssertUnwindSafe(handler).catch_unwind();
     let handled = match limit {
-        Some(limit) => match tokio::time::timeout(limit, handled).await {
-            Ok(handled) => handled,
-            Err(_elapsed) => {
-                let reason = format!("the handler took longer than {limit:?} and was cancelled");
+        Some(limit) => tokio::select! {
+            biased;
+            handled = handled => handled,
+            () = limit.reached(Instant::now()) => {
+                let reason = format!("the handler took longer than {:?} and was cancelled", limit.length);
                 return Err(FailedAttempt::new(FailureKind::TimedOut, reason));
             }
         },

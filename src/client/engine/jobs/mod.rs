@@ -1,7 +1,8 @@
 //! Jobs: messages that are stored in `ssbroker.work_items` and handled under a lease, in no order.
 //!
-//! 1. `dispatcher.rs` has the one connection on which a process takes, extends and ends its leases. `board.rs` decides
-//!    what it asks for, and `requesters.rs` keeps it away from the replies to running requesters.
+//! 1. `dispatcher.rs` starts the task that manages the leases of a process. `exchanges.rs` takes and ends them as
+//!    `board.rs` asks, `answer.rs` reads the responses, and `requesters.rs` keeps it away from the replies to running
+//!    requesters. `renewal.rs` renews the leases on a second connection, when `held.rs` says that they are due.
 //! 2. Each handler has a reader (`reader.rs`), which takes a job with its lease (`lease.rs`) from the board. The readers
 //!    run in the engine's usual loop.
 //! 3. `run.rs` calls the handler. Its first statement begins a transaction (`transaction.rs`), and `commit.rs` commits
@@ -13,12 +14,16 @@
 //! A long worker uses the dispatcher and the readers too. It claims only the first row of each conversation group, and
 //! completes it in a batch.
 
+mod answer;
 mod board;
 mod commit;
 mod dispatcher;
+mod exchanges;
+mod held;
 mod lease;
 mod maintenance;
 mod reader;
+mod renewal;
 mod requesters;
 mod retries;
 mod run;

@@ -1,18 +1,23 @@
 //! The reader of one handler: it takes one job after another from the board of its engine's dispatcher.
 
+use std::future::Future;
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
+
+use tokio_util::sync::CancellationToken;
 
 use super::super::consumer::Consumer;
 use super::super::reading::Reading;
 use super::super::shared::Engine;
 use super::dispatcher::Dispatcher;
-use super::lease::{Job, Leases};
+use super::lease::{Count, Counted, Job};
 use super::slowdown::PACE;
 use super::{maintenance, run};
 use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::runtime::Instant;
+use crate::client::statements::jobs::LeaseKey;
 
 /// How long the last reader waits for its leases to be released.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(4);
@@ -25,34 +30,7 @@ pub(crate) struct JobReader {
     /// Whether it has had a job since it last asked for one.
     has_finished: bool,
     open: Counted,
-}
-
-/// Adds one to a count of the board until it is dropped.
-struct Counted(Arc<Leases>, Count);
-
-#[derive(Clone, Copy)]
-enum Count {
-    Readers,
-    Waiting,
-}
-
-impl Counted {
-    fn new(leases: &Arc<Leases>, count: Count) -> Self {
-        leases.change(|board| match count {
-            Count::Readers => board.readers += 1,
-            Count::Waiting => board.waiting += 1,
-        });
-        Self(Arc::clone(leases), count)
-    }
-}
-
-impl Drop for Counted {
-    fn drop(&mut self) {
-        self.0.change(|board| match self.1 {
-            Count::Readers => board.readers -= 1,
-            Count::Waiting => board.waiting -= 1,
-        });
-    }
+    stop: CancellationToken,
 }
 
 /// When a wait for a job ends without one.
@@ -65,6 +43,20 @@ enum Until {
 }
 
 impl JobReader {
+    /// Runs the work on a leased row. If the reader is told to stop meanwhile, the row is marked, so that the end of the
+    /// process does not count as a crash of this job.
+    pub(crate) async fn while_leased<T>(&self, key: LeaseKey, work: impl Future<Output = T>) -> T {
+        let mut work = pin!(work);
+        tokio::select! {
+            biased;
+            done = &mut work => return done,
+            () = self.stop.cancelled() => {}
+        }
+        self.dispatcher.leases.change(|board| board.note_stop(key, Instant::now()));
+        self.dispatcher.leases.needs_renewal.notify_one();
+        work.await
+    }
+
     async fn take(&mut self, until: Until) -> Result<Option<Job>> {
         let leases = Arc::clone(&self.dispatcher.leases);
         let (_waiting, errors) = (Counted::new(&leases, Count::Waiting), leases.board().errors());
@@ -81,7 +73,7 @@ impl JobReader {
                     Until::Idle(deadline) => {
                         if let Some(row) = board.start(now) {
                             (self.last_start, self.has_finished) = (now, true);
-                            return Ok(Some(Job::new(&leases, row)));
+                            return Ok(Some(Job::new(&leases, board.terms, row)));
                         }
                         if deadline.is_some_and(|at| at <= now) && board.is_exhausted(now) {
                             return Ok(None);
@@ -115,7 +107,12 @@ impl Reading for JobReader {
     async fn open(engine: Arc<Engine>, sessions: SessionPool) -> Result<Self> {
         let dispatcher = Dispatcher::of(&engine, &sessions).await?;
         let open = Counted::new(&dispatcher.leases, Count::Readers);
-        Ok(Self { engine, sessions, dispatcher, last_start: Instant::now(), has_finished: false, open })
+        let (last_start, stop) = (Instant::now(), CancellationToken::new());
+        Ok(Self { engine, sessions, dispatcher, last_start, has_finished: false, open, stop })
+    }
+
+    fn follow_stop(&mut self, stop: &CancellationToken) {
+        self.stop = stop.clone();
     }
 
     fn engine(&self) -> &Arc<Engine> {
@@ -135,7 +132,7 @@ impl Reading for JobReader {
     }
 
     async fn process(&mut self, job: Job, consumer: &mut impl Consumer) -> Result<()> {
-        run::run(self, job, consumer).await
+        self.while_leased(job.row.key, run::run(self, job, consumer)).await
     }
 
     /// The dispatcher releases the jobs that no reader starts.
@@ -166,7 +163,7 @@ impl Reading for JobReader {
                 let answered = dispatcher.leases.answered.notified();
                 let is_done = {
                     let board = dispatcher.leases.board();
-                    board.readers > 0 || board.holds_nothing()
+                    board.readers > 0 || board.holds_nothing() || board.is_dead()
                 };
                 if is_done {
                     return;

@@ -21,7 +21,10 @@ const MAX_CRASHES: u32 = 3;
 
 /// The failure to report for a job that is not run again because its process has died too often while running it.
 pub(super) fn kills_its_process(row: &LeasedRow) -> Option<FailedAttempt> {
-    let reason = || format!("its process died or stopped answering in {} attempts", row.lost_leases);
+    let last = row.last_reason.as_deref().unwrap_or("not recorded");
+    let reason = || {
+        format!("its process died or stopped answering in {} attempts; last error: {last}", row.lost_leases)
+    };
     (row.lost_leases >= SUSPECT_AFTER + MAX_CRASHES).then(|| FailedAttempt::interrupted(Some(&reason())))
 }
 

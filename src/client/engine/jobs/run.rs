@@ -21,7 +21,7 @@ use crate::client::conversation::guard::EndRule;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::Transaction;
 use crate::client::runtime::{Instant, random_fraction};
-use crate::client::statements::jobs::{Change, DIALOG_IS_SHARED, LEASE_IS_LOST};
+use crate::client::statements::jobs::{Change, DIALOG_IS_SHARED, LEASE_IS_LOST, Release};
 use crate::client::telemetry;
 
 /// How an attempt has ended.
@@ -44,6 +44,8 @@ struct Attempt<'a, C> {
     row: &'a LeasedRow,
     effects: Arc<Effects>,
     transaction: JobTransaction<'a>,
+    /// Whether the response to a commit was lost, so that the row may be gone because the job is complete.
+    may_be_committed: bool,
 }
 
 /// Runs the consumer on a job, and ends the job's lease.
@@ -56,7 +58,9 @@ pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consum
     }
     let (Job { row, lease }, engine) = (job, &reader.engine);
     let transaction = JobTransaction::new(&reader.dispatcher.connections);
-    let mut attempt = Attempt { reader, engine, consumer, row: &row, effects: Arc::default(), transaction };
+    let effects = Arc::default();
+    let mut attempt =
+        Attempt { reader, engine, consumer, row: &row, effects, transaction, may_be_committed: false };
     let end = attempt.run(lease).await;
     attempt.transaction.roll_back().await;
     attempt.report(end.as_ref().unwrap_or(&End::Unknown)).await;
@@ -66,32 +70,34 @@ pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consum
 impl<C: Consumer> Attempt<'_, C> {
     async fn run(&mut self, lease: Lease) -> Result<End> {
         let handled = match retries::kills_its_process(self.row) {
-            Some(failure) => Some(Err(failure)),
+            Some(failure) => Ok(Err(failure)),
             None => self.call_handler(&lease).await,
         };
         let failure = match handled {
-            None => {
+            Err(reason) => {
                 self.consumer.cancelled();
                 self.engine.note_lost_lease(self.row.key.0);
+                let earlier = self.row.attempts.saturating_add(self.row.lost_leases);
+                lease.abandon(&reason, self.engine.usual_delay(earlier));
                 return Ok(End::Unknown);
             }
-            Some(Err(failure)) => failure,
-            Some(Ok(())) if !self.needs_transaction() => return Ok(self.delete(lease).await),
-            Some(Ok(())) => match self.commit(true, None).await {
+            Ok(Err(failure)) => failure,
+            Ok(Ok(())) if !self.needs_transaction() => return Ok(self.delete(lease).await),
+            Ok(Ok(())) => match self.commit(true, None).await {
                 Ok(()) => {
                     self.note_success();
                     self.committed(lease);
                     return Ok(End::Handled);
                 }
-                Err(error) if self.is_beyond_reach(&error) => return Ok(End::Unknown),
+                Err(error) if self.is_taken_over(&error) => return Ok(End::Unknown),
                 Err(error) => self.failure_of_commit(error),
             },
         };
         self.fail(lease, failure).await
     }
 
-    /// Returns `None` if the handler was cancelled because the lease is lost.
-    async fn call_handler(&mut self, lease: &Lease) -> Option<Result<(), FailedAttempt>> {
+    /// Returns `Err` with the reason if the handler was cancelled because the lease is lost.
+    async fn call_handler(&mut self, lease: &Lease) -> Result<Result<(), FailedAttempt>, String> {
         let (row, engine) = (self.row, self.engine);
         let (transaction, requests, open) = Transaction::on_demand();
         let scope = MessageScope {
@@ -102,8 +108,9 @@ impl<C: Consumer> Attempt<'_, C> {
             queue: Arc::clone(&engine.queue),
             position: 0,
             is_job: true,
+            connection_wait: Some(Arc::clone(&self.transaction.waited)),
         };
-        let earlier = row.attempts.saturating_add(row.lost_leases);
+        let earlier = row.attempts.saturating_add(row.lost_leases).saturating_add(row.postponements);
         let attempt = earlier.saturating_add(engine.uncounted_attempts(&row.message)).saturating_add(1);
         let handled = {
             let mut serving = pin!(self.transaction.serve(requests));
@@ -112,8 +119,8 @@ impl<C: Consumer> Attempt<'_, C> {
                 biased;
                 handled = self.consumer.handle(&mut delivery) => handled,
                 // Serving continues for as long as `open` exists.
-                () = &mut serving => return None,
-                () = lease.lost() => return None,
+                () = &mut serving => return Err("its transaction was closed".to_owned()),
+                reason = lease.lost() => return Err(reason),
             };
             drop(open);
             // A statement whose call was cancelled runs to its end. After a failure its connection is closed instead.
@@ -123,14 +130,11 @@ impl<C: Consumer> Attempt<'_, C> {
             handled
         };
         self.consumer.after_handlers(&self.effects).await;
-        Some(match handled {
+        Ok(match handled {
             Ok(()) if scope.transaction.is_over() => Err(FailedAttempt {
                 is_transient: self.effects.ends_with_transient(),
                 ..FailedAttempt::hidden_rollback()
             }),
-            Err(failure) if failure.kind == FailureKind::TimedOut && self.transaction.was_waiting() => {
-                Err(FailedAttempt::new(FailureKind::NotNow, "the handler has waited for a connection"))
-            }
             handled => handled,
         })
     }
@@ -153,11 +157,11 @@ impl<C: Consumer> Attempt<'_, C> {
     /// outcome waits for that, and learns whether the change was made.
     async fn end_lease(&mut self, lease: Lease, change: Change, when_made: fn(&Engine)) -> bool {
         let (engine, id, valid_until) = (Arc::clone(self.engine), self.row.key.0, lease.valid_until());
-        let (answer, is_made) = oneshot::channel();
+        let ((answer, is_made), may_be_committed) = (oneshot::channel(), self.may_be_committed);
         let notice = move |is_made| {
             if is_made {
                 when_made(&engine)
-            } else {
+            } else if !may_be_committed {
                 engine.note_lost_lease(id)
             }
             let _ = answer.send(is_made);
@@ -177,8 +181,14 @@ impl<C: Consumer> Attempt<'_, C> {
         let effects = Some(&*self.effects).filter(|_| keeps_effects);
         let commit = Commit { engine: self.engine, row: self.row, effects, dead_letter };
         let committed = Box::pin(commit.run(self.transaction.session().await?)).await;
-        if committed.is_ok() {
-            self.transaction.committed();
+        match &committed {
+            Ok(()) => self.transaction.committed().await,
+            Err(error) if error.kind() == ErrorKind::CommitUnknown => {
+                self.may_be_committed = true;
+                count(&self.engine.counters.troubles);
+                tracing::warn!(queue = &*self.engine.queue, %error, "a job runs again unless its commit has happened");
+            }
+            Err(_) => {}
         }
         committed
     }
@@ -190,18 +200,15 @@ impl<C: Consumer> Attempt<'_, C> {
         count(&self.engine.counters.messages);
     }
 
-    /// Whether this commit error means that another process may have the job, or that the job may be complete. If
-    /// neither is the case, dropping the lease frees the job, and a commit that the server has not run yet will find
-    /// that its lease is lost.
-    fn is_beyond_reach(&self, error: &Error) -> bool {
+    /// Whether a commit has failed because the row no longer has this lease. Any other error is a failure of the
+    /// attempt, even a lost response: if the commit has happened, there is no row to record it in, and if the server
+    /// has yet to run the commit, that will find its lease lost.
+    fn is_taken_over(&self, error: &Error) -> bool {
         let is_lost = error.server_number() == Some(LEASE_IS_LOST);
-        if is_lost {
+        if is_lost && !self.may_be_committed {
             self.engine.note_lost_lease(self.row.key.0);
-        } else if error.kind() == ErrorKind::CommitUnknown {
-            count(&self.engine.counters.troubles);
-            tracing::warn!(queue = &*self.engine.queue, %error, "a job runs again unless its commit has happened");
         }
-        is_lost || error.kind() == ErrorKind::CommitUnknown
+        is_lost
     }
 
     fn failure_of_commit(&self, error: Error) -> FailedAttempt {
@@ -271,7 +278,7 @@ impl<C: Consumer> Attempt<'_, C> {
         let is_reported = failure.kind != FailureKind::NotNow;
         let reason = is_reported.then(|| failure.reason.clone());
         let when_made: fn(&Engine) = if is_reported { note_retry } else { |_| {} };
-        let change = Change::Release { delay, attempts: i32::from(is_counted), reason };
+        let change = Change::Release(Release { delay, attempts, reason, ..lease.untried.clone() });
         let is_released = self.end_lease(lease, change, when_made).await;
         Ok(if is_released && is_reported {
             End::Failed { failure, is_retried: true, is_counted }
@@ -292,13 +299,19 @@ impl<C: Consumer> Attempt<'_, C> {
             self.transaction.roll_back().await;
             match self.commit(keeps_effects, Some((cause, &failure, attempts))).await {
                 Ok(()) => break,
-                Err(error) if self.is_beyond_reach(&error) => return Ok(End::Unknown),
+                Err(error) if self.is_taken_over(&error) => return Ok(End::Unknown),
                 // A reply that the server rejects must not keep the job from becoming a dead letter.
-                Err(error) if keeps_effects && !error.is_retryable() => keeps_effects = false,
+                Err(error) if keeps_effects && !error.is_retryable() && !error.is_connection_lost() => {
+                    keeps_effects = false
+                }
                 Err(error) => {
-                    let (delay, reason) =
-                        (retries::JOB_DELAYS.longest(self.row.attempts), Some(failure.reason));
-                    self.end_lease(lease, Change::Release { delay, attempts: 1, reason }, note_retry).await;
+                    let release = Release {
+                        delay: retries::JOB_DELAYS.longest(self.row.attempts),
+                        attempts: self.row.attempts.saturating_add(1),
+                        reason: Some(failure.reason),
+                        ..lease.untried.clone()
+                    };
+                    self.end_lease(lease, Change::Release(release), note_retry).await;
                     return Err(error.during("moving a job to the dead letters"));
                 }
             }

@@ -4,6 +4,7 @@
 use super::super::consuming::keep_undelivered;
 use super::super::guard::{EndOptions, EndRule, end_guarded};
 use super::super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
+use super::super::template::template;
 use super::super::{Argument, Statement};
 use super::LeaseKey;
 use crate::client::error::server_codes;
@@ -39,12 +40,13 @@ impl Completion {
         let is_over = [server_codes::CONVERSATION_NOT_FOUND, server_codes::CANNOT_SEND_IN_STATE];
         let text = |text: &str| Argument::Value(SqlValue::from(text));
         self.sends = (!sends.is_empty()).then(|| {
-            Statement::new(format!(
-                "{VARIABLES} DECLARE @code int; WHILE @position < @count BEGIN {READ_RUN} BEGIN TRY {SEND_NEXT} END TRY \
-                 BEGIN CATCH SET @code = ERROR_NUMBER(); IF @handle <> @own OR XACT_STATE() <> 1 OR @code NOT IN ({}, \
-                 {}) THROW; {} END CATCH; END;",
-                is_over[0], is_over[1], keep_undelivered()
-            ))
+            Statement::new(template!("sql/send_replies.sql").fill(&[
+                ("variables", VARIABLES),
+                ("read_run", READ_RUN),
+                ("send_next", SEND_NEXT),
+                ("conversation_is_over", &format!("{}, {}", is_over[0], is_over[1])),
+                ("keep_undelivered", &keep_undelivered()),
+            ]))
             .bind_sends(sends)
             .bind_handle("@own", received.conversation)
             .bind("@from", "nvarchar(256)", text(&received.service))
@@ -76,35 +78,27 @@ impl Completion {
     /// After an error they return a row with `failure` and `error_message`, and end the request. They roll the
     /// transaction back first, so that none of its locks waits for the client, and begin an empty one.
     pub(in super::super) fn add_to(&self, statement: Statement<'static>) -> (Statement<'static>, String) {
-        let row = "FROM [ssbroker].[work_items] WHERE id = @id AND lease = @lease;";
-        let (mut statement, mut steps) = (statement.bind_lease(self.key.0, self.key.1), String::new());
+        let (mut statement, mut dead_letter) = (statement.bind_lease(self.key.0, self.key.1), "");
         if let Some((cause, reason, attempts)) = &self.dead_letter {
-            let columns = "queue_name, service_name, service_contract_name, message_type_name, conversation_handle, \
-                           conversation_group_id, message_sequence_number, message_body";
-            steps += &format!(
-                "INSERT INTO [ssbroker].[dead_letters] (parked, attempts, cause, reason, {columns}) SELECT \
-                 SYSUTCDATETIME(), @attempts, @cause, @reason, {columns} {row} "
-            );
+            dead_letter = template!("sql/dead_letter_job.sql").text();
             statement = statement
                 .bind_int("@attempts", i32::try_from(*attempts).unwrap_or(i32::MAX))
                 .bind("@cause", "nvarchar(32)", Argument::Text(cause))
                 .bind("@reason", "nvarchar(2000)", Argument::Value(reason.as_str().into()));
         }
-        steps += &format!("DELETE {row} IF @@ROWCOUNT = 0 THROW {LEASE_IS_LOST}, N'The lease is lost.', 1;");
-        if let Some(sends) = &self.sends {
-            steps += &format!(" {}", statement.call(sends, "sends"));
-        }
-        if let Some(end) = &self.end {
-            steps += &format!(
-                " BEGIN TRY {} END TRY BEGIN CATCH IF XACT_STATE() <> 1 OR ERROR_NUMBER() = {DIALOG_IS_SHARED} THROW; END \
-                 CATCH;",
-                statement.call(end, "end")
-            );
-        }
-        let text = format!(
-            "BEGIN TRY {steps} END TRY BEGIN CATCH SELECT ERROR_NUMBER() AS failure, ERROR_MESSAGE() AS error_message; IF \
-             @@TRANCOUNT > 0 ROLLBACK TRANSACTION; BEGIN TRANSACTION; RETURN; END CATCH;"
-        );
+        let sends = self.sends.as_ref().map(|sends| statement.call(sends, "sends"));
+        let end = self.end.as_ref().map(|end| {
+            template!("sql/end_conversation.sql").fill(&[
+                ("call_guard", &statement.call(end, "end")),
+                ("dialog_is_shared", &DIALOG_IS_SHARED.to_string()),
+            ])
+        });
+        let text = template!("sql/complete_job.sql").fill(&[
+            ("dead_letter", dead_letter),
+            ("lease_is_lost", &LEASE_IS_LOST.to_string()),
+            ("sends", &sends.unwrap_or_default()),
+            ("end", &end.unwrap_or_default()),
+        ]);
         (statement, text)
     }
 }

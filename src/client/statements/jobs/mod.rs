@@ -3,6 +3,8 @@
 //! A lease is a random identifier with an expiry time. Every statement of the holder includes that identifier, so a
 //! holder whose lease was taken over can no longer change anything. The row of a job has a value in `lost_leases`, and
 //! is due when its lease ends. The statements of a long worker use none of the columns that were added for jobs.
+//!
+//! The statements are in the folder `sql`. The Rust files fill their placeholders and bind their parameters.
 
 mod completion;
 mod exchange;
@@ -14,17 +16,24 @@ use std::time::Duration;
 use uuid::Uuid;
 
 use super::receiving::{HEADER_COLUMNS, LOCKING, RECEIVED_TABLE, REQUEUED, RETRIES, insert_received};
+use super::template::template;
 use super::{Argument, ReceiveSpec, Statement};
 use crate::client::values::{MessageTypeName, QueueName, SqlValue};
 
 pub(crate) use completion::{Completion, DIALOG_IS_SHARED, LEASE_IS_LOST};
-pub(crate) use exchange::{Change, Claim, ItemOrder, SUSPECT_AFTER, Take, exchange};
+pub(crate) use exchange::{
+    Change, Claim, ItemOrder, MAX_TAKEN_BYTES, Release, Rows, SUSPECT_AFTER, Take, exchange, missed_changes,
+};
 
 /// A row and the lease on it.
 pub(crate) type LeaseKey = (i64, Uuid);
 
 /// A condition that holds if the table has the columns for jobs, and this login can see it.
 pub(super) const HAS_JOB_COLUMNS: &str = "COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NOT NULL";
+
+/// An expression that is 1 if the table has the column of schema version 4, and otherwise 0.
+const HAS_POSTPONEMENTS: &str =
+    "CASE WHEN COL_LENGTH(N'ssbroker.work_items', N'postponements') IS NULL THEN 0 ELSE 1 END";
 
 /// The most rows that one request moves from the retries or the dead letters.
 pub(crate) const MAX_ADOPTED: u32 = 200;
@@ -55,39 +64,32 @@ fn millis(span: Duration) -> i32 {
 /// An expression that is 1 if the row `row` ends a conversation whose other rows have to go first, and otherwise 0.
 pub(super) fn waits_for_conversation(row: &str) -> String {
     let last_types = format!(
-        "(N'{}', N'{}', N'{}')",
+        "N'{}', N'{}', N'{}'",
         MessageTypeName::END_DIALOG,
         MessageTypeName::ERROR,
         crate::client::values::END_OF_STREAM
     );
-    format!(
-        "CASE WHEN {row}.message_type_name NOT IN {last_types} THEN 0 WHEN EXISTS (SELECT 1 FROM [ssbroker].[work_items] \
-         AS other WITH (NOLOCK) WHERE other.conversation_handle = {row}.conversation_handle AND (other.id < {row}.id OR \
-         other.message_type_name NOT IN {last_types})) THEN 1 ELSE 0 END"
-    )
+    template!("sql/waits_for_conversation.sql").fill(&[("row", row), ("last_types", &last_types)])
+}
+
+/// The batch that prepares the connection which takes leases. The lock timeout is set for the session, so that it also
+/// covers the compilation of a RECEIVE. Returns one row: `has_postponements`.
+pub(crate) fn prepare_for_takes() -> String {
+    format!("SET LOCK_TIMEOUT 2000; SELECT {HAS_POSTPONEMENTS} AS has_postponements;")
 }
 
 /// Waits until the queue has a message, without receiving it. Returns one row: `is_ready`.
 pub(crate) fn wait_for_messages(queue: &QueueName, wait: Duration) -> String {
-    format!(
-        "DECLARE @group uniqueidentifier; WAITFOR (GET CONVERSATION GROUP @group FROM {}), TIMEOUT {}; SELECT CASE WHEN \
-         @group IS NULL THEN 0 ELSE 1 END AS is_ready;",
-        queue.quoted(),
-        millis(wait)
-    )
+    template!("sql/wait_for_messages.sql")
+        .fill(&[("queue", &queue.quoted()), ("milliseconds", &millis(wait).to_string())])
 }
 
-/// Releases the rows that were leased by a request whose response was lost. `attempts` is added to the attempts of each
-/// row.
-pub(crate) fn release_all(queue: &QueueName, lease: Uuid, attempts: i32) -> Statement<'static> {
-    Statement::new(
-        "UPDATE [ssbroker].[work_items] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET lease = NULL, leased_until = \
-         NULL, due = CASE WHEN due > SYSUTCDATETIME() THEN SYSUTCDATETIME() ELSE due END, attempts = attempts + \
-         @attempts WHERE queue_name = @queue AND lease = @lease;",
-    )
-    .bind_queue(queue)
-    .bind_uuid("@lease", lease)
-    .bind_int("@attempts", attempts)
+/// Releases the rows that were leased by a request whose response was lost.
+pub(crate) fn release_unanswered(queue: &QueueName, lease: Uuid, rows: Rows) -> Statement<'static> {
+    Statement::new(template!("sql/release_unanswered.sql").text())
+        .bind_queue(queue)
+        .bind_uuid("@lease", lease)
+        .bind_int("@uncounted", i32::from(rows == Rows::Items))
 }
 
 /// Releases an item of a long worker after a failure, to be claimed again after `delay`. Claiming it counted an
@@ -98,21 +100,18 @@ pub(crate) fn release_work_item(
     reason: &str,
     counts: bool,
 ) -> Statement<'static> {
-    Statement::new(
-        "UPDATE [ssbroker].[work_items] SET lease = NULL, leased_until = NULL, due = DATEADD(millisecond, \
-         @delay, SYSUTCDATETIME()), last_reason = @reason, attempts = attempts - @uncounted WHERE id = @id AND \
-         lease = @lease;",
-    )
-    .bind_lease(id, lease)
-    .bind_millis("@delay", delay)
-    .bind_int("@uncounted", i32::from(!counts))
-    .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
+    Statement::new(template!("sql/release_item.sql").text())
+        .bind_lease(id, lease)
+        .bind_millis("@delay", delay)
+        .bind_int("@uncounted", i32::from(!counts))
+        .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
 
 /// Returns one row if the queue has a work item that is not currently being completed.
 pub(crate) fn any_work_item(queue: &QueueName) -> Statement<'static> {
     Statement::new(
-        "SELECT TOP (1) id FROM [ssbroker].[work_items] WITH (READPAST, READCOMMITTEDLOCK) WHERE queue_name = @queue;",
+        "SELECT TOP (1) id FROM [ssbroker].[work_items] WITH (READPAST, READCOMMITTEDLOCK, FORCESEEK) WHERE \
+         queue_name = @queue;",
     )
     .bind_queue(queue)
 }
@@ -120,14 +119,14 @@ pub(crate) fn any_work_item(queue: &QueueName) -> Statement<'static> {
 /// Turns due rows of `ssbroker.retries`, or else requeued dead letters, into jobs. Returns one row: `moved`.
 pub(crate) fn adopt_waiting_rows(spec: &ReceiveSpec, from_retries: bool) -> Statement<'static> {
     let (table, due) = if from_retries { (RETRIES, "due") } else { (REQUEUED, "parked") };
-    Statement::new(format!(
-        "SET NOCOUNT, XACT_ABORT ON; {RECEIVED_TABLE} BEGIN TRANSACTION; WITH taken AS (SELECT TOP ({MAX_ADOPTED}) * \
-         FROM {} AND {due} <= SYSUTCDATETIME() ORDER BY {due}, id) DELETE FROM taken OUTPUT {}, deleted.id INTO \
-         @received ({HEADER_COLUMNS}, message_body, queuing_order); {}; COMMIT TRANSACTION; SELECT COUNT(*) AS moved \
-         FROM @received;",
-        spec.waiting_rows(table, LOCKING),
-        super::receiving::deleted_columns_of(table),
-        insert_received("@queue", "SYSUTCDATETIME()", &[("lost_leases", "0")], "")
-    ))
+    Statement::new(template!("sql/adopt_waiting_rows.sql").fill(&[
+        ("received_table", RECEIVED_TABLE),
+        ("most", &MAX_ADOPTED.to_string()),
+        ("waiting_rows", &spec.waiting_rows(table, LOCKING)),
+        ("due", due),
+        ("deleted_columns", &super::receiving::deleted_columns_of(table)),
+        ("header_columns", HEADER_COLUMNS),
+        ("insert_received", &insert_received("@queue", "SYSUTCDATETIME()", &[("lost_leases", "0")])),
+    ]))
     .bind_queue(&spec.queue)
 }

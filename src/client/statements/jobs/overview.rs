@@ -1,14 +1,12 @@
 //! The queries by which tools show jobs. They take no locks, and return nothing if the table has no columns for jobs.
 
 use super::super::quoted_text;
+use super::super::template::template;
 #[cfg(feature = "cli")]
 use super::super::{Argument, Statement};
 #[cfg(feature = "cli")]
 use crate::client::values::SqlValue;
 use crate::client::values::quote;
-
-/// A job counts as failing once it has failed again and its first failure is this many seconds old.
-const FAILING_AFTER_SECONDS: i64 = 3_600;
 
 /// Runs a query only if the table has the columns for jobs. It would not compile otherwise.
 fn if_jobs_exist(table: &str, query: &str, parameters: &str) -> String {
@@ -24,17 +22,7 @@ fn if_jobs_exist(table: &str, query: &str, parameters: &str) -> String {
 pub(crate) fn counts(database: Option<&str>) -> String {
     let table =
         format!("{}[ssbroker].[work_items]", database.map_or_else(String::new, |name| quote(name) + "."));
-    let count = |condition: &str| format!("SUM(CAST(CASE WHEN {condition} THEN 1 ELSE 0 END AS bigint))");
-    let is_due = "due <= @now AND (lease IS NULL OR leased_until <= @now)";
-    let query = format!(
-        "DECLARE @now datetime2(3) = SYSUTCDATETIME(); SELECT queue_name AS queue, {} AS running, {} AS waiting, {} AS \
-         due, {} AS failing, DATEDIFF_BIG(second, MIN(CASE WHEN {is_due} THEN due ELSE @now END), @now) AS due_seconds \
-         FROM {table} WITH (NOLOCK) WHERE lost_leases IS NOT NULL GROUP BY queue_name;",
-        count("leased_until > @now"),
-        count("lease IS NULL AND due > @now AND last_reason IS NOT NULL"),
-        count(is_due),
-        count(&format!("attempts > 1 AND first_failed <= DATEADD(second, -{FAILING_AFTER_SECONDS}, @now)")),
-    );
+    let query = template!("sql/count_jobs.sql").fill(&[("table", &table)]);
     if_jobs_exist(&table, &query, "")
 }
 
@@ -52,7 +40,7 @@ pub(crate) fn counts_if_permitted(database: &str) -> String {
 /// A page of the jobs that have failed, with the columns of [`retries`](super::super::later::retries).
 #[cfg(feature = "cli")]
 pub(crate) fn failed(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
-    page(queue, after, limit, " AND last_reason IS NOT NULL")
+    page(queue, after, limit, "AND last_reason IS NOT NULL")
 }
 
 /// Like `failed`, for all jobs, with the column `is_running`.
@@ -71,13 +59,7 @@ pub(crate) fn count_failed() -> Statement<'static> {
 
 #[cfg(feature = "cli")]
 fn page<'a>(queue: Option<&'a str>, after: i64, limit: u32, filter: &str) -> Statement<'a> {
-    let query = format!(
-        "SELECT TOP (@limit) id, queue_name, CASE WHEN leased_until > SYSUTCDATETIME() THEN SYSUTCDATETIME() ELSE due END \
-         AS due, attempts, 0 AS retries, last_reason, service_name, message_type_name, conversation_handle, \
-         message_sequence_number, DATALENGTH(message_body) AS body_length, CASE WHEN leased_until > SYSUTCDATETIME() THEN \
-         1 ELSE 0 END AS is_running FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE id > @after AND (@queue IS NULL OR \
-         queue_name = @queue) AND lost_leases IS NOT NULL{filter} ORDER BY id;"
-    );
+    let query = template!("sql/list_jobs.sql").fill(&[("filter", filter)]);
     let parameters = ", N'@limit int, @after bigint, @queue nvarchar(300)', @limit, @after, @queue";
     Statement::look(if_jobs_exist("[ssbroker].[work_items]", &query, parameters))
         .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))

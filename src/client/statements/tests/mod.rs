@@ -155,7 +155,7 @@ fn m061_what_only_looks_waits_for_nobody() {
             let table =
                 source.split(" WHERE ").next().unwrap_or_default().split(" ON ").next().unwrap_or_default();
             let is_free =
-                table.contains("WITH (NOLOCK)") || table.contains("WITH (READPAST, READCOMMITTEDLOCK)");
+                table.contains("WITH (NOLOCK") || table.contains("WITH (READPAST, READCOMMITTEDLOCK");
             assert!(!is_table || is_free, "{table}\nin {text}");
         }
     }
@@ -170,6 +170,36 @@ fn m061_what_only_looks_waits_for_nobody() {
     for (mark, why) in WAITING {
         assert!(every_text().iter().any(|text| text.contains(mark)), "no text waits any more because {why}");
     }
+}
+
+/// On a small table SQL Server scans, and a scan waits for the locked rows of other queues.
+#[test]
+fn no_statement_that_takes_locks_scans_the_work_items() {
+    const TABLE: &str = "[ssbroker].[work_items]";
+    let mut sought = 0;
+    for text in every_text().iter().filter(|text| !text.contains("CREATE ") && !text.contains("ALTER ")) {
+        for (at, _) in text.match_indices(TABLE) {
+            let (before, after) = (&text[..at], &text[at + TABLE.len()..]);
+            if before.ends_with("INSERT INTO ") || after.starts_with('\'') {
+                continue;
+            }
+            let hints = after.split(" WHERE ").next().unwrap();
+            assert!(hints.contains("FORCESEEK") || hints.contains("NOLOCK"), "{hints} in {text}");
+            // SQL Server rejects FORCESEEK on a target that has no FROM clause.
+            assert!(!before.ends_with("UPDATE ") && !before.ends_with("DELETE FROM "), "{text}");
+            sought += 1;
+        }
+    }
+    assert!(sought > 30, "{sought}");
+}
+
+/// SQL Server creates each table variable of `sp_executesql` in tempdb, for every request.
+#[test]
+fn only_a_take_declares_a_table_variable() {
+    let exchanges = every_text().into_iter().filter(|text| text.contains("ssb_before_changes"));
+    let tables: Vec<_> =
+        exchanges.map(|text| (text.contains("@wanted"), text.matches(" TABLE (").count())).collect();
+    assert_eq!(tables, [(false, 0), (true, 1), (true, 1), (true, 1)]);
 }
 
 /// Assumed: with READ_COMMITTED_SNAPSHOT, READPAST alone returns rows that another session has

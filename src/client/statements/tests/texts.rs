@@ -461,7 +461,7 @@ fn received() -> Message {
 
 /// The statements of jobs and of the long worker.
 fn job_statements(received: &Message) -> Vec<Statement<'static>> {
-    use jobs::{Change, Claim, Completion, Take};
+    use jobs::{Change, Claim, Completion, Rows, Take};
     let (queue, key, second) =
         (QueueName::new("it's] q").unwrap(), (1, uuid::Uuid::from_u128(4)), Duration::from_secs(1));
     let of_jobs = |groups| Claim::Jobs {
@@ -474,21 +474,22 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
     let claims =
         [of_jobs(None), of_jobs(Some(Vec::new())), Claim::InOrder(ItemOrder::Untried { is_newest: true })];
     let takes = claims.map(|claim| Take { lease: key.1, count: 2, claim, horizon: second });
-    let exchange =
-        |has_jobs, take| jobs::exchange(&queue, (second, has_jobs), &[(key, Change::Delete)], take);
+    let exchange = |rows, take| jobs::exchange(&queue, (second, rows), &[(key, Change::Delete)], take);
     let mut completion = Completion::new(key);
     completion.dead_letter("refused", "a reason", 1);
     completion.send(received, &[(received.conversation, &message(b"x"))]);
     let rule = guard::EndRule::WithError { code: 1, description: "text".to_owned() };
     completion.end((&queue, received.conversation), &rule, true);
     vec![
-        exchange(true, None),
-        exchange(true, Some(&takes[0])),
-        exchange(true, Some(&takes[1])),
-        exchange(false, Some(&takes[2])),
+        exchange(Rows::Jobs { has_postponements: true }, None),
+        exchange(Rows::Jobs { has_postponements: true }, Some(&takes[0])),
+        exchange(Rows::Jobs { has_postponements: false }, Some(&takes[1])),
+        exchange(Rows::Items, Some(&takes[2])),
+        Statement::new(jobs::prepare_for_takes()),
+        Statement::new(SETTINGS_AFTER_RESET),
         slots::committing::send_and_commit((&[], false), None, Some(&completion)),
         Statement::new(jobs::wait_for_messages(&queue, second)),
-        jobs::release_all(&queue, key.1, 0),
+        jobs::release_unanswered(&queue, key.1, Rows::Items),
         jobs::any_work_item(&queue),
         jobs::adopt_waiting_rows(&ReceiveSpec::new(queue.clone()), true),
         jobs::adopt_waiting_rows(&ReceiveSpec::new(queue.clone()), false),

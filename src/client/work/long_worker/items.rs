@@ -12,7 +12,7 @@ use super::super::running::Running;
 use super::super::settings::Settings;
 use super::{LongHandler, WorkItem};
 use crate::client::engine::{
-    Consumer, DeliveryRef, Engine, FailedAttempt, Job, JobReader, Reading as _, call_handler,
+    Consumer, DeliveryRef, Engine, FailedAttempt, Job, JobReader, Reading as _, TimeLimit, call_handler,
 };
 use crate::client::error::Result;
 use crate::client::receive::{Receive, Receiver};
@@ -69,8 +69,14 @@ impl<H: LongHandler> Duty<JobReader> for ItemWorker<H> {
         false
     }
 
-    /// Dropping the lease, as after an error, frees the item without counting the attempt.
-    async fn process(&mut self, reader: &mut JobReader, Job { row, lease }: Job) -> Result<()> {
+    async fn process(&mut self, reader: &mut JobReader, job: Job) -> Result<()> {
+        reader.while_leased(job.row.key, self.work_on(reader, job)).await
+    }
+}
+
+impl<H: LongHandler> ItemWorker<H> {
+    /// Dropping the lease, as in a shutdown, frees the item without counting the attempt.
+    async fn work_on(&mut self, reader: &JobReader, Job { row, lease }: Job) -> Result<()> {
         let (engine, worker, handler) =
             (reader.engine(), Arc::clone(&self.worker), Arc::clone(&self.handler));
         let Running { sessions, settings, control, .. } = &*worker;
@@ -79,37 +85,43 @@ impl<H: LongHandler> Duty<JobReader> for ItemWorker<H> {
             policy.max_attempts().saturating_add(policy.retries().map_or(0, |schedule| schedule.most()));
         let attempt = row.attempts.saturating_add(engine.uncounted_attempts(&row.message));
         let item = WorkItem { attempt, last_reason: row.last_reason, message: row.message };
+        let delay = || engine.usual_delay(row.attempts.saturating_sub(1));
         let worked = if row.attempts > most {
             Some(Err(FailedAttempt::interrupted(item.last_reason())))
         } else if item.message.ends_conversation() {
             None
         } else {
             let work = handler.work(&item).instrument(telemetry::handle_span(&engine.queue, &item.message));
-            tokio::select! {
+            let worked = tokio::select! {
                 biased;
-                worked = call_handler(settings.handler_timeout, work) => Some(worked),
-                () = lease.lost() => {
+                worked = call_handler(settings.handler_timeout.map(TimeLimit::new), work) => Ok(worked),
+                reason = lease.lost() => Err(reason),
+                () = control.cut.cancelled() => return Ok(()),
+            };
+            match worked {
+                Ok(worked) => Some(worked),
+                Err(reason) => {
                     engine.note_lost_lease(row.key.0);
+                    lease.abandon(&reason, delay());
                     return Ok(());
                 }
-                () = control.cut.cancelled() => return Ok(()),
             }
         };
         let selection = Selection::WorkItem { id: row.key.0, lease: row.key.1 };
-        match self.receiver(engine).await?.try_next(selection, 1).await? {
-            Some(batch) => {
-                engine
-                    .process(
-                        sessions,
-                        batch,
-                        &mut Completion { handler: &*handler, settings, control, worked },
-                    )
-                    .await?;
-            }
-            None => engine.note_lost_lease(row.key.0),
+        let completed = async {
+            let Some(batch) = self.receiver(engine).await?.try_next(selection, 1).await? else {
+                engine.note_lost_lease(row.key.0);
+                return Ok(());
+            };
+            let mut completion = Completion { handler: &*handler, settings, control, worked };
+            engine.process(sessions, batch, &mut completion).await.map(drop)
+        };
+        let completed: Result<()> = completed.await;
+        match &completed {
+            Ok(()) => lease.forget(),
+            Err(error) => lease.abandon(&format!("its completion failed: {error}"), delay()),
         }
-        lease.forget();
-        Ok(())
+        completed
     }
 }
 

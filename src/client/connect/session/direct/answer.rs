@@ -23,6 +23,7 @@ const DONE_IN_PROCEDURE: u8 = 0xFF;
 const BEGUN: u8 = 8;
 const COMMITTED: u8 = 9;
 const ROLLED_BACK: u8 = 10;
+const RESET: u8 = 18;
 
 /// Flags of DONE.
 const MORE: u16 = 0x01;
@@ -112,6 +113,7 @@ impl DecodedResponse {
         self.transaction = match self.take(payload.u16()?.into(), payload)? {
             [BEGUN, 8, descriptor @ .., 0] => descriptor.try_into().ok()?,
             [COMMITTED | ROLLED_BACK, ..] => Descriptor::default(),
+            [RESET, ..] => return Some(()),
             _ => return None,
         };
         Some(())

@@ -1,0 +1,51 @@
+//! Reads the response to a request that changes or takes leases (`statements/jobs/exchange.rs`).
+
+use std::time::Duration;
+
+use uuid::Uuid;
+
+use super::board::{Answer, LeasedRow};
+use crate::client::error::Result;
+use crate::client::statements::jobs::missed_changes;
+use crate::client::values::{Message, Results, Row};
+
+/// `lease` is the one under which the request has taken rows.
+pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
+    let mut answer = Answer::default();
+    for row in results.into_rows() {
+        match row.columns().first().map(String::as_str) {
+            Some("missed") => answer.missed.extend(missed_changes(&row.get::<Vec<u8>>("missed")?)),
+            Some("id") => answer.rows.push(LeasedRow {
+                key: (row.get("id")?, lease),
+                attempts: number(&row, "attempts")?,
+                last_reason: row.get("last_reason")?,
+                lost_leases: number(&row, "lost_leases")?,
+                postponements: number(&row, "postponements")?,
+                stored_for: span(&row, "stored_for")?.unwrap_or_default(),
+                failing_for: span(&row, "failing_for")?.unwrap_or_default(),
+                waits: flag(&row, "waits")?,
+                bytes: usize::try_from(row.get::<i64>("bytes")?).unwrap_or(usize::MAX),
+                message: Message::from_row(row)?,
+            }),
+            _ => {
+                (answer.has_rows, answer.wait) = (flag(&row, "has_rows")?, span(&row, "wait")?);
+                answer.has_messages = flag(&row, "has_messages")?;
+                answer.meets_requester = flag(&row, "meets_requester")?;
+                answer.has_postponements = flag(&row, "has_postponements")?;
+            }
+        }
+    }
+    Ok(answer)
+}
+
+pub(super) fn flag(row: &Row, column: &'static str) -> Result<bool> {
+    Ok(number(row, column)? > 0)
+}
+
+fn number(row: &Row, column: &'static str) -> Result<u32> {
+    Ok(row.get::<i32>(column)?.max(0).unsigned_abs())
+}
+
+fn span(row: &Row, column: &'static str) -> Result<Option<Duration>> {
+    Ok(row.get::<Option<i64>>(column)?.map(|millis| Duration::from_millis(millis.max(0).unsigned_abs())))
+}

@@ -1,0 +1,186 @@
+//! Takes and ends the leases of one consumer, on a connection that no handler uses.
+//!
+//! A request does not wait for messages, and waits at most two seconds for a lock. So it takes exactly as many jobs as
+//! can run at that moment, and a shutdown has no RECEIVE to cancel.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use tracing::Instrument as _;
+use uuid::Uuid;
+
+use super::super::shared::Engine;
+use super::super::stats::count;
+use super::answer::{flag, read_answer};
+use super::board::{Answer, Request, Terms, Wanted};
+use super::lease::{Leases, Notice};
+use super::requesters;
+use crate::client::error::{Error, Result, server_codes};
+use crate::client::receive::ReceiverConnection;
+use crate::client::runtime::{Instant, random_fraction, random_uuid};
+use crate::client::statements::jobs::{self, Change, Claim, ItemOrder, Rows, Take};
+use crate::client::telemetry;
+
+/// A connection is replaced if it is silent for a third of the lease, but at least this long, which exceeds the wait
+/// for a lock.
+const SHORTEST_SILENCE: Duration = Duration::from_secs(5);
+
+pub(super) struct Exchanges {
+    engine: Arc<Engine>,
+    leases: Arc<Leases>,
+    connection: ReceiverConnection,
+    terms: Terms,
+    /// `None` until the session is prepared, at the start and after an error.
+    rows: Option<Rows>,
+    /// The lease of a take whose response was lost.
+    unanswered: Option<Uuid>,
+    /// Whether messages are received by the name of their group, because the queue has replies to a requester.
+    avoids_requesters: bool,
+}
+
+impl Exchanges {
+    pub(super) fn new(engine: &Arc<Engine>, leases: &Arc<Leases>, connection: ReceiverConnection) -> Self {
+        let (engine, terms, leases) = (Arc::clone(engine), leases.board().terms, Arc::clone(leases));
+        Self { engine, leases, connection, terms, rows: None, unanswered: None, avoids_requesters: false }
+    }
+
+    /// Sends the requests that the board asks for. This never returns.
+    pub(super) async fn run(mut self) {
+        let (engine, leases) = (Arc::clone(&self.engine), Arc::clone(&self.leases));
+        loop {
+            let changed = engine.changed.notified();
+            match self.plan(Instant::now()) {
+                Ok((request, order)) => self.send(request, order).await,
+                Err(next_check) => {
+                    tokio::select! {
+                        biased;
+                        () = leases.has_work.notified() => {}
+                        () = changed => {}
+                        () = tokio::time::sleep_until(next_check) => {}
+                    }
+                    // Handlers that have finished at the same moment share the request.
+                    tokio::task::yield_now().await;
+                }
+            }
+        }
+    }
+
+    /// Returns the request to send now, or `Err` with the time of the next check.
+    fn plan(&self, now: Instant) -> Result<(Request<Notice>, ItemOrder), Instant> {
+        let (mut state, mut board) = (self.engine.state(), self.leases.board());
+        if std::mem::take(&mut state.has_new_rows) {
+            board.expect_rows(now);
+        }
+        let mut count = board.demand(self.terms.are_jobs && !state.slowdown.is_active(now), now);
+        let (mut order, mut next_check) = (ItemOrder::Oldest, now + self.terms.span);
+        if count > 0 && !self.terms.are_jobs {
+            // A paused long worker probes with one item at a time.
+            count = if state.outage.is_paused() { 1 } else { count };
+            match state.admit_work_item(now) {
+                Ok(admitted) => order = admitted,
+                Err(until) => (count, next_check) = (0, until),
+            }
+        }
+        let request = board.begin(count, now).map(|request| (request, order));
+        request.ok_or_else(|| board.next_check(now).map_or(next_check, |due| due.min(next_check)))
+    }
+
+    async fn send(&mut self, request: Request<Notice>, order: ItemOrder) {
+        match self.exchange(&request, order).await {
+            Ok(answer) => self.succeed(request, answer),
+            Err(error) => {
+                let error = self.recover(error).await;
+                self.leases.board().fail(request, error, random_fraction(), Instant::now());
+            }
+        }
+        self.leases.answered.notify_waiters();
+    }
+
+    /// Connects if necessary, and frees the rows that an earlier request may have leased.
+    async fn prepare(&mut self) -> Result<Rows> {
+        let session = self.connection.connected().await?;
+        session.set_silence_timeout((self.terms.span / 3).max(SHORTEST_SILENCE));
+        let rows = match self.rows {
+            Some(rows) => rows,
+            None => {
+                let results = session.batch(&jobs::prepare_for_takes()).await?;
+                let has_postponements =
+                    results.first_row().map_or(Ok(false), |row| flag(row, "has_postponements"))?;
+                if self.terms.are_jobs { Rows::Jobs { has_postponements } } else { Rows::Items }
+            }
+        };
+        if let Some(lease) = self.unanswered {
+            session.execute(&jobs::release_unanswered(&self.engine.settings.queue, lease, rows)).await?;
+        }
+        (self.rows, self.unanswered) = (Some(rows), None);
+        Ok(rows)
+    }
+
+    async fn exchange(&mut self, request: &Request<Notice>, order: ItemOrder) -> Result<Answer> {
+        let rows = self.prepare().await?;
+        let (queue, terms) = (&self.engine.settings.queue, self.terms);
+        let session = self.connection.connected().await?;
+        let mut take = None;
+        if let Some(Wanted { count, has_rows, rows_first, takes_suspect, has_messages }) = request.take {
+            let mut groups = None;
+            if self.avoids_requesters && has_messages {
+                groups = requesters::other_groups(&self.engine, session, count).await?;
+                self.avoids_requesters = groups.is_some();
+            }
+            let claim = match terms.are_jobs {
+                true => Claim::Jobs { has_rows, rows_first, takes_suspect, has_messages, groups },
+                false => Claim::InOrder(order),
+            };
+            let horizon = if has_rows { terms.poll } else { Duration::ZERO };
+            take = Some(Take { lease: random_uuid(), count, claim, horizon });
+        }
+        let statement = jobs::exchange(queue, (terms.span, rows), &request.changes, take.as_ref());
+        let lease = take.map(|take| take.lease);
+        let span = lease.map_or_else(tracing::Span::none, |_| telemetry::receive_span(&self.engine.queue));
+        self.unanswered = lease;
+        let results = session.execute_directly(&statement).instrument(span.clone()).await?.into_results()?;
+        let mut answer = read_answer(results, lease.unwrap_or_default())?;
+        span.record("messages", answer.rows.len());
+        self.unanswered = None;
+        self.avoids_requesters |= answer.meets_requester;
+        answer.meets_requester = self.avoids_requesters;
+        Ok(answer)
+    }
+
+    fn succeed(&mut self, request: Request<Notice>, answer: Answer) {
+        let engine = &self.engine;
+        if self.terms.are_jobs && !answer.rows.is_empty() {
+            let received = answer.rows.iter().filter(|row| !row.waits && row.has_body());
+            telemetry::received(&engine.queue, received.count());
+        }
+        if request.changes.iter().any(|(_, change)| *change == Change::Delete) {
+            count(&engine.counters.batches);
+        }
+        if request.take.is_some() && self.terms.are_jobs {
+            self.rows = Some(Rows::Jobs { has_postponements: answer.has_postponements });
+            engine.note_readable();
+        }
+        let has_new_leases = !answer.rows.is_empty();
+        let notices = self.leases.board().succeed(request, answer, Instant::now());
+        notices.into_iter().for_each(|(notice, is_made)| notice(is_made));
+        if has_new_leases {
+            self.leases.needs_renewal.notify_one();
+        }
+    }
+
+    /// Rolls back any open transaction, or closes the connection if that fails. Returns the error if the readers need to
+    /// see it. They do not for a lost connection, or when a long worker has waited for an item that is being completed.
+    async fn recover(&mut self, error: Error) -> Option<Error> {
+        self.rows = None;
+        let Some(session) = self.connection.session() else { return Some(error) };
+        if !session.is_clean() || session.rollback_if_open().await.is_err() {
+            self.connection.lose(&error);
+        }
+        if error.is_connection_lost() {
+            count(&self.engine.counters.troubles);
+            return None;
+        }
+        let is_expected = !self.terms.are_jobs && error.server_number() == Some(server_codes::LOCK_TIMEOUT);
+        (!is_expected).then(|| error.during(format_args!("receiving from {}", self.engine.queue)))
+    }
+}

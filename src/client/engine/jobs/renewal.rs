@@ -1,0 +1,85 @@
+//! Renews the leases of one consumer, on a connection that does nothing else. So no running job depends on a take that
+//! is slow, silent or blocked.
+
+use std::collections::BTreeMap;
+
+use super::super::shared::Engine;
+use super::super::stats::count;
+use super::answer::read_answer;
+use super::held::Renewal;
+use super::lease::Leases;
+use crate::client::connect::{Session, SessionPool};
+use crate::client::error::Result;
+use crate::client::runtime::{Instant, random_fraction};
+use crate::client::statements::jobs::{self, Rows};
+use crate::client::values::Backoff;
+
+pub(super) struct Renewer<'a> {
+    pub(super) engine: &'a Engine,
+    pub(super) leases: &'a Leases,
+    pub(super) sessions: &'a SessionPool,
+    /// It is opened at the start, so that a running job does not depend on a later login. `None` after it was lost.
+    pub(super) session: Option<Session>,
+}
+
+impl Renewer<'_> {
+    /// Renews each lease when it is due. This never returns.
+    pub(super) async fn run(mut self) {
+        let (leases, mut failures) = (self.leases, 0);
+        loop {
+            let renewal = self.next().await;
+            match self.renew(&renewal).await {
+                Ok(missed) => {
+                    failures = 0;
+                    if leases.board().held.renewed(renewal, &missed, Instant::now()) {
+                        leases.lost.notify_waiters();
+                    }
+                    // A job that came in a slow take can start now.
+                    leases.answered.notify_waiters();
+                }
+                Err(error) => {
+                    count(&self.engine.counters.troubles);
+                    if failures == 0 {
+                        let queue = &*self.engine.queue;
+                        tracing::warn!(queue, %error, "renewing the leases of running jobs failed; retrying");
+                    }
+                    let pause = Backoff::reconnect().delay(failures, random_fraction());
+                    leases.board().held.not_renewed(renewal, Instant::now() + pause);
+                    failures = failures.saturating_add(1);
+                }
+            }
+        }
+    }
+
+    async fn next(&mut self) -> Renewal {
+        loop {
+            let planned = self.leases.board().held.begin_renewal(Instant::now());
+            match planned {
+                Ok(renewal) => return renewal,
+                Err(Some(due)) => {
+                    _ = tokio::time::timeout_at(due, self.leases.needs_renewal.notified()).await
+                }
+                Err(None) => self.leases.needs_renewal.notified().await,
+            }
+        }
+    }
+
+    /// Returns the changes that were not made.
+    async fn renew(&mut self, renewal: &Renewal) -> Result<BTreeMap<usize, bool>> {
+        let (terms, deadline) = {
+            let board = self.leases.board();
+            (board.terms, board.held.interval())
+        };
+        let rows = if terms.are_jobs { Rows::Jobs { has_postponements: false } } else { Rows::Items };
+        let statement =
+            jobs::exchange(&self.engine.settings.queue, (terms.span, rows), &renewal.changes, None);
+        let mut session = match self.session.take() {
+            Some(session) => session,
+            None => self.sessions.dedicated().await?,
+        };
+        session.set_request_timeout(Some(deadline));
+        let response = session.execute_directly(&statement).await;
+        self.session = Some(session).filter(Session::is_clean);
+        Ok(read_answer(response?.into_results()?, uuid::Uuid::nil())?.missed)
+    }
+}

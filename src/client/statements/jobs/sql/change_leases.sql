@@ -1,0 +1,62 @@
+-- Applies @count changes to rows that this process has leased. A row that another session has locked is skipped.
+--
+-- @data has the changes. Each begins with the id (8 bytes), the lease (16) and the kind (1):
+--   0  deletes the row.
+--   1  renews the lease. The count of interrupted attempts follows (4).
+--   2  releases the row. The delay in milliseconds, the attempts, the lost leases, the postponements to add and the
+--      length of the reason follow (4 bytes each), and then the reason in UTF-16.
+-- @missed gets five bytes for each change that was not made: its position, and 1 if the row still has the lease.
+DECLARE @at int = 1, @id bigint, @held uniqueidentifier, @kind tinyint, @interrupted int,
+    @delay int, @attempts int, @lost_leases int, @postponed int, @length int;
+WHILE @position < @count
+BEGIN
+    SELECT @id = CAST(SUBSTRING(@data, @at, 8) AS bigint),
+        @held = CAST(SUBSTRING(@data, @at + 8, 16) AS uniqueidentifier),
+        @kind = CAST(SUBSTRING(@data, @at + 24, 1) AS tinyint);
+    IF @kind = 0
+    BEGIN
+        DELETE w
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @held;
+        SET @got = @@ROWCOUNT;
+    END
+    ELSE IF @kind = 1
+    BEGIN
+        -- A process that was told to stop sends a count that is one too low. If it is then killed, the end of its
+        -- lease restores the count instead of raising it.
+        SET @interrupted = CAST(SUBSTRING(@data, @at + 25, 4) AS int);
+        UPDATE w
+        -- A job sets due and lost_leases, and the item of a long worker sets attempts.
+        SET leased_until = @until, $(when_renewed)
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @held;
+        SET @got = @@ROWCOUNT;
+        SET @at += 4;
+    END
+    ELSE
+    BEGIN
+        SELECT @delay = CAST(SUBSTRING(@data, @at + 25, 4) AS int),
+            @attempts = CAST(SUBSTRING(@data, @at + 29, 4) AS int),
+            @lost_leases = CAST(SUBSTRING(@data, @at + 33, 4) AS int),
+            @postponed = CAST(SUBSTRING(@data, @at + 37, 4) AS int),
+            @length = CAST(SUBSTRING(@data, @at + 41, 4) AS int);
+        UPDATE w
+        SET lease = NULL,
+            leased_until = NULL,
+            due = DATEADD(millisecond, @delay, @now),
+            attempts = @attempts,
+            last_reason = CASE WHEN @length = 0 THEN last_reason
+                ELSE CAST(SUBSTRING(@data, @at + 45, @length) AS nvarchar(2000)) END
+            -- A job also sets lost_leases, first_failed and postponements.
+            $(when_released)
+        FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @held;
+        SET @got = @@ROWCOUNT;
+        SET @at += 20 + @length;
+    END;
+    IF @got = 0
+        SELECT @missed = @missed + CAST(@position AS binary(4)) + CAST(CAST(COUNT(*) AS tinyint) AS binary(1))
+        FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK)
+        WHERE id = @id AND lease = @held;
+    SELECT @at += 25, @position += 1;
+END;

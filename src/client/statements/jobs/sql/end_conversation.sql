@@ -1,0 +1,9 @@
+-- Ends the conversation of a job through the guard. If that fails, the job is committed all the same and a periodic
+-- check tries again, unless the handler has asked to end a shared dialog with an error.
+BEGIN TRY
+    $(call_guard)
+END TRY
+BEGIN CATCH
+    IF XACT_STATE() <> 1 OR ERROR_NUMBER() = $(dialog_is_shared)
+        THROW;
+END CATCH;

@@ -1,0 +1,10 @@
+-- Reports where further jobs are. wait is the milliseconds until the next row is due, if that is within @horizon.
+DECLARE @wait bigint, @latest datetime2(3) = DATEADD(millisecond, @horizon, @now);
+IF @horizon > 0 AND @has_rows = 0
+    SELECT TOP (1) @wait = DATEDIFF_BIG(millisecond, @now, due)
+    FROM [ssbroker].[work_items] WITH (NOLOCK, FORCESEEK)
+    WHERE queue_name = @queue AND due <= @latest AND due > @now
+    ORDER BY due;
+SELECT @has_rows AS has_rows, @has_messages AS has_messages, @meets_requester AS meets_requester, @wait AS wait,
+    -- This lets a running consumer notice an upgrade.
+    $(has_postponements) AS has_postponements;
