@@ -2,6 +2,10 @@
 --
 -- Run it in the database of the queues. Needs CREATE SCHEMA and CREATE TABLE once; a worker then needs SELECT, INSERT,
 -- UPDATE and DELETE on the schema. Plain sending and receiving does without these tables.
+--
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
+-- After error 1222, run it again.
+SET LOCK_TIMEOUT 5000;
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
@@ -41,4 +45,6 @@ GO
 IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_dead_letters_parked' AND object_id =
         OBJECT_ID(N'ssbroker.dead_letters'))
     CREATE INDEX [ix_dead_letters_parked] ON [ssbroker].[dead_letters] (parked);
+GO
+SET LOCK_TIMEOUT -1;
 GO

@@ -3,6 +3,10 @@
 -- Run it in the database of the sending service. Needs CREATE SCHEMA and CREATE TABLE once; a sender then needs SELECT,
 -- INSERT and UPDATE on the table. A place is claimed by an update lock inside the sending transaction, so a claim ends
 -- with its connection: nothing has to be cleaned up after a crash.
+--
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
+-- After error 1222, run it again.
+SET LOCK_TIMEOUT 5000;
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
@@ -25,4 +29,6 @@ GO
 IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_pool_dialogs_conversation' AND object_id =
         OBJECT_ID(N'ssbroker.pool_dialogs'))
     CREATE INDEX [ix_pool_dialogs_conversation] ON [ssbroker].[pool_dialogs] (conversation_handle, pool_name);
+GO
+SET LOCK_TIMEOUT -1;
 GO

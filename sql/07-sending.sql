@@ -6,9 +6,12 @@
 -- db_owner. A consumer outside db_owner needs EXECUTE on is_shared_dialog.
 -- Plain sending does without all of it.
 --
--- It does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
+-- After error 1222, run it again.
+SET LOCK_TIMEOUT 5000;
+-- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.count_pending')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 003')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 004')
 BEGIN
     PRINT N'Skipped sql/07-sending.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -75,7 +78,7 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifie
     ORDER BY message_sequence_number;');
 SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.count_pending', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
 EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, @pending bigint OUTPUT
-    WITH EXECUTE AS ''ssbroker_pump'' AS -- ssbroker schema version 003' + @check + N'
+    WITH EXECUTE AS ''ssbroker_pump'' AS -- ssbroker schema version 004' + @check + N'
     SELECT @pending = COUNT_BIG(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle;');
 GO
 -- Tells a consumer whether many senders share the dialog of a conversation, so that no handler ends it: that of a pool's slot, whose
@@ -93,4 +96,5 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[is_shared_dialog] @handle uniqueidentifie
         IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator) SET @is_shared = 1;');
 GO
 SET NOEXEC OFF;
+SET LOCK_TIMEOUT -1;
 GO

@@ -2,6 +2,10 @@
 --
 -- Run it in the database of the reply queue. Needs CREATE SCHEMA and CREATE TABLE once; a requester that remembers its
 -- requests then needs SELECT, INSERT, UPDATE and DELETE on the tables. Requesters that do not remember do without them.
+--
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
+-- After error 1222, run it again.
+SET LOCK_TIMEOUT 5000;
 IF SCHEMA_ID(N'ssbroker') IS NULL AND IS_MEMBER(N'db_owner') = 1 EXEC (N'CREATE SCHEMA [ssbroker] AUTHORIZATION [dbo]');
 IF SCHEMA_ID(N'ssbroker') IS NULL EXEC (N'CREATE SCHEMA [ssbroker]');
 GO
@@ -36,4 +40,6 @@ IF OBJECT_ID(N'ssbroker.waiter_messages', N'U') IS NULL
         message_body varbinary(max) NULL,
         CONSTRAINT [pk_waiter_messages] PRIMARY KEY (conversation_handle, message_sequence_number)
     );
+GO
+SET LOCK_TIMEOUT -1;
 GO

@@ -5,9 +5,12 @@
 -- needs a permission on the schema ssbroker_internal. The procedures execute as the user ssbroker_pump, which has no login and
 -- therefore still works after a restore on another server. It is in db_owner, because only that role sees sys.transmission_queue.
 --
--- It does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
+-- After error 1222, run it again.
+SET LOCK_TIMEOUT 5000;
+-- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 003')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 004')
 BEGIN
     PRINT N'Skipped sql/15-pump.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -169,11 +172,11 @@ IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker_
         stale_reason = N''a pump of version 1 has run, which sends nothing to subscribers''
     WHERE name IN (SELECT watch_name FROM [ssbroker_internal].[subscribers]);');
 GO
--- The changes of version 2. Writers queue up behind a statement that waits for the log, so it waits for five seconds at most.
+-- The changes of version 2.
 --
 -- hold_id is the id of the row's held lane, 0 for a new row, or fence_hold. The index on it keeps held rows out of the pump's
 -- way. is_copied says that the subscribers have the row. row_key identifies an insert within its transaction.
-DECLARE @change nvarchar(max) = N'SET LOCK_TIMEOUT 5000; SET DEADLOCK_PRIORITY LOW;';
+DECLARE @change nvarchar(max) = N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; SET DEADLOCK_PRIORITY LOW;';
 IF COL_LENGTH(N'ssbroker_internal.outgoing', N'hold_id') IS NULL
     SET @change += N' ALTER TABLE [ssbroker_internal].[outgoing] ADD hold_id int NOT NULL CONSTRAINT [df_outgoing_hold_id] DEFAULT (0),
         is_copied bit NOT NULL CONSTRAINT [df_outgoing_is_copied] DEFAULT (0), row_key binary(16) NULL;';
@@ -550,7 +553,7 @@ BEGIN
         END TRY
         BEGIN CATCH
             -- A later sweep tries again. An activated procedure prints to the server's error log.
-            IF ERROR_NUMBER() NOT IN (1205, 1222, 50000, 51222) PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+            IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 50000, 51222) PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
         END CATCH;
     END;
     -- The backoff ends when a dialog is gone, or in use again.
@@ -829,7 +832,7 @@ GO
 -- One pass over the committed rows of the log. @is_busy says that more may be waiting.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
 BEGIN
-    -- ssbroker schema version 003
+    -- ssbroker schema version 004
     SET NOCOUNT ON;
     DECLARE @rows [ssbroker_internal].[log_rows];
     DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int;
@@ -863,7 +866,7 @@ GO
 -- The activated procedure. Every message on its queue only wakes it. It keeps a timer running, as a safety net.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
-    -- ssbroker schema version 003
+    -- ssbroker schema version 004
     SET NOCOUNT ON;
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;
@@ -903,7 +906,7 @@ BEGIN
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
-            IF ERROR_NUMBER() NOT IN (1205, 1222, 51222) THROW;
+            IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 51222) THROW;
             SET @next_due = DATEADD(millisecond, 250, SYSUTCDATETIME());
         END CATCH;
 
@@ -969,4 +972,5 @@ IF NOT EXISTS (SELECT 1 FROM sys.service_queues
         POISON_MESSAGE_HANDLING (STATUS = OFF);
 GO
 SET NOEXEC OFF;
+SET LOCK_TIMEOUT -1;
 GO

@@ -7,14 +7,45 @@
 --
 -- Like any procedure that inserts a row, it can clear @@IDENTITY. Use SCOPE_IDENTITY().
 --
--- It does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
+-- After error 1222, run it again.
+SET LOCK_TIMEOUT 5000;
+-- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.send')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 003')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 004')
 BEGIN
     PRINT N'Skipped sql/16-send.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
 END;
 GO
+-- Lets the pump send the library's delayed messages when no program does. They get the same checks of their services as a call
+-- of ssbroker.send.
+CREATE OR ALTER TRIGGER [ssbroker].[delayed_messages_wake_pump] ON [ssbroker].[delayed_messages]
+WITH EXECUTE AS 'ssbroker_pump' AFTER INSERT, UPDATE AS
+BEGIN
+    SET NOCOUNT ON;
+    SET ROWCOUNT 0;
+    -- A client that goes on after an error can create this trigger although 15-pump.sql has failed.
+    IF OBJECT_ID(N'ssbroker_internal.pump', N'P') IS NULL RETURN;
+    IF EXISTS (SELECT 1 FROM inserted
+        WHERE 1 IN ([ssbroker_internal].[is_reserved](from_service_name), [ssbroker_internal].[is_reserved](to_service_name)))
+        THROW 50000, N'A delayed message cannot be sent from or to a service of the pump or of a watch, which are internal.', 1;
+    DECLARE @queues TABLE (name nvarchar(600) NULL);
+    DECLARE @is_denied bit = 0;
+    INSERT INTO @queues SELECT DISTINCT QUOTENAME(OBJECT_SCHEMA_NAME(s.service_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(s.service_queue_id))
+    FROM inserted AS i LEFT JOIN sys.services AS s ON s.name = i.from_service_name COLLATE Latin1_General_BIN2;
+    EXECUTE AS CALLER;
+    IF IS_MEMBER(N'ssbroker_sender') = 1
+        SELECT @is_denied = COUNT(*) FROM @queues WHERE name IS NULL OR ISNULL(HAS_PERMS_BY_NAME(name, N'OBJECT', N'RECEIVE'), 0) = 0;
+    REVERT;
+    IF @is_denied = 1
+        THROW 50000, N'A member of ssbroker_sender needs RECEIVE on the queue of the service that sends a delayed message.', 1;
+    EXEC [ssbroker].[wake_pump];
+END;
+GO
+IF EXISTS (SELECT 1 FROM [ssbroker].[delayed_messages] WITH (NOLOCK)) EXEC [ssbroker].[wake_pump];
+GO
+-- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
 CREATE OR ALTER PROCEDURE [ssbroker].[send]
     @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
     @to nvarchar(4000),
@@ -26,7 +57,7 @@ CREATE OR ALTER PROCEDURE [ssbroker].[send]
     @after_seconds int = NULL
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
-    -- ssbroker schema version 003
+    -- ssbroker schema version 004
     SET NOCOUNT ON;
     SET ROWCOUNT 0;
     DECLARE @is_denied bit = 0, @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
@@ -93,32 +124,6 @@ BEGIN
     COMMIT;
 END;
 GO
--- Lets the pump send the library's delayed messages when no program does. They get the same checks of their services as a call
--- of ssbroker.send.
-CREATE OR ALTER TRIGGER [ssbroker].[delayed_messages_wake_pump] ON [ssbroker].[delayed_messages]
-WITH EXECUTE AS 'ssbroker_pump' AFTER INSERT, UPDATE AS
-BEGIN
-    SET NOCOUNT ON;
-    SET ROWCOUNT 0;
-    -- A client that goes on after an error can create this trigger although 15-pump.sql has failed.
-    IF OBJECT_ID(N'ssbroker_internal.pump', N'P') IS NULL RETURN;
-    IF EXISTS (SELECT 1 FROM inserted
-        WHERE 1 IN ([ssbroker_internal].[is_reserved](from_service_name), [ssbroker_internal].[is_reserved](to_service_name)))
-        THROW 50000, N'A delayed message cannot be sent from or to a service of the pump or of a watch, which are internal.', 1;
-    DECLARE @queues TABLE (name nvarchar(600) NULL);
-    DECLARE @is_denied bit = 0;
-    INSERT INTO @queues SELECT DISTINCT QUOTENAME(OBJECT_SCHEMA_NAME(s.service_queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(s.service_queue_id))
-    FROM inserted AS i LEFT JOIN sys.services AS s ON s.name = i.from_service_name COLLATE Latin1_General_BIN2;
-    EXECUTE AS CALLER;
-    IF IS_MEMBER(N'ssbroker_sender') = 1
-        SELECT @is_denied = COUNT(*) FROM @queues WHERE name IS NULL OR ISNULL(HAS_PERMS_BY_NAME(name, N'OBJECT', N'RECEIVE'), 0) = 0;
-    REVERT;
-    IF @is_denied = 1
-        THROW 50000, N'A member of ssbroker_sender needs RECEIVE on the queue of the service that sends a delayed message.', 1;
-    EXEC [ssbroker].[wake_pump];
-END;
-GO
-IF EXISTS (SELECT 1 FROM [ssbroker].[delayed_messages] WITH (NOLOCK)) EXEC [ssbroker].[wake_pump];
-GO
 SET NOEXEC OFF;
+SET LOCK_TIMEOUT -1;
 GO

@@ -6,9 +6,12 @@
 --
 -- Run it after 15-pump.sql, as a member of db_owner.
 --
--- It does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
+-- Other statements queue up behind a change that waits for a table, so the script waits five seconds at most for a lock.
+-- After error 1222, run it again.
+SET LOCK_TIMEOUT 5000;
+-- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker_internal.read_watches')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 003')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 004')
 BEGIN
     PRINT N'Skipped sql/17-watches.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -742,7 +745,7 @@ GO
 -- @is_polling that there is such a watch, or a fence.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_watches] @is_busy bit OUTPUT, @is_polling bit OUTPUT AS
 BEGIN
-    -- ssbroker schema version 003
+    -- ssbroker schema version 004
     SET NOCOUNT ON;
     SET @is_busy = 0;
     EXEC [ssbroker_internal].[pass_fences] @is_busy OUTPUT, @is_polling OUTPUT;
@@ -783,7 +786,7 @@ BEGIN
             -- A smaller step is more likely to meet no locked row. A command that holds the watch's row resets these columns.
             UPDATE [ssbroker_internal].[watches] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
             SET last_error = ERROR_MESSAGE(), failing_since = ISNULL(failing_since, @now),
-                retry_at = DATEADD(millisecond, CASE WHEN @error IN (1205, 1222) THEN 250 ELSE 2000 END, SYSUTCDATETIME()),
+                retry_at = DATEADD(millisecond, CASE WHEN @error IN (601, 1205, 1222) THEN 250 ELSE 2000 END, SYSUTCDATETIME()),
                 backfill_step = CASE WHEN @is_backfill = 1 THEN (backfill_step + 3) / 4 ELSE backfill_step END
             WHERE name = @name;
         END CATCH;
@@ -791,4 +794,5 @@ BEGIN
 END;
 GO
 SET NOEXEC OFF;
+SET LOCK_TIMEOUT -1;
 GO

@@ -60,7 +60,7 @@ pub use send::outbox;
 #[cfg(feature = "cli")]
 pub(crate) use send::procedure::ProcedureCall;
 #[cfg(all(feature = "cli", feature = "emulator"))]
-pub(crate) use statements::setup_tables::{ROLES_SCRIPT, WATCHES_SCRIPT};
+pub(crate) use statements::setup_tables::{OUTDATED_WORK_ITEMS, ROLES_SCRIPT, WATCHES_SCRIPT};
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use statements::watches::WATCH_SERVICES;
 #[cfg(feature = "json")]

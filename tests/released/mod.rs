@@ -3,14 +3,16 @@
 //! `api` uses every public item of that version, the other files are programs as its documentation taught to write them.
 //! `written` holds what its program and its library wrote. None of it is changed to suit a later version.
 //!
-//! `leases_and_snapshots` (2d4904c), `pump_and_watches` (b631b5d9) and `subscribers_and_console` (002fba74) add the same checks
-//! for later releases. They share the code in `release`.
+//! `leases_and_snapshots` (2d4904c), `pump_and_watches` (b631b5d9), `subscribers_and_console` (002fba74) and
+//! `jobs_and_servers` (0021b412) add the same checks for later releases. They share the code in `release`. `upgrades` starts
+//! from the objects of each release.
 
 mod api;
 #[cfg(unix)]
 mod command_line;
 mod deciding;
 mod embedding;
+mod jobs_and_servers;
 mod leases_and_snapshots;
 mod pump_and_watches;
 mod release;
@@ -20,3 +22,4 @@ mod shop;
 mod state_folder;
 mod subscribers_and_console;
 mod tables;
+mod upgrades;

@@ -85,7 +85,7 @@ pub(super) async fn run_in(
 /// Adds the position in the script to an error. The server's line number is relative to the batch.
 fn placed(batch: &Batch, error: Error) -> CliError {
     let line = error.server().filter(|it| it.procedure.is_empty()).map_or(0, |it| it.line);
-    error.during(format_args!("running {}", batch.place(line))).into()
+    error.in_script(batch.place(line)).into()
 }
 
 struct NoVariables(InputArguments);

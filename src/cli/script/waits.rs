@@ -10,7 +10,7 @@ use crate::cli::exit::CliError;
 use crate::cli::{server, terminal};
 use crate::client::{Broker, BrokerOptions, Error, Row};
 
-/// A shorter wait is not reported. The scripts of watches stop waiting for a lock after five seconds.
+/// A shorter wait is not reported. ssbroker's scripts stop waiting for a lock after five seconds.
 const MIN_WAIT: Duration = Duration::from_secs(2);
 const POLL: Duration = Duration::from_millis(500);
 /// How often a report is repeated.

@@ -2,7 +2,7 @@
 
 use crate::cli::exit::CliError;
 use crate::client::inspect::snapshot::Installed;
-use crate::client::{Broker, ROLES_SCRIPT, SCHEMA_VERSION, Table, WATCHES_SCRIPT};
+use crate::client::{Broker, OUTDATED_WORK_ITEMS, ROLES_SCRIPT, SCHEMA_VERSION, Table, WATCHES_SCRIPT};
 
 /// The name prefix of a watch's reader procedure, which carries the watch's version. The watch's name follows it.
 const READER: &str = "ssbroker_internal.read:";
@@ -12,14 +12,12 @@ const WATCHES: &str = "ssbroker_internal.read_watches";
 /// The roles get their permissions in one transaction.
 const HAS_ROLES: &str = "SELECT 1 FROM sys.database_permissions
     WHERE grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') AND major_id = OBJECT_ID(N'ssbroker.pump_state');";
-const LACKS_JOBS: &str = "SELECT 1 WHERE OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
-    AND COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NULL;";
 
 pub(in crate::cli) struct Installation {
     installed: Vec<Installed>,
     has_roles: bool,
-    /// Whether the table of work items exists without the columns for jobs.
-    lacks_jobs: bool,
+    /// Whether the table of work items exists without a column or index of this version.
+    has_old_work_items: bool,
 }
 
 impl Installation {
@@ -44,8 +42,9 @@ impl Installation {
             )));
         }
         let has_roles = broker.execute(HAS_ROLES, &[]).await?.first_row().is_some();
-        let lacks_jobs = broker.execute(LACKS_JOBS, &[]).await?.first_row().is_some();
-        Ok(Self { lacks_jobs, installed: seen.installed, has_roles })
+        let work_items = broker.execute(OUTDATED_WORK_ITEMS, &[]).await?;
+        let has_old_work_items = work_items.first_row().map_or(Ok(false), |row| row.get("is_present"))?;
+        Ok(Self { has_old_work_items, installed: seen.installed, has_roles })
     }
 
     /// Whether the objects that all watches share exist in the current version.
@@ -77,7 +76,7 @@ impl Installation {
         if self.has(PUMP) && !(parts.is_empty() && self.has_roles) {
             parts.push(("the roles", ROLES_SCRIPT.to_owned()));
         }
-        if self.lacks_jobs {
+        if self.has_old_work_items {
             parts.push(("the table of work items", Table::WorkItems.script()));
         }
         parts

@@ -106,6 +106,13 @@ impl Error {
         self
     }
 
+    /// The same error with the place in a script that has caused it. A lock timeout also says what the script waited for.
+    pub(crate) fn in_script(self, place: impl fmt::Display) -> Self {
+        let blocked = ", which needs an object that an open transaction of another session has locked";
+        let cause = if self.is_lock_timeout() { blocked } else { "" };
+        self.during(format_args!("running {place}{cause}"))
+    }
+
     /// The same error with its own text changed.
     pub(crate) fn reworded(mut self, change: impl FnOnce(&str) -> String) -> Self {
         self.inner.text = change(&self.inner.text);

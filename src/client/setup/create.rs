@@ -119,10 +119,11 @@ async fn create_tables(session: &mut Session, tables: &[Table]) -> Result<Verifi
 
 async fn run(session: &mut Session, definition: Definition) -> Result<()> {
     for batch in definition.batches() {
-        session
-            .batch(batch)
-            .await
-            .map_err(|error| error.during(format_args!("running sql/{}", definition.file)))?;
+        if let Err(error) = session.batch(batch).await {
+            // The script has set a lock timeout, which only its last batch resets.
+            session.mark_altered();
+            return Err(error.in_script(format_args!("sql/{}", definition.file)));
+        }
     }
     Ok(())
 }

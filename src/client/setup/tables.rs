@@ -277,8 +277,8 @@ mod tests {
         assert_eq!(
             statements,
             [
-                "ALTER TABLE [ssbroker].[dead_letters] ALTER COLUMN [attempts] int NOT NULL;",
-                "ALTER TABLE [ssbroker].[dead_letters] ADD [reason] nvarchar(2000) NOT NULL;",
+                "EXEC (N'SET LOCK_TIMEOUT 5000; ALTER TABLE [ssbroker].[dead_letters] ALTER COLUMN [attempts] int NOT NULL;');",
+                "EXEC (N'SET LOCK_TIMEOUT 5000; ALTER TABLE [ssbroker].[dead_letters] ADD [reason] nvarchar(2000) NOT NULL;');",
             ]
         );
     }

@@ -23,7 +23,7 @@ pub(crate) const ROLES_SCRIPT: &str = include_str!("../../../sql/18-roles.sql");
 /// a comment. A table would be unreliable, because a test suite may empty it and an older script silently replaces
 /// procedures.
 #[cfg(feature = "json")]
-pub(crate) const SCHEMA_VERSION: i32 = 3;
+pub(crate) const SCHEMA_VERSION: i32 = 4;
 
 /// The schema versions of those procedures in a database, for the ones that this login may read. Rows: `name`,
 /// `version`.
@@ -47,10 +47,13 @@ pub(crate) const ROLES: &str = "SELECT CAST(CASE WHEN DATABASE_PRINCIPAL_ID(N'ss
 /// One row: `is_present` says whether `ssbroker.send` exists and this login can see it.
 pub(crate) const SEND_PROCEDURE: &str = "SELECT CAST(CASE WHEN OBJECT_ID(N'ssbroker.send', N'P') IS NULL THEN 0 ELSE 1 END AS bit) AS is_present;";
 
-/// One row: `is_present` says whether `ssbroker.work_items` lacks the columns for jobs, and this login may add them.
-pub(crate) const OUTDATED_WORK_ITEMS: &str = "SELECT CAST(CASE WHEN COL_LENGTH(N'ssbroker.work_items', N'lost_leases') \
-     IS NULL AND HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'ALTER') = 1 THEN 1 ELSE 0 END AS bit) AS \
-     is_present;";
+/// One row: `is_present` says whether `ssbroker.work_items` lacks the last column or index of its script, and this login
+/// may change the table.
+pub(crate) const OUTDATED_WORK_ITEMS: &str = "SELECT CAST(CASE WHEN OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL \
+     AND HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'ALTER') = 1 AND (COL_LENGTH(N'ssbroker.work_items', \
+     N'postponements') IS NULL OR NOT EXISTS (SELECT 1 FROM sys.indexes AS i JOIN sys.index_columns AS c ON c.object_id = \
+     i.object_id AND c.index_id = i.index_id WHERE i.name = N'ix_work_items_due' AND i.object_id = \
+     OBJECT_ID(N'ssbroker.work_items') AND c.is_included_column = 1)) THEN 1 ELSE 0 END AS bit) AS is_present;";
 
 /// The columns of all tables in the schema `ssbroker`, in order.
 pub(crate) const COLUMNS: &str = "SELECT t.name AS table_name, c.name AS column_name, \
@@ -75,12 +78,17 @@ pub(crate) fn column_type(ty: &str, nullable: bool) -> String {
 
 /// Adds a column. A NOT NULL column needs an empty table or a default.
 pub(crate) fn add_column(table: &str, column: &str, declared: &str) -> String {
-    format!("ALTER TABLE [ssbroker].[{table}] ADD [{column}] {declared};")
+    alter_table(table, &format!("ADD [{column}] {declared}"))
 }
 
 /// Changes a column to its declared type.
 pub(crate) fn alter_column(table: &str, column: &str, declared: &str) -> String {
-    format!("ALTER TABLE [ssbroker].[{table}] ALTER COLUMN [{column}] {declared};")
+    alter_table(table, &format!("ALTER COLUMN [{column}] {declared}"))
+}
+
+/// Waits for the table as briefly as the scripts do. EXEC keeps that setting out of the caller's session.
+fn alter_table(table: &str, change: &str) -> String {
+    format!("EXEC (N'SET LOCK_TIMEOUT 5000; ALTER TABLE [ssbroker].[{table}] {change};');")
 }
 
 /// A T-SQL comment that names the script which creates a table.

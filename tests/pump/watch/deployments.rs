@@ -78,8 +78,8 @@ async fn a_printed_script_runs_where_ssbroker_is_new_and_replaces_nothing_newer(
 
     // Another fingerprint makes the script write the watch again.
     production.sql("DROP PROCEDURE ssbroker_internal.[read:Orders];").await;
-    assert!(run(&script.replace("schema version 003", "schema version 004")).await.status.success());
-    let newer = "sys.sql_modules WHERE definition LIKE N'%schema version 004%'";
+    assert!(run(&script.replace("schema version 004", "schema version 999")).await.status.success());
+    let newer = "sys.sql_modules WHERE definition LIKE N'%schema version 999%'";
     assert_eq!(production.count(newer).await, 6);
     assert!(run(&command(&development, "setup print tables").await.0).await.status.success());
     assert!(String::from_utf8_lossy(&run(&script).await.stderr).contains("a later version"));

@@ -13,13 +13,14 @@ use super::release::{Release, Restored};
 
 const RELEASE: Release = Release("pump_and_watches");
 
-/// An emulator with the written objects, a trigger watch on `dbo.Orders` and a tracking watch on `dbo.Prices`.
+/// The objects, a trigger watch on `dbo.Orders` and a tracking watch on `dbo.Prices`.
+pub(super) const SCRIPTS: [&str; 4] = [
+    include_str!("written/objects.sql"),
+    include_str!("../../../src/cli/verify/checks/version_1/tables.sql"),
+    include_str!("../../../src/cli/verify/checks/version_1/watch-orders.sql"),
+    include_str!("written/sql/watch-prices.sql"),
+];
+
 async fn restore() -> Restored {
-    Restored::start([
-        include_str!("written/objects.sql"),
-        include_str!("../../../src/cli/verify/checks/version_1/tables.sql"),
-        include_str!("../../../src/cli/verify/checks/version_1/watch-orders.sql"),
-        include_str!("written/sql/watch-prices.sql"),
-    ])
-    .await
+    Restored::start(SCRIPTS).await
 }

@@ -11,7 +11,7 @@ const RELEASE: Release = Release("subscribers_and_console");
 
 /// The objects, a trigger watch on `dbo.Orders` with a filter and the subscriber `search`, and a tracking watch on
 /// `dbo.Prices`.
-const SCRIPTS: [&str; 5] = [
+pub(super) const SCRIPTS: [&str; 5] = [
     include_str!("written/objects.sql"),
     include_str!("written/sql/tables.sql"),
     include_str!("written/sql/watch-orders.sql"),

@@ -1,0 +1,3 @@
+//! The public items of `kerberos` that are new in commit 0021b412. Written by `generate.py`.
+
+

@@ -1,0 +1,17 @@
+DECLARE @dialog uniqueidentifier, @handle uniqueidentifier, @group uniqueidentifier, @number bigint;
+BEGIN DIALOG @dialog FROM SERVICE [//Web] TO SERVICE '//Mails' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @dialog;
+RECEIVE @handle = conversation_handle, @group = conversation_group_id, @number = message_sequence_number FROM dbo.Mails;
+INSERT INTO ssbroker.work_items (queue_name, stored, due, attempts, last_reason, lease, leased_until, conversation_group_id, conversation_handle, message_sequence_number, service_name, service_contract_name, message_type_name, validation, message_enqueue_time, priority, message_body, first_failed, lost_leases)
+VALUES (N'[dbo].[Mails]', DATEADD(millisecond, -30498, SYSUTCDATETIME()), DATEADD(millisecond, -10460, SYSUTCDATETIME()), 1, N'the handler asked for a later attempt', NULL, NULL, @group, @handle, @number, N'//Mails', N'DEFAULT', N'DEFAULT', N'N ', DATEADD(millisecond, -32002, SYSUTCDATETIME()), 5, 0x640075006500, DATEADD(millisecond, -30460, SYSUTCDATETIME()), 0);
+BEGIN DIALOG @dialog FROM SERVICE [//Web] TO SERVICE '//Mails' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @dialog;
+RECEIVE @handle = conversation_handle, @group = conversation_group_id, @number = message_sequence_number FROM dbo.Mails;
+INSERT INTO ssbroker.work_items (queue_name, stored, due, attempts, last_reason, lease, leased_until, conversation_group_id, conversation_handle, message_sequence_number, service_name, service_contract_name, message_type_name, validation, message_enqueue_time, priority, message_body, first_failed, lost_leases)
+VALUES (N'[dbo].[Mails]', DATEADD(millisecond, -30435, SYSUTCDATETIME()), DATEADD(millisecond, -436, SYSUTCDATETIME()), 0, NULL, N'873F30EE-E1B6-4AA3-8B73-BBAAD1FA5659', DATEADD(millisecond, -436, SYSUTCDATETIME()), @group, @handle, @number, N'//Mails', N'DEFAULT', N'DEFAULT', N'N ', DATEADD(millisecond, -31862, SYSUTCDATETIME()), 5, 0x6500780070006900720065006400, NULL, 0);
+BEGIN DIALOG @dialog FROM SERVICE [//Web] TO SERVICE '//Mails' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @dialog;
+RECEIVE @handle = conversation_handle, @group = conversation_group_id, @number = message_sequence_number FROM dbo.Mails;
+INSERT INTO ssbroker.work_items (queue_name, stored, due, attempts, last_reason, lease, leased_until, conversation_group_id, conversation_handle, message_sequence_number, service_name, service_contract_name, message_type_name, validation, message_enqueue_time, priority, message_body, first_failed, lost_leases)
+VALUES (N'[dbo].[Mails]', DATEADD(millisecond, -30435, SYSUTCDATETIME()), DATEADD(millisecond, 3569585, SYSUTCDATETIME()), 1, N'the handler asked for a later attempt', NULL, NULL, @group, @handle, @number, N'//Mails', N'DEFAULT', N'DEFAULT', N'N ', DATEADD(millisecond, -31928, SYSUTCDATETIME()), 5, 0x770061006900740069006E006700, DATEADD(millisecond, -30415, SYSUTCDATETIME()), 0);
+INSERT INTO ssbroker_internal.scheduled (due, order_key, from_service_name, to_service_name, contract_name, message_type_name, message_body)
+VALUES (DATEADD(millisecond, 599712, SYSUTCDATETIME()), NULL, N'//Web', N'//Mails', N'DEFAULT', N'DEFAULT', 0x7300630068006500640075006C0065006400);
+INSERT INTO ssbroker.delayed_messages (due, from_service_name, to_service_name, contract_name, broker_instance, order_key, message_type_name, message_body)
+VALUES (DATEADD(millisecond, 599429, SYSUTCDATETIME()), N'//Web', N'//Mails', NULL, NULL, NULL, N'DEFAULT', 0x64656C61796564);

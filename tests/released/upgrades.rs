@@ -1,0 +1,206 @@
+//! An upgrade from any release ends with the objects of a new installation, and waits only briefly for a table.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use ssbroker::client::{ErrorKind, Table};
+use ssbroker_emulator::{Fault, Trigger};
+use tiberius::{Client, Config, EncryptionLevel};
+use tokio::io::DuplexStream;
+use tokio::time::{Instant, timeout};
+use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
+
+use super::{jobs_and_servers, pump_and_watches, subscribers_and_console};
+use crate::pump::stage::Stage;
+use crate::support::{Embedded, InDatabase, run_script};
+
+pub(super) const UPGRADE: [&str; 4] = ["setup", "upgrade", "--yes", "--json"];
+/// The tables of the first release, which had no pump.
+const FIRST: [&str; 9] = [
+    include_str!("written/sql/05-dead-letters.sql"),
+    include_str!("written/sql/06-shared-pool.sql"),
+    include_str!("written/sql/07-sending.sql"),
+    include_str!("written/sql/08-delayed-messages.sql"),
+    include_str!("written/sql/09-waiters.sql"),
+    include_str!("written/sql/10-retries.sql"),
+    include_str!("written/sql/11-work-items.sql"),
+    include_str!("written/sql/12-handled-messages.sql"),
+    include_str!("written/sql/13-runs.sql"),
+];
+const LOCK_WAIT: Duration = Duration::from_secs(5);
+
+/// One line for each of ssbroker's objects, columns, index columns, definitions and permissions.
+const CATALOG: &str = "
+    SELECT CONCAT(SCHEMA_NAME(o.schema_id), N'.', o.name, N': ', fact.text) FROM sys.objects AS o CROSS APPLY (
+        SELECT CAST(o.type_desc AS nvarchar(max)) COLLATE DATABASE_DEFAULT
+        UNION ALL SELECT lock_escalation_desc COLLATE DATABASE_DEFAULT FROM sys.tables WHERE object_id = o.object_id
+        UNION ALL SELECT CONCAT_WS(N' ', column_id, name, TYPE_NAME(user_type_id), max_length, is_nullable)
+        FROM sys.columns WHERE object_id = o.object_id
+        UNION ALL SELECT CONCAT_WS(N' ', i.name, i.type, i.has_filter, COL_NAME(c.object_id, c.column_id), c.key_ordinal)
+        FROM sys.indexes AS i JOIN sys.index_columns AS c ON c.object_id = i.object_id AND c.index_id = i.index_id
+        WHERE i.object_id = o.object_id
+        UNION ALL SELECT SUBSTRING(definition, CHARINDEX(N'[', definition), 1000000) FROM sys.sql_modules WHERE object_id = o.object_id
+        UNION ALL SELECT CONCAT_WS(N' ', state_desc, permission_name, USER_NAME(grantee_principal_id)) COLLATE DATABASE_DEFAULT
+        FROM sys.database_permissions WHERE class = 1 AND major_id = o.object_id
+    ) AS fact (text)
+    WHERE (SCHEMA_NAME(o.schema_id) LIKE N'ssbroker%' OR o.name LIKE N'ssbroker%') AND o.name NOT LIKE N'PK[_][_]%';";
+
+/// Takes an exclusive lock on every table, until a rollback.
+const LOCK_TABLES: &str = "DECLARE @sql nvarchar(max) = N'DECLARE @rows int;';
+    SELECT @sql += CONCAT(N'SELECT @rows = COUNT(*) FROM ', QUOTENAME(SCHEMA_NAME(schema_id)), N'.', QUOTENAME(name),
+        N' WITH (TABLOCKX);') FROM sys.tables;
+    BEGIN TRANSACTION; EXEC (@sql);";
+
+pub(super) async fn restore(scripts: &[&str]) -> Stage {
+    restore_on_server(scripts).await.0
+}
+
+async fn restore_on_server(scripts: &[&str]) -> (Stage, std::sync::Arc<InDatabase>) {
+    let server = InDatabase::create(Embedded::start().await, "Shop").await;
+    let stage = Stage::empty(server.clone()).await;
+    for script in scripts {
+        run_script(&stage.broker, script).await;
+    }
+    (stage, server)
+}
+
+async fn catalog(stage: &Stage) -> BTreeSet<String> {
+    stage.sql(CATALOG).await.iter().map(|row| row.get::<String>(0).unwrap().trim_end().to_owned()).collect()
+}
+
+fn assert_same(upgraded: &BTreeSet<String>, fresh: &BTreeSet<String>) {
+    let (extra, missing) = (Vec::from_iter(upgraded - fresh), Vec::from_iter(fresh - upgraded));
+    assert!(extra.is_empty() && missing.is_empty(), "only upgraded: {extra:#?}\nonly new: {missing:#?}");
+}
+
+/// One session, which keeps its settings from batch to batch as that of sqlcmd does.
+struct Session(Client<Compat<DuplexStream>>);
+
+impl Session {
+    async fn open(server: &InDatabase) -> Self {
+        let emulator = &server.embedded.emulator;
+        let mut config = Config::from_ado_string(&emulator.connection_string(server.name)).unwrap();
+        config.encryption(EncryptionLevel::NotSupported);
+        Self(Client::connect(config, emulator.connect().compat_write()).await.unwrap())
+    }
+
+    /// The error is the server's number.
+    async fn run(&mut self, batch: &str) -> Result<(), Option<u32>> {
+        let results = async { self.0.simple_query(batch).await?.into_results().await };
+        results.await.map(drop).map_err(|error| error.code())
+    }
+}
+
+/// Runs each batch while all tables are locked, and again without the locks if it has timed out. Returns those batches.
+async fn run_beside_locks<'a>(server: &InDatabase, script: &'a str) -> Vec<&'a str> {
+    let (mut session, mut blocker) = (Session::open(server).await, Session::open(server).await);
+    let mut stopped = Vec::new();
+    for batch in script.split("\nGO\n") {
+        blocker.run(LOCK_TABLES).await.unwrap();
+        // A batch can change two tables.
+        let outcome = timeout(2 * LOCK_WAIT + Duration::from_secs(1), session.run(batch)).await;
+        let outcome = outcome.unwrap_or_else(|_| panic!("this batch keeps waiting: {batch}"));
+        blocker.run("ROLLBACK;").await.unwrap();
+        if let Err(number) = outcome {
+            assert_eq!(number, Some(1222), "{batch}");
+            session.run(batch).await.unwrap();
+            stopped.push(batch);
+        }
+    }
+    session
+        .run("IF @@LOCK_TIMEOUT <> -1 THROW 50000, N'The script has left a lock timeout.', 1;")
+        .await
+        .unwrap();
+    stopped
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upgrade_from_version_3_ends_with_the_objects_of_a_new_installation() {
+    let (upgraded, fresh) =
+        (restore(&jobs_and_servers::SCRIPTS).await, restore(&jobs_and_servers::SCRIPTS[..1]).await);
+    upgraded.succeed(&UPGRADE).await;
+    fresh.install().await;
+    for command in [
+        "watch add dbo.Orders --capture trigger --no-queue --yes",
+        "watch subscribe Orders search --yes",
+        "watch add dbo.Prices --capture tracking --yes",
+    ] {
+        fresh.succeed(&Vec::from_iter(command.split(' '))).await;
+    }
+    let expected = catalog(&fresh).await;
+    assert_same(&catalog(&upgraded).await, &expected);
+    for column in ["queue_name 1", "due 2", "lease 0", "leased_until 0", "lost_leases 0"] {
+        assert!(
+            expected.contains(&format!("ssbroker.work_items: ix_work_items_due 2 0 {column}")),
+            "{column}"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_step_of_an_upgrade_keeps_waiting_for_a_table() {
+    let releases: [&[&str]; 4] =
+        [&FIRST, &pump_and_watches::SCRIPTS, &subscribers_and_console::SCRIPTS, &jobs_and_servers::SCRIPTS];
+    for scripts in releases {
+        let (stage, server) = restore_on_server(scripts).await;
+        let script = stage.succeed(&["setup", "upgrade"]).await;
+        let stopped = run_beside_locks(&server, &script).await;
+        for change in ["ADD postponements", "DROP_EXISTING"] {
+            assert!(stopped.iter().any(|batch| batch.contains(change)), "{change}");
+        }
+        assert_eq!(stage.succeed(&["setup", "upgrade"]).await, "");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn no_script_keeps_waiting_to_create_an_index() {
+    let (stage, server) = restore_on_server(&FIRST).await;
+    let indexes = "sys.indexes WHERE name LIKE N'ix[_]%' AND type = 2 AND name <> N'ix_work_items_group'";
+    let count = stage.count(indexes).await;
+    stage
+        .sql(&format!(
+            "DECLARE @sql nvarchar(max) = N'';
+             SELECT @sql += CONCAT(N'DROP INDEX ', name, N' ON ssbroker.', OBJECT_NAME(object_id), N';') FROM {indexes};
+             EXEC (@sql);"
+        ))
+        .await;
+    let script = stage.succeed(&["setup", "print", "tables"]).await;
+    let stopped = run_beside_locks(&server, &script).await.concat();
+    assert!(count > 5 && stopped.matches("CREATE INDEX").count() >= count, "{stopped}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn ensure_tables_changes_nothing_beside_an_open_transaction_and_says_why() {
+    for scripts in [&FIRST[..], &jobs_and_servers::SCRIPTS] {
+        let (stage, server) = restore_on_server(scripts).await;
+        let (before, mut blocker) = (catalog(&stage).await, Session::open(&server).await);
+        blocker.run("BEGIN TRANSACTION; SELECT * FROM ssbroker.work_items WITH (TABLOCKX);").await.unwrap();
+        let start = Instant::now();
+        let error = stage.broker.ensure_tables(&[Table::WorkItems]).await.unwrap_err();
+        assert_eq!((error.kind(), start.elapsed().as_secs()), (ErrorKind::Transient, LOCK_WAIT.as_secs()));
+        let text = error.to_string();
+        assert!(text.contains("sql/11-work-items.sql") && text.contains("an open transaction"), "{text}");
+        let setting = stage.broker.execute("SELECT @@LOCK_TIMEOUT", &[]).await.unwrap();
+        assert_eq!(setting.first_row().unwrap().get::<i32>(0).unwrap(), -1);
+        blocker.run("ROLLBACK;").await.unwrap();
+        assert_same(&catalog(&stage).await, &before);
+
+        stage.broker.ensure_tables(&[Table::WorkItems]).await.unwrap().into_result().unwrap();
+        assert!(!stage.succeed(&["setup", "upgrade"]).await.contains("[work_items] ("));
+        assert_eq!(stage.count("sys.columns WHERE name = N'postponements'").await, 1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upgrade_that_has_timed_out_says_why_and_continues_at_that_step() {
+    let (stage, server) = restore_on_server(&jobs_and_servers::SCRIPTS).await;
+    for step in ["TRIGGER [ssbroker].[delayed_messages_wake_pump]", "ADD postponements", "DROP_EXISTING"] {
+        let faults = server.embedded.emulator.faults();
+        faults.plan(Trigger::request().containing(step), Fault::error(1222));
+        let error = stage.fail(&UPGRADE).await;
+        assert!(error.contains("an open transaction") && error.contains("try again"), "{error}");
+        assert!(stage.succeed(&["setup", "upgrade"]).await.contains(step), "{step}");
+    }
+    stage.succeed(&UPGRADE).await;
+    assert_eq!(stage.succeed(&["setup", "upgrade"]).await, "");
+}
