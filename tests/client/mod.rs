@@ -24,6 +24,7 @@ mod keyed_order;
 mod large_bodies;
 mod long_work;
 mod lost_answers;
+mod moved_rows;
 pub(crate) mod objects;
 mod once;
 mod outbox;

@@ -49,6 +49,15 @@ async fn a_healthy_pump_writes_nothing_to_the_error_log() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn the_pump_repeats_a_scan_whose_rows_have_moved() {
+    let (stage, faults) = stage_with_faults().await;
+    let moved = faults.plan(Trigger::statement().containing("SET @is_busy = @count"), Fault::error(601));
+    stage.sql(&send("1", KEY)).await;
+    assert_eq!(stage.receive("dbo.Inbox", 1).await, ["1"]);
+    assert_eq!((moved.struck(), stage.error_log().await), (1, Vec::new()));
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_pump_backs_off_from_a_dialog_that_it_cannot_close() {
     let (stage, faults) = stage_with_faults().await;
     stage.sql(&send("unread", KEY)).await;

@@ -224,6 +224,7 @@ catalogue! {
     WRITE_BEYOND_END = 582, Statement, FixCall, "the offset of .WRITE is beyond the value";
     WRITE_NEGATIVE = 583, Statement, FixCall, "the offset or length of .WRITE is negative";
     SESSION_KILLED = 596, ConnectionLost, Retry, "the session was killed";
+    SCAN_DATA_MOVED = 601, Transient, Retry, "rows moved during a scan with NOLOCK";
     NO_TRANSACTION_TO_SAVE = 628, Statement, FixCall, "SAVE TRANSACTION without a transaction";
     READPAST_NOT_ALLOWED = 650, Statement, FixCall,
         "READPAST is used at an isolation level that cannot skip rows";
@@ -958,7 +959,7 @@ mod tests {
             Some((ErrorKind::LoginFailed, Advice::FixLogin)),
             "not a missing right"
         );
-        for number in [40143, 40540, 42108, 42109] {
+        for number in [601, 40143, 40540, 42108, 42109] {
             assert_eq!(kind(number), Some((ErrorKind::Transient, Advice::Retry)), "{number}");
         }
         assert!(lookup(LOGIN_PASSWORD_EXPIRED).unwrap().meaning.contains("expired"));
