@@ -211,6 +211,13 @@ pub const CHECKS: &[Check] = &[
         stored::dead_letters,
     ),
     check(
+        "jobs-busy",
+        Warning,
+        "Jobs wait behind slow or hanging jobs",
+        "sql/11-work-items.sql",
+        queues::jobs_busy,
+    ),
+    check(
         "jobs-failing",
         Warning,
         "Jobs have been failing for an hour",

@@ -60,23 +60,51 @@ pub(super) fn poison_undetected(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
-pub(super) fn poison_suspected(facts: &Facts<'_>, found: &mut Sightings) {
-    for queue in facts.queues().filter(|queue| !is_stalled(facts, queue)) {
+/// The queues that have readers and a short backlog, with the seconds that their oldest message has waited.
+fn slow_to_read<'a>(facts: &Facts<'a>) -> Vec<(&'a Queue, i64)> {
+    let waited = |queue: &'a Queue| {
         let contents = facts.contents(queue);
         let is_read = facts.monitor(queue).is_some_and(|it| it.state == "RECEIVES_OCCURRING");
         let is_short = contents.ready > 0 && contents.seen < i64::from(QUEUED_MESSAGES);
-        let Some(seconds) = contents.seconds.filter(|seconds| *seconds >= STUCK_SECONDS) else { continue };
-        if is_read && is_short {
-            found.add(
-                facts.queue(queue),
-                format!("the queue has readers, but its oldest message has waited for {}", age(seconds)),
-                format!("monitor RECEIVES_OCCURRING, {} ready", counted(contents.ready, "message")),
-                fix::command(
-                    &format!("ssbroker peek {}", typed(queue)),
-                    "Check whether the readers keep rolling back the first message.",
-                ),
-            );
-        }
+        let seconds = contents.seconds.filter(|seconds| *seconds >= STUCK_SECONDS)?;
+        (is_read && is_short && !is_stalled(facts, queue)).then_some((queue, seconds))
+    };
+    facts.queues().filter_map(waited).collect()
+}
+
+fn running_jobs(facts: &Facts<'_>, queue: &Queue) -> i64 {
+    let name = queue.quoted().to_lowercase();
+    facts.seen.jobs.iter().filter(|it| it.queue.to_lowercase() == name).map(|it| it.running).sum()
+}
+
+/// A job leaves its queue before it runs, so it cannot be rolled back into it.
+pub(super) fn poison_suspected(facts: &Facts<'_>, found: &mut Sightings) {
+    for (queue, seconds) in slow_to_read(facts).into_iter().filter(|(it, _)| running_jobs(facts, it) == 0) {
+        found.add(
+            facts.queue(queue),
+            format!("the queue has readers, but its oldest message has waited for {}", age(seconds)),
+            format!("monitor RECEIVES_OCCURRING, {} ready", counted(facts.contents(queue).ready, "message")),
+            fix::command(
+                &format!("ssbroker peek {}", typed(queue)),
+                "Check whether the readers keep rolling back the first message.",
+            ),
+        );
+    }
+}
+
+pub(super) fn jobs_busy(facts: &Facts<'_>, found: &mut Sightings) {
+    for (queue, seconds) in slow_to_read(facts).into_iter().filter(|(it, _)| running_jobs(facts, it) > 0) {
+        found.add(
+            facts.queue(queue),
+            format!("a job has waited for {} behind running jobs, which are slow or hang", age(seconds)),
+            format!(
+                "{} under a lease in ssbroker.work_items, {} ready",
+                counted(running_jobs(facts, queue), "job"),
+                counted(facts.contents(queue).ready, "message")
+            ),
+            "If the jobs hang, restart their handlers and set a time limit (`timeout` in the activator, \
+             `handler_timeout` in Rust). Otherwise run more jobs at once.",
+        );
     }
 }
 

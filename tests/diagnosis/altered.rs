@@ -227,6 +227,7 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
         let two = json!({ "service": 65537, "contract": 65536, "is_initiator": true, "state": "CO", "far_service": "//web", "count": 2, "extra_in_slots": 1 });
         push(it, "conversations", two);
     }),
+    ("jobs-busy", hung_jobs),
     ("jobs-failing", |it| push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "due": 2, "failing": 2 }))),
     ("jobs-overdue", |it| {
         push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "due": 2, "due_seconds": 600 }))
@@ -371,6 +372,22 @@ async fn faults_written_into_a_snapshot_are_found() {
         }
     }
     assert!(missed.is_empty(), "{}", missed.join("\n"));
+}
+
+/// All handlers have had their jobs for an hour.
+fn hung_jobs(it: &mut Value) {
+    let queue = monitored(it, "RECEIVES_OCCURRING", 0);
+    row_of(it, "contents", "queue", &queue)["seconds"] = json!(3_600);
+    push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "running": 16 }));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_hung_job_is_not_called_a_poison_message() {
+    let healthy = Street::open().await.snapshot(HEALTHY, 0).await;
+    let mut snapshot: Value = serde_json::from_str(&healthy.to_json().unwrap()).unwrap();
+    hung_jobs(&mut snapshot);
+    let found = found(&Snapshot::from_json(&snapshot.to_string()).unwrap()).findings;
+    assert_eq!(Vec::from_iter(found.iter().map(|finding| finding.id)), ["jobs-busy", "jobs-stored"]);
 }
 
 /// Adds a working trigger watch with one more field.
