@@ -74,7 +74,7 @@ pub(crate) use values::counted;
 #[cfg(feature = "json")]
 pub(crate) use values::quote;
 #[cfg(feature = "activator")]
-pub(crate) use values::{Text, detect, redeclare_encoding, retry_after};
+pub(crate) use values::{MessageKey, Text, detect, redeclare_encoding, retry_after};
 #[cfg(feature = "activator")]
 pub(crate) use work::{JOB_TABLES, as_in_catalog, verify_tables};
 

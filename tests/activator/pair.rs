@@ -110,6 +110,7 @@ async fn one_that_stands_by_says_so_everywhere_starts_nothing_and_takes_over_wha
     says(port, "/metrics", "ssbroker_activator_handlers{app=\"Orders\"} 1").await;
     says(port, "/readyz", "ready").await;
     assert!(said(&["status"]).await.contains("active since"));
+    assert!(said(&["pause", "Returns"]).await.contains("a takeover ends the pause"));
 
     // Another holder takes the lease while this activator still believes it is active.
     site.run("UPDATE ssbroker.leases SET holder = NEWID(), beat = beat + 1;").await;

@@ -99,7 +99,7 @@ fn the_native_reference_shows_every_key() {
     assert!(feed.encoding.is_some(), "it has no default, so the reference shows an example");
     assert_eq!(mails.kind, Kind::Feed(FeedSettings { encoding: feed.encoding, ..FeedSettings::default() }));
     let http = hooks.kind.http().unwrap();
-    let default = HttpSettings::new(http.url.clone());
+    let default = HttpSettings::new(http.url.clone(), false);
     let expected = HttpSettings { keys: http.keys.clone(), reply: http.reply.clone(), ..default };
     assert_eq!(hooks.kind, Kind::Feed(expected.into_feed()), "the other keys are stated with their defaults");
     for key in every_key_known_to_the_reader() {

@@ -88,6 +88,7 @@ impl EventLoop {
             };
             if input.event == Event::ShutdownRequested.into() {
                 milestones.tell(Milestone::Stopping);
+                self.http.begin_shutdown();
             }
             self.take_in(input).await;
         }

@@ -6,7 +6,8 @@ use super::exchange::{Decided, Exchange, Step, Verdict};
 use super::handler::Handler;
 use super::handler_log::HandlerLog;
 use super::protocol::{self, Fed, HandlerLine, Hello};
-use super::{Assignment, FeedResources, Signals, log_broker_error};
+use super::wear::{MAX_FAILURES, Wear};
+use super::{Assignment, FeedResources, Signals, is_excused, log_broker_error};
 use crate::activator::text::lines::readable;
 use crate::client::Message;
 use crate::client::engine::{Consumer, DeliveryRef, Effects, Engine, FailedAttempt, FailureKind, Outcome};
@@ -34,6 +35,9 @@ pub(super) struct Feeder {
     signals: Signals,
     /// How many messages the handler has read.
     messages_read: u64,
+    wear: Wear,
+    /// Whether the last message was rejected, postponed or not read, which is no failure of the handler.
+    is_excused: bool,
     /// Why the handler can take no more messages, if it cannot.
     broken: Option<Breakdown>,
 }
@@ -48,6 +52,8 @@ impl Feeder {
     ) -> Self {
         let (exchange, handler_log) = (Exchange::new(assignment.settings.encoding.into()), HandlerLog::new());
         Self {
+            wear: Wear::new(assignment.progress.failures_in_a_row(), Instant::now()),
+            is_excused: false,
             assignment,
             shared,
             engine,
@@ -69,9 +75,10 @@ impl Feeder {
         self.messages_read > 0
     }
 
-    /// Whether the handler has had the messages that `feed.restart_after` allows.
+    /// Whether the handler has had the messages that `feed.restart_after` allows, or has failed too many in a row.
     pub(super) fn is_used_up(&self) -> bool {
-        self.assignment.settings.restart_after.is_some_and(|limit| self.messages_read >= u64::from(limit))
+        let limit = self.assignment.settings.restart_after;
+        self.wear.is_worn_out() || limit.is_some_and(|limit| self.messages_read >= u64::from(limit))
     }
 
     /// Closes the handler's input and reads its remaining lines, because an `end` can follow the last decision.
@@ -117,6 +124,44 @@ impl Feeder {
         let Self { assignment, engine, exchange, handler_log, .. } = self;
         understand(&line?, exchange, handler_log, assignment, engine)?;
         Ok(())
+    }
+
+    /// Passes a message to the handler, and turns its decision into the engine's terms.
+    async fn deliver(&mut self, delivery: &DeliveryRef<'_>) -> Result<(), FailedAttempt> {
+        let message = delivery.message;
+        let decided = self.hand_over(delivery).await;
+        self.exchange.take_back();
+        let Decided { verdict, replies, end } = decided?;
+        replies.into_iter().for_each(|reply| delivery.scope.reply_later(message, reply));
+        end.into_iter().try_for_each(|rule| delivery.scope.end(message.conversation, rule))?;
+        match verdict {
+            Verdict::Done => {
+                self.wear.succeeded();
+                Ok(())
+            }
+            Verdict::Retry(delay) => Err(FailedAttempt::new(
+                FailureKind::RetryAfter(delay),
+                "the handler asked for a later attempt",
+            )),
+            Verdict::Fail(reason) => {
+                self.note_failure();
+                Err(FailedAttempt::new(FailureKind::Error, reason))
+            }
+            Verdict::Dead(reason) => {
+                Err(FailedAttempt { keeps_replies: true, ..FailedAttempt::new(FailureKind::Refused, reason) })
+            }
+        }
+    }
+
+    fn note_failure(&mut self) {
+        self.wear.failed(Instant::now());
+        if self.wear.is_worn_out() {
+            let (app, launch) = (&self.assignment.app, tracing::field::display(self.assignment.launch));
+            tracing::warn!(
+                target: "activator", app, launch,
+                "replacing a handler of {app} because it has failed at least {MAX_FAILURES} times in a row"
+            );
+        }
     }
 
     /// Hands one message over and waits for the decision. Sets `broken` if the handler can take no more.
@@ -215,22 +260,9 @@ impl Consumer for Feeder {
             log_broker_error(&self.assignment.app, message);
             return Ok(());
         }
-        let decided = self.hand_over(delivery).await;
-        self.exchange.take_back();
-        let Decided { verdict, replies, end } = decided?;
-        replies.into_iter().for_each(|reply| delivery.scope.reply_later(message, reply));
-        end.into_iter().try_for_each(|rule| delivery.scope.end(message.conversation, rule))?;
-        match verdict {
-            Verdict::Done => Ok(()),
-            Verdict::Retry(delay) => Err(FailedAttempt::new(
-                FailureKind::RetryAfter(delay),
-                "the handler asked for a later attempt",
-            )),
-            Verdict::Fail(reason) => Err(FailedAttempt::new(FailureKind::Error, reason)),
-            Verdict::Dead(reason) => {
-                Err(FailedAttempt { keeps_replies: true, ..FailedAttempt::new(FailureKind::Refused, reason) })
-            }
-        }
+        let handled = self.deliver(delivery).await;
+        self.is_excused = handled.as_ref().is_err_and(is_excused);
+        handled
     }
 
     /// Reads the lines that have already arrived, so that an `end` right after `done` is committed with its message.
@@ -262,7 +294,7 @@ impl Consumer for Feeder {
     async fn settled(&mut self, outcome: &Outcome<'_>) {
         self.exchange.settled(if outcome.is_unknown { 0 } else { outcome.committed });
         let progress = &self.assignment.progress;
-        self.shared.record(outcome, progress, |message| self.is_for_handler(message));
+        self.shared.record(outcome, progress, self.is_excused, |message| self.is_for_handler(message));
         progress.set_paused(self.engine.pause_reason().map(|reason| readable(reason.as_bytes())));
     }
 }

@@ -27,7 +27,7 @@ struct Feed {
     is_greeted: bool,
     /// Whether a RECEIVE has returned, with or without messages.
     has_received: bool,
-    /// Whether the handler has had the messages that `feed.restart_after` allows.
+    /// Whether the handler is due to be replaced.
     is_used_up: bool,
     /// Why the feed cannot go on, if it cannot.
     broken: Option<Breakdown>,

@@ -25,13 +25,14 @@ mod records;
 #[cfg(test)]
 pub(super) mod samples;
 mod spool;
+mod wear;
 
 // The command line uses the same message format.
 pub(crate) use body::{AnsweredBody, BodyFields, Content, Decoding};
 pub(crate) use breakdown::Exit;
 pub(crate) use envelope_headers::HeaderValues;
 pub(crate) use header::{Header, rfc3339};
-pub(super) use records::log_broker_error;
+pub(super) use records::{is_excused, log_broker_error};
 
 use crate::activator::config::{ConnectionString, DeadLetter, FeedSettings};
 use crate::activator::launch::LaunchId;
@@ -151,7 +152,7 @@ pub(crate) struct Assignment {
 /// How a feed ended.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Ending {
-    /// The feed was idle or was stopped, the handler has reached `feed.restart_after`, or it has exited with 0.
+    /// The feed was idle or was stopped, the handler is due to be replaced (`wear.rs`), or it has exited with 0.
     /// The end of its input asks it to exit.
     Finished {
         /// Whether it may have left messages, for which the server sends no further notification.

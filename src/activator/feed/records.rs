@@ -4,7 +4,7 @@
 use super::FeedResources;
 use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::text::lines::readable;
-use crate::client::engine::{DeliveryRef, Outcome};
+use crate::client::engine::{DeliveryRef, FailedAttempt, FailureKind, Outcome, Presumption};
 use crate::client::{Message, MessageKind};
 
 impl FeedResources {
@@ -29,11 +29,13 @@ impl FeedResources {
         self.deliveries.failures(message)
     }
 
-    /// Records the outcome of a batch. `is_delivered` says which messages count as handled.
+    /// Records the outcome of a batch. `is_delivered` says which messages count as handled, and `is_excused` holds
+    /// the result of [`is_excused`] for the last attempt.
     pub(crate) fn record(
         &self,
         outcome: &Outcome<'_>,
         progress: &FeedProgress,
+        is_excused: bool,
         is_delivered: impl Fn(&Message) -> bool,
     ) {
         let (committed, handled) =
@@ -46,6 +48,9 @@ impl FeedResources {
         }
         let handled = outcome.messages[..handled].iter().filter(|message| is_delivered(message)).count();
         progress.handled(handled as u64);
+        if let Some(failed) = failed.filter(|_| !is_excused) {
+            progress.failed(failed.message.key(), failed.reason);
+        }
         if failed.is_some_and(|failed| failed.is_retried) {
             progress.retried();
         }
@@ -58,6 +63,14 @@ impl FeedResources {
             progress.set_blocked(None);
         }
     }
+}
+
+/// Whether an attempt says nothing against the handler, which has rejected or postponed the message or has not had it.
+pub(crate) fn is_excused(attempt: &FailedAttempt) -> bool {
+    matches!(
+        (attempt.kind, attempt.presumption),
+        (FailureKind::NotNow | FailureKind::Refused, _) | (FailureKind::RetryAfter(_), Presumption::None)
+    )
 }
 
 /// Logs a message that no handler gets, if it is an Error message.

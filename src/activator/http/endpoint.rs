@@ -1,4 +1,4 @@
-//! Sends requests to one endpoint, with limits on their number, their time and the size of their responses.
+//! Sends requests to one endpoint, with limits on their time and the size of their responses.
 
 use super::request::Outgoing;
 use super::response::{DECISION, Response, Verdict};
@@ -9,10 +9,11 @@ use crate::activator::text::errors::chain;
 use http_body_util::BodyExt;
 use hyper::StatusCode;
 use hyper::body::{Body, Incoming};
+use hyper_util::client::legacy::connect::{CaptureConnection, capture_connection};
 use std::error::Error;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
-use tokio::sync::{Notify, OnceCell, Semaphore, SemaphorePermit};
+use tokio::sync::{Notify, OnceCell};
 use tokio::time::timeout_at;
 
 /// A body that is not a reply is read up to this size and for this long, so that its connection can be used again.
@@ -24,32 +25,19 @@ pub(super) struct Endpoint {
     pub(super) settings: HttpSettings,
     /// Created for the first request. If that fails, the next request tries again.
     client: OnceCell<HttpClient>,
-    slots: Semaphore,
     /// The end of the wait that `Retry-After` has asked for.
     closed_until: Mutex<Option<Instant>>,
     reopened: Notify,
 }
 
 impl Endpoint {
-    pub(super) fn new(settings: HttpSettings, most_requests: u32) -> Self {
-        let slots = Semaphore::new(most_requests as usize);
-        Self {
-            settings,
-            client: OnceCell::new(),
-            slots,
-            closed_until: Mutex::default(),
-            reopened: Notify::new(),
-        }
+    pub(super) fn new(settings: HttpSettings) -> Self {
+        Self { settings, client: OnceCell::new(), closed_until: Mutex::default(), reopened: Notify::new() }
     }
 
     /// The end of the wait that the endpoint has asked for. It may have passed.
     pub(super) fn requested_wait(&self) -> MutexGuard<'_, Option<Instant>> {
         self.closed_until.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-
-    /// Waits until fewer than `max` requests are in flight.
-    pub(super) async fn slot(&self) -> SemaphorePermit<'_> {
-        self.slots.acquire().await.expect("the semaphore is never closed")
     }
 
     /// Whether the endpoint has asked for no requests at this time.
@@ -79,8 +67,8 @@ impl Endpoint {
     pub(super) async fn post(&self, outgoing: Outgoing<'_>) -> (Option<StatusCode>, Verdict) {
         let HttpSettings { url, authorities, timeout, .. } = &self.settings;
         let down = |reason| Verdict::Down { reason, retry_after: None };
-        // Connecting fails before the request times out, so that the two can be distinguished.
-        let new_client = async || http_client::for_url(url, authorities, *timeout / 2);
+        let connect_timeout = self.settings.connect_timeout();
+        let new_client = async || http_client::for_url(url, authorities, connect_timeout);
         let client = match self.client.get_or_try_init(new_client).await {
             Ok(client) => client,
             Err(error) => {
@@ -91,9 +79,17 @@ impl Endpoint {
             }
         };
         let timestamp = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| since.as_secs());
-        let request = outgoing.into_request(&self.settings, timestamp);
+        let mut request = outgoing.into_request(&self.settings, timestamp);
         let deadline = Instant::now() + *timeout;
-        let verdict = match timeout_at(deadline.into(), client.request(request)).await {
+        let connection = capture_connection(&mut request);
+        let sent = tokio::select! {
+            biased;
+            sent = timeout_at(deadline.into(), client.request(request)) => sent,
+            () = not_connected(connection, connect_timeout) => {
+                return (None, down(format!("{CANNOT_CONNECT}: no connection within {connect_timeout:?}")));
+            }
+        };
+        let verdict = match sent {
             Ok(Ok(response)) => return (Some(response.status()), self.read(response, deadline).await),
             Ok(Err(error)) => {
                 let cause = http_client::explain(error.source().unwrap_or(&error), "http.ca");
@@ -141,6 +137,14 @@ impl Endpoint {
     fn timed_out(&self) -> Verdict {
         let timeout = write_duration(self.settings.timeout);
         Verdict::NoResponse(format!("the request timed out after {timeout} (http.timeout)"))
+    }
+}
+
+/// Completes only if a request has no connection after `limit`. The client's own limit does not cover the TLS handshake.
+async fn not_connected(mut connection: CaptureConnection, limit: Duration) {
+    let connected = async { connection.wait_for_connection_metadata().await.is_some() };
+    if tokio::time::timeout(limit, connected).await.is_ok() {
+        std::future::pending::<()>().await;
     }
 }
 

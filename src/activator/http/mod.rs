@@ -5,7 +5,7 @@
 //!
 //! - This file starts and stops a run of each application, as the supervisor directs.
 //! - `run.rs` finds the queue and starts its readers (`reader.rs`), and `poster.rs` is their consumer. `pools.rs` has
-//!   the connections that runs share.
+//!   the connections that runs share, and `slots.rs` their limit of requests.
 //! - `request.rs` turns a message into a request, `endpoint.rs` sends it, and `response.rs` interprets the result.
 //!   Both read `Content-Type` with `media_type.rs`.
 //!
@@ -19,6 +19,7 @@ mod reader;
 mod request;
 mod response;
 mod run;
+mod slots;
 
 use crate::activator::config::{Application, Config, ConnectionString};
 use crate::activator::feed::FeedResources;
@@ -26,6 +27,7 @@ use crate::activator::inbox::EventSender;
 use crate::activator::monitoring::status::Board;
 use pools::Pools;
 use run::Run;
+use slots::InFlight;
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 use tokio::task::JoinSet;
@@ -38,6 +40,8 @@ struct Resources {
     events: EventSender,
     board: Board,
     pools: Pools,
+    /// The daemon is shutting down, so running jobs have only `stop_grace` left.
+    shutdown: CancellationToken,
 }
 
 /// The signals of one run.
@@ -59,6 +63,7 @@ struct Latest {
     signals: Signals,
     is_wanted: bool,
     run: Weak<Run>,
+    in_flight: InFlight,
 }
 
 /// The applications of kind `http`. Dropping it ends them at once, and their open batches are rolled back.
@@ -73,12 +78,12 @@ pub(crate) struct HttpApps {
 
 impl HttpApps {
     pub(crate) fn new(records: Arc<FeedResources>, events: EventSender, board: Board) -> Self {
-        let resources = Resources { records, events, board, pools: Pools::default() };
+        let resources =
+            Resources { records, events, board, pools: Pools::default(), shutdown: CancellationToken::new() };
         Self { resources, latest: HashMap::new(), cancel: CancellationToken::new(), tasks: JoinSet::new() }
     }
 
-    /// Runs these applications and stops all others. An application whose settings have changed restarts when its
-    /// requests in flight have finished.
+    /// Runs these applications and stops all others. An application whose settings have changed gets a new run.
     pub(crate) fn run_only<'a>(&mut self, apps: impl Iterator<Item = &'a Arc<Application>>, config: &Config) {
         let apps: HashMap<&str, _> = apps.map(|app| (app.name.as_str(), app)).collect();
         let connections = || config.notifications.iter().filter(|it| it.enabled).map(|it| &it.connection);
@@ -87,6 +92,7 @@ impl HttpApps {
             if !is_same || !connections().eq(&latest.connections) {
                 latest.is_wanted = false;
                 latest.signals.stop.cancel();
+                self.resources.board.set_retry_after(name, None);
             }
         }
         for (name, app) in apps {
@@ -104,6 +110,11 @@ impl HttpApps {
         }
     }
 
+    /// Limits the jobs that are still running to `stop_grace`.
+    pub(crate) fn begin_shutdown(&self) {
+        self.resources.shutdown.cancel();
+    }
+
     /// Stops all applications without waiting for their responses.
     pub(crate) fn cancel_requests(&mut self) {
         self.latest.values().for_each(|latest| latest.signals.stop.cancel());
@@ -117,17 +128,22 @@ impl HttpApps {
 
     fn start(&mut self, app: &Arc<Application>, connections: Vec<ConnectionString>) {
         let signals = Signals { cancel: self.cancel.child_token(), ..Signals::default() };
-        let Some(run) = Run::new(app, self.resources.clone(), signals.clone()).map(Arc::new) else { return };
+        let in_flight = self.latest.get(&app.name).map(|latest| latest.in_flight.clone()).unwrap_or_default();
+        let run = Run::new(app, self.resources.clone(), signals.clone(), in_flight.clone());
+        let Some(run) = run.map(Arc::new) else { return };
         let latest = Latest {
             app: Arc::clone(app),
             connections: connections.clone(),
             signals,
             is_wanted: true,
             run: Arc::downgrade(&run),
+            in_flight,
         };
-        let previous = self.latest.insert(app.name.clone(), latest).map(|previous| previous.signals.ended);
+        // Ordered requests end within `stop_grace`, and their new run waits for that. A job can take much longer.
+        let previous = self.latest.insert(app.name.clone(), latest);
+        let previous = previous.filter(|previous| !previous.app.kind.runs_jobs() && !app.kind.runs_jobs());
+        let previous = previous.map(|previous| previous.signals.ended);
         self.tasks.spawn(async move {
-            // Two runs together could exceed `max`.
             if let Some(ended) = previous {
                 ended.cancelled().await;
             }

@@ -3,7 +3,7 @@
 use super::request::Outgoing;
 use super::response::{Response, Verdict};
 use super::run::{Run, Source};
-use crate::activator::feed::{Content, log_broker_error};
+use crate::activator::feed::{Content, is_excused, log_broker_error};
 use crate::client::conversation::guard::EndRule;
 use crate::client::engine::{Consumer, DeliveryRef, FailedAttempt, FailureKind, Outcome, Presumption};
 use crate::client::{Backoff, END_OF_STREAM, Message, OutgoingMessage, random_fraction};
@@ -14,15 +14,21 @@ const WHILE_DOWN: Backoff = Backoff::new(Duration::from_millis(250), Duration::f
 
 /// Handles one batch.
 pub(super) struct Poster<'a> {
-    pub(super) run: &'a Run,
-    pub(super) source: &'a Source,
+    run: &'a Run,
+    source: &'a Source,
+    /// Whether the last message was rejected, postponed or not posted, which is no failure of the endpoint.
+    is_excused: bool,
 }
 
-impl Poster<'_> {
+impl<'a> Poster<'a> {
+    pub(super) fn new(run: &'a Run, source: &'a Source) -> Self {
+        Self { run, source, is_excused: false }
+    }
+
     async fn post(&self, delivery: &DeliveryRef<'_>) -> Result<(), FailedAttempt> {
         let (run, message, progress) = (self.run, delivery.message, &self.source.progress);
         let not_now = || FailedAttempt::new(FailureKind::NotNow, "the request was not completed");
-        let _slot = run.signals.stop.run_until_cancelled(run.endpoint.slot()).await.ok_or_else(not_now)?;
+        let _slot = run.signals.stop.run_until_cancelled(run.slots.take()).await.ok_or_else(not_now)?;
         if run.endpoint.is_closed() {
             return Err(not_now());
         }
@@ -87,7 +93,9 @@ impl Consumer for Poster<'_> {
     async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
         let message = delivery.message;
         if is_posted(message) {
-            return self.post(delivery).await;
+            let posted = self.post(delivery).await;
+            self.is_excused = posted.as_ref().is_err_and(is_excused);
+            return posted;
         }
         log_broker_error(&self.run.app.name, message);
         if message.is_user_message() {
@@ -101,7 +109,7 @@ impl Consumer for Poster<'_> {
     }
 
     async fn settled(&mut self, outcome: &Outcome<'_>) {
-        self.run.resources.records.record(outcome, &self.source.progress, is_posted);
+        self.run.resources.records.record(outcome, &self.source.progress, self.is_excused, is_posted);
     }
 }
 

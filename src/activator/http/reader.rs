@@ -20,8 +20,9 @@ struct HttpReader<'a> {
 }
 
 /// Runs one reader until the run stops. Unless it is the first, it opens only while another one is busy.
-pub(super) async fn keep_reading(run: Arc<Run>, source: Source, is_first: bool) {
-    let (stop, mut busy) = (&run.signals.stop, source.busy.subscribe());
+pub(super) async fn keep_reading(run: Arc<Run>, source: Source, number: u32) {
+    let (stop, mut busy, is_first) = (&run.signals.stop, source.busy.subscribe(), number == 0);
+    stop.run_until_cancelled(run.slots.until_room_for(number)).await;
     while stop.run_until_cancelled(async { busy.wait_for(|busy| is_first || *busy > 0).await.is_ok() }).await
         == Some(true)
     {
@@ -63,7 +64,7 @@ impl<R: Reading> Host<R> for HttpReader<'_> {
         let Self { run, source, .. } = *self;
         let _busy = source.progress.busy();
         source.busy.send_modify(|busy| *busy += 1);
-        let processed = reader.process(work, &mut Poster { run, source }).await;
+        let processed = reader.process(work, &mut Poster::new(run, source)).await;
         source.busy.send_modify(|busy| *busy -= 1);
         processed
     }

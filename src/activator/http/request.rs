@@ -194,7 +194,7 @@ mod tests {
     use crate::client::Body;
 
     fn headers(message: &Message) -> HeaderMap {
-        let settings = HttpSettings::new("http://127.0.0.1/".parse().unwrap());
+        let settings = HttpSettings::new("http://127.0.0.1/".parse().unwrap(), false);
         let settings = HttpSettings { format: HttpFormat::CloudEvents, ..settings };
         let content = Content::of(&message.body, Decoding::Detect);
         Outgoing::new(message, &content, 1).into_request(&settings, 0).into_parts().0.headers

@@ -8,6 +8,7 @@
 use super::endpoint::Endpoint;
 use super::pools::Pool;
 use super::reader::keep_reading;
+use super::slots::{InFlight, Slots};
 use super::{Resources, Signals};
 use crate::activator::config::{Application, ConnectionString, FeedSettings};
 use crate::activator::feed::{UNREACHABLE, engine_settings};
@@ -40,6 +41,7 @@ pub(super) struct Run {
     pub(super) app: Arc<Application>,
     pub(super) settings: FeedSettings,
     pub(super) endpoint: Endpoint,
+    pub(super) slots: Slots,
     pub(super) resources: Resources,
     pub(super) signals: Signals,
     /// The server name and broker of each queue that is read. Several connection strings can lead to the same one.
@@ -67,15 +69,26 @@ enum Lookup {
 
 impl Run {
     /// Returns `None` for an application of another kind.
-    pub(super) fn new(app: &Arc<Application>, resources: Resources, signals: Signals) -> Option<Self> {
-        let (settings, endpoint) =
-            (app.kind.feed()?.clone(), Endpoint::new(app.kind.http()?.clone(), app.max));
-        Some(Self { app: Arc::clone(app), settings, endpoint, resources, signals, sources: Mutex::default() })
+    pub(super) fn new(
+        app: &Arc<Application>,
+        resources: Resources,
+        signals: Signals,
+        in_flight: InFlight,
+    ) -> Option<Self> {
+        Some(Self {
+            app: Arc::clone(app),
+            settings: app.kind.feed()?.clone(),
+            endpoint: Endpoint::new(app.kind.http()?.clone()),
+            slots: Slots::new(app.max, in_flight),
+            resources,
+            signals,
+            sources: Mutex::default(),
+        })
     }
 
-    /// Delivers until it is stopped. Requests in flight then have `stop_grace` to finish.
+    /// Delivers until it is stopped, and then waits for the requests in flight.
     pub(super) async fn deliver(self: Arc<Self>, connections: Vec<ConnectionString>) {
-        let Signals { stop, cancel, ended } = &self.signals;
+        let Signals { stop, ended, .. } = &self.signals;
         let _ended = ended.drop_guard_ref();
         let (app, board) = (&self.app.name, &self.resources.board);
         let (mut servers, mut followed, is_only) = (JoinSet::new(), Vec::new(), connections.len() == 1);
@@ -86,18 +99,28 @@ impl Run {
             followed.push(id);
             servers.spawn(Arc::clone(&self).serve(connection, progress, is_only));
         }
-        let overdue = async {
-            stop.cancelled().await;
-            let _ = tokio::time::timeout(self.app.stop_grace, cancel.cancelled()).await;
-            cancel.cancel();
-            tokio::time::sleep(RETURNING).await;
-        };
         tokio::select! {
             () = async { while servers.join_next().await.is_some() {} } => {}
-            () = overdue => tracing::warn!(target: "activator", app, "the readers of {app} did not stop and are abandoned"),
+            () = self.overdue() => tracing::warn!(target: "activator", app, "the readers of {app} did not stop and are abandoned"),
         }
         followed.into_iter().for_each(|id| board.unfollow(app, id));
-        self.end_retry_after();
+    }
+
+    /// Cancels the requests that outlast a stop, and completes when their readers should have ended too.
+    async fn overdue(&self) {
+        let Signals { stop, cancel, .. } = &self.signals;
+        stop.cancelled().await;
+        let grace = async {
+            // A job holds no transaction and blocks nothing, so only a shutdown cuts it short.
+            if self.app.kind.runs_jobs() {
+                let shutdown = self.resources.shutdown.cancelled();
+                let _ = tokio::time::timeout(self.endpoint.settings.timeout, shutdown).await;
+            }
+            tokio::time::sleep(self.app.stop_grace).await;
+        };
+        cancel.run_until_cancelled(grace).await;
+        cancel.cancel();
+        tokio::time::sleep(RETURNING).await;
     }
 
     /// Holds all requests until this time, as `Retry-After` has asked, and shows the wait in the status.
@@ -105,7 +128,12 @@ impl Run {
         // Under the lock, so that an older state cannot overwrite a newer one.
         let mut wait = self.endpoint.requested_wait();
         *wait = until.max(*wait);
-        self.resources.board.set_retry_after(&self.app.name, wait.filter(|until| *until > Instant::now()));
+        // The status belongs to the next run once this one is stopped.
+        if !self.signals.stop.is_cancelled() {
+            self.resources
+                .board
+                .set_retry_after(&self.app.name, wait.filter(|until| *until > Instant::now()));
+        }
     }
 
     pub(super) fn end_retry_after(&self) {
@@ -157,7 +185,7 @@ impl Run {
         source.progress.attach_engine(&source.engine);
         for number in 0..self.app.max {
             let (run, source, app) = (Arc::clone(&self), source.clone(), app.clone());
-            let begin = move || keep_reading(Arc::clone(&run), source.clone(), number == 0);
+            let begin = move || keep_reading(Arc::clone(&run), source.clone(), number);
             let log = move |error: &JoinError| {
                 tracing::error!(target: "activator", app, "a reader of {app} failed with an internal error; restarting it: {error}");
             };

@@ -127,3 +127,15 @@ fn a_backlog_starts_handlers_within_max_the_rate_a_pause_and_the_backoff() {
     bench.crash(launch);
     assert_eq!(bench.backlog(2), 0);
 }
+
+#[test]
+fn a_lower_max_and_disabling_stop_the_surplus_feeds_including_one_that_is_starting() {
+    let mut bench = Bench::new(&[FEED]);
+    (0..3).for_each(|_| drop(bench.notify_and_run("q0")));
+    let starting = orders(&bench.notify("q0"))[0].launch;
+    let reload = |keys: &str| Event::Reconfigured { config: config(&[&format!("kind = \"feed\"\n{keys}")]) };
+    assert_eq!(stopped(&bench.handle(reload("max = 2"))), 1);
+    assert_eq!(stopped(&bench.handle(Event::Launched { launch: starting, pid: 100 })), 1);
+    assert_eq!(stopped(&bench.handle(reload("max = 2\nenabled = false"))), 2);
+    assert_eq!(bench.supervisor.wake_at(), None);
+}

@@ -6,7 +6,7 @@
 use super::event::{Action, Event};
 use super::process_record::ProcessRecord;
 use super::record::Record;
-use super::state::{EndReason, Phase};
+use super::state::{EndReason, Launch, Phase};
 use super::{Stage, Supervisor};
 use crate::activator::launch::{LaunchId, Source, Target};
 use std::time::Instant;
@@ -22,6 +22,8 @@ pub(crate) enum FeedEvent {
     Backlog { listener: usize, target: Target, wanted: u32 },
     /// `activator restart`.
     Restart { app: String },
+    /// `activator restart` has found a handler that hangs, and so will not finish its message.
+    RestartHanging { launch: LaunchId },
 }
 
 /// Any event that the supervisor handles.
@@ -64,6 +66,9 @@ impl Supervisor {
                 self.grow(Source { listener, target }, wanted, now, &mut actions);
             }
             FeedEvent::Restart { app } => self.restart(&app, now, &mut actions),
+            FeedEvent::RestartHanging { launch } => {
+                self.unfit(launch, "it hangs, and a restart was requested".to_owned(), now, &mut actions);
+            }
         }
         actions
     }
@@ -106,6 +111,20 @@ impl Supervisor {
                 launch.needs_successor = true;
                 self.stop_feed(id, out);
             }
+        }
+    }
+
+    /// Stops the feeds above `max`, or all feeds of a disabled application. A busy feed would never exit by itself.
+    pub(super) fn stop_surplus_feeds(&mut self, index: usize, out: &mut Vec<Action>) {
+        let state = &self.apps[index];
+        let allowed = if state.app.enabled { state.slots.max() } else { 0 };
+        let takes_messages = |launch: &Launch| {
+            launch.is_fed && launch.ending.is_none() && matches!(launch.phase, Phase::Running { .. })
+        };
+        let feeds = self.launches.iter().filter(|(_, launch)| launch.app == index && takes_messages(launch));
+        let surplus: Vec<LaunchId> = feeds.map(|(id, _)| *id).skip(allowed as usize).collect();
+        for id in surplus {
+            self.stop_feed(id, out);
         }
     }
 

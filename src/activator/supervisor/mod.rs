@@ -240,6 +240,7 @@ impl Supervisor {
             let command_line = std::iter::once(program).chain(masking::masked(order.arguments())).collect();
             let started = Launch {
                 app: index,
+                listener: Some(listener),
                 permit,
                 command_line,
                 phase: Phase::Starting,
@@ -303,6 +304,9 @@ impl Supervisor {
             || self.launches[&id].needs_successor
         {
             self.stop_feed(id, out);
+        } else if self.launches[&id].is_fed {
+            // A reload may have come while it was starting.
+            self.stop_surplus_feeds(index, out);
         }
     }
 

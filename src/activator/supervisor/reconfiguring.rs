@@ -5,7 +5,7 @@
 use super::event::Action;
 use super::record::Record;
 use super::routing::Routes;
-use super::state::{AppState, EndReason};
+use super::state::{AppState, EndReason, Launch};
 use super::{Stage, Supervisor};
 use crate::activator::config::diff::{Change, Plan, plan};
 use crate::activator::config::{Application, Config};
@@ -51,6 +51,7 @@ impl Supervisor {
             }
             Change::ServiceStopped { listener, .. } => {
                 out.push(Action::StopListening { listener });
+                self.drop_connection(|launch, _| launch.is_fed && launch.listener == Some(listener), out);
                 self.leave_listener(listener, out);
             }
             Change::AppRemoved { app } => self.retire(&app, now, out),
@@ -67,6 +68,9 @@ impl Supervisor {
             | Change::AppChanged { app, .. } => {
                 self.renew(&app);
                 self.hand_over_to_http(&app, out);
+                if let Some(index) = self.named(&app) {
+                    self.stop_surplus_feeds(index, out);
+                }
             }
             // The tasks that poll the queues pick these changes up by themselves.
             Change::AppReenabling { .. } | Change::AppHang { .. } | Change::NeedsRestart { .. } => {}
@@ -81,8 +85,17 @@ impl Supervisor {
     fn use_new_connection(&mut self, listener: usize, out: &mut Vec<Action>) {
         let uses_it = |state: &AppState| state.last.as_ref().is_none_or(|last| last.listener == listener);
         self.apps.iter_mut().filter(|state| uses_it(state)).for_each(|state| state.policy.forgive());
+        self.drop_connection(
+            |launch, state| launch.listener.map_or(uses_it(state), |own| own == listener),
+            out,
+        );
+    }
+
+    /// Marks the launches that have a connection string which no longer applies, and replaces their feeds.
+    fn drop_connection(&mut self, has_it: impl Fn(&Launch, &AppState) -> bool, out: &mut Vec<Action>) {
         for id in self.ids_of_launches() {
-            if let Some(launch) = self.launches.get_mut(&id).filter(|launch| uses_it(&self.apps[launch.app]))
+            if let Some(launch) =
+                self.launches.get_mut(&id).filter(|launch| has_it(launch, &self.apps[launch.app]))
             {
                 launch.has_old_connection = true;
                 launch.needs_successor |= launch.is_fed;
@@ -144,7 +157,7 @@ impl Supervisor {
         let Some(index) = self.named(app) else { return };
         self.forget_notifications(app, out);
         self.apps[index].is_retired = true;
-        let of_app = |(id, launch): (&LaunchId, &super::Launch)| (launch.app == index).then_some(*id);
+        let of_app = |(id, launch): (&LaunchId, &Launch)| (launch.app == index).then_some(*id);
         let launches: Vec<LaunchId> = self.launches.iter().filter_map(of_app).collect();
         for launch in launches {
             self.end_retired(launch, now, out);

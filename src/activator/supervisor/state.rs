@@ -31,6 +31,8 @@ pub(super) struct AppState {
 /// One launch, from the order until its end.
 pub(super) struct Launch {
     pub(super) app: usize,
+    /// The notification service whose connection it has; `None` for an adopted process.
+    pub(super) listener: Option<usize>,
     pub(super) permit: LaunchPermit,
     /// Without secrets, for the log.
     pub(super) command_line: Vec<String>,

@@ -36,6 +36,7 @@ impl Supervisor {
             deadline,
             ending: None,
             is_fed: false,
+            listener: None,
             has_old_connection: false,
             has_read_a_message: false,
             needs_successor: false,

@@ -15,7 +15,8 @@ pub(super) async fn check_endpoints(config: &Config) -> Vec<LiveFinding> {
 
 async fn check(app: &Application) -> Option<LiveFinding> {
     let http = app.kind.http()?;
-    let reason = http_client::try_connecting(&http.url, &http.authorities, http.timeout / 2).await.err()?;
+    let reason =
+        http_client::try_connecting(&http.url, &http.authorities, http.connect_timeout()).await.err()?;
     Some(LiveFinding {
         severity: Severity::Fault,
         subject: app.name.clone(),

@@ -276,11 +276,8 @@ impl Check<'_> {
     }
 
     async fn jobs(&mut self, broker: &Broker, app: &Application) -> client::Result<()> {
-        if app.on.schema.eq_ignore_ascii_case(client::WATCH_SCHEMA) {
-            let text =
-                format!("jobs run in no order, but the changes in {} need the order of their rows", app.on);
-            let cure = "remove `jobs = true`, unless the handler does not depend on the order".to_owned();
-            self.add(Severity::Warning, &app.name, Found { id: "jobs-on-watch", text, cure });
+        if let Some(found) = findings::jobs_on_watch(app) {
+            self.add(Severity::Warning, &app.name, found);
         }
         match client::verify_tables(broker.sessions(), &client::JOB_TABLES).await {
             Err(error) if error.kind() == ErrorKind::ObjectMissing => {

@@ -46,7 +46,7 @@ pub(super) enum Command {
     #[command(after_help = "Example:\n  ssbroker activator resume orders --config activator.toml")]
     Resume(daemon::OptionalAppArguments),
     /// Replace the feed-mode handlers of one application or all, each after its message in flight, so that new handler
-    /// code takes effect
+    /// code takes effect; a handler that hangs is killed
     #[command(after_help = "Example:\n  ssbroker activator restart orders --config activator.toml")]
     Restart(daemon::OptionalAppArguments),
     /// Reload the configuration

@@ -1,10 +1,13 @@
 //! Feeds with `jobs = true`.
 
+use ssbroker::activator::control::Request;
+use ssbroker::activator::launch::Outcome;
 use ssbroker::client::Table;
 
 use super::faults::{fed, handler};
 use super::stage::{QUICK, Stage};
-use crate::activator::site::{until, warning};
+use crate::activator::daemon::{Daemon, NO_RELAUNCH, outcomes};
+use crate::activator::site::{order, until, warning};
 
 const JOBS: &str = "SELECT COUNT(*) AS n FROM ssbroker.work_items";
 
@@ -59,5 +62,81 @@ async fn a_waiting_job_keeps_no_handler_is_reported_after_an_hour_and_launches_o
     change("due = stored").await;
     stage.until(JOBS, 0).await;
     assert_eq!(fed(&stage), ["bad 1", "bad 10"]);
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_restart_replaces_a_handler_that_hangs_and_counts_no_attempt() {
+    let stage = stage_with(&["bad"]).await;
+    let hangs_once = handler("time.sleep(600) if m['attempt'] == 1 else say(id=i, done=True)");
+    let keys = "jobs = true\nstop_grace = \"1ms\"\nhang.after = \"1s\"\nfeed.attempts = 1";
+    let (daemon, state) = (stage.python(&hangs_once, keys), stage.file("state"));
+    crate::support::until("the first attempt", || !fed(&stage).is_empty()).await;
+    assert!(warning(&state, "fed", "handler-hangs").await.cure.contains("activator restart"));
+    assert!(order(&state, Request::Restart { app: None }).await.contains("killing 1 hanging handler"));
+    stage.until(JOBS, 0).await;
+    assert_eq!((fed(&stage).len(), stage.dead_letters().await.len()), (2, 0));
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_process_that_keeps_failing_is_replaced_in_both_modes() {
+    for jobs in [true, false] {
+        let stage = stage_with(&["bad"; 3]).await;
+        let works_once =
+            handler("n += 1; say(id=i, done=True) if n == 1 else say(id=i, fail='out of memory')");
+        let keys = format!(
+            "{NO_RELAUNCH}\njobs = {jobs}\nfeed = {{ attempts = 20, retry = \"1ms\", idle = \"1h\" }}"
+        );
+        let daemon = stage.python(&format!("n = 0{works_once}"), &keys);
+        until(&stage.file("state"), "fed", |app| (app.handled == Some(3)).then_some(())).await;
+        assert_eq!(fed(&stage).len(), 3 + 2 * 5, "jobs = {jobs}");
+        assert_eq!(outcomes(&daemon.stop().await), [Outcome::Code(0); 3]);
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn during_an_outage_the_replacement_is_kept() {
+    let stage = stage_with(&["bad"; 30]).await;
+    let daemon = stage.python(&handler("say(id=i, fail='down')"), "jobs = true\nfeed.retry = \"1h\"");
+    stage.until(&format!("{JOBS} WHERE attempts = 1"), 30).await;
+    let app = until(&stage.file("state"), "fed", |app| Some(app.clone())).await;
+    assert_eq!((app.launches, app.failures, fed(&stage).len()), (2, 0, 30));
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_lower_max_and_disabling_stop_busy_feeds_after_their_message() {
+    let stage = stage_with(&["bad"; 6]).await;
+    let [program, log] = ["handler.py", "log"].map(|name| stage.file(name).display().to_string());
+    let waits = "while not os.path.exists(log + '.go'): time.sleep(0.01)\n        say(id=i, done=True)";
+    std::fs::write(&program, handler(waits)).unwrap();
+    let configure = |keys: &str| {
+        let keys = format!("jobs = true\nstop_grace = \"5s\"\nfeed.idle = \"1h\"\n{keys}");
+        std::fs::write(
+            stage.file("new.toml"),
+            stage.configuration("python3", &[&program, &stage.objects.reply, &log], &keys),
+        )
+        .unwrap();
+        std::fs::rename(stage.file("new.toml"), stage.file("activator.toml")).unwrap();
+    };
+    configure("min = 3\nmax = 3");
+    let (daemon, reload) = Daemon::of_file(&stage.file("activator.toml"));
+    crate::support::until("three busy handlers", || fed(&stage).len() == 3).await;
+
+    configure("max = 1");
+    reload.reload().await;
+    std::fs::write(stage.file("log.go"), "").unwrap();
+    assert_eq!(daemon.outcomes(2).await, [Outcome::Code(0); 2]);
+    until(&stage.file("state"), "fed", |app| (app.handled == Some(6) && app.running == 1).then_some(()))
+        .await;
+
+    configure("max = 1\nenabled = false");
+    reload.reload().await;
+    daemon.outcomes(3).await;
+    stage.send("good").await;
+    configure("max = 1");
+    stage.replies(1).await;
+    assert_eq!(fed(&stage).len(), 7);
     daemon.stop().await;
 }

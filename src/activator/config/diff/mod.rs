@@ -57,10 +57,12 @@ pub enum Change {
     AppEnabled {
         /// Its name.
         app: String,
-        /// Whether it is enabled now. Running handlers of a disabled application continue until they exit.
+        /// Whether it is enabled now. The feeds of a disabled application stop after their message in flight, and
+        /// other handlers continue until they exit.
         enabled: bool,
     },
-    /// An application has new concurrency limits. Handlers above a lower `max` continue until they exit.
+    /// An application has new concurrency limits. Feeds above a lower `max` stop after their message in flight, and
+    /// other handlers continue until they exit.
     AppResized {
         /// Its name.
         app: String,
@@ -153,7 +155,10 @@ impl fmt::Display for Change {
             }
             Self::AppEnabled { app, enabled: true } => write!(f, "application {app} is enabled"),
             Self::AppEnabled { app, enabled: false } => {
-                write!(f, "application {app} is disabled; its running handlers continue")
+                write!(
+                    f,
+                    "application {app} is disabled; a feed stops after its message in flight, and other handlers continue"
+                )
             }
             Self::AppResized { app, from, to } => write!(
                 f,

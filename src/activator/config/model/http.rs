@@ -7,6 +7,10 @@ use rustls::pki_types::CertificateDer;
 use std::fmt;
 use std::time::Duration;
 
+const DEFAULT_TIMEOUT: Duration = Duration::from_secs(15);
+/// A job holds no transaction while it runs, so it may take longer.
+const DEFAULT_JOB_TIMEOUT: Duration = Duration::from_secs(10 * 60);
+
 /// The endpoint of an application of kind `http`; `[app.http]` in `activator.toml`.
 ///
 /// The URL, the headers and the signing keys are secrets, so `Debug` does not show them.
@@ -22,7 +26,7 @@ pub struct HttpSettings {
     pub(crate) authorities: Vec<CertificateDer<'static>>,
     /// The form of a request. Default [`HttpFormat::Body`].
     pub format: HttpFormat,
-    /// The longest time for one request, including its response. Default 15 s.
+    /// The longest time for one request, including its response. Default 15 s, and 10 min for jobs.
     pub timeout: Duration,
     /// The message type with which a response returns on the dialog. Default `None`: responses are dropped.
     pub reply: Option<MessageTypeName>,
@@ -57,18 +61,23 @@ impl HttpFormat {
 
 impl HttpSettings {
     /// The defaults for this URL.
-    pub(crate) fn new(url: Uri) -> Self {
+    pub(crate) fn new(url: Uri, runs_jobs: bool) -> Self {
         Self {
             url,
             keys: Vec::new(),
             headers: HeaderMap::new(),
             authorities: Vec::new(),
             format: HttpFormat::default(),
-            timeout: Duration::from_secs(15),
+            timeout: if runs_jobs { DEFAULT_JOB_TIMEOUT } else { DEFAULT_TIMEOUT },
             reply: None,
             max_response: 1 << 20,
             retry_schedule: Vec::new(),
         }
+    }
+
+    /// The longest time for connecting. It ends before the request times out, so that the two can be distinguished.
+    pub(crate) fn connect_timeout(&self) -> Duration {
+        self.timeout.min(DEFAULT_TIMEOUT) / 2
     }
 
     /// The default settings of a feed into this endpoint. A service returns an error by accident more often

@@ -47,6 +47,11 @@ impl Kind {
         self.feed().is_some() && self.http().is_none()
     }
 
+    /// Whether the application has `jobs = true`.
+    pub(crate) fn runs_jobs(&self) -> bool {
+        self.feed().is_some_and(|feed| feed.jobs.is_some())
+    }
+
     /// The feed settings for kinds `feed` and `http`, where the activator receives the messages.
     #[must_use]
     pub fn feed(&self) -> Option<&FeedSettings> {

@@ -30,10 +30,10 @@ const RESERVED: [&str; 8] =
 const RESERVED_PREFIXES: [&str; 2] = ["webhook-", "ssbroker-"];
 
 impl Judge<'_> {
-    pub(super) fn http(&mut self, mut raw: RawHttp) -> FeedSettings {
+    pub(super) fn http(&mut self, mut raw: RawHttp, runs_jobs: bool) -> FeedSettings {
         let url = raw.url.as_ref().and_then(|url| self.secret_value("url", url, parse_url));
         let is_plain = url.as_ref().is_some_and(|url| url.scheme_str() == Some("http"));
-        let default = HttpSettings::new(url.unwrap_or_default());
+        let default = HttpSettings::new(url.unwrap_or_default(), runs_jobs);
         if let Some(ca) = raw.ca.as_ref().filter(|_| is_plain) {
             self.report.fault(ca.line, "http.ca needs a URL that begins with https://");
         }

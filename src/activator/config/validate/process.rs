@@ -36,7 +36,7 @@ impl Judge<'_> {
             "would stop every process at once; omit it for no limit",
         );
         let jobs = self.jobs(&raw, kind);
-        let mut kind = self.kind(raw.kind, raw.feed, raw.http);
+        let mut kind = self.kind(raw.kind, raw.feed, raw.http, jobs.is_some());
         if let Kind::Feed(settings) = &mut kind {
             settings.jobs = jobs;
         }
@@ -77,6 +77,7 @@ impl Judge<'_> {
         kind: Option<Located<RawKind>>,
         feed: Option<Located<RawFeed>>,
         http: Option<Located<RawHttp>>,
+        runs_jobs: bool,
     ) -> Kind {
         let Located { value: kind, line } = kind.unwrap_or(Located { value: RawKind::Launch, line: 1 });
         if let Some(feed) = feed.as_ref().filter(|_| kind != RawKind::Feed) {
@@ -93,7 +94,7 @@ impl Judge<'_> {
             (RawKind::Launch, _) => Kind::Launch,
             (RawKind::Resident, _) => Kind::Resident,
             (RawKind::Feed, _) => Kind::Feed(self.feed(feed.map(|feed| feed.value).unwrap_or_default())),
-            (RawKind::Http, Some(http)) => Kind::Feed(self.http(http.value)),
+            (RawKind::Http, Some(http)) => Kind::Feed(self.http(http.value, runs_jobs)),
             (RawKind::Http, None) => {
                 self.report.fault(line, "kind = \"http\" needs a table [app.http] with a 'url'");
                 Kind::Launch

@@ -107,8 +107,10 @@ impl ControlServer {
                 self.known(&app).map(|()| Answer::History(self.history.last(&app, count)))
             }
             Request::Kick { app } => self.kick(app).await,
-            Request::Pause { app } => self.each(app, |app| Event::Paused { app }, "paused").await,
-            Request::Resume { app } => self.each(app, |app| Event::Resumed { app }, "resumed").await,
+            Request::Pause { app } => self.pause(app).await,
+            Request::Resume { app } => {
+                self.each(app, |app| Event::Resumed { app }, "resumed").await.map(Answer::Done)
+            }
             Request::Reload => self.reload().await,
             Request::Restart { app } => self.restart(app).await,
         };
@@ -144,12 +146,27 @@ impl ControlServer {
         }))
     }
 
+    async fn pause(&self, app: Option<String>) -> Result<Answer, String> {
+        let paused = self.each(app, |app| Event::Paused { app }, "paused").await?;
+        let of_pair = match self.board.pair_status().map(|pair| pair.role) {
+            None => "",
+            Some(PairRole::Standby) => {
+                "\nthis activator is the standby, and a takeover ends a pause that only one activator has; pause the \
+                 active one too"
+            }
+            Some(PairRole::Active) => {
+                "\nthis activator is one of a pair, and a takeover ends the pause; pause the standby too"
+            }
+        };
+        Ok(Answer::Done(paused + of_pair))
+    }
+
     async fn each(
         &self,
         app: Option<String>,
         event: impl Fn(String) -> Event,
         word: &str,
-    ) -> Result<Answer, String> {
+    ) -> Result<String, String> {
         let apps = match app {
             Some(app) => self.known(&app).map(|()| vec![app])?,
             None => self.board.app_names(),
@@ -157,7 +174,7 @@ impl ControlServer {
         for app in &apps {
             self.act(event(app.clone())).await?;
         }
-        Ok(Answer::Done(format!("{word}: {}", apps.join(", "))))
+        Ok(format!("{word}: {}", apps.join(", ")))
     }
 
     async fn restart(&self, app: Option<String>) -> Result<Answer, String> {
@@ -179,17 +196,29 @@ impl ControlServer {
         };
         let mut lines = Vec::new();
         for app in apps {
-            let line = match self.board.handlers(&app).running {
-                0 => format!("{app}: no handler is running; the next one starts with the current program"),
-                running => {
-                    format!("{app}: replacing {} after any message in flight", counted(running, "handler"))
-                }
-            };
-            tracing::info!(target: "activator", app, "restart of {line}");
-            self.act(FeedEvent::Restart { app }).await?;
-            lines.push(line);
+            lines.push(self.restart_feeds(app).await?);
         }
         Ok(Answer::Done(lines.join("\n")))
+    }
+
+    /// Returns the line that describes the restart.
+    async fn restart_feeds(&self, app: String) -> Result<String, String> {
+        let hanging = self.board.hanging_feeds(&app);
+        let mut line = match self.board.handlers(&app).running {
+            0 => format!("{app}: no handler is running; the next one starts with the current program"),
+            running => {
+                format!("{app}: replacing {} after any message in flight", counted(running, "handler"))
+            }
+        };
+        if !hanging.is_empty() {
+            line += &format!("; killing {} after stop_grace", counted(hanging.len(), "hanging handler"));
+        }
+        tracing::info!(target: "activator", app, "restart of {line}");
+        self.act(FeedEvent::Restart { app }).await?;
+        for launch in hanging {
+            self.act(FeedEvent::RestartHanging { launch }).await?;
+        }
+        Ok(line)
     }
 
     async fn reload(&self) -> Result<Answer, String> {

@@ -3,6 +3,7 @@
 //! The feeds write through their [`FeedProgress`](super::FeedProgress); status and metrics read. The totals outlive
 //! handler processes and reloads of the configuration.
 
+use super::failure_run::FailureRun;
 use super::quotes::{Audience, CANNOT_CONNECT};
 use super::view::BlockingMessage;
 use super::warnings::Found;
@@ -11,7 +12,7 @@ use crate::activator::launch::LaunchId;
 use crate::activator::text::lines::readable;
 use crate::activator::text::moments::rfc3339;
 use crate::client::engine::{Blocker, Engine, describe_pause, ways_out};
-use crate::client::{CREATE_TABLES, QueueName, counted};
+use crate::client::{CREATE_TABLES, MessageKey, QueueName, counted};
 use crate::printable::shell_word;
 use prometheus_client::metrics::histogram::Histogram;
 use std::collections::BTreeMap;
@@ -30,6 +31,9 @@ const MAX_BLOCKING: usize = 10;
 
 const NO_RESPONSE: &str = "none";
 
+/// The id of the warning that every message fails.
+pub(super) const CONSUMER_FAILING: &str = "consumer-failing";
+
 /// The totals of one application.
 #[derive(Debug, Clone)]
 pub(crate) struct FeedTotals {
@@ -37,6 +41,8 @@ pub(crate) struct FeedTotals {
     pub(crate) handled: u64,
     /// When the latest of them was committed.
     pub(crate) last_success: Option<SystemTime>,
+    /// The failures since then.
+    pub(super) failures: Option<FailureRun>,
     /// HTTP requests by the class of their status, such as `2xx`, or `none` without a response.
     pub(super) requests: BTreeMap<String, u64>,
     /// The end of the wait that the endpoint has asked for.
@@ -69,6 +75,7 @@ impl Default for FeedTotals {
         Self {
             handled: 0,
             last_success: None,
+            failures: None,
             requests: ["2xx", "3xx", "4xx", "5xx", NO_RESPONSE].map(|class| (class.to_owned(), 0)).into(),
             retry_after: None,
             engines: Vec::new(),
@@ -90,8 +97,12 @@ impl FeedTotals {
     pub(super) fn add_handled(&mut self, count: u64, now: SystemTime) {
         self.handled += count;
         if count > 0 {
-            (self.ended_paused, self.last_success) = (None, Some(now));
+            (self.ended_paused, self.failures, self.last_success) = (None, None, Some(now));
         }
+    }
+
+    pub(super) fn add_failure(&mut self, message: MessageKey, reason: &str, now: Instant) {
+        self.failures = Some(FailureRun::extended(self.failures.take(), message, printable(reason), now));
     }
 
     pub(super) fn add_request(&mut self, status: Option<u16>) {
@@ -195,7 +206,7 @@ impl FeedTotals {
         let (app, on, is_http) = (&application.name, &application.on, application.kind.http().is_some());
         let blocked: usize = self.engines().map(|engine| engine.blocked_conversations()).sum();
         let is_down = is_http && reason.starts_with(CANNOT_CONNECT);
-        if application.kind.feed().is_some_and(|feed| feed.jobs.is_some()) {
+        if application.kind.runs_jobs() {
             let state = if is_down {
                 format!("the endpoint of {app} is down")
             } else {
@@ -232,6 +243,23 @@ impl FeedTotals {
                 ways_out(&queue)
             ),
         }
+    }
+
+    fn failure_warning(&self, application: &Application, audience: Audience) -> Option<Found> {
+        let run = self.failures.as_ref().filter(|run| run.needs_warning(Instant::now()))?;
+        let (app, is_http) = (&application.name, application.kind.http().is_some());
+        let (reason, handler) =
+            (audience.reason(&run.last_reason, is_http), if is_http { "endpoint" } else { "handler" });
+        Some(Found {
+            id: CONSUMER_FAILING,
+            text: format!(
+                "{app} has handled no message for over a minute, and {} attempts have failed; the last error: {reason}",
+                run.count
+            ),
+            cure: format!(
+                "check the {handler} and the systems it depends on; the first success ends this warning"
+            ),
+        })
     }
 
     /// The warnings about the feeds of `app`.
@@ -271,7 +299,8 @@ impl FeedTotals {
                  sql/05-dead-letters.sql; the message stays in the queue until then"
             ),
         });
-        held.or(paused).into_iter().chain(blocked).chain(gone).chain(unreadable).collect()
+        let stalled = held.or(paused).or_else(|| self.failure_warning(application, audience));
+        stalled.into_iter().chain(blocked).chain(gone).chain(unreadable).collect()
     }
 }
 

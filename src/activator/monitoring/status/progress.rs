@@ -2,6 +2,7 @@
 
 use super::feed_totals::FeedTotals;
 use crate::activator::launch::LaunchId;
+use crate::client::MessageKey;
 use crate::client::engine::Engine;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
@@ -68,6 +69,24 @@ impl FeedProgress {
     /// A message failed or was deferred, and will be tried again.
     pub(crate) fn retried(&self) {
         self.report(|totals, _| totals.retried += 1);
+    }
+
+    /// An attempt has failed, without the handler having rejected or postponed the message.
+    pub(crate) fn failed(&self, message: MessageKey, reason: &str) {
+        self.report(|totals, _| totals.add_failure(message, reason, Instant::now()));
+    }
+
+    /// How many attempts have failed in all feeds of the application since the last success.
+    pub(crate) fn failures_in_a_row(&self) -> u64 {
+        let mut count = 0;
+        self.report(|totals, _| {
+            count = totals
+                .failures
+                .as_ref()
+                .filter(|run| run.is_recent(Instant::now()))
+                .map_or(0, |run| run.count);
+        });
+        count
     }
 
     /// `count` messages were dead-lettered.

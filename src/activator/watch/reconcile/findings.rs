@@ -9,7 +9,7 @@ use crate::activator::config::{Application, QueueAddress};
 use crate::activator::monitoring::status::warnings::Found;
 use crate::client::counted;
 use crate::client::inspect::Snapshot;
-use crate::client::{QueueName, QueueState, ServiceState};
+use crate::client::{QueueName, QueueState, ServiceState, WATCH_SCHEMA};
 use crate::diagnosis::Finding;
 use crate::diagnosis::watching::Watcher;
 
@@ -67,11 +67,24 @@ pub(super) fn is_standing(found: &Found, watcher: &Watcher<'_>) -> bool {
 }
 
 /// Whether a finding of [`of_queue`] matters to this application. One of kind `http` always waits in RECEIVE, so
-/// it needs neither a QUEUE_ACTIVATION notification nor the queue monitor.
+/// it needs no QUEUE_ACTIVATION notification. The activator knows what it has received itself, so it needs the queue
+/// monitor only for other handlers.
 pub(crate) fn concerns(app: &Application, found: &Found) -> bool {
+    if found.id == rights::SERVER_STATE {
+        return app.kind.feed().is_none();
+    }
     let is_about_activation = found.id.starts_with("notification-")
-        || ["managed-instance-notifications", "stuck-notified", "right-server-state"].contains(&found.id);
+        || ["managed-instance-notifications", "stuck-notified"].contains(&found.id);
     app.kind.http().is_none() || !is_about_activation
+}
+
+/// The warning for an application that runs the changes of a watch as jobs.
+pub(crate) fn jobs_on_watch(app: &Application) -> Option<Found> {
+    (app.kind.runs_jobs() && app.on.schema.eq_ignore_ascii_case(WATCH_SCHEMA)).then(|| Found {
+        id: "jobs-on-watch",
+        text: format!("jobs run in no order, but the changes in {} need the order of their rows", app.on),
+        cure: "remove `jobs = true`, unless the handler does not depend on the order".to_owned(),
+    })
 }
 
 fn warning(finding: Finding) -> Found {

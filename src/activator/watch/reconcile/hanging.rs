@@ -81,14 +81,7 @@ pub(super) fn hanging(
     now: Instant,
 ) -> Vec<(Silence, Duration)> {
     let Some(after) = settings.after else { return Vec::new() };
-    let idle = |process: &Silence| {
-        // A feed-mode handler does not receive by itself, so its message in flight is the one that waits.
-        let since = match process.work {
-            Work::Fed(message_since) => process.since.max(message_since?),
-            Work::Receives => process.since.max(unread_since?),
-        };
-        Some((*process, now.saturating_duration_since(since)))
-    };
+    let idle = |process: &Silence| Some((*process, process.stalled_for(unread_since, now)?));
     processes.iter().filter_map(idle).filter(|(_, idle)| *idle >= after).collect()
 }
 
@@ -104,6 +97,11 @@ pub(super) fn found(on: &QueueAddress, settings: Hang, hanging: &[(Silence, Dura
     let cure = match settings.end {
         true => "it is being stopped, and a new one starts after a delay; find out what it was waiting for"
             .to_owned(),
+        false if hanging.iter().any(|(process, _)| matches!(process.work, Work::Fed(_))) => {
+            "find out what it is waiting for, then replace it with `ssbroker activator restart`; a `timeout` does \
+             this automatically"
+                .to_owned()
+        }
         false => format!(
             "find out what it is waiting for, then stop it (`kill {first}`) so that a new one starts; `hang = {{ \
              end = true }}` does this automatically"

@@ -7,6 +7,9 @@ use crate::activator::config::QueueAddress;
 use crate::activator::monitoring::status::warnings::Found;
 use crate::client::{DatabaseState, QueueState, Right};
 
+/// The id of the warning that the queue monitor is not visible.
+pub(super) const SERVER_STATE: &str = "right-server-state";
+
 /// One warning for each missing permission.
 pub(super) fn missing(on: &QueueAddress, state: &QueueState) -> Vec<Found> {
     let mut missing = vec![state.details.missing(), state.ready.missing(), state.depth.missing()];
@@ -49,7 +52,7 @@ fn one(on: &QueueAddress, database: &DatabaseState, right: Right) -> Found {
             format!("{in_database} GRANT VIEW DATABASE STATE TO {login};"),
         ),
         _ => (
-            "right-server-state",
+            SERVER_STATE,
             "the queue monitor is not visible, so the activator has to guess whether a handler received or a \
              notification was lost",
             format!(

@@ -135,6 +135,9 @@ impl Watched {
         }
         self.scaling.learn(&found);
         found.retain(|found| findings::is_standing(found, &watcher));
+        // The queue monitor is optional for a login that can see the waiting messages itself.
+        found.retain(|found| found.id != super::rights::SERVER_STATE || !self.can_select);
+        found.extend(findings::jobs_on_watch(&self.app));
         let attended = self.attend(broker, parts, &state, looked_at).await;
         found.extend(attended.found);
         if self.app.kind.feed().is_some() && self.is_accessible && !state.can_receive {

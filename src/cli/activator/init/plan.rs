@@ -19,6 +19,10 @@ const TABLES: &str = "\n-- (tables)\n";
 const NOTIFY_SENDER: &str =
     "notify_sender = true # a caller whose request becomes a dead letter gets an error\n";
 
+/// The time limit of a job. Without it, each job that hangs would occupy one of the handlers for ever.
+const JOB_TIMEOUT: &str =
+    "timeout = \"10m\" # a job that takes longer has failed and is tried again; raise this for longer jobs\n";
+
 /// The applications of one `init`: one for each watch, or one with a queue of its own.
 pub(super) struct Plan<'a> {
     pub(super) name: &'a str,
@@ -84,9 +88,10 @@ impl Plan<'_> {
             true => "jobs = true\nmax = 16 # jobs at once".to_owned(),
             false => format!("max = 4 # concurrent {what}"),
         };
+        let timeout = if self.runs_jobs { JOB_TIMEOUT } else { "" };
         let handler = match &self.handler {
             Handler::Http { url, replies } => format!(
-                "kind = \"http\"\n{}\n\n[app.http]\nurl = {}\nsecret = \"${{file:{}}}\"\n{}",
+                "kind = \"http\"\n{}\n\n[app.http]\nurl = {}\nsecret = \"${{file:{}}}\"\n{timeout}{}",
                 concurrency("requests"),
                 toml_string(url),
                 self.secret_file().unwrap_or_default(),
@@ -98,7 +103,7 @@ impl Plan<'_> {
                     if program.contains(['/', '\\']) { work_dir.join(program) } else { program.into() };
                 let arguments: Vec<_> = words.iter().skip(1).map(|word| toml_string(word)).collect();
                 format!(
-                    "{}\ncommand = {}\nargs = [{}]\nwork_dir = {}\n{}\n{}",
+                    "{}\ncommand = {}\nargs = [{}]\nwork_dir = {}\n{}\n{timeout}{}",
                     if *is_feed { "kind = \"feed\"" } else { "kind = \"launch\"\npass_connection = true" },
                     toml_string(&program.to_string_lossy()),
                     arguments.join(", "),

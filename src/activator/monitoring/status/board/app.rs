@@ -1,6 +1,6 @@
 //! The status of one application: its processes, its queue on each server, and its problems.
 
-use super::super::feed_totals::FeedTotals;
+use super::super::feed_totals::{CONSUMER_FAILING, FeedTotals};
 use super::super::progress::{FeedProgress, Owner};
 use super::super::quotes::Audience;
 use super::super::view::{AppStatus, ChildStatus, LastExit, QueueStatus, Warning};
@@ -14,7 +14,7 @@ use crate::client::counted;
 use crate::client::inspect::snapshot::Jobs;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Instant, SystemTime};
+use std::time::{Duration, Instant, SystemTime};
 
 /// One application.
 #[derive(Debug)]
@@ -38,7 +38,7 @@ pub(super) struct AppBoard {
     failures: u32,
     failures_until: Option<Instant>,
     next_launch: Option<SystemTime>,
-    /// The warnings about its processes. They are not logged here, because the supervisor's records have logged them.
+    /// The warnings about its processes. The supervisor's records or the engine have logged most of them.
     own_warnings: Warnings,
     /// What each listener's server shows of the queue.
     pub(super) places: HashMap<usize, QueueOnServer>,
@@ -80,6 +80,19 @@ pub(crate) struct Silence {
     pub(crate) since: Instant,
     /// Where it gets its messages from.
     pub(crate) work: Work,
+}
+
+impl Silence {
+    /// How long the process has shown no sign of work while a message waited for it. `unread_since` is since when
+    /// messages have waited in the queue without any being received.
+    pub(crate) fn stalled_for(&self, unread_since: Option<Instant>, now: Instant) -> Option<Duration> {
+        // A feed-mode handler does not receive by itself, so its message in flight is the one that waits.
+        let waiting_since = match self.work {
+            Work::Fed(message_since) => message_since?,
+            Work::Receives => unread_since?,
+        };
+        Some(now.saturating_duration_since(self.since.max(waiting_since)))
+    }
 }
 
 /// Where a process gets its messages from.
@@ -163,6 +176,8 @@ impl AppBoard {
 
     /// Records the jobs that the server of a listener has for the queue.
     pub(super) fn set_jobs(&mut self, listener: usize, jobs: Option<Jobs>, now: SystemTime) -> Changes {
+        // This poll is regular, so a warning that depends on time is logged even if nobody asks for the status.
+        self.warn(now);
         let on = &self.app.on;
         let found = jobs.iter().filter(|jobs| jobs.failing > 0).map(|jobs| Found {
             id: "jobs-failing",
@@ -181,7 +196,7 @@ impl AppBoard {
 
     /// The highest value of `count` on any server, if the application runs jobs or has some left.
     pub(super) fn jobs(&self, count: fn(&Jobs) -> i64) -> Option<u64> {
-        let runs_jobs = self.app.kind.feed().is_some_and(|feed| feed.jobs.is_some());
+        let runs_jobs = self.app.kind.runs_jobs();
         let known = self.places.values().filter_map(|place| place.jobs.as_ref());
         known.filter(|jobs| runs_jobs || !jobs.queue.is_empty()).map(|jobs| count(jobs).unsigned_abs()).max()
     }
@@ -286,6 +301,13 @@ impl AppBoard {
         self.children.iter().filter_map(silence).collect()
     }
 
+    /// The feed-mode handlers that have been silent about their message for `hang.after`.
+    pub(super) fn hanging_feeds(&self, now: Instant) -> Vec<LaunchId> {
+        let Some(after) = self.app.hang.after else { return Vec::new() };
+        let hangs = |process: &Silence| process.stalled_for(None, now).is_some_and(|time| time >= after);
+        self.silences().into_iter().filter(hangs).map(|process| process.launch).collect()
+    }
+
     fn counted(&self, child: &ChildStatus) -> ChildStatus {
         let feed = self.feeds.get(&child.launch_id);
         let busy_seconds = feed.and_then(|feed| feed.busy_for()).map(|time| time.as_secs());
@@ -297,7 +319,7 @@ impl AppBoard {
         self.feeds.values().filter(|feed| feed.is_occupied()).count() >= self.handlers.running as usize
     }
 
-    /// Finds the problems of its processes, all of which are already logged.
+    /// Finds the problems of its processes, and logs the only one that nothing else logs.
     fn warn(&mut self, now: SystemTime) {
         let mut found = Vec::new();
         let obstacle = self.obstacle.as_ref().or(self.missing_program.as_ref());
@@ -308,7 +330,11 @@ impl AppBoard {
             found.push(self.crash_loop());
         }
         found.extend(self.feed_warnings(Audience::Operator));
-        drop(self.own_warnings.replace(found, now));
+        let mut changes = self.own_warnings.replace(found, now);
+        changes.came.retain(|warning| warning.id == CONSUMER_FAILING);
+        // A pause takes its place without resolving it.
+        changes.went.retain(|warning| warning.id == CONSUMER_FAILING && self.totals().failures.is_none());
+        super::log_app_warnings(&self.app.name, changes);
     }
 
     fn feed_warnings(&self, audience: Audience) -> Vec<Found> {

@@ -156,6 +156,11 @@ impl Board {
         self.lock().app(app).map(|app| app.silences()).unwrap_or_default()
     }
 
+    /// The feed-mode handlers of an application that hang.
+    pub(crate) fn hanging_feeds(&self, app: &str) -> Vec<LaunchId> {
+        self.lock().app(app).map(|app| app.hanging_feeds(Instant::now())).unwrap_or_default()
+    }
+
     /// How many processes an application has.
     pub(crate) fn handlers(&self, app: &str) -> Handlers {
         self.lock().app(app).map(|app| app.current_handlers()).unwrap_or_default()
