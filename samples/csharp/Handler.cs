@@ -23,29 +23,65 @@ Encoding.RegisterProvider(CodePagesEncodingProvider.Instance);
 while (input.ReadLine() is { } line)
 {
     var message = JsonNode.Parse(line)!;
-    if ((int?)message["hello"] is not { } version) answers.WriteLine(JsonSerializer.Serialize(Decide(message), json));
+    var version = (int?)message["hello"];
+    if (version is null) answers.WriteLine(JsonSerializer.Serialize(await Decide(message), json));
     else if (version != 1) throw new NotSupportedException($"feed protocol {version} is not supported");
 }
 
 // Does the work and returns the reply, if there is one. After an exception, the message is tried again.
+// The message is done when it returns, so await everything that it starts. Reject and Postpone are described below.
 //
 // A message can arrive more than once, always with the same "conversation" and "sequence". Use both as an
 // idempotency key. `message` also has "id", "attempt", "type" and the other fields of the feed protocol.
-static string? Handle(string text, JsonNode message)
+static async Task<string?> Handle(string text, JsonNode message)
 {
-    Console.WriteLine($"a receipt for {Start(text, 100)} (message {message["id"]}, attempt {message["attempt"]})");
+    var (id, attempt) = (message["id"], message["attempt"]);
+    await Console.Out.WriteLineAsync($"handling {Start(text, 100)} (message {id}, attempt {attempt})");
     return text.ToUpperInvariant();
 }
 
-object Decide(JsonNode message)
+// Returns the final result of Handle, whatever its return type is. An iterator has done no work until it is run here.
+static async Task<string?> Finish(object? result)
+{
+    string? joined = null;
+    switch (result)
+    {
+        case null or string:
+            return (string?)result;
+        case Task task:
+            await task;
+            var value = task.GetType().GetProperty("Result")?.GetValue(task);
+            return value?.GetType().Name == "VoidTaskResult" ? null : await Finish(value);
+        case IAsyncEnumerable<object?> parts:
+            await foreach (var part in parts) joined = await Finish(part) is { } text ? joined + text : joined;
+            return joined;
+        case IEnumerable<object?> parts:
+            foreach (var part in parts) joined = await Finish(part) is { } text ? joined + text : joined;
+            return joined;
+        default:
+            // A ValueTask has this method.
+            if (result.GetType().GetMethod("AsTask") is { } asTask) return await Finish(asTask.Invoke(result, null));
+            throw new NotSupportedException($"the result of Handle must be a string or null, not {result.GetType()}");
+    }
+}
+
+async Task<object> Decide(JsonNode message)
 {
     var id = (long)message["id"]!;
     try
     {
-        if (TextOf(message["body"]) is not { } text) return new { id, dead = "an order has to be text" };
-        var reply = Handle(text, message);
+        if (TextOf(message["body"]) is not { } text) return new { id, dead = "the body is not text" };
+        var reply = await Finish(Handle(text, message));
         if (replyType is null || reply is null) return new { id, done = true };
         return new { id, reply = new { type = replyType, body = new { text = reply } }, done = true };
+    }
+    catch (Reject reason)
+    {
+        return new { id, dead = Start(reason.Message, 2000) };
+    }
+    catch (Postpone delay)
+    {
+        return new { id, retry = delay.Message };
     }
     catch (Exception error)
     {
@@ -64,3 +100,15 @@ static string? TextOf(JsonNode? body)
 }
 
 static string Start(string text, int length) => text[..Math.Min(text.Length, length)];
+
+// `throw new Reject("why")` makes the message a dead letter at once.
+class Reject : Exception
+{
+    public Reject(string reason) : base(reason) { }
+}
+
+// `throw new Postpone(TimeSpan.FromSeconds(30))` has the message delivered again then, without counting a failure.
+class Postpone : Exception
+{
+    public Postpone(TimeSpan delay) : base($"{Math.Max(0, (long)delay.TotalMilliseconds)}ms") { }
+}

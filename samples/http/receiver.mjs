@@ -16,7 +16,7 @@ function shout(headers, text) {
 }
 
 async function answer(request) {
-  // 413 and 415 make the message a dead letter.
+  // 413 and 415 make an ordered message a dead letter. A job needs the header ssbroker-decision.
   if (!(Number(request.headers["content-length"]) <= LARGEST_BODY)) return [413, "the body is too large"];
   const body = await buffer(request);
   if (!isUtf8(body)) return [415, "the body is not text"];
@@ -26,7 +26,7 @@ async function answer(request) {
     // After 401, messages wait until both sides have the same secret.
     return [401, "the signature is not valid"];
   }
-  return [200, shout(request.headers, body.toString())];
+  return [200, await shout(request.headers, body.toString())];
 }
 
 const server = createServer(async (request, response) => {

@@ -38,7 +38,7 @@ def serve(handle: Handle) -> None:
             try:
                 webhook.verify(body, headers, json_parse=False)
             except UnicodeDecodeError:
-                # 415 makes the message a dead letter.
+                # 413 and 415 make an ordered message a dead letter. A job needs the header ssbroker-decision.
                 return self.respond(415, "the body is not text")
             except (WebhookVerificationError, ValueError):
                 # After 401, messages wait until both sides have the same secret.

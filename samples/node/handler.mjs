@@ -14,13 +14,38 @@ const write = process.stdout.write.bind(process.stdout);
 const answer = (object) => new Promise((written) => write(`${JSON.stringify(object)}\n`, written));
 process.stdout.write = process.stderr.write.bind(process.stderr);
 
+// `throw new Reject('why')` makes the message a dead letter at once.
+class Reject extends Error {}
+
+// `throw new Postpone(30)` has the message delivered again after so many seconds, without counting a failure.
+class Postpone extends Error {
+  constructor(seconds) {
+    super(`${Math.max(0, Math.round(seconds * 1000))}ms`);
+  }
+}
+
 // Does the work and returns the reply, if there is one. After an exception, the message is tried again.
+// The message is done when it returns, so await everything that it starts.
 //
 // A message can arrive more than once, always with the same `conversation` and `sequence`. Use both as an
 // idempotency key. `message` also has `id`, `attempt`, `type` and the other fields of the feed protocol.
 async function handle(text, message) {
-  console.log(`a receipt for ${text.slice(0, 100)} (message ${message.id}, attempt ${message.attempt})`);
+  console.log(`handling ${text.slice(0, 100)} (message ${message.id}, attempt ${message.attempt})`);
   return text.toUpperCase();
+}
+
+// Returns the final result of `handle`. A generator has done no work until it is run here.
+async function finish(pending) {
+  const result = await pending;
+  if (Array.isArray(result)) return Promise.all(result.map(finish));
+  const steps = result?.[Symbol.asyncIterator]?.() ?? (result?.next && result[Symbol.iterator]?.());
+  if (!steps) return result;
+  const parts = [];
+  for (let step; !step?.done; ) {
+    step = await steps.next(parts.at(-1));
+    parts.push(await finish(step.value));
+  }
+  return parts.filter((part) => typeof part === 'string').join('') || undefined;
 }
 
 // Returns the text of a body, or undefined if it is binary. A large body arrives as a file.
@@ -34,16 +59,21 @@ async function textOf(body) {
 async function decide(message) {
   try {
     const text = await textOf(message.body);
-    if (text === undefined) return { dead: 'an order has to be text' };
-    const reply = await handle(text, message);
-    if (replyType && reply != null) return { reply: { type: replyType, body: { text: reply } }, done: true };
-    return { done: true };
+    if (text === undefined) return { dead: 'the body is not text' };
+    const reply = await finish(handle(text, message));
+    if (!replyType || reply == null) return { done: true };
+    const body = { text: typeof reply === 'string' ? reply : JSON.stringify(reply) };
+    return { reply: { type: replyType, body }, done: true };
   } catch (error) {
+    if (error instanceof Reject) return { dead: shortened(error.message || 'the handler rejected the message') };
+    if (error instanceof Postpone) return { retry: error.message };
     console.error(error);
-    // The round trip through UTF-8 repairs a character that was cut in half.
-    return { fail: Buffer.from(String(error).slice(0, 2000)).toString() };
+    return { fail: shortened(String(error)) };
   }
 }
+
+// The round trip through UTF-8 repairs a character that was cut in half.
+const shortened = (reason) => Buffer.from(reason.slice(0, 2000)).toString();
 
 // Some versions of node:readline also split at U+2028, which a message can contain.
 async function* lines(input) {

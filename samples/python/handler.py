@@ -8,10 +8,14 @@ It logs each message. With a message type as its argument, it also replies.
 
 from __future__ import annotations
 
+import asyncio
+import inspect
 import json
 import os
 import sys
 import traceback
+from collections.abc import AsyncIterator, Iterator
+from concurrent.futures import Future
 from pathlib import Path
 from typing import Any
 
@@ -24,15 +28,56 @@ os.dup2(2, 1)
 sys.stdout.flush()
 sys.stdout = sys.stderr
 
+# One event loop serves all messages, so that an asynchronous client can be kept in a global variable.
+LOOP = asyncio.new_event_loop()
+asyncio.set_event_loop(LOOP)
+
+
+class Reject(Exception):
+    """`raise Reject("why")` makes the message a dead letter at once."""
+
+
+class Postpone(Exception):
+    """`raise Postpone(seconds=30)` has the message delivered again after that time, without counting a failure."""
+
+    def __init__(self, seconds: float) -> None:
+        super().__init__(f"{max(0, round(seconds * 1000))}ms")
+
 
 def handle(text: str, message: dict[str, Any]) -> str | None:
     """Does the work and returns the reply, if there is one. After an exception, the message is tried again.
 
+    It may also be `async def`. The message is done when it returns, so wait for every task or thread that it starts.
+
     A message can arrive more than once, always with the same "conversation" and "sequence". Use both as an
     idempotency key. `message` also has "id", "attempt", "type" and the other fields of the feed protocol.
     """
-    print(f"a receipt for {text[:100]} (message {message['id']}, attempt {message['attempt']})")
+    print(f"handling {text[:100]} (message {message['id']}, attempt {message['attempt']})")
     return text.upper()
+
+
+def finish(result: Any) -> Any:
+    """Returns the final result of `handle`. A coroutine or generator has done no work until it is run here."""
+    if inspect.isawaitable(result):
+        return finish(LOOP.run_until_complete(result))
+    if isinstance(result, Future):
+        return finish(result.result())
+    if isinstance(result, (list, tuple)):
+        return [finish(item) for item in result]
+    if isinstance(result, AsyncIterator):
+        result = iter(finish(collect(result)))
+    if isinstance(result, Iterator):
+        parts = [finish(part) for part in with_return_value(result)]
+        return "".join(part for part in parts if isinstance(part, str)) or None
+    return result
+
+
+async def collect(parts: AsyncIterator[Any]) -> list[Any]:
+    return [part async for part in parts]
+
+
+def with_return_value(parts: Any) -> Iterator[Any]:
+    yield (yield from parts)
 
 
 def text_of(body: dict[str, Any] | None) -> str | None:
@@ -50,14 +95,19 @@ def decide(message: dict[str, Any], reply_type: str | None) -> dict[str, Any]:
     try:
         text = text_of(message["body"])
         if text is None:
-            return {"dead": "an order has to be text"}
-        reply = handle(text, message)
+            return {"dead": "the body is not text"}
+        reply = finish(handle(text, message))
+        if not reply_type or reply is None:
+            return {"done": True}
+        body = {"text": reply if isinstance(reply, str) else json.dumps(reply)}
+    except Reject as reason:
+        return {"dead": str(reason)[:2000] or "the handler rejected the message"}
+    except Postpone as delay:
+        return {"retry": str(delay)}
     except Exception as error:  # noqa: BLE001
         traceback.print_exc()
         return {"fail": f"{type(error).__name__}: {error}"[:2000]}
-    if reply_type and reply is not None:
-        return {"reply": {"type": reply_type, "body": {"text": reply}}, "done": True}
-    return {"done": True}
+    return {"reply": {"type": reply_type, "body": body}, "done": True}
 
 
 def main() -> None:

@@ -5,23 +5,41 @@
 #
 # It logs each message. With a message type as its argument, it also sends the text back as a reply.
 reply_type=${1-}
+# Without this, Bash forgets the status of a background command that has ended.
+[ -z "${BASH_VERSION-}" ] || POSIXLY_CORRECT=1
 
 # The protocol gets the descriptors 3 and 4. Whatever a command prints goes to stderr, and so to the activator's log.
 exec 3<&0 4>&1 </dev/null >&2
 
 # Does the work. $1 is the text, and $2 the whole message as JSON; $id and $attempt are two of its fields. It runs
-# with `set -e`: after a command has failed, the message is tried again.
+# with `set -e`: after a command has failed, the message is tried again. It is done when its background commands have
+# ended too. `reject "why"` makes it a dead letter at once, and `postpone 30s` has it delivered again after that
+# time, without counting a failure.
 #
 # A message can arrive more than once, always with the same "conversation" and "sequence". Use both as an
 # idempotency key.
 handle() {
-    echo "a receipt for message $id, attempt $attempt"
+    echo "handling message $id, attempt $attempt"
     reply "$1"
 }
 
 reply() {
     [ -n "$reply_type" ] || return 0
     printf '{"id":%s,"reply":{"type":"%s","body":{"text":"%s"}}}\n' "$id" "$reply_type" "$(to_json "$1")" >&4
+}
+
+reject() {
+    printf '"dead":"%s"\n' "$(to_json "$(shortened "${1:-the handler rejected the message}")")" >&6
+    exit 1
+}
+
+postpone() {
+    printf '"retry":"%s"\n' "$(to_json "$1")" >&6
+    exit 1
+}
+
+shortened() {
+    printf '%s\n' "$1" | cut -b 1-1000 | iconv -c -f UTF-8 -t UTF-8 2>/dev/null
 }
 
 # These sed scripts convert control characters to JSON, and from JSON to the escapes of `printf %b`.
@@ -52,23 +70,34 @@ text() {
     tail -c "+$start" "$file" | iconv -f "$encoding" -t UTF-8
 }
 
+# Fails if a background command does. In a pipe or in `$(..)`, `jobs` would list nothing.
+wait_for_background() {
+    [ -n "$!" ] || return 0
+    list=$(mktemp)
+    jobs -p >"$list"
+    pids=$(cat "$list" && rm "$list")
+    for pid in $pids; do wait "$pid"; done
+}
+
 run() (
     set -e
     # The dot protects line breaks at the end of the text.
     text=$(text && echo .)
     handle "${text%.}" "$message" 3<&-
+    wait_for_background
 )
 
 decide() {
     case $message in
         *',"body":null}') ;;
-        *) [ -n "$(field encoding)" ] || { echo '"dead":"an order has to be text"'; return; } ;;
+        *) [ -n "$(field encoding)" ] || { echo '"dead":"the body is not text"'; return; } ;;
     esac
-    # The first line is the exit status, and the second one is the last line of stderr.
-    result=$({ { run 2>&1 >&5 5>&- 6>&-; echo "$?" >&6; } | tee -a /dev/stderr | tail -n 1; } 5>&2 6>&1)
+    # The lines are any decision of `reject` or `postpone`, the exit status, and the last line of stderr.
+    result=$({ { run 2>&1 >&5 5>&-; echo "$?" >&6; } | tee -a /dev/stderr | tail -n 1; } 5>&2 6>&1)
+    case $result in '"'*) printf '%s\n' "$result" | sed 1q; return ;; esac
     status=${result%%[!0-9]*}
     [ "$status" != 0 ] || { echo '"done":true'; return; }
-    error=$(printf '%s\n' "$result" | sed 1d | cut -b 1-1000 | iconv -c -f UTF-8 -t UTF-8 2>/dev/null)
+    error=$(shortened "$(printf '%s\n' "$result" | sed 1d)")
     printf '"fail":"exit status %s%s"\n' "$status" "$(to_json "${error:+: $error}")"
 }
 

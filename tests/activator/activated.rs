@@ -105,7 +105,7 @@ async fn the_commands_of_the_page_lead_to_a_running_daemon() {
     let warned = said.lines().filter(|line| line.starts_with("warning: ")).collect::<Vec<_>>();
     assert!(matches!(warned[..], [one] if one.ends_with("[disabled-unheard]")), "{said}");
     let (said, _) = place.run(start);
-    for line in ["listening on //orders/Notifications", "launched OrderHandler", "a receipt for ten chairs"] {
+    for line in ["listening on //orders/Notifications", "launched OrderHandler", "handling ten chairs"] {
         assert!(said.contains(line), "{line} is missing in\n{said}");
     }
     assert_eq!(receipt(&place.port).await, "TEN CHAIRS");

@@ -77,7 +77,7 @@ async fn a_body_that_the_python_sample_cannot_use_goes_to_the_dead_letters() {
     dialog.send(&*stage.objects.request, Body::bytes(vec![1, 0, 255])).await.unwrap();
     stage.send_on(&dialog, "good").await;
     assert_eq!(stage.replies(1).await[0].1, "GOOD");
-    let sql = "SELECT COUNT(*) AS n FROM [ssbroker].[dead_letters] WHERE reason = 'an order has to be text'";
+    let sql = "SELECT COUNT(*) AS n FROM [ssbroker].[dead_letters] WHERE reason = 'the body is not text'";
     assert_eq!(stage.number(sql).await, 1);
     daemon.stop().await;
 }

@@ -65,7 +65,6 @@ impl Newcomer {
                     programs.push(command.stderr(Stdio::null()).spawn().unwrap());
                 }
                 Some(line) => drop(self.run(line).await),
-                None if line.starts_with("dotnet build") => drop(succeed(&mut self.other(line)).await),
                 None => programs
                     .push(self.other(line).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap()),
             }

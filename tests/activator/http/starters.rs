@@ -9,12 +9,12 @@ use ssbroker::client::Body;
 use tokio::process::Child;
 
 use super::init::Newcomer;
-use super::stage::{stop, succeed};
+use super::stage::stop;
 use crate::activator::endpoint::ReservedPort;
-use crate::activator::site::until;
+use crate::activator::site::{until, warning};
 use crate::support::until_number;
 
-fn is_installed(program: &str) -> bool {
+pub(super) fn is_installed(program: &str) -> bool {
     let status = std::process::Command::new(program).arg("--version").stdout(Stdio::null()).status();
     let is_installed = status.is_ok_and(|status| status.success());
     if !is_installed {
@@ -30,7 +30,7 @@ async fn first_message(user: &Newcomer, options: &str) -> Vec<Child> {
     programs
 }
 
-async fn expect_reply(user: &Newcomer, expected: &str) {
+pub(super) async fn expect_reply(user: &Newcomer, expected: &str) {
     let printed = user.run("request //orders/client //orders/service Köln").await;
     assert!(printed.contains(&format!("\"text\":\"{expected}\"")), "{printed}");
 }
@@ -46,7 +46,7 @@ async fn feed_handler(language: &str, reply: &str) {
 /// after the line `head`. It prints, fails for the text "bad", and else replies with the length of the text.
 async fn edited_handler(language: &str, (file, head): (&str, &str), work: &str) {
     let user = Newcomer::new().await;
-    let printed = user.run(&format!("activator init orders --language {language} --reply")).await;
+    user.run(&format!("activator init orders --language {language} --reply")).await;
     user.run("setup run setup.sql").await;
     let replace = |file: &str, old: &str, new: &str| {
         let text = fs::read_to_string(user.folder.path().join(file)).unwrap();
@@ -55,9 +55,6 @@ async fn edited_handler(language: &str, (file, head): (&str, &str), work: &str) 
     };
     replace(file, head, &format!("{head}\n{work}\n"));
     replace("activator.toml", "notify_sender = true", "retry = \"10ms\"");
-    if let Some(build) = printed.lines().find(|line| line.starts_with("  dotnet build")) {
-        succeed(&mut user.other(build)).await;
-    }
     let activator = user.start_activator();
     let (dialog, large) =
         (user.owner.dialog("//orders/client", "//orders/service"), "Köln\"\n".repeat(450_000));
@@ -109,12 +106,8 @@ async fn the_shell_handler_takes_a_print_an_exception_and_a_large_body() {
     edited_handler("shell", ("orders-handler.sh", "handle() {"), work).await;
 }
 
-async fn receiver(language: &str) {
-    let (user, port) = (Newcomer::new().await, ReservedPort::new());
+pub(super) async fn rejects_forged_requests(port: &ReservedPort) {
     let address = port.address();
-    let mut programs =
-        first_message(&user, &format!("--language {language} --reply --url http://{address}/in")).await;
-    expect_reply(&user, "KÖLN").await;
     let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap().as_secs();
     let forged =
         format!("webhook-id: a\r\nwebhook-timestamp: {now}\r\nwebhook-signature: v1,{}=\r\n", "A".repeat(43));
@@ -125,6 +118,15 @@ async fn receiver(language: &str) {
         let response = port.exchange(&request).await;
         assert!(response.starts_with("HTTP/1.1 401"), "{response}");
     }
+}
+
+async fn receiver(language: &str) {
+    let (user, port) = (Newcomer::new().await, ReservedPort::new());
+    let address = port.address();
+    let mut programs =
+        first_message(&user, &format!("--language {language} --reply --url http://{address}/in")).await;
+    expect_reply(&user, "KÖLN").await;
+    rejects_forged_requests(&port).await;
     stop(programs.pop().unwrap()).await;
 }
 
@@ -147,18 +149,6 @@ async fn node_handles_the_first_message() {
 #[tokio::test]
 async fn shell_handles_the_first_message() {
     feed_handler("shell", "Köln").await;
-}
-
-#[tokio::test]
-#[ignore = "needs the .NET SDK; `.ci/extended csharp` runs it"]
-async fn csharp_handles_the_first_message() {
-    feed_handler("csharp", "KÖLN").await;
-    receiver("csharp").await;
-    let work = r#"Console.WriteLine("working");
-        if (text == "bad") throw new KeyNotFoundException("no such customer");
-        if (text != "") return $"{Encoding.UTF8.GetByteCount(text)} {message["attempt"]}";"#;
-    edited_handler("csharp", ("orders-handler/Handler.cs", "Handle(string text, JsonNode message)\n{"), work)
-        .await;
 }
 
 #[tokio::test]
@@ -189,4 +179,30 @@ async fn a_handler_that_was_edited_is_kept() {
     fs::write(&handler, "mine").unwrap();
     assert!(user.run(&format!("{init} --force")).await.contains("kept "));
     assert_eq!(fs::read_to_string(handler).unwrap(), "mine");
+}
+
+#[tokio::test]
+async fn the_login_of_init_raises_no_warning() {
+    for options in ["--jobs --language shell", "--kind launch -- sleep 3"] {
+        let user = Newcomer::new().await;
+        let (mut programs, _) = user.follow_all(&format!("--login ea {options}")).await;
+        let state = user.folder.path().join("state");
+        let warnings = until(&state, "orders", |app| app.depth.map(|_| app.warnings.clone())).await;
+        assert!(warnings.iter().all(|warning| !warning.id.starts_with("right-")), "{options}: {warnings:?}");
+        stop(programs.pop().unwrap()).await;
+    }
+}
+
+#[tokio::test]
+async fn jobs_on_the_queue_of_a_watch_raise_a_warning_while_the_activator_runs() {
+    let user = Newcomer::new().await;
+    user.owner.batch("CREATE TABLE dbo.Prices (id int PRIMARY KEY, cents int)").await.unwrap();
+    user.run("watch add dbo.Prices --capture trigger --yes").await;
+    user.run("activator init orders --watch Prices --language shell").await;
+    user.run("setup run setup.sql").await;
+    let path = user.folder.path().join("activator.toml");
+    fs::write(&path, fs::read_to_string(&path).unwrap() + "jobs = true\n").unwrap();
+    let activator = user.start_activator();
+    warning(&user.folder.path().join("state"), "orders", "jobs-on-watch").await;
+    stop(activator).await;
 }

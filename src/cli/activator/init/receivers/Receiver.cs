@@ -21,38 +21,79 @@ while (true)
     _ = Task.Run(() => Respond(context));
 }
 
-// Does the work and returns the response. A message can arrive more than once, always with the same id.
-static string Handle(string? id, string text)
+// Does the work and returns the response, if there is one. After an exception, the message is tried again.
+// The message is done when it returns, so await everything that it starts. Reject and Postpone are described below.
+// A message can arrive more than once, always with the same id.
+static async Task<string?> Handle(string? id, string text)
 {
-    Console.WriteLine($"{id} {JsonSerializer.Serialize(text)}");
+    await Console.Out.WriteLineAsync($"{id} {JsonSerializer.Serialize(text)}");
     return text.ToUpperInvariant();
 }
 
-void Respond(HttpListenerContext context)
+// Returns the final result of Handle, whatever its return type is. An iterator has done no work until it is run here.
+static async Task<string?> Finish(object? result)
 {
-    // After 500, the activator tries the message again.
-    var (status, text) = (500, "the message was not handled");
-    try
+    string? joined = null;
+    switch (result)
     {
-        (status, text) = Answer(context.Request);
+        case null or string:
+            return (string?)result;
+        case Task task:
+            await task;
+            var value = task.GetType().GetProperty("Result")?.GetValue(task);
+            return value?.GetType().Name == "VoidTaskResult" ? null : await Finish(value);
+        case IAsyncEnumerable<object?> parts:
+            await foreach (var part in parts) joined = await Finish(part) is { } text ? joined + text : joined;
+            return joined;
+        case IEnumerable<object?> parts:
+            foreach (var part in parts) joined = await Finish(part) is { } text ? joined + text : joined;
+            return joined;
+        default:
+            // A ValueTask has this method.
+            if (result.GetType().GetMethod("AsTask") is { } asTask) return await Finish(asTask.Invoke(result, null));
+            throw new NotSupportedException($"the result of Handle must be a string or null, not {result.GetType()}");
     }
-    catch (Exception error)
-    {
-        Console.Error.WriteLine(error);
-    }
+}
+
+async Task Respond(HttpListenerContext context)
+{
+    var (status, text, decision) = await Answer(context.Request);
+    if (decision is not null) context.Response.Headers["ssbroker-decision"] = decision;
     context.Response.StatusCode = status;
     context.Response.ContentType = "text/plain; charset=utf-8";
     context.Response.Close(Encoding.UTF8.GetBytes(text), willBlock: true);
 }
 
-(int, string) Answer(HttpListenerRequest request)
+// Returns the status, the body and the header ssbroker-decision.
+async Task<(int, string, string?)> Answer(HttpListenerRequest request)
 {
-    // 413 makes the message a dead letter.
-    if (request.ContentLength64 is < 0 or > LargestBody) return (413, "the body is too large");
-    var body = new BinaryReader(request.InputStream).ReadBytes((int)request.ContentLength64);
-    // After 401, messages wait until both sides have the same secret.
-    if (!IsSigned(request, body)) return (401, "the signature is not valid");
-    return (200, Handle(request.Headers["webhook-id"], Encoding.UTF8.GetString(body)));
+    try
+    {
+        if (request.ContentLength64 is < 0 or > LargestBody)
+        {
+            // The activator sees the response only if it can finish its request.
+            await request.InputStream.CopyToAsync(Stream.Null);
+            return (413, "the body is too large", "dead");
+        }
+        var body = new BinaryReader(request.InputStream).ReadBytes((int)request.ContentLength64);
+        // After 401, messages wait until both sides have the same secret.
+        if (!IsSigned(request, body)) return (401, "the signature is not valid", null);
+        var response = await Finish(Handle(request.Headers["webhook-id"], Encoding.UTF8.GetString(body)));
+        return (response is null ? 204 : 200, response ?? "", null);
+    }
+    catch (Reject reason)
+    {
+        return (422, reason.Message, "dead");
+    }
+    catch (Postpone delay)
+    {
+        return (503, "", $"retry={delay.Message}");
+    }
+    catch (Exception error)
+    {
+        Console.Error.WriteLine(error);
+        return (500, $"{error.GetType().Name}: {error.Message}", null);
+    }
 }
 
 bool IsSigned(HttpListenerRequest request, byte[] body)
@@ -63,4 +104,16 @@ bool IsSigned(HttpListenerRequest request, byte[] body)
     var expected = Encoding.UTF8.GetBytes($"v1,{Convert.ToBase64String(HMACSHA256.HashData(key, signed))}");
     var signatures = (request.Headers["webhook-signature"] ?? "").Split(' ');
     return signatures.Any(it => CryptographicOperations.FixedTimeEquals(Encoding.UTF8.GetBytes(it), expected));
+}
+
+// `throw new Reject("why")` makes the message a dead letter at once.
+class Reject : Exception
+{
+    public Reject(string reason) : base(reason) { }
+}
+
+// `throw new Postpone(TimeSpan.FromSeconds(30))` has the message delivered again then, without counting a failure.
+class Postpone : Exception
+{
+    public Postpone(TimeSpan delay) : base($"{Math.Max(0, (long)delay.TotalMilliseconds)}ms") { }
 }
