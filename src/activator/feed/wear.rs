@@ -1,7 +1,7 @@
 //! When a handler process is replaced although it still answers. Pure: the time is passed in.
 //!
 //! A process at its memory limit, or with a stale connection in a global variable, fails every message, and a new
-//! process cures that. During an outage a new process fails too, so it is then kept for a while.
+//! process fixes that. During an outage a new process fails too, so it is then kept for a while.
 
 use std::time::{Duration, Instant};
 
