@@ -75,6 +75,8 @@ pub(crate) use values::counted;
 pub(crate) use values::quote;
 #[cfg(feature = "activator")]
 pub(crate) use values::{MessageKey, Text, detect, redeclare_encoding, retry_after};
+#[cfg(all(test, feature = "activator"))]
+pub(crate) use work::settings_of_mode;
 #[cfg(feature = "activator")]
 pub(crate) use work::{JOB_TABLES, as_in_catalog, verify_tables};
 

@@ -23,6 +23,8 @@ mod host;
 mod protocol;
 mod records;
 #[cfg(test)]
+mod retry_tests;
+#[cfg(test)]
 pub(super) mod samples;
 mod spool;
 mod wear;
@@ -53,6 +55,9 @@ use tokio_util::sync::CancellationToken;
 
 /// The backoff while the server is unreachable.
 pub(super) const UNREACHABLE: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(10));
+
+/// The pause between the attempts of an endpoint doubles up to this, unless `http.retry` is longer.
+const LONGEST_HTTP_RETRY: Duration = Duration::from_secs(60);
 
 /// How long a stopping feed may take to end the conversations that its handler has asked to end.
 pub(super) const FINISHING: Duration = Duration::from_secs(10);
@@ -107,6 +112,9 @@ pub(super) fn engine_settings(settings: &FeedSettings, max_readers: u32, queue: 
         retry_delay: match settings.jobs {
             _ if !settings.schedule().is_empty() => RetryDelay::Scheduled(settings.schedule().to_vec()),
             Some(jobs) if !jobs.has_retry => RetryDelay::Growing(JOB_DELAYS),
+            _ if settings.http.is_some() => {
+                RetryDelay::Growing(Backoff::new(settings.retry, settings.retry.max(LONGEST_HTTP_RETRY)))
+            }
             _ => RetryDelay::Fixed(settings.retry),
         },
         leasing: settings.jobs.map(|jobs| Leasing::Jobs { limits_attempts: jobs.has_attempts }),

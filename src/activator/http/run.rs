@@ -19,8 +19,8 @@ use crate::activator::supervisor::Event;
 use crate::activator::tasks::guarded;
 use crate::activator::text::errors;
 use crate::activator::text::lines::readable;
-use crate::client::engine::{Engine, RetryDelay};
-use crate::client::{self, Backoff, Error, QueueName, as_in_catalog, random_fraction};
+use crate::client::engine::Engine;
+use crate::client::{self, Error, QueueName, as_in_catalog, random_fraction};
 use std::collections::HashSet;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
@@ -28,8 +28,6 @@ use tokio::sync::watch;
 use tokio::task::{JoinError, JoinSet};
 use uuid::Uuid;
 
-/// The pause between attempts doubles up to this, unless `http.retry` is longer.
-const LONGEST_RETRY: Duration = Duration::from_secs(60);
 /// How long readers may take to return their batches after their requests were cancelled.
 const RETURNING: Duration = Duration::from_secs(5);
 /// The activator polls the retries of a whole database in one request, and wakes the readers when a row is due. Their
@@ -212,12 +210,8 @@ impl Run {
         if !self.sources.lock().unwrap_or_else(PoisonError::into_inner).insert((name, database.broker_id)) {
             return Ok(Lookup::Duplicate);
         }
-        let retry = self.settings.retry;
         let mut settings = engine_settings(&self.settings, self.app.max, queue);
         settings.table_check_interval = TABLE_CHECK_INTERVAL;
-        if matches!(settings.retry_delay, RetryDelay::Fixed(_)) {
-            settings.retry_delay = RetryDelay::Growing(Backoff::new(retry, retry.max(LONGEST_RETRY)));
-        }
         Ok(Lookup::Found(Arc::new(Engine::new(settings, Arc::default())), pool))
     }
 

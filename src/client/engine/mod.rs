@@ -59,6 +59,8 @@ pub use failure::{DeadLetterCause, HandlerContext, HandlerError, PoisonAction, P
 #[cfg(feature = "json")]
 pub(crate) use failure::{WITHOUT_ORDER, describe_pause};
 pub use health::WorkerHealth;
+#[cfg(all(test, feature = "activator"))]
+pub(crate) use jobs::retry_trace;
 pub(crate) use jobs::{JOB_DELAYS, Job, JobReader};
 pub(crate) use lifecycle::{ErrorRun, Exit, Reaction};
 pub(crate) use reader::Reader;

@@ -46,6 +46,8 @@ pub(crate) use needed_tables::verify_tables;
 pub(crate) use needed_tables::{JOB_TABLES, as_in_catalog};
 pub use routes::UnknownType;
 pub(crate) use routes::call_hook;
+#[cfg(all(test, feature = "activator"))]
+pub(crate) use settings::settings_of_mode;
 pub(crate) use settings::{DEFAULT_READERS, DEFAULT_SHUTDOWN_BUDGET};
 pub use tasks::StopReason;
 pub use worker::Worker;

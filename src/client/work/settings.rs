@@ -10,13 +10,16 @@ use super::worker::Worker;
 use crate::client::engine::{EngineSettings, JOB_DELAYS, Leasing, PoisonAction, PoisonPolicy, RetryDelay};
 use crate::client::error::{Error, Result};
 use crate::client::send::DialogPool;
-use crate::client::values::{MessageTypeName, QueueName, ServiceName};
+use crate::client::values::{Backoff, MessageTypeName, QueueName, ServiceName};
 
 /// Defaults of a worker.
 pub(crate) const DEFAULT_READERS: usize = 1;
 /// The maximum number of concurrent jobs. Each of them needs a task.
 pub(crate) const MAX_JOBS: usize = 10_000;
 pub(crate) const DEFAULT_SHUTDOWN_BUDGET: Duration = Duration::from_secs(30);
+
+/// The delays of a long worker if its policy has none.
+const ITEM_DELAYS: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
 /// The settings that all readers of a worker share.
 #[derive(Clone, Copy, Debug)]
@@ -107,6 +110,16 @@ impl Settings {
             statement_timeout: self.statement_timeout,
             ..defaults
         }
+    }
+
+    /// Like `for_engine`, for a long worker with leases of this length.
+    pub(super) fn for_long_worker(&self, queue: QueueName, lease: Duration) -> EngineSettings {
+        let mut settings =
+            EngineSettings { leasing: Some(Leasing::InOrder(lease)), ..self.for_engine(queue) };
+        if self.poison.retry_delay().is_zero() {
+            settings.retry_delay = RetryDelay::Growing(ITEM_DELAYS);
+        }
+        settings
     }
 
     /// The library's tables that these settings require.
@@ -330,6 +343,18 @@ impl<H: Handler> Worker<H> {
     pub fn skip_repeated(mut self, remember: Duration) -> Self {
         self.settings.remembers_handled = Some(remember);
         self
+    }
+}
+
+/// The engine's settings for a `worker`, `jobs` or a `long worker` with this policy.
+#[cfg(all(test, feature = "activator"))]
+pub(crate) fn settings_of_mode(mode: &str, policy: Option<PoisonPolicy>, queue: QueueName) -> EngineSettings {
+    let (poison, poison_is_chosen) = (policy.unwrap_or_default(), policy.is_some());
+    let settings = Settings { poison, poison_is_chosen, runs_jobs: mode == "jobs", ..Settings::default() };
+    if mode == "long worker" {
+        settings.for_long_worker(queue, Duration::MAX)
+    } else {
+        settings.for_engine(queue)
     }
 }
 

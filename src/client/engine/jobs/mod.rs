@@ -26,6 +26,8 @@ mod reader;
 mod renewal;
 mod requesters;
 mod retries;
+#[cfg(all(test, feature = "activator"))]
+mod retry_trace;
 mod run;
 mod slowdown;
 mod transaction;
@@ -34,4 +36,6 @@ pub(super) use dispatcher::Dispatcher;
 pub(crate) use lease::Job;
 pub(crate) use reader::JobReader;
 pub(crate) use retries::JOB_DELAYS;
+#[cfg(all(test, feature = "activator"))]
+pub(crate) use retry_trace::retry_trace;
 pub(super) use slowdown::Slowdown;

@@ -20,15 +20,12 @@ use super::settings::Settings;
 use super::tasks::{StopReason, Tasks, supervise};
 use crate::client::connect::SessionPool;
 use crate::client::engine::DeliveryRef;
-use crate::client::engine::{EngineSettings, HandlerError, Leasing, PoisonAction, PoisonPolicy, RetryDelay};
+use crate::client::engine::{HandlerError, PoisonAction, PoisonPolicy};
 use crate::client::error::Result;
-use crate::client::values::{Backoff, Message, QueueName};
+use crate::client::values::{Message, QueueName};
 
 use items::ItemWorker;
 use storing::Storer;
-
-/// The backoff after failures if the policy has no delay.
-const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 
 /// Handles messages in two steps: long work without a transaction, and then a short transaction.
 ///
@@ -193,11 +190,7 @@ impl<H: LongHandler> LongWorker<H> {
         settings.check()?;
         let mut needed_tables = vec!["work_items", "dead_letters"];
         needed_tables.extend(settings.remembers_handled.map(|_| "handled_messages"));
-        let mut for_engine =
-            EngineSettings { leasing: Some(Leasing::InOrder(lease)), ..settings.for_engine(queue?) };
-        if settings.poison.retry_delay().is_zero() {
-            for_engine.retry_delay = RetryDelay::Growing(PAUSES);
-        }
+        let for_engine = settings.for_long_worker(queue?, lease);
         let worker = Arc::new(Running { sessions, settings, control, for_engine, needed_tables });
         let (mut tasks, handler) = (Tasks::default(), Arc::new(handler));
         tasks.readers.spawn(read_queue(Arc::clone(&worker), Storer(Arc::clone(&worker))));

@@ -1,0 +1,87 @@
+//! For tests: describes what happens to a message that fails in the same way in every attempt.
+
+use std::time::Duration;
+
+use super::super::failure::{Decision, Facts, FailedAttempt, Tries, Verdict};
+use super::super::settings::EngineSettings;
+use super::board::LeasedRow;
+use super::retries;
+use crate::client::values::{Body, Message, MessageKind};
+
+/// The first four delays without jitter, each with `*` if it follows no counted attempt, and then the end.
+pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) -> String {
+    let (mut row, mut tries, mut retries, mut trace) = (row(), Tries::default(), 0, String::new());
+    for call in 1..=20_000 {
+        let verdict = match settings.runs_jobs() {
+            true => {
+                let facts = retries::facts(settings, (&row, &tries), failure, 1.0);
+                retries::decide(settings, facts, row.failing_for, 1.0)
+            }
+            false => in_order(settings, (&row, &tries, retries), failure),
+        };
+        if let Decision::GiveUp(cause) = verdict.decision {
+            return format!("{trace}{} at {call}", cause.as_str());
+        } else if call <= 4 {
+            trace += &format!("{:?}{} ", verdict.delay, if verdict.is_counted { "" } else { "*" });
+        }
+        (row.attempts, retries) = (verdict.attempts, verdict.retries);
+        row.failing_for += if row.attempts > 0 { verdict.delay } else { Duration::ZERO };
+        tries.transient += u32::from(failure.is_transient);
+    }
+    trace + "for ever"
+}
+
+/// The verdict for one message among others that succeed.
+fn in_order(
+    settings: &EngineSettings,
+    (row, tries, retries): (&LeasedRow, &Tries, u32),
+    failure: &FailedAttempt,
+) -> Verdict {
+    let is_item = settings.stores_messages();
+    let facts = Facts {
+        kind: failure.kind,
+        is_transient: failure.is_transient,
+        transient: tries.transient,
+        attempts: row.attempts,
+        retries: if is_item {
+            row.attempts.saturating_sub(settings.policy.max_attempts() - 1)
+        } else {
+            retries
+        },
+        delay: settings.retry_delay.after(row.attempts, 1.0),
+        is_scheduled: settings.retry_delay.is_scheduled(),
+        has_own_row: is_item,
+        is_work_item: is_item,
+        has_tables: true,
+        ..Facts::default()
+    };
+    settings.policy.decide(facts, 1.0)
+}
+
+fn row() -> LeasedRow {
+    let (id, name) = (uuid::Uuid::nil(), || "DEFAULT".to_owned());
+    let message = Message {
+        kind: MessageKind::User,
+        conversation: id.into(),
+        group: id.into(),
+        sequence_number: 0,
+        service: name(),
+        contract: name(),
+        message_type: name(),
+        enqueued_at: None,
+        priority: 5,
+        body: Body::empty(),
+    };
+    LeasedRow {
+        key: (1, id),
+        message,
+        attempts: 0,
+        last_reason: None,
+        lost_leases: 0,
+        postponements: Default::default(),
+        stored_for: Duration::ZERO,
+        failing_for: Duration::ZERO,
+        waits: false,
+        bytes: 0,
+    }
+}
