@@ -104,6 +104,7 @@ pub(super) fn all() -> Vec<Check> {
         shared("request-and-reply", Receiving, |it| Box::pin(receiving::request_and_reply(it))),
         shared("dead-letters", Receiving, |it| Box::pin(receiving::dead_letters(it))),
         shared("jobs", Receiving, |it| Box::pin(receiving::jobs(it))),
+        shared("clean-sessions", Receiving, |it| Box::pin(receiving::clean_sessions(it))),
         shared("end-guard", Receiving, |it| Box::pin(receiving::end_guard(it))),
         shared("savepoints", Receiving, |it| Box::pin(receiving::savepoints(it))),
         shared("activator", Activator, |it| Box::pin(activator::launches_a_handler(it))),

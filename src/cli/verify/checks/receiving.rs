@@ -117,6 +117,30 @@ pub(super) async fn jobs(scratch: &Scratch) -> Outcome<String> {
     Ok("jobs overtake one that waits, and their statements and replies take effect once".to_owned())
 }
 
+/// The reset of a session has to keep the transaction and its savepoints, so every message fails once after one.
+pub(super) async fn clean_sessions(scratch: &Scratch) -> Outcome<String> {
+    async fn handle(delivery: Delivery, job: Job) -> HandlerResult {
+        let tenant = delivery.execute("SELECT 1 WHERE SESSION_CONTEXT(N'tenant') IS NOT NULL;", &[]).await?;
+        let found = if tenant.first_row().is_some() { "used" } else { "clean" };
+        delivery.execute(job.insert.as_str(), &[found.into()]).await?;
+        delivery.execute("EXEC sp_set_session_context N'tenant', 7;", &[]).await?;
+        match delivery.attempt() {
+            1 => Err(HandlerError::retry_after(std::time::Duration::ZERO, "it fails on purpose")),
+            _ => Ok(()),
+        }
+    }
+    let (job, sender) = (Job::create(scratch).await?, scratch.sender(&scratch.broker).key("one"));
+    let worker = || scratch.broker.worker(scratch.name("qb_#"), with_state(job.clone(), handle));
+    for (worker, count) in [(worker(), "3"), (worker().jobs(1), "6")] {
+        for _ in 0..3 {
+            sender.send(TYPE, Body::utf8("a message")).await?;
+        }
+        beside(worker, scratch.wait_for("SELECT COUNT(*) FROM dbo.t_#;", count)).await?;
+    }
+    scratch.wait_for("SELECT DISTINCT text FROM dbo.t_#;", "clean").await?;
+    Ok("no handler sees the session context of an earlier one, in order and as a job".to_owned())
+}
+
 pub(super) async fn request_and_reply(scratch: &Scratch) -> Outcome<String> {
     let ask = async {
         let question = Body::utf8("a question");
