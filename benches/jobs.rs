@@ -7,6 +7,8 @@
     reason = "printing the numbers is what this program is for"
 )]
 
+#[path = "support/connections.rs"]
+mod connections;
 #[expect(dead_code, reason = "this benchmark has no peers")]
 #[path = "support/mod.rs"]
 mod support;
@@ -16,6 +18,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
+use connections::{connect_uncounted, with_peak};
 use ssbroker::client::setup::Table;
 use ssbroker::{Broker, Delivery, HandlerResult};
 use support::{Outcome, Server, measured};
@@ -43,7 +46,7 @@ async fn main() -> Outcome {
         return work(&connection).await;
     }
     println!(
-        "| backlog | jobs that wait for a retry | empty jobs a second | peak memory, MiB |\n|---:|---:|---:|---:|"
+        "| backlog | jobs that wait for a retry | empty jobs a second | peak memory, MiB | connections |\n|---:|---:|---:|---:|---:|"
     );
     for (backlog, waiting) in [(100_000, 0), (100_000, 100_000), (1_000_000, 0)] {
         let mut rounds = Vec::new();
@@ -56,15 +59,15 @@ async fn main() -> Outcome {
             numbers.sort_by(f64::total_cmp);
             numbers[ROUNDS / 2]
         };
-        println!("| {backlog} | {waiting} | {:.0} | {:.1} |", median(0), median(1));
+        println!("| {backlog} | {waiting} | {:.0} | {:.1} | {:.0} |", median(0), median(1), median(2));
     }
     Ok(())
 }
 
-/// Fills a new emulator, and returns the numbers that a worker prints.
+/// Fills a new emulator, and returns the numbers that a worker prints, followed by the peak of its connections.
 async fn run(backlog: u32, waiting: i32) -> Outcome<Vec<f64>> {
     let server = Server::emulator()?;
-    let broker = Broker::connect(&server.address).await?;
+    let broker = connect_uncounted(&server.address).await?;
     broker.batch(OBJECTS).await?;
     broker.ensure_tables(&[Table::WorkItems, Table::DeadLetters]).await?.into_result()?;
     broker.execute(ADD_WAITING, &[waiting.into()]).await?;
@@ -74,7 +77,14 @@ async fn run(backlog: u32, waiting: i32) -> Outcome<Vec<f64>> {
         outcomes.into_iter().try_for_each(|outcome| outcome.into_result())?;
     }
     let mut worker = Command::new(std::env::current_exe()?);
-    tokio::task::block_in_place(|| measured(worker.env(WORKER, &server.address)))
+    worker.env(WORKER, &server.address);
+    let worker = async {
+        let numbers = tokio::task::spawn_blocking(move || measured(&mut worker).map_err(|it| it.to_string()));
+        Ok(numbers.await??)
+    };
+    let (mut numbers, connections) = with_peak(&server.address, worker).await?;
+    numbers.push(connections.into());
+    Ok(numbers)
 }
 
 /// Prints the jobs a second, and the peak resident memory in MiB, which Linux reports.

@@ -3,16 +3,18 @@
 //! `cargo bench --bench network` prints the tables of `docs/operations/performance.md`. Every client talks to the
 //! emulator through a proxy that delays each request. The library runs with default settings. mssql-python and
 //! tedious do the same work with the same guarantee: in the plain way, batched by hand, or committing each message by
-//! itself. A peer gets the connections that the library used, or one where that had one batch in flight.
+//! itself. A peer gets as many connections as the library has held at its peak, including idle ones.
 //!
 //! Arguments select a part: delays in milliseconds, names of workloads, and `--no-peers`. For example:
-//! `cargo bench --bench network -- 2 send request`.
+//! `cargo bench --bench network -- 2 send request`. `--peer-connections=N` gives the peers that many instead.
 #![allow(
     clippy::print_stdout,
     clippy::print_stderr,
     reason = "printing the numbers is what this program is for"
 )]
 
+#[path = "../support/connections.rs"]
+mod connections;
 mod own;
 mod proxy;
 #[path = "../support/mod.rs"]
@@ -20,7 +22,8 @@ mod support;
 
 use std::time::Duration;
 
-use own::Work;
+use connections::with_peak;
+use own::{SHARED_DIALOGS, Work};
 use proxy::Proxy;
 use support::{Outcome, Peer, Server, measured};
 
@@ -41,15 +44,17 @@ async fn main() -> Outcome {
         true => Vec::new(),
         false => Peer::install("benches/network", &["mssql-python"]),
     };
+    let connections = arguments.iter().find_map(|argument| argument.strip_prefix("--peer-connections="));
+    let connections: Option<u32> = connections.map(str::parse).transpose()?;
     let names: String =
         peers.iter().map(|peer| format!(" {}, {} |", peer.name, STYLES.join(" | "))).collect();
     for delay in delays {
         println!(
-            "\n| {delay} ms for each request | requests per message | connections | per second |{names}"
+            "\n| {delay} ms for each request | requests per message | connections | per second | connections of each peer |{names} share of the best peer |"
         );
-        println!("|---|{}", "---:|".repeat(3 + STYLES.len() * peers.len()));
+        println!("|---|{}", "---:|".repeat(5 + STYLES.len() * peers.len()));
         for work in &works {
-            row(*work, Duration::from_secs_f64(delay / 1e3), &peers).await?;
+            row(*work, Duration::from_secs_f64(delay / 1e3), &peers, connections).await?;
         }
     }
     Ok(())
@@ -59,10 +64,10 @@ fn or_all<T: Clone>(chosen: Vec<T>, all: &[T]) -> Vec<T> {
     if chosen.is_empty() { all.to_vec() } else { chosen }
 }
 
-async fn row(work: Work, delay: Duration, peers: &[Peer]) -> Outcome {
+async fn row(work: Work, delay: Duration, peers: &[Peer], connections: Option<u32>) -> Outcome {
     let mut rounds = Vec::new();
     for _ in 0..ROUNDS {
-        rounds.push(round(work, delay, peers).await?);
+        rounds.push(round(work, delay, peers, connections).await?);
     }
     let median = |column: usize| {
         let mut numbers: Vec<f64> = rounds.iter().map(|round| round[column]).collect();
@@ -71,28 +76,30 @@ async fn row(work: Work, delay: Duration, peers: &[Peer]) -> Outcome {
     };
     let cell = |number: f64| if number.is_nan() { " - |".to_owned() } else { format!(" {number:.0} |") };
     let others: String = (1..rounds[0].len()).map(median).map(cell).collect();
-    println!("| {} | {:.3} |{others}", work.description(), median(0));
+    let best = (4..rounds[0].len()).map(median).fold(f64::NAN, f64::max);
+    let share = if best.is_nan() { "-".to_owned() } else { format!("{:.2}", median(2) / best) };
+    println!("| {} | {:.3} |{others} {share} |", work.description(), median(0));
     Ok(())
 }
 
 /// The cells of one row. The clients take turns, and each gets a new emulator.
-async fn round(work: Work, delay: Duration, peers: &[Peer]) -> Outcome<Vec<f64>> {
-    let own = {
+async fn round(work: Work, delay: Duration, peers: &[Peer], connections: Option<u32>) -> Outcome<Vec<f64>> {
+    let (own, held) = {
         let server = Server::emulator()?;
-        let _responder = work.prepare(&server.address).await?;
-        work.run(&Proxy::start(&server.address, delay)?).await?
+        let _responder = work.prepare(&server.address, SHARED_DIALOGS).await?;
+        with_peak(&server.address, work.run(&Proxy::start(&server.address, delay)?)).await?
     };
-    let mut cells = vec![own.requests_per_message, own.connections as f64, own.per_second];
+    let connections = connections.unwrap_or(held);
+    let mut cells = vec![own.requests_per_message, held.into(), own.per_second, connections.into()];
     for (peer, style) in peers.iter().flat_map(|peer| STYLES.map(|style| (peer, style))) {
         if !work.compares_with(style) {
             cells.push(f64::NAN);
             continue;
         }
         let server = Server::emulator()?;
-        let _responder = work.prepare(&server.address).await?;
+        let _responder = work.prepare(&server.address, connections).await?;
         let (proxy, mut command) = (Proxy::start(&server.address, delay)?, peer.command());
-        let connections = work.connections_of_peers(own.connections).to_string();
-        command.args([&proxy.connection_string, work.of_peers().name(), style, &connections]);
+        command.args([&proxy.connection_string, work.of_peers().name(), style, &connections.to_string()]);
         command.arg(RUN_TIME.as_secs_f64().to_string());
         cells.extend(tokio::task::block_in_place(|| measured(&mut command))?);
     }

@@ -8,6 +8,7 @@ use ssbroker::client::Table;
 use ssbroker::{Body, Broker, Delivery, Error};
 use tokio::task::JoinSet;
 
+use super::connections::connect_uncounted;
 use super::proxy::Proxy;
 use super::{Outcome, RUN_TIME};
 
@@ -17,6 +18,13 @@ const BODY: [u8; 100] = [7; 100];
 /// The backlog on the sender's dialogs, and the backlog with one dialog for each message.
 const POOLED: u64 = 50_000;
 const DIALOGS: u64 = 10_000;
+/// The dialogs of a default sender.
+pub(super) const SHARED_DIALOGS: u32 = 16;
+/// Begins `@P1` dialogs, and sends `@P2` messages on each.
+const FILL: &str = "DECLARE @h uniqueidentifier, @left bigint; WHILE @P1 > 0 BEGIN
+    BEGIN DIALOG @h FROM SERVICE [//b/i] TO SERVICE '//b/t' WITH ENCRYPTION = OFF; SET @left = @P2;
+    WHILE @left > 0 BEGIN SEND ON CONVERSATION @h (@P3); SET @left -= 1; END;
+    SET @P1 -= 1; END";
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Work {
@@ -31,18 +39,17 @@ pub(super) enum Work {
     SharedInsert,
     EmptyJob,
     InsertJob,
+    InsertJob32,
     CallJob,
 }
 
 pub(super) struct Figures {
     pub(super) requests_per_message: f64,
-    /// The connections that carried a request during the run.
-    pub(super) connections: usize,
     pub(super) per_second: f64,
 }
 
 impl Work {
-    pub(super) const ALL: [Self; 11] = [
+    pub(super) const ALL: [Self; 12] = [
         Self::Empty,
         Self::Send,
         Self::Replicas,
@@ -53,17 +60,19 @@ impl Work {
         Self::SharedInsert,
         Self::EmptyJob,
         Self::InsertJob,
+        Self::InsertJob32,
         Self::CallJob,
     ];
 
     pub(super) fn name(self) -> &'static str {
         let ordered = ["empty", "send", "replicas", "reply", "end", "request", "insert", "shared-insert"];
-        [&ordered[..], &["empty-job", "insert-job", "call-job"]].concat()[self as usize]
+        [&ordered[..], &["empty-job", "insert-job", "insert-job-32", "call-job"]].concat()[self as usize]
     }
 
     fn jobs(self) -> Option<usize> {
         match self {
             Self::EmptyJob | Self::InsertJob => Some(16),
+            Self::InsertJob32 => Some(32),
             Self::CallJob => Some(200),
             _ => None,
         }
@@ -75,16 +84,13 @@ impl Work {
         (style == "each") == (self == Self::Insert || self.jobs().is_some())
     }
 
-    /// The connections of a peer. An ordered worker has one batch in flight, however many connections it uses.
-    pub(super) fn connections_of_peers(self, own: usize) -> usize {
-        let is_concurrent =
-            matches!(self, Self::Send | Self::Replicas | Self::Request) || self.jobs().is_some();
-        if is_concurrent { own } else { 1 }
-    }
-
     /// The work that the other clients do in this row. They have no way to keep a key's order across processes.
     pub(super) fn of_peers(self) -> Self {
-        if self == Self::Replicas { Self::Send } else { self }
+        match self {
+            Self::Replicas => Self::Send,
+            Self::InsertJob32 => Self::InsertJob,
+            _ => self,
+        }
     }
 
     pub(super) fn description(self) -> &'static str {
@@ -99,37 +105,26 @@ impl Work {
             Self::SharedInsert => "the same with `max_messages(100)`",
             Self::EmptyJob => "`jobs(16)` with an empty handler",
             Self::InsertJob => "`jobs(16)` that each run one INSERT",
+            Self::InsertJob32 => "`jobs(32)` that each run one INSERT",
             Self::CallJob => "`jobs(200)` that each wait 50 ms for a call",
         }
     }
 
     /// Creates the objects and the backlog. Requests are answered, without a delay, until the result is dropped.
-    pub(super) async fn prepare(self, server: &str) -> Outcome<JoinSet<()>> {
-        let (broker, mut responder) = (Broker::connect(server).await?, JoinSet::new());
+    ///
+    /// The backlog has at least `groups` conversation groups. A peer locks one for each message in flight, so it needs as
+    /// many groups as it has connections.
+    pub(super) async fn prepare(self, server: &str, groups: u32) -> Outcome<JoinSet<()>> {
+        let (broker, mut responder) = (connect_uncounted(server).await?, JoinSet::new());
+        let fill = async |dialogs: u64, each: u64| {
+            broker.execute(FILL, &[(dialogs as i64).into(), (each as i64).into(), BODY.to_vec().into()]).await
+        };
         broker.batch(OBJECTS).await?;
         if self.jobs().is_some() {
             broker.ensure_tables(&[Table::WorkItems, Table::DeadLetters]).await?.into_result()?;
         }
         match self {
-            Self::Empty
-            | Self::Reply
-            | Self::Insert
-            | Self::SharedInsert
-            | Self::EmptyJob
-            | Self::InsertJob
-            | Self::CallJob => {
-                let sender = broker.sender("//b/i", "//b/t");
-                for _ in 0..POOLED / 100 {
-                    let outcomes = sender.send_all([("DEFAULT", &BODY); 100]).await?;
-                    outcomes.into_iter().try_for_each(|outcome| outcome.into_result())?;
-                }
-            }
-            Self::End => {
-                let fill =
-                    "DECLARE @h uniqueidentifier; WHILE @P1 > 0 BEGIN BEGIN DIALOG @h FROM SERVICE [//b/i] TO
-                    SERVICE '//b/t' WITH ENCRYPTION = OFF; SEND ON CONVERSATION @h (@P2); SET @P1 -= 1; END";
-                broker.execute(fill, &[(DIALOGS as i64).into(), BODY.to_vec().into()]).await?;
-            }
+            Self::End => drop(fill(DIALOGS, 1).await?),
             Self::Request => {
                 let worker = broker.worker("bt", |delivery: Delivery| async move {
                     delivery.reply("DEFAULT", &BODY).await?;
@@ -138,6 +133,14 @@ impl Work {
                 responder.spawn(async move { _ = worker.run_forever().await });
             }
             Self::Send | Self::Replicas => {}
+            _ if groups > SHARED_DIALOGS => drop(fill(groups.into(), POOLED / u64::from(groups)).await?),
+            _ => {
+                let sender = broker.sender("//b/i", "//b/t");
+                for _ in 0..POOLED / 100 {
+                    let outcomes = sender.send_all([("DEFAULT", &BODY); 100]).await?;
+                    outcomes.into_iter().try_for_each(|outcome| outcome.into_result())?;
+                }
+            }
         }
         Ok(responder)
     }
@@ -166,12 +169,11 @@ impl Work {
         // Jobs open their connections when they first need them.
         let warm_up = if self.jobs().is_some() { 400 } else { 0 };
         let first = wait_until(&|count| count > warm_up).await?;
-        let (begun, _) = (Instant::now(), proxy.take_counts());
+        let (begun, _) = (Instant::now(), proxy.take_requests());
         let last = wait_until(&|count| count >= backlog || begun.elapsed() >= RUN_TIME).await?;
-        let (counts, messages) = (proxy.take_counts(), (last - first) as f64);
+        let (requests, messages) = (proxy.take_requests(), (last - first) as f64);
         Ok(Figures {
-            requests_per_message: counts.iter().sum::<u64>() as f64 / messages,
-            connections: counts.iter().filter(|requests| **requests > 0).count(),
+            requests_per_message: requests as f64 / messages,
             per_second: messages / begun.elapsed().as_secs_f64(),
         })
     }
@@ -196,7 +198,7 @@ impl Work {
                         tokio::time::sleep(Duration::from_millis(50)).await;
                         Ok(())
                     }
-                    Self::Insert | Self::SharedInsert | Self::InsertJob => delivery
+                    Self::Insert | Self::SharedInsert | Self::InsertJob | Self::InsertJob32 => delivery
                         .execute("INSERT INTO bs VALUES (@P1)", &[BODY.to_vec().into()])
                         .await
                         .map(drop),

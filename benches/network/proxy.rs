@@ -2,18 +2,15 @@
 
 use std::io::{self, Read as _, Write as _};
 use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use super::Outcome;
 
-/// The number of requests on each connection.
-type Counts = Arc<Mutex<Vec<Arc<AtomicU64>>>>;
-
 pub(super) struct Proxy {
     pub(super) connection_string: String,
-    counts: Counts,
+    requests: Arc<AtomicU64>,
 }
 
 impl Proxy {
@@ -21,13 +18,12 @@ impl Proxy {
     pub(super) fn start(server: &str, delay: Duration) -> Outcome<Self> {
         let (address, rest) = server.split_once(';').ok_or("not a connection string")?;
         let address = address.trim_start_matches("server=tcp:").replace(',', ":");
-        let (listener, counts) = (TcpListener::bind("127.0.0.1:0")?, Counts::default());
+        let (listener, requests) = (TcpListener::bind("127.0.0.1:0")?, Arc::<AtomicU64>::default());
         let connection_string = format!("server=tcp:127.0.0.1,{};{rest}", listener.local_addr()?.port());
-        let proxy = Self { connection_string, counts: Arc::clone(&counts) };
+        let proxy = Self { connection_string, requests: Arc::clone(&requests) };
         std::thread::spawn(move || {
             for client in listener.incoming().flatten() {
-                let requests = Arc::default();
-                counts.lock().unwrap_or_else(PoisonError::into_inner).push(Arc::clone(&requests));
+                let requests = Arc::clone(&requests);
                 // A client that reconnects after its run finds no server.
                 let _ =
                     TcpStream::connect(&address).and_then(|server| relay(client, server, delay, requests));
@@ -36,10 +32,9 @@ impl Proxy {
         Ok(proxy)
     }
 
-    /// The requests on each connection since the last call.
-    pub(super) fn take_counts(&self) -> Vec<u64> {
-        let counts = self.counts.lock().unwrap_or_else(PoisonError::into_inner);
-        counts.iter().map(|requests| requests.swap(0, Ordering::Relaxed)).collect()
+    /// The requests since the last call.
+    pub(super) fn take_requests(&self) -> u64 {
+        self.requests.swap(0, Ordering::Relaxed)
     }
 }
 
