@@ -123,6 +123,27 @@ async fn a_check_of_each_group_fails_with_a_fault_of_the_server() {
     assert_eq!((run.ended.code, run.with_result("failed")), (Some(1), ids.to_vec()), "{}", run.ended.err);
 }
 
+/// The workers repeat what has failed, and every job would take effect.
+#[tokio::test]
+async fn one_deadlock_or_lock_timeout_fails_the_check_of_jobs_under_contention() {
+    let id = "jobs-contention-row-versions";
+    for (statement, fault) in [
+        ("RECEIVE TOP", Fault::error(1222)),
+        ("RECEIVE TOP", Fault::Deadlock),
+        ("INSERT INTO dbo.t_1 VALUES", Fault::Deadlock),
+    ] {
+        let server = Embedded::start().await;
+        let planned = server.emulator.faults().plan(Trigger::statement().containing(statement).nth(5), fault);
+        let run = Verification::run(&server, &["--only", id]).await;
+        assert_eq!(
+            (planned.struck(), run.with_result("failed")),
+            (1, vec![id]),
+            "{statement}: {}",
+            run.ended.err
+        );
+    }
+}
+
 /// The commands go through a script that puts the old trigger in the place of each new one.
 #[cfg(unix)]
 #[tokio::test]

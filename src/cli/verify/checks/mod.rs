@@ -2,6 +2,7 @@
 
 pub(super) mod activator;
 mod column_types;
+mod contention;
 mod installation;
 mod pump;
 mod receiving;
@@ -144,6 +145,10 @@ pub(super) fn all() -> Vec<Check> {
         }),
         own("trigger-writer-broker-disabled", Trigger, |it| Box::pin(writers::with_disabled_broker(it))),
         check("trigger-order-row-versions", Trigger, &ROW_VERSIONS, |it| Box::pin(watches::order(it))),
+        of_areas("jobs-contention", &[Receiving, Roles], &Setup::OWN, |it| Box::pin(contention::jobs(it))),
+        of_areas("jobs-contention-row-versions", &[Receiving, Roles], &ROW_VERSIONS, |it| {
+            Box::pin(contention::jobs(it))
+        }),
         of_areas("pump-open-writer", Area::PUMP, &Setup::OWN, |it| Box::pin(pump::beside_open_writer(it))),
         of_areas("pump-error-log", Area::PUMP, &Setup::OWN, |it| Box::pin(pump::writes_no_error_log(it))),
         of_areas("two-databases", Area::LIBRARY, &TWO_DATABASES, |it| {

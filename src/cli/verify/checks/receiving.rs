@@ -46,7 +46,11 @@ pub(super) async fn beside_worker<T>(
     beside(broker.worker(scratch.name("qb_#"), handler), work).await
 }
 
-async fn beside<T>(worker: Worker<impl Handler>, work: impl Future<Output = Outcome<T>>) -> Outcome<T> {
+/// Runs a worker until `work` has finished.
+pub(super) async fn beside<T>(
+    worker: Worker<impl Handler>,
+    work: impl Future<Output = Outcome<T>>,
+) -> Outcome<T> {
     let stop = CancellationToken::new();
     let mut worker = std::pin::pin!(worker.run(stop.cancelled()));
     let outcome = tokio::select! {
