@@ -28,6 +28,7 @@ const PROMPTLY: Duration = Duration::from_secs(4);
 const EVENTUALLY: Duration = Duration::from_secs(300);
 const REPLICAS: usize = 3;
 const HANDLERS: usize = 6;
+const HAZARDS: [Hazard; 4] = [Hazard::Trouble, Hazard::Deployments, Hazard::Faults, Hazard::Killer];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Hazard {
@@ -195,12 +196,16 @@ async fn play(seed: u64, hazard: Hazard, server: Embedded) -> Vec<String> {
     violations
 }
 
-fn simulate(seeds: std::ops::Range<u64>) {
+/// Plays each seed with one of the hazards, in turn. `play` returns the violations.
+pub(super) fn simulate<H: Copy + std::fmt::Debug>(
+    seeds: std::ops::Range<u64>,
+    hazards: &[H],
+    play: impl AsyncFn(u64, H, Embedded) -> Vec<String>,
+) {
     let (selection, start) = (Selection::from_environment(seeds), std::time::Instant::now());
     let (mut played, mut failed) = (0, Vec::new());
     while let Some(seed) = selection.seed(played, start.elapsed()) {
-        let hazard =
-            [Hazard::Trouble, Hazard::Deployments, Hazard::Faults, Hazard::Killer][seed as usize % 4];
+        let hazard = hazards[seed as usize % hazards.len()];
         let violations = on_virtual_time(seed, async |server| play(seed, hazard, server).await);
         if let Some(first) = violations.first() {
             println!("seed {seed}, {hazard:?}: {} violations, such as {first}", violations.len());
@@ -213,11 +218,11 @@ fn simulate(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn jobs_take_effect_once_and_wait_for_no_other_job() {
-    simulate(0..8);
+    simulate(0..8, &HAZARDS, play);
 }
 
 #[test]
 #[ignore = "slow"]
 fn further_seeds_lose_repeat_or_delay_no_job() {
-    simulate(8..32);
+    simulate(8..32, &HAZARDS, play);
 }

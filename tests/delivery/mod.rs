@@ -5,7 +5,8 @@
 //! `checks` compares the `ledger` of sent messages with a `census` of where they are.
 //!
 //! `isolation` has scenarios of its own for the second invariant, that one message's trouble does not spread. `sharing` has
-//! scenarios for the third, that the users of a shared dialog cannot harm each other.
+//! scenarios for the third, that the users of a shared dialog cannot harm each other. `jobs` and `leases` have those for
+//! the fourth and fifth, that a job takes effect once and that a healthy job starts once.
 //!
 //! Seeds from one million on put the target service on another server, behind a link that delays and loses messages and
 //! acknowledgements.
@@ -30,6 +31,7 @@ mod examples;
 mod faults;
 mod isolation;
 mod jobs;
+mod leases;
 mod ledger;
 mod producers;
 mod run;

@@ -163,6 +163,16 @@ impl Link {
         state.abandoned = state.connections;
     }
 
+    /// Like [`abandon`](Self::abandon), until TCP keep-alive closes those connections.
+    pub(crate) fn abandon_for(&self, time: Duration) {
+        self.abandon();
+        let abandoned = std::mem::take(&mut self.network.state().open);
+        tokio::spawn(async move {
+            tokio::time::sleep(time).await;
+            abandoned.cancel();
+        });
+    }
+
     /// Ends [`cut`](Self::cut) and [`hold`](Self::hold), and delivers the bytes that were held.
     pub(crate) fn restore(&self) {
         let mut state = self.network.state();
