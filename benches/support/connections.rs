@@ -17,7 +17,7 @@ pub(crate) async fn connect_uncounted(server: &str) -> Outcome<Broker> {
 
 /// Returns the result of `work`, and the most connections that were open at once while it ran.
 pub(crate) async fn with_peak<T>(server: &str, work: impl Future<Output = Outcome<T>>) -> Outcome<(T, u32)> {
-    let (observer, mut peak) = (connect_uncounted(server).await?, 0);
+    let (observer, mut peak) = (connect_uncounted(server).await?, 0_u32);
     let observe = async {
         loop {
             let results = observer.execute(COUNT, &[]).await?;
