@@ -40,8 +40,8 @@ use crate::activator::config::{ConnectionString, DeadLetter, FeedSettings};
 use crate::activator::launch::LaunchId;
 use crate::activator::monitoring::status::FeedProgress;
 use crate::activator::text::lines::readable;
-use crate::client::engine::{Engine, EngineSettings, JOB_DELAYS, Leasing, RetryDelay};
-use crate::client::{Backoff, BrokerOptions, PoisonAction, PoisonPolicy, QueueName};
+use crate::client::engine::{Engine, EngineSettings, Leasing, RetryDelay, RetryRule};
+use crate::client::{Backoff, BrokerOptions, PoisonAction, QueueName};
 use deliveries::Deliveries;
 use spool::Spool;
 use std::collections::HashMap;
@@ -107,17 +107,20 @@ pub(super) fn engine_settings(settings: &FeedSettings, max_readers: u32, queue: 
         DeadLetter::Table => PoisonAction::Park,
         DeadLetter::EndConversation => PoisonAction::EndConversation,
     };
+    // For jobs, each key replaces only its own part of the default.
+    let (for_jobs, jobs) = (RetryRule::for_jobs(), settings.jobs);
+    let attempts = jobs.is_none_or(|jobs| jobs.has_attempts).then_some(settings.attempts.max(1));
+    let delay = match jobs {
+        _ if !settings.schedule().is_empty() => RetryDelay::Scheduled(settings.schedule().to_vec()),
+        Some(jobs) if !jobs.has_retry => for_jobs.delay.clone(),
+        _ if settings.http.is_some() => {
+            RetryDelay::Growing(Backoff::new(settings.retry, settings.retry.max(LONGEST_HTTP_RETRY)))
+        }
+        _ => RetryDelay::Fixed(settings.retry),
+    };
     EngineSettings {
-        policy: PoisonPolicy::without_limit(settings.attempts, action),
-        retry_delay: match settings.jobs {
-            _ if !settings.schedule().is_empty() => RetryDelay::Scheduled(settings.schedule().to_vec()),
-            Some(jobs) if !jobs.has_retry => RetryDelay::Growing(JOB_DELAYS),
-            _ if settings.http.is_some() => {
-                RetryDelay::Growing(Backoff::new(settings.retry, settings.retry.max(LONGEST_HTTP_RETRY)))
-            }
-            _ => RetryDelay::Fixed(settings.retry),
-        },
-        leasing: settings.jobs.map(|jobs| Leasing::Jobs { limits_attempts: jobs.has_attempts }),
+        retries: RetryRule { attempts, delay, action, ..for_jobs },
+        leasing: jobs.map(|_| Leasing::Jobs),
         most_messages: settings.batch,
         max_readers: max_readers as usize,
         notifies_sender: settings.notify_sender,
@@ -127,7 +130,7 @@ pub(super) fn engine_settings(settings: &FeedSettings, max_readers: u32, queue: 
 
 /// The tables without which an application cannot start.
 pub(super) fn needed_tables(settings: &EngineSettings) -> &'static [&'static str] {
-    match (settings.runs_jobs(), settings.retry_delay.is_scheduled()) {
+    match (settings.runs_jobs(), settings.retries.delay.is_scheduled()) {
         (true, _) => &crate::client::JOB_TABLES,
         (false, true) => &["retries"],
         (false, false) => &[],

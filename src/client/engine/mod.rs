@@ -61,14 +61,14 @@ pub(crate) use failure::{WITHOUT_ORDER, describe_pause};
 pub use health::WorkerHealth;
 #[cfg(all(test, feature = "activator"))]
 pub(crate) use jobs::retry_trace;
-pub(crate) use jobs::{JOB_DELAYS, Job, JobReader};
+pub(crate) use jobs::{Job, JobReader};
 pub(crate) use lifecycle::{ErrorRun, Exit, Reaction};
 pub(crate) use reader::Reader;
 pub(crate) use reading::Reading;
 #[cfg(feature = "activator")]
 pub(crate) use run::Closing;
 pub(crate) use run::Host;
-pub(crate) use settings::{EngineSettings, Leasing, RetryDelay, Source};
+pub(crate) use settings::{EngineSettings, Leasing, RetryDelay, RetryRule, Source};
 pub(crate) use shared::Engine;
 pub use stats::WorkerStats;
 pub(crate) use stats::{Counters, count};

@@ -5,20 +5,20 @@ use std::time::Duration;
 use uuid::Uuid;
 
 use super::batch_size::{MAX_BYTES, MAX_MESSAGES};
-use super::failure::PoisonPolicy;
+use super::failure::{PoisonAction, PoisonPolicy, RetrySchedule};
 use crate::client::conversation::guard::EndRule;
 use crate::client::statements::{Bodies, LEDGER_SIZES, ReceiveSpec, Selection};
 use crate::client::values::{Backoff, ConversationGroup, ConversationHandle, Message, QueueName};
+
+/// The default delays between the attempts of a job.
+pub(crate) const JOB_DELAYS: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(15 * 60));
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct EngineSettings {
     /// The queue, spelled as in the catalog, because rows of the library's tables are found by this name.
     pub(crate) queue: QueueName,
     pub(crate) source: Source,
-    /// With a retry schedule, a failed message moves to the retry table and later messages overtake it.
-    /// Without one it stays on the queue and the order is kept.
-    pub(crate) policy: PoisonPolicy,
-    pub(crate) retry_delay: RetryDelay,
+    pub(crate) retries: RetryRule,
     pub(crate) most_messages: u32,
     /// Whether the user has asked for transactions that several messages share, even if their handlers run statements.
     pub(crate) shares_transactions: bool,
@@ -40,8 +40,7 @@ pub(crate) struct EngineSettings {
 pub(crate) enum Leasing {
     /// By a long worker, in the order of their conversation group, under leases of this length.
     InOrder(Duration),
-    /// As jobs. Unless the policy limits their attempts, they are retried for a day.
-    Jobs { limits_attempts: bool },
+    Jobs,
 }
 
 /// Which messages of the queue a consumer reads.
@@ -55,6 +54,37 @@ pub(crate) enum Source {
     /// Those of one conversation.
     #[cfg_attr(not(all(feature = "cli", feature = "emulator")), allow(dead_code))]
     Conversation(ConversationHandle),
+}
+
+/// How long a failed message waits, and when and how its attempts end. Every setting about retries is translated into
+/// this, and `failure/decision.rs` applies it.
+#[derive(Clone, Debug, PartialEq)]
+pub(crate) struct RetryRule {
+    /// At least 1. `None`, the default of jobs, retries for a day.
+    pub(crate) attempts: Option<u32>,
+    pub(crate) delay: RetryDelay,
+    /// The retries after those attempts. An ordered message waits for them in a table, and later messages overtake it.
+    pub(crate) schedule: Option<RetrySchedule>,
+    pub(crate) action: PoisonAction,
+    /// Whether attempts are counted before they are made.
+    pub(crate) has_ledger: bool,
+    pub(crate) outage_patience: Duration,
+}
+
+impl RetryRule {
+    /// The default of jobs.
+    pub(crate) fn for_jobs() -> Self {
+        Self { attempts: None, delay: RetryDelay::Growing(JOB_DELAYS), ..PoisonPolicy::default().in_order() }
+    }
+
+    pub(crate) fn max_attempts(&self) -> u32 {
+        self.attempts.unwrap_or(u32::MAX)
+    }
+
+    /// How many of the attempts in a row of `ssbroker.work_items` were retries of the schedule.
+    pub(super) fn retries_among(&self, attempts: u32) -> u32 {
+        attempts.saturating_sub(self.max_attempts() - 1)
+    }
 }
 
 /// How long a failed message waits before its next attempt.
@@ -95,8 +125,7 @@ impl EngineSettings {
         Self {
             queue,
             source: Source::Queue,
-            policy: PoisonPolicy::default(),
-            retry_delay: RetryDelay::Fixed(Duration::ZERO),
+            retries: PoisonPolicy::default().in_order(),
             most_messages: MAX_MESSAGES,
             shares_transactions: false,
             max_readers: 1,
@@ -112,7 +141,7 @@ impl EngineSettings {
     /// size.
     pub(super) fn largest_batch(&self) -> u32 {
         let ledger = LEDGER_SIZES[LEDGER_SIZES.len() - 1] as u32;
-        if self.policy.has_ledger() { self.most_messages.min(ledger) } else { self.most_messages }
+        if self.retries.has_ledger { self.most_messages.min(ledger) } else { self.most_messages }
     }
 
     pub(super) fn receive_spec(&self) -> ReceiveSpec {
@@ -151,13 +180,13 @@ impl EngineSettings {
     }
 
     pub(crate) fn runs_jobs(&self) -> bool {
-        matches!(self.leasing, Some(Leasing::Jobs { .. }))
+        self.leasing == Some(Leasing::Jobs)
     }
 
     /// The table whose messages have to be handled before their conversation is ended under this rule, because their
     /// handlers may still want to reply.
     pub(super) fn waiting_table(&self, rule: &EndRule) -> Option<&'static str> {
-        let has_retries = self.policy.retries().is_some() || self.retry_delay.is_scheduled();
+        let has_retries = self.retries.schedule.is_some() || self.retries.delay.is_scheduled();
         let table =
             if self.leasing.is_some() { Some("work_items") } else { has_retries.then_some("retries") };
         table.filter(|_| self.runs_jobs() || *rule == EndRule::Requested)

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
+use super::failure::PoisonAction;
 use super::jobs::Dispatcher;
 use super::lock;
 use super::parallelism::Sharing;
@@ -79,8 +80,8 @@ impl Engine {
         let has_dead_letters = self.note_tables(&tables)?;
         if self.counts_in_table() {
             // With `with_ledger`, the table also has rows for attempts that are running in other processes.
-            let policy = self.settings.policy;
-            let least = if policy.has_ledger() { policy.max_attempts() } else { 0 };
+            let rule = &self.settings.retries;
+            let least = if rule.has_ledger { rule.max_attempts() } else { 0 };
             self.note_attempts(session.execute(&statements::recent_attempts(least)).await?)?;
         }
         Ok(has_dead_letters)
@@ -164,7 +165,7 @@ impl Engine {
 
     /// The delay before the next attempt of a message that has failed `earlier` times before this failure.
     pub(crate) fn usual_delay(&self, earlier: u32) -> Duration {
-        self.settings.retry_delay.after(earlier, random_fraction())
+        self.settings.retries.delay.after(earlier, random_fraction())
     }
 
     /// How often a message has failed in this process without an attempt being counted.
@@ -187,13 +188,14 @@ impl Engine {
     /// Whether attempts are kept in `ssbroker.attempts`.
     pub(crate) fn counts_in_table(&self) -> bool {
         let may_count = self.facts.get().is_some_and(|facts| facts.may_count_attempts);
-        (self.settings.policy.counts_in_table() || may_count)
+        let rule = &self.settings.retries;
+        (rule.action == PoisonAction::Park || rule.has_ledger || may_count)
             && self.has_attempts_table.load(Ordering::Relaxed)
     }
 
     /// Whether a reader has to look for the attempts of other replicas. `with_ledger` reads them anyway.
     pub(super) fn reads_attempts(&self) -> bool {
-        self.counts_in_table() && !self.settings.policy.has_ledger() && self.settings.leasing.is_none()
+        self.counts_in_table() && !self.settings.retries.has_ledger && self.settings.leasing.is_none()
     }
 
     /// Reads the result of `MESSAGE_TABLES`. Returns whether there is a dead-letter table.

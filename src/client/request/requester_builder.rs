@@ -18,7 +18,7 @@ use super::waiters::Waiters;
 use crate::client::connect::SessionPool;
 use crate::client::conversation;
 use crate::client::engine::{
-    AbsentRequesters, Engine, EngineSettings, PoisonAction, PoisonPolicy, Reader, RetryDelay, Source,
+    AbsentRequesters, Engine, EngineSettings, PoisonAction, PoisonPolicy, Reader, Source,
 };
 use crate::client::error::{Error, Result};
 use crate::client::statements::Adoption;
@@ -97,8 +97,7 @@ impl<H: Handler> RequesterBuilder<H> {
         let (group, is_plain) = (mark.new_group(), mark == GroupMark::PlainRequests);
         let settings = EngineSettings {
             source: Source::Requester(group),
-            policy: self.poison,
-            retry_delay: RetryDelay::Fixed(self.poison.retry_delay()),
+            retries: self.poison.in_order(),
             most_messages: MOST_REPLIES,
             takes_requeued: adoption.takes_unmarked,
             ..EngineSettings::new(queue.clone())

@@ -7,7 +7,7 @@ use super::circuit_breaker::BreakerPolicy;
 use super::handler::Handler;
 use super::tasks::GIVING_BACK;
 use super::worker::Worker;
-use crate::client::engine::{EngineSettings, JOB_DELAYS, Leasing, PoisonAction, PoisonPolicy, RetryDelay};
+use crate::client::engine::{EngineSettings, Leasing, PoisonAction, PoisonPolicy, RetryDelay, RetryRule};
 use crate::client::error::{Error, Result};
 use crate::client::send::DialogPool;
 use crate::client::values::{Backoff, MessageTypeName, QueueName, ServiceName};
@@ -98,12 +98,11 @@ impl Settings {
     pub(super) fn for_engine(&self, queue: QueueName) -> EngineSettings {
         let defaults = EngineSettings::new(queue);
         EngineSettings {
-            policy: self.poison,
-            retry_delay: match self.runs_jobs && !self.poison_is_chosen {
-                true => RetryDelay::Growing(JOB_DELAYS),
-                false => RetryDelay::Fixed(self.poison.retry_delay()),
+            retries: match (self.runs_jobs, self.poison_is_chosen) {
+                (true, false) => RetryRule::for_jobs(),
+                _ => self.poison.in_order(),
             },
-            leasing: self.runs_jobs.then_some(Leasing::Jobs { limits_attempts: self.poison_is_chosen }),
+            leasing: self.runs_jobs.then_some(Leasing::Jobs),
             most_messages: self.max_messages.unwrap_or(defaults.most_messages),
             shares_transactions: self.max_messages.is_some(),
             max_readers: self.readers,
@@ -116,8 +115,8 @@ impl Settings {
     pub(super) fn for_long_worker(&self, queue: QueueName, lease: Duration) -> EngineSettings {
         let mut settings =
             EngineSettings { leasing: Some(Leasing::InOrder(lease)), ..self.for_engine(queue) };
-        if self.poison.retry_delay().is_zero() {
-            settings.retry_delay = RetryDelay::Growing(ITEM_DELAYS);
+        if settings.retries.delay == RetryDelay::Fixed(Duration::ZERO) {
+            settings.retries.delay = RetryDelay::Growing(ITEM_DELAYS);
         }
         settings
     }

@@ -77,7 +77,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         if count < self.messages.len() && self.groups() > 1 {
             return Ok(0);
         }
-        if count > 0 && self.engine.settings.policy.has_ledger() && !self.is_work_item() {
+        if count > 0 && self.engine.settings.retries.has_ledger && !self.is_work_item() {
             count = self.open_ledger(count).await?;
         }
         let count = self.consumer.begin(&self.messages[..count]).await.min(count);

@@ -61,7 +61,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             let (tries, attempts) = (failed.entry(key), row.get::<i32>("attempts")?.unsigned_abs());
             has_learned |= attempts > tries.attempts;
             (tries.attempts, tries.was_in_queue) = (tries.attempts.max(attempts), true);
-            if attempts >= self.engine.settings.policy.max_attempts() && tries.verdict.is_none() {
+            if attempts >= self.engine.settings.retries.max_attempts() && tries.verdict.is_none() {
                 let reason: Option<String> = row.get("last_reason")?;
                 tries.verdict = reason.map(|reason| (DeadLetterCause::Interrupted, reason));
             }
@@ -75,7 +75,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         let attempts = tries.attempts.max(self.consumer.recorded_failures(message));
         match tries.verdict {
             Some((cause, reason)) => Err(FailedAttempt::new(FailureKind::Exhausted(cause), reason)),
-            None if attempts >= self.engine.settings.policy.max_attempts() => {
+            None if attempts >= self.engine.settings.retries.max_attempts() => {
                 Err(FailedAttempt::interrupted(None))
             }
             None => Ok(self.attempts_in_row().saturating_add(attempts).saturating_add(tries.uncounted) + 1),
@@ -100,7 +100,7 @@ impl<C: Consumer> BatchRun<'_, C> {
     /// Whether the replicas need `ssbroker.attempts` to agree on the delay after an attempt. A row of any other table
     /// has a due time.
     pub(super) fn shares_delay(&self) -> bool {
-        self.engine.settings.retry_delay.waits_in_queue()
+        self.engine.settings.retries.delay.waits_in_queue()
             && is_from_queue(self.selection)
             && self.counts_in_table()
     }

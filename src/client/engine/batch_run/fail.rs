@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use super::super::consumer::Consumer;
 use super::super::failure::{
-    Disposal, Facts, FailedAttempt, FailureKind, Subject, Verdict, describe_pause, ways_out,
+    Disposal, Facts, FailedAttempt, FailureKind, Place, Subject, Verdict, describe_pause, ways_out,
 };
 use super::super::state::State;
 use super::super::stats::count;
@@ -87,7 +87,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         let mut state = engine.state();
         let was_paused = state.outage.is_paused();
         let facts = self.gather(&mut state, (message, &attempt), in_table, is_rolled_back, now);
-        let verdict = engine.settings.policy.decide(facts, random_fraction());
+        let verdict = engine.settings.retries.decide(facts, random_fraction());
         state.failed.record(
             message.key(),
             (&facts, &verdict),
@@ -95,7 +95,7 @@ impl<C: Consumer> BatchRun<'_, C> {
             is_from_queue(self.selection),
             now,
         );
-        if !engine.settings.policy.only_waits(&facts) {
+        if !engine.settings.retries.only_waits(&facts) {
             state.outage.expect_retry(verdict.delay, now);
         }
         let is_report_due = state.outage.is_report_due(now);
@@ -138,7 +138,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         is_rolled_back: bool,
         now: Instant,
     ) -> Facts {
-        let (settings, policy) = (&self.engine.settings, self.engine.settings.policy);
+        let (settings, rule) = (&self.engine.settings, &self.engine.settings.retries);
         let endangers_queue = is_rolled_back && is_from_queue(self.selection) && self.engine.detects_poison();
         let rollbacks = endangers_queue.then(|| state.failed.rolled_back(message.key()));
         let is_transient = match is_rolled_back {
@@ -155,9 +155,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         // If this process made the last attempt, it has already deferred the message. If another process did, its
         // jitter is unknown, so assume the longest delay.
         let delay_left = match self.shares_delay() && in_table.attempts > tries.counted_here + in_advance {
-            true => {
-                settings.retry_delay.after(attempts.saturating_sub(1), 1.0).saturating_sub(in_table.elapsed)
-            }
+            true => rule.delay.after(attempts.saturating_sub(1), 1.0).saturating_sub(in_table.elapsed),
             false => Duration::ZERO,
         };
         let mut facts = Facts {
@@ -168,29 +166,28 @@ impl<C: Consumer> BatchRun<'_, C> {
             transient: tries.transient,
             attempts,
             uncounted: tries.uncounted,
-            retries: match self.is_work_item() {
-                // A work item stores only its attempts. Those beyond the policy's are its retries.
-                true => attempts.saturating_sub(policy.max_attempts() - 1),
-                false => self.earlier.retries,
-            },
+            retries: if self.is_work_item() { rule.retries_among(attempts) } else { self.earlier.retries },
             age: message.age(),
-            delay: settings.retry_delay.after(attempts, random_fraction()),
-            is_scheduled: settings.retry_delay.is_scheduled(),
+            delay: rule.delay.after(attempts, random_fraction()),
+            is_scheduled: rule.delay.is_scheduled(),
             delay_left,
-            has_own_row: self.has_own_row(),
-            is_work_item: self.is_work_item(),
+            place: match self.has_own_row() {
+                true if self.is_work_item() => Place::Item,
+                true => Place::Row,
+                false => Place::Queue,
+            },
             has_tables: self.engine.counts_in_table(),
             ..Facts::default()
         };
         // A requester never pauses, because its callers are waiting.
-        if settings.own_group().is_some() || !policy.suggests_outage(&facts, attempt.presumption) {
+        if settings.own_group().is_some() || !rule.suggests_outage(&facts, attempt.presumption) {
             state.outage.answered();
             return facts;
         }
         let (unit, is_new_evidence) = (settings.unit_of(message), facts.is_new_evidence());
         let subject = Subject { message: message.key(), unit, ticket: self.ticket, is_new_evidence };
-        (facts.kind, facts.health) = state.outage.failed(subject, attempt, policy.outage_patience(), now);
-        if policy.only_waits(&facts) {
+        (facts.kind, facts.health) = state.outage.failed(subject, attempt, rule.outage_patience, now);
+        if rule.only_waits(&facts) {
             // This confirms the outage, so the time paused so far must not count against a message that fails later.
             state.outage.restart_patience(now);
         }

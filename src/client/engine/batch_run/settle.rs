@@ -41,7 +41,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         let Some(failure) = self.failure.as_mut().filter(is_final) else { return Ok(()) };
         let (engine, message) = (self.engine, &self.messages[failure.position]);
         let has_table = engine.note_tables(&batch.run(Statement::look(statements::MESSAGE_TABLES)).await?)?;
-        failure.disposal = Some(engine.settings.policy.disposal(message, has_table));
+        failure.disposal = Some(engine.settings.retries.disposal(message, has_table));
         if engine.settings.notifies_sender && failure.disposal == Some(Disposal::DeadLetter) {
             let is_alone = batch.run(consuming::has_carried_one_request(message.conversation)).await?;
             failure.notifies_sender = message.is_user_message() && is_alone.first_row().is_some();

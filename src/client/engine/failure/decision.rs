@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
+use super::super::settings::RetryRule;
 use super::attempt::Presumption;
 use super::outage::Health;
-use super::policy::{PoisonAction, PoisonPolicy, RetrySchedule};
+use super::policy::{PoisonAction, RetrySchedule};
 use crate::client::values::{Backoff, Message};
 
 /// The server disables a queue with poison message handling at the fifth rollback in a row. So after this many, the
@@ -16,8 +17,10 @@ const MAX_TRANSIENT_ROLLBACKS: usize = 4;
 const MAX_TRANSIENT: u32 = 10;
 /// The pauses after transient failures.
 const TRANSIENT_PAUSES: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
-/// A handler that asks for a later attempt waits at least this long, so that it cannot spin.
+/// A job, and a handler that asks for a later attempt, wait at least this long, so that they cannot spin.
 const SHORTEST_RETRY: Duration = Duration::from_millis(10);
+/// Without a number of attempts, a job that still fails this long after its first failure is dead-lettered.
+const RETRY_FOR: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// The kind of failure, which determines what happens to the message next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -69,12 +72,23 @@ pub(crate) struct Facts {
     pub(crate) is_scheduled: bool,
     /// The remaining delay after the last counted attempt, if another process counted that attempt.
     pub(crate) delay_left: Duration,
-    /// Whether it is in the retries or the work items, where its own row holds its attempts.
-    pub(crate) has_own_row: bool,
-    pub(crate) is_work_item: bool,
+    pub(crate) place: Place,
     pub(crate) health: Health,
     /// Whether the tables of `sql/05-dead-letters.sql` exist.
     pub(crate) has_tables: bool,
+}
+
+/// Where a failed message is. Outside its queue, its own row holds its attempts.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(crate) enum Place {
+    #[default]
+    Queue,
+    /// A retry, or a job that an ordered consumer works off.
+    Row,
+    /// The item of a long worker.
+    Item,
+    /// A job, with the time since its first failure.
+    Job(Duration),
 }
 
 /// The decision about a failed message. The counts include this failure.
@@ -177,14 +191,15 @@ impl DeadLetterCause {
     }
 }
 
-impl PoisonPolicy {
+impl RetryRule {
     /// The first rule that applies decides. `jitter` is a random number from 0 to 1.
     pub(crate) fn decide(&self, facts: Facts, jitter: f64) -> Verdict {
         use DeadLetterCause::{Attempts, Expired, Refused, Retries, TimedOut};
         use FailureKind::{BreakerOpen, RetryAfter};
         let facts = facts.protecting_queue(self.max_attempts());
         let Facts { kind, retries, health, delay, .. } = facts;
-        if facts.is_transient && facts.transient < MAX_TRANSIENT && !facts.is_last_rollback() {
+        let is_excused = facts.is_transient && self.attempts.is_some() && facts.transient < MAX_TRANSIENT;
+        if is_excused && !facts.is_last_rollback() {
             return facts.stay(TRANSIENT_PAUSES.delay(facts.transient, jitter), false);
         }
         let later = |schedule: RetrySchedule, counts: bool| {
@@ -199,11 +214,16 @@ impl PoisonPolicy {
         };
         let out_of_attempts =
             facts.give_up(if kind == FailureKind::TimedOut { TimedOut } else { Attempts }, true);
-        let has_attempts_left = retries == 0 && facts.attempts.saturating_add(1) < self.max_attempts();
-        match (kind, self.retries()) {
+        let has_attempts_left = match (self.attempts, facts.place) {
+            (None, Place::Job(failing_for)) => failing_for < RETRY_FOR,
+            _ => retries == 0 && facts.attempts.saturating_add(1) < self.max_attempts(),
+        };
+        match (kind, self.schedule) {
+            (FailureKind::NotNow, _) => facts.stay(Duration::ZERO, false),
             (FailureKind::Refused, _) => facts.give_up(Refused, true),
             (FailureKind::Exhausted(cause), _) => facts.give_up(cause, false),
             (RetryAfter(asked) | BreakerOpen(asked), None) => facts.stay(asked.max(SHORTEST_RETRY), false),
+            (BreakerOpen(pause), _) if matches!(facts.place, Place::Job(_)) => facts.stay(pause, false),
             (BreakerOpen(_), Some(schedule)) => later(schedule, false),
             // A paused consumer assumes that a dependency is down, so it counts no attempts until `outage_patience` has
             // passed.
@@ -232,19 +252,19 @@ impl PoisonPolicy {
             FailureKind::Error | FailureKind::TimedOut => {
                 !facts.is_scheduled || presumption != Presumption::None
             }
-            FailureKind::RetryAfter(_) => self.retries().is_none() || facts.retries > 0,
+            FailureKind::RetryAfter(_) => self.schedule.is_none() || facts.retries > 0,
             _ => false,
         }
     }
 
     /// Whether the message waits in place without an attempt being counted, whatever the state of the consumer.
     pub(crate) fn only_waits(&self, facts: &Facts) -> bool {
-        matches!(facts.kind, FailureKind::RetryAfter(_)) && self.retries().is_none()
+        matches!(facts.kind, FailureKind::RetryAfter(_)) && self.schedule.is_none()
     }
 
     /// How a message leaves the queue after its last attempt.
     pub(crate) fn disposal(&self, message: &Message, has_dead_letters: bool) -> Disposal {
-        match (self.action(), has_dead_letters) {
+        match (self.action, has_dead_letters) {
             (PoisonAction::Park, true) => Disposal::DeadLetter,
             _ if message.ends_conversation() => Disposal::Drop,
             (PoisonAction::EndConversation, true) => Disposal::EndConversation,
@@ -257,7 +277,7 @@ impl PoisonPolicy {
     /// A long run of poison messages looks like an outage that never ends. So once `outage_patience` has passed, a
     /// message that has failed several probes is dead-lettered. That loses no data.
     fn is_stuck(&self, facts: &Facts) -> bool {
-        let can_dead_letter = facts.has_tables && self.action() == PoisonAction::Park;
+        let can_dead_letter = facts.has_tables && self.action == PoisonAction::Park;
         facts.health == Health::Overdue && can_dead_letter && facts.uncounted >= self.max_attempts()
     }
 }
@@ -299,27 +319,27 @@ impl Facts {
         self
     }
 
-    pub(crate) fn verdict(&self, decision: Decision, delay: Duration, is_counted: bool) -> Verdict {
+    fn verdict(&self, decision: Decision, delay: Duration, is_counted: bool) -> Verdict {
         let attempts = self.attempts.saturating_add(is_counted.into());
         Verdict { decision, delay, is_counted, attempts, retries: self.retries }
     }
 
     fn stay(&self, delay: Duration, counts: bool) -> Verdict {
-        match self.is_last_rollback() {
-            true => self.give_up(DeadLetterCause::Interrupted, true),
-            false => self.verdict(Decision::Return, delay, counts),
+        match self.place {
+            _ if self.is_last_rollback() => self.give_up(DeadLetterCause::Interrupted, true),
+            Place::Job(_) => self.verdict(Decision::Return, delay.max(SHORTEST_RETRY), counts),
+            _ => self.verdict(Decision::Return, delay, counts),
         }
     }
 
     fn move_to_retries(&self, delay: Duration, counts: bool) -> Verdict {
         let is_waiting = self.health != Health::Working || matches!(self.kind, FailureKind::RetryAfter(_));
-        // Moving a message out of the queue needs the transaction that was rolled back.
-        let cannot_move = self.is_rolled_back && !self.has_own_row;
-        match cannot_move {
-            true if is_waiting => self.stay(delay, false),
-            true => self.give_up(DeadLetterCause::Interrupted, true),
-            false if self.is_work_item => self.stay(delay, counts),
-            false => Verdict {
+        match self.place {
+            // Moving a message out of the queue needs the transaction that was rolled back.
+            Place::Queue if self.is_rolled_back && is_waiting => self.stay(delay, false),
+            Place::Queue if self.is_rolled_back => self.give_up(DeadLetterCause::Interrupted, true),
+            Place::Item | Place::Job(_) => self.stay(delay, counts),
+            Place::Queue | Place::Row => Verdict {
                 retries: self.retries + u32::from(counts),
                 ..self.verdict(Decision::RetryLater, delay, counts)
             },
@@ -336,9 +356,10 @@ impl Facts {
 
 #[cfg(test)]
 mod tests {
-    use DeadLetterCause::{Attempts, Expired, Interrupted, Refused, Retries, TimedOut};
+    use DeadLetterCause::{Attempts, Expired, Interrupted, Refused, TimedOut};
     use Decision::{GiveUp, RetryLater, Return};
 
+    use super::super::PoisonPolicy;
     use super::*;
 
     const SECOND: Duration = Duration::from_secs(1);
@@ -351,7 +372,7 @@ mod tests {
 
     /// The decision, the attempts, the retries and the longest delay in seconds.
     fn after(policy: PoisonPolicy, facts: Facts) -> (Decision, u32, u32, u64) {
-        let verdict = policy.decide(facts, 1.0);
+        let verdict = policy.in_order().decide(facts, 1.0);
         (verdict.decision, verdict.attempts, verdict.retries, verdict.delay.as_secs())
     }
 
@@ -365,26 +386,6 @@ mod tests {
     fn the_number_of_attempts_stays_below_the_servers_own_limit() {
         assert_eq!(PoisonPolicy::new(0, PoisonAction::Park).max_attempts(), 1);
         assert_eq!(PoisonPolicy::new(9, PoisonAction::Park).max_attempts(), 3);
-    }
-
-    #[test]
-    fn with_a_schedule_the_attempts_at_once_come_first_then_growing_pauses_then_the_dead_letters() {
-        let schedule = RetrySchedule::new(Backoff::new(3 * SECOND, MINUTE), 2);
-        let policy = PoisonPolicy::new(2, PoisonAction::Park).with_retries(schedule);
-        assert_eq!(after(policy, failed(0)), (Return, 1, 0, 0));
-        assert_eq!(after(policy, failed(1)), (RetryLater, 2, 1, 3));
-        assert_eq!(after(policy, Facts { retries: 1, ..failed(2) }), (RetryLater, 3, 2, 6));
-        assert_eq!(after(policy, Facts { retries: 2, ..failed(3) }), (GiveUp(Retries), 4, 2, 0));
-    }
-
-    #[test]
-    fn a_handler_may_ask_for_a_later_attempt_or_for_none() {
-        let policy = PoisonPolicy::default().with_retries(RetrySchedule::default());
-        assert_eq!(after(policy, Facts { kind: ASKS_TO_WAIT, ..failed(0) }), (RetryLater, 1, 1, 60));
-        assert_eq!(
-            after(policy, Facts { kind: FailureKind::Refused, ..failed(0) }),
-            (GiveUp(Refused), 1, 0, 0)
-        );
     }
 
     #[test]
@@ -421,13 +422,6 @@ mod tests {
     }
 
     #[test]
-    fn an_attempt_that_takes_too_long_is_a_failed_one_and_names_itself_in_the_end() {
-        let policy = PoisonPolicy::new(2, PoisonAction::Park);
-        let timed_out = |attempts| after(policy, Facts { kind: FailureKind::TimedOut, ..failed(attempts) });
-        assert_eq!([timed_out(0), timed_out(1)], [(Return, 1, 0, 0), (GiveUp(TimedOut), 2, 0, 0)]);
-    }
-
-    #[test]
     fn a_failure_within_the_delay_of_another_process_waits_for_the_rest_and_counts_nothing() {
         let early = |attempts| Facts { delay: MINUTE, delay_left: 7 * SECOND, ..failed(attempts) };
         for policy in
@@ -458,11 +452,8 @@ mod tests {
         let rolled_back = Facts { is_rolled_back: true, ..failed(2) };
         assert_eq!(after(policy, rolled_back), (GiveUp(Interrupted), 3, 0, 0));
         assert_eq!(after(policy, Facts { kind: ASKS_TO_WAIT, ..rolled_back }), (Return, 2, 0, 60));
-        assert_eq!(after(policy, Facts { has_own_row: true, ..rolled_back }), (RetryLater, 3, 1, 3));
-        assert_eq!(
-            after(policy, Facts { has_own_row: true, is_work_item: true, ..failed(2) }),
-            (Return, 3, 0, 3)
-        );
+        assert_eq!(after(policy, Facts { place: Place::Row, ..rolled_back }), (RetryLater, 3, 1, 3));
+        assert_eq!(after(policy, Facts { place: Place::Item, ..failed(2) }), (Return, 3, 0, 3));
     }
 
     #[test]

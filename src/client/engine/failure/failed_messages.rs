@@ -4,7 +4,7 @@
 
 use std::collections::VecDeque;
 
-use super::decision::{DeadLetterCause, Decision, Facts, Verdict};
+use super::decision::{DeadLetterCause, Decision, Facts, Place, Verdict};
 use crate::client::runtime::{HashMap, Instant};
 use crate::client::values::{ConversationHandle, MessageKey};
 
@@ -99,7 +99,8 @@ impl FailedMessages {
             tries.counted_here = verdict.attempts;
         }
         let moves_along = verdict.is_counted && !verdict.counts_in_place();
-        tries.attempts = if facts.has_own_row { 0 } else { verdict.attempts - u32::from(moves_along) };
+        tries.attempts =
+            if facts.place == Place::Queue { verdict.attempts - u32::from(moves_along) } else { 0 };
         let is_uncounted = !(verdict.is_counted || (facts.is_rolled_back && is_transient));
         tries.uncounted = tries.uncounted.saturating_add(is_uncounted.into());
         tries.transient = tries.transient.saturating_add(is_transient.into());

@@ -27,7 +27,7 @@ pub(crate) use attempt::{FailedAttempt, call_handler};
 pub(crate) use circuit::Circuit;
 pub use decision::DeadLetterCause;
 pub(crate) use decision::FailureKind;
-pub(super) use decision::{Decision, Disposal, Facts, Verdict};
+pub(super) use decision::{Decision, Disposal, Facts, Place, Verdict};
 pub(super) use deferrals::Deferrals;
 #[cfg(feature = "activator")]
 pub(crate) use failed_messages::Blocker;

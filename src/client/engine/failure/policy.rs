@@ -1,8 +1,9 @@
 //! The policy for messages whose handler fails: the immediate attempts, the scheduled retries and the final action.
-//! `decision.rs` applies it.
+//! The engine translates it into a `RetryRule`.
 
 use std::time::Duration;
 
+use super::super::settings::{RetryDelay, RetryRule};
 use super::deferrals::LONGEST_DEFERRAL;
 use crate::client::values::Backoff;
 
@@ -103,14 +104,8 @@ impl PoisonPolicy {
                  disable the queue; use `with_retries` for further attempts"
             );
         }
-        Self::without_limit(max_attempts.min(MAX_ATTEMPTS), action)
-    }
-
-    /// For handlers that cannot use the transaction, so that their failures are never rollbacks.
-    pub(crate) fn without_limit(max_attempts: u32, action: PoisonAction) -> Self {
-        let max_attempts = max_attempts.max(1);
         Self {
-            max_attempts,
+            max_attempts: max_attempts.clamp(1, MAX_ATTEMPTS),
             action,
             ledger: false,
             retries: None,
@@ -191,17 +186,16 @@ impl PoisonPolicy {
         self.retries
     }
 
-    pub(crate) fn retry_delay(&self) -> Duration {
-        self.retry_delay
-    }
-
-    pub(crate) fn outage_patience(&self) -> Duration {
-        self.outage_patience
-    }
-
-    /// Whether the policy is meant to be used with the table `ssbroker.attempts`.
-    pub(crate) fn counts_in_table(&self) -> bool {
-        self.action == PoisonAction::Park || self.ledger
+    /// The rule of a consumer that keeps the order.
+    pub(crate) fn in_order(&self) -> RetryRule {
+        RetryRule {
+            attempts: Some(self.max_attempts),
+            delay: RetryDelay::Fixed(self.retry_delay),
+            schedule: self.retries,
+            action: self.action,
+            has_ledger: self.ledger,
+            outage_patience: self.outage_patience,
+        }
     }
 }
 

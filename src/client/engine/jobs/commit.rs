@@ -80,7 +80,7 @@ impl Commit<'_> {
 /// Whether the conversation of a dead letter is to be ended with an error.
 async fn tells_sender(engine: &Engine, session: &mut Session, message: &Message) -> Result<bool> {
     let settings = &engine.settings;
-    if !message.is_user_message() || settings.policy.action() == PoisonAction::EndConversation {
+    if !message.is_user_message() || settings.retries.action == PoisonAction::EndConversation {
         return Ok(message.is_user_message());
     }
     let statement = consuming::has_carried_one_request(message.conversation);

@@ -7,7 +7,7 @@
 //!    run in the engine's usual loop.
 //! 3. `run.rs` calls the handler. Its first statement begins a transaction (`transaction.rs`), and `commit.rs` commits
 //!    that with everything that the handler has sent.
-//! 4. `retries.rs` decides about a failure, and `slowdown.rs` paces the handlers while everything fails.
+//! 4. `retries.rs` gathers the facts about a failure, and `slowdown.rs` paces the handlers while everything fails.
 //!
 //! `maintenance.rs` turns retries and requeued dead letters into jobs, and ends finished conversations.
 //!
@@ -35,7 +35,6 @@ mod transaction;
 pub(super) use dispatcher::Dispatcher;
 pub(crate) use lease::Job;
 pub(crate) use reader::JobReader;
-pub(crate) use retries::JOB_DELAYS;
 #[cfg(all(test, feature = "activator"))]
 pub(crate) use retry_trace::retry_trace;
 pub(super) use slowdown::Slowdown;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::super::failure::{Decision, Facts, FailedAttempt, Tries, Verdict};
+use super::super::failure::{Decision, Facts, FailedAttempt, Place, Tries};
 use super::super::settings::EngineSettings;
 use super::board::LeasedRow;
 use super::retries;
@@ -12,13 +12,11 @@ use crate::client::values::{Body, Message, MessageKind};
 pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) -> String {
     let (mut row, mut tries, mut retries, mut trace) = (row(), Tries::default(), 0, String::new());
     for call in 1..=20_000 {
-        let verdict = match settings.runs_jobs() {
-            true => {
-                let facts = retries::facts(settings, (&row, &tries), failure, 1.0);
-                retries::decide(settings, facts, row.failing_for, 1.0)
-            }
+        let facts = match settings.runs_jobs() {
+            true => retries::facts(&settings.retries, (&row, &tries), failure, 1.0),
             false => in_order(settings, (&row, &tries, retries), failure),
         };
+        let verdict = settings.retries.decide(facts, 1.0);
         if let Decision::GiveUp(cause) = verdict.decision {
             return format!("{trace}{} at {call}", cause.as_str());
         } else if call <= 4 {
@@ -31,31 +29,25 @@ pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) ->
     trace + "for ever"
 }
 
-/// The verdict for one message among others that succeed.
+/// The facts about one message among others that succeed.
 fn in_order(
     settings: &EngineSettings,
     (row, tries, retries): (&LeasedRow, &Tries, u32),
     failure: &FailedAttempt,
-) -> Verdict {
-    let is_item = settings.stores_messages();
-    let facts = Facts {
+) -> Facts {
+    let (rule, is_item) = (&settings.retries, settings.stores_messages());
+    Facts {
         kind: failure.kind,
         is_transient: failure.is_transient,
         transient: tries.transient,
         attempts: row.attempts,
-        retries: if is_item {
-            row.attempts.saturating_sub(settings.policy.max_attempts() - 1)
-        } else {
-            retries
-        },
-        delay: settings.retry_delay.after(row.attempts, 1.0),
-        is_scheduled: settings.retry_delay.is_scheduled(),
-        has_own_row: is_item,
-        is_work_item: is_item,
+        retries: if is_item { rule.retries_among(row.attempts) } else { retries },
+        delay: rule.delay.after(row.attempts, 1.0),
+        is_scheduled: rule.delay.is_scheduled(),
+        place: if is_item { Place::Item } else { Place::Queue },
         has_tables: true,
         ..Facts::default()
-    };
-    settings.policy.decide(facts, 1.0)
+    }
 }
 
 fn row() -> LeasedRow {

@@ -9,6 +9,7 @@ use super::super::consumer::{Consumer, Failed, Outcome};
 use super::super::delivery::{DeliveryRef, MessageScope};
 use super::super::effects::Effects;
 use super::super::failure::{DeadLetterCause, Decision, FailedAttempt, FailureKind, HandlerError, Verdict};
+use super::super::settings::JOB_DELAYS;
 use super::super::shared::Engine;
 use super::super::stats::count;
 use super::board::LeasedRow;
@@ -245,8 +246,8 @@ impl<C: Consumer> Attempt<'_, C> {
         let (queue, reason, key) = (&*engine.queue, failure.reason.as_str(), row.message.key());
         let mut state = engine.state();
         let tries = state.failed.get(key).cloned().unwrap_or_default();
-        let facts = retries::facts(&engine.settings, (row, &tries), failure, random_fraction());
-        let verdict = retries::decide(&engine.settings, facts, row.failing_for, random_fraction());
+        let facts = retries::facts(&engine.settings.retries, (row, &tries), failure, random_fraction());
+        let verdict = engine.settings.retries.decide(facts, random_fraction());
         if !failure.kind.is_from_handler() {
             return verdict;
         }
@@ -306,7 +307,7 @@ impl<C: Consumer> Attempt<'_, C> {
                 }
                 Err(error) => {
                     let release = Release {
-                        delay: retries::JOB_DELAYS.longest(self.row.attempts),
+                        delay: JOB_DELAYS.longest(self.row.attempts),
                         attempts: self.row.attempts.saturating_add(1),
                         reason: Some(failure.reason),
                         ..lease.untried.clone()
