@@ -149,7 +149,8 @@ impl DeliveryRef<'_> {
     /// Reads the body as JSON, as [`Body::to_json`](crate::client::Body::to_json) does. Feature `json`.
     ///
     /// # Errors
-    /// The body is not valid JSON for this type. A worker does not retry the message.
+    /// The body is not valid JSON for this type. A worker does not retry the message, unless it is a job with valid
+    /// JSON of another shape.
     #[cfg(feature = "json")]
     pub fn json<T: serde::de::DeserializeOwned>(&self) -> Result<T> {
         self.message.read_body(Body::to_json)

@@ -11,7 +11,7 @@ use crate::client::statements::{Bodies, LEDGER_SIZES, ReceiveSpec, Selection};
 use crate::client::values::{Backoff, ConversationGroup, ConversationHandle, Message, QueueName};
 
 /// The default delays between the attempts of a job.
-pub(crate) const JOB_DELAYS: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(15 * 60));
+pub(super) const JOB_DELAYS: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(15 * 60));
 
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) struct EngineSettings {
@@ -74,7 +74,7 @@ pub(crate) struct RetryRule {
 impl RetryRule {
     /// The default of jobs.
     pub(crate) fn for_jobs() -> Self {
-        Self { attempts: None, delay: RetryDelay::Growing(JOB_DELAYS), ..PoisonPolicy::default().in_order() }
+        Self { attempts: None, ..PoisonPolicy::default().for_jobs() }
     }
 
     pub(crate) fn max_attempts(&self) -> u32 {

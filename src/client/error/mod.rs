@@ -45,6 +45,8 @@ struct Inner {
     cause: Option<Arc<dyn StdError + Send + Sync>>,
     /// Whether a connection attempt failed for a reason that may be temporary.
     may_connect_later: bool,
+    /// Whether an unreadable body is valid JSON, which only does not fit the type that was asked for.
+    is_other_shape: bool,
 }
 
 impl Error {
@@ -69,6 +71,7 @@ impl Error {
             body: None,
             cause: None,
             may_connect_later: false,
+            is_other_shape: false,
         };
         Self { inner: Box::new(inner) }
     }
@@ -89,6 +92,16 @@ impl Error {
 
     pub(crate) fn unreadable(text: impl Into<String>) -> Self {
         Self::new(ErrorKind::BodyUnreadable, text)
+    }
+
+    #[cfg(feature = "json")]
+    pub(crate) fn with_other_shape(mut self, is_other_shape: bool) -> Self {
+        self.inner.is_other_shape = is_other_shape;
+        self
+    }
+
+    pub(crate) fn is_other_shape(&self) -> bool {
+        self.inner.is_other_shape
     }
 
     /// The same error with a cause below it.

@@ -100,7 +100,8 @@ impl Settings {
         EngineSettings {
             retries: match (self.runs_jobs, self.poison_is_chosen) {
                 (true, false) => RetryRule::for_jobs(),
-                _ => self.poison.in_order(),
+                (true, true) => self.poison.for_jobs(),
+                (false, _) => self.poison.in_order(),
             },
             leasing: self.runs_jobs.then_some(Leasing::Jobs),
             most_messages: self.max_messages.unwrap_or(defaults.most_messages),
@@ -209,8 +210,8 @@ impl<H: Handler> Worker<H> {
     /// which also deletes the job. So its statements, replies and sends take effect exactly once. Each such
     /// handler has a connection of its own, up to 100 or up to `Max Pool Size` if that is set.
     ///
-    /// A job that fails is retried for a day, with a delay that doubles from 2 s to 15 minutes, unless
-    /// [`poison`](Self::poison) sets other rules. `count` replaces that of [`readers`](Self::readers), and is at most
+    /// A job that fails is retried for a day and at least ten times, with a delay that doubles from 2 s to 15 minutes.
+    /// [`poison`](Self::poison) sets a number of attempts instead. `count` replaces that of [`readers`](Self::readers), and is at most
     /// 10,000. The worker does not start with [`max_messages`](Self::max_messages) or [`repairs`](Self::repairs).
     ///
     /// # Examples
@@ -239,6 +240,9 @@ impl<H: Handler> Worker<H> {
 
     /// What happens to messages whose handler fails. By default they are tried three times and then
     /// dead-lettered.
+    ///
+    /// For [jobs](Self::jobs), the attempts of the policy replace the day of retries, so `PoisonPolicy::default()` means
+    /// three. The delay keeps growing unless the policy names one.
     ///
     /// In a database without that table ([`Table::DeadLetters`](crate::client::Table::DeadLetters)), a
     /// conversation that is not shared and has carried only the failed message is ended with an error. On any other

@@ -131,10 +131,20 @@ async fn a_handler_that_has_run_for_ten_minutes_is_logged_once_and_shows_in_the_
     running.abort();
 }
 
-#[test]
-fn a_policy_logs_when_it_lowers_the_number_of_attempts() {
-    let log = Log::capture();
-    let attempts = [3, 10].map(|attempts| PoisonPolicy::new(attempts, PoisonAction::Park).max_attempts());
+#[tokio::test(start_paused = true)]
+async fn only_an_ordered_worker_lowers_the_number_of_attempts_and_logs_that() {
+    use ssbroker::client::Table;
+    let shop = crate::client::shared_dialogs::Shop::start(&[Table::WorkItems, Table::DeadLetters]).await;
+    shop.run("ALTER QUEUE Orders WITH POISON_MESSAGE_HANDLING (STATUS = OFF)").await;
+    let (log, policies) =
+        (Log::capture(), [3, 10].map(|attempts| PoisonPolicy::new(attempts, PoisonAction::Park)));
+    for policy in policies {
+        let worker = || shop.admin.worker("dbo.Orders", async |_: ssbroker::Delivery| Ok(())).poison(policy);
+        for worker in [worker(), worker().jobs(2)] {
+            worker.drain_then_exit(std::time::Duration::ZERO).run_forever().await.unwrap();
+        }
+    }
+    let attempts = policies.map(|policy| policy.max_attempts());
     let warnings = log.lines_with("WARN");
     assert!(
         attempts == [3, 3] && warnings.len() == 1 && warnings[0].contains("10 attempts to 3"),

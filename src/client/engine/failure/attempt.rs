@@ -26,6 +26,7 @@ pub(crate) struct FailedAttempt {
     pub(crate) is_transient: bool,
     /// Whether the deferred replies and ends of the message are carried out if it gets no further attempt.
     pub(crate) keeps_replies: bool,
+    pub(crate) is_other_shape: bool,
 }
 
 /// Whether a failure points to the message or to a dependency. It is used only while there is no better evidence
@@ -49,6 +50,7 @@ impl FailedAttempt {
             presumption: Presumption::None,
             is_transient: false,
             keeps_replies: false,
+            is_other_shape: false,
         }
     }
 
@@ -70,7 +72,11 @@ impl FailedAttempt {
 impl From<HandlerError> for FailedAttempt {
     fn from(error: HandlerError) -> Self {
         let is_transient = error.client_error().is_some_and(is_transient);
-        Self { is_transient, ..Self::new(error.kind(), reason_of(error.cause())) }
+        Self {
+            is_transient,
+            is_other_shape: error.is_other_shape,
+            ..Self::new(error.kind(), reason_of(error.cause()))
+        }
     }
 }
 

@@ -19,8 +19,9 @@ const MAX_TRANSIENT: u32 = 10;
 const TRANSIENT_PAUSES: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(1));
 /// A job, and a handler that asks for a later attempt, wait at least this long, so that they cannot spin.
 const SHORTEST_RETRY: Duration = Duration::from_millis(10);
-/// Without a number of attempts, a job that still fails this long after its first failure is dead-lettered.
+/// Without a number of attempts, a job is dead-lettered once it has failed for this long and this many times.
 const RETRY_FOR: Duration = Duration::from_secs(24 * 60 * 60);
+const MIN_FAILURES: u32 = 10;
 
 /// The kind of failure, which determines what happens to the message next.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -215,7 +216,7 @@ impl RetryRule {
         let out_of_attempts =
             facts.give_up(if kind == FailureKind::TimedOut { TimedOut } else { Attempts }, true);
         let has_attempts_left = match (self.attempts, facts.place) {
-            (None, Place::Job(failing_for)) => failing_for < RETRY_FOR,
+            (None, Place::Job(failing_for)) => failing_for < RETRY_FOR || facts.attempts < MIN_FAILURES - 1,
             _ => retries == 0 && facts.attempts.saturating_add(1) < self.max_attempts(),
         };
         match (kind, self.schedule) {

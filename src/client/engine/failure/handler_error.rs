@@ -9,12 +9,15 @@ use crate::client::error::{Error, ErrorKind, ServerError};
 
 /// The error that a handler returns. Any error converts to it with `?` or `into`, and then counts as one failed
 /// attempt. The exception is an [`Error`] of kind [`BodyUnreadable`](ErrorKind::BodyUnreadable), which rejects the
-/// message as [`HandlerError::refuse`] does, because another attempt would read the same bytes.
+/// message as [`HandlerError::refuse`] does, because another attempt would read the same bytes. For a
+/// [job](crate::Worker::jobs), valid JSON of another shape is an ordinary failure, because a newer replica may read it.
 ///
 /// It does not implement `std::error::Error` itself, so that every error type can convert to it.
 pub struct HandlerError {
     cause: Box<dyn StdError + Send + Sync>,
     kind: FailureKind,
+    /// Whether it is a rejection only because the body is JSON of another shape.
+    pub(super) is_other_shape: bool,
 }
 
 impl HandlerError {
@@ -23,8 +26,7 @@ impl HandlerError {
     /// By default it waits on the queue, ahead of the later messages of its conversation group, while other groups
     /// are handled. That needs no table and counts no attempt, so the message is never dead-lettered for it. With a
     /// [`RetrySchedule`](crate::client::RetrySchedule) it waits in the retry table instead. Later messages then
-    /// overtake it, and each wait counts as an attempt and uses up one of the schedule's retries. For
-    /// [jobs](crate::Worker::jobs) without a policy of their own, it counts an attempt too.
+    /// overtake it, and each wait counts as an attempt and uses up one of the schedule's retries.
     ///
     /// # Examples
     /// ```no_run
@@ -39,7 +41,7 @@ impl HandlerError {
     /// ```
     #[must_use]
     pub fn retry_after(delay: Duration, cause: impl Into<Box<dyn StdError + Send + Sync>>) -> Self {
-        Self { cause: cause.into(), kind: FailureKind::RetryAfter(delay) }
+        Self::new(cause, FailureKind::RetryAfter(delay))
     }
 
     /// Rejects the message without further attempts. It becomes a dead letter at once, or its conversation is ended,
@@ -55,12 +57,16 @@ impl HandlerError {
     /// ```
     #[must_use]
     pub fn refuse(cause: impl Into<Box<dyn StdError + Send + Sync>>) -> Self {
-        Self { cause: cause.into(), kind: FailureKind::Refused }
+        Self::new(cause, FailureKind::Refused)
     }
 
     /// Returns the message to the queue briefly, without counting an attempt.
     pub(crate) fn not_now(cause: &'static str) -> Self {
-        Self { cause: cause.into(), kind: FailureKind::NotNow }
+        Self::new(cause, FailureKind::NotNow)
+    }
+
+    fn new(cause: impl Into<Box<dyn StdError + Send + Sync>>, kind: FailureKind) -> Self {
+        Self { cause: cause.into(), kind, is_other_shape: false }
     }
 
     /// The underlying error.
@@ -80,10 +86,7 @@ impl HandlerError {
     /// ```
     #[must_use]
     pub fn context(self, context: impl fmt::Display) -> Self {
-        Self {
-            cause: Box::new(InContext { context: context.to_string(), cause: self.cause }),
-            kind: self.kind,
-        }
+        Self { cause: Box::new(InContext { context: context.to_string(), cause: self.cause }), ..self }
     }
 
     /// The library's error among the causes, if there is one.
@@ -140,16 +143,17 @@ impl HandlerError {
 
 impl<E: Into<Box<dyn StdError + Send + Sync>>> From<E> for HandlerError {
     fn from(cause: E) -> Self {
-        let mut error = Self { cause: cause.into(), kind: FailureKind::Error };
-        if error.client_error().is_some_and(|error| error.kind() == ErrorKind::BodyUnreadable) {
-            error.kind = FailureKind::Refused;
-        }
+        let error = Self::new(cause, FailureKind::Error);
+        let unreadable = error.client_error().filter(|error| error.kind() == ErrorKind::BodyUnreadable);
+        let asked = unreadable.map(|error| (FailureKind::Refused, error.is_other_shape()));
         #[cfg(feature = "anyhow")]
-        {
-            let requested = error.causes().find_map(super::anyhow_errors::requested).map(Self::kind);
-            error.kind = requested.unwrap_or(error.kind);
-        }
-        error
+        let asked = error
+            .causes()
+            .find_map(super::anyhow_errors::requested)
+            .map(|it| (it.kind, it.is_other_shape))
+            .or(asked);
+        let (kind, is_other_shape) = asked.unwrap_or_default();
+        Self { kind, is_other_shape, ..error }
     }
 }
 

@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use super::super::settings::{RetryDelay, RetryRule};
+use super::super::settings::{JOB_DELAYS, RetryDelay, RetryRule};
 use super::deferrals::LONGEST_DEFERRAL;
 use crate::client::values::Backoff;
 
@@ -82,7 +82,7 @@ pub struct PoisonPolicy {
     action: PoisonAction,
     ledger: bool,
     retries: Option<RetrySchedule>,
-    retry_delay: Duration,
+    retry_delay: Option<Duration>,
     outage_patience: Duration,
 }
 
@@ -93,28 +93,17 @@ const OUTAGE_PATIENCE: Duration = Duration::from_secs(300);
 const MAX_ATTEMPTS: u32 = 3;
 
 impl PoisonPolicy {
-    /// Tries a message `max_attempts` times, between 1 and 3, before `action`. Other numbers are clamped to that
-    /// range, because an attempt can cause a rollback, and the server counts those. A larger number logs a warning;
+    /// Tries a message `max_attempts` times, at least once, before `action`. [Jobs](crate::Worker::jobs) use any number.
+    /// Other workers lower it to 3 with a warning, because an attempt can cause a rollback, and the server counts those;
     /// use [`with_retries`](Self::with_retries) for more attempts.
     #[must_use]
     pub fn new(max_attempts: u32, action: PoisonAction) -> Self {
-        if max_attempts > MAX_ATTEMPTS {
-            tracing::warn!(
-                "PoisonPolicy::new lowers {max_attempts} attempts to {MAX_ATTEMPTS}, because more rollbacks could \
-                 disable the queue; use `with_retries` for further attempts"
-            );
-        }
-        Self {
-            max_attempts: max_attempts.clamp(1, MAX_ATTEMPTS),
-            action,
-            ledger: false,
-            retries: None,
-            retry_delay: Duration::ZERO,
-            outage_patience: OUTAGE_PATIENCE,
-        }
+        let (max_attempts, outage_patience) = (max_attempts.max(1), OUTAGE_PATIENCE);
+        Self { max_attempts, action, ledger: false, retries: None, retry_delay: None, outage_patience }
     }
 
-    /// Waits this long, at most a day, between the attempts of a message. Default: no delay.
+    /// Waits this long, at most a day, between the attempts of a message. Default: no delay, and for jobs one that
+    /// doubles from 2 s to 15 minutes.
     ///
     /// The attempts then outlast a short outage. The message stays in its queue and holds up its conversation group
     /// meanwhile, while other groups go on. Another replica may try it earlier, but a failure within the delay counts
@@ -130,7 +119,7 @@ impl PoisonPolicy {
     /// ```
     #[must_use]
     pub fn with_retry_delay(mut self, delay: Duration) -> Self {
-        self.retry_delay = delay.min(LONGEST_DEFERRAL);
+        self.retry_delay = Some(delay.min(LONGEST_DEFERRAL));
         self
     }
 
@@ -162,10 +151,10 @@ impl PoisonPolicy {
         self
     }
 
-    /// The number of immediate attempts.
+    /// The number of immediate attempts of an ordered worker, at most 3.
     #[must_use]
     pub fn max_attempts(&self) -> u32 {
-        self.max_attempts
+        self.max_attempts.min(MAX_ATTEMPTS)
     }
 
     /// The action after the last attempt.
@@ -188,9 +177,21 @@ impl PoisonPolicy {
 
     /// The rule of a consumer that keeps the order.
     pub(crate) fn in_order(&self) -> RetryRule {
+        if self.max_attempts > MAX_ATTEMPTS {
+            tracing::warn!(
+                "this consumer lowers {} attempts to {MAX_ATTEMPTS}, because more rollbacks could disable the queue; \
+                 use `with_retries` or `jobs` for further attempts",
+                self.max_attempts
+            );
+        }
+        let delay = RetryDelay::Fixed(self.retry_delay.unwrap_or_default());
+        RetryRule { attempts: Some(self.max_attempts()), delay, ..self.for_jobs() }
+    }
+
+    pub(crate) fn for_jobs(&self) -> RetryRule {
         RetryRule {
             attempts: Some(self.max_attempts),
-            delay: RetryDelay::Fixed(self.retry_delay),
+            delay: self.retry_delay.map_or(RetryDelay::Growing(JOB_DELAYS), RetryDelay::Fixed),
             schedule: self.retries,
             action: self.action,
             has_ledger: self.ledger,

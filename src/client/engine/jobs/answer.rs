@@ -20,7 +20,7 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
                 attempts: number(&row, "attempts")?,
                 last_reason: row.get("last_reason")?,
                 lost_leases: number(&row, "lost_leases")?,
-                postponements: number(&row, "postponements")?,
+                postponements: row.get::<Option<i32>>("postponements")?.map(i32::unsigned_abs),
                 stored_for: span(&row, "stored_for")?.unwrap_or_default(),
                 failing_for: span(&row, "failing_for")?.unwrap_or_default(),
                 waits: flag(&row, "waits")?,

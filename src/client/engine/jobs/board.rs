@@ -32,7 +32,8 @@ pub(crate) struct LeasedRow {
     pub(crate) attempts: u32,
     pub(crate) last_reason: Option<String>,
     pub(super) lost_leases: u32,
-    pub(super) postponements: u32,
+    /// `None` if the table has no column for them.
+    pub(super) postponements: Option<u32>,
     pub(super) stored_for: Duration,
     /// The time since its first failure.
     pub(super) failing_for: Duration,

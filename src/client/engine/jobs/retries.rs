@@ -22,6 +22,11 @@ pub(super) fn shows_outage(failure: &FailedAttempt) -> bool {
     matches!((failure.kind, failure.presumption), (FailureKind::RetryAfter(_), Presumption::Outage(_)))
 }
 
+/// Whether the handler itself has asked for a later attempt, which is no failure.
+pub(super) fn is_postponement(failure: &FailedAttempt) -> bool {
+    matches!(failure.kind, FailureKind::RetryAfter(_)) && !shows_outage(failure)
+}
+
 /// `tries` is this process's in-memory record, and `jitter` is a number from 0 to 1.
 pub(super) fn facts(
     rule: &RetryRule,
@@ -31,9 +36,10 @@ pub(super) fn facts(
 ) -> Facts {
     let usual = rule.delay.after(row.attempts, jitter);
     let (kind, delay) = match failure.kind {
-        FailureKind::RetryAfter(asked) => {
-            // Every job probes an endpoint that is down, so it waits at least the usual delay.
-            let delay = if shows_outage(failure) { asked.max(usual) } else { asked };
+        // Every job probes an endpoint that is down, so it waits at least the usual delay. That uses up no attempt of a
+        // limited number, but it starts the day.
+        FailureKind::RetryAfter(asked) if shows_outage(failure) => {
+            let delay = asked.max(usual);
             (if rule.attempts.is_some() { FailureKind::RetryAfter(delay) } else { FailureKind::Error }, delay)
         }
         kind => (kind, usual),

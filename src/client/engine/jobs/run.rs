@@ -111,7 +111,8 @@ impl<C: Consumer> Attempt<'_, C> {
             is_job: true,
             connection_wait: Some(Arc::clone(&self.transaction.waited)),
         };
-        let earlier = row.attempts.saturating_add(row.lost_leases).saturating_add(row.postponements);
+        let earlier =
+            row.attempts.saturating_add(row.lost_leases).saturating_add(row.postponements.unwrap_or(0));
         let attempt = earlier.saturating_add(engine.uncounted_attempts(&row.message)).saturating_add(1);
         let handled = {
             let mut serving = pin!(self.transaction.serve(requests));
@@ -136,6 +137,10 @@ impl<C: Consumer> Attempt<'_, C> {
                 is_transient: self.effects.ends_with_transient(),
                 ..FailedAttempt::hidden_rollback()
             }),
+            // A newer replica may understand the body.
+            Err(failure) if failure.is_other_shape => {
+                Err(FailedAttempt { kind: FailureKind::Error, ..failure })
+            }
             handled => handled,
         })
     }
@@ -251,8 +256,13 @@ impl<C: Consumer> Attempt<'_, C> {
         if !failure.kind.is_from_handler() {
             return verdict;
         }
-        if !verdict.is_counted {
+        let is_postponement = retries::is_postponement(failure);
+        if !(verdict.is_counted || (is_postponement && row.postponements.is_some())) {
             state.failed.record(key, (&facts, &verdict), reason, false, now);
+        }
+        if is_postponement {
+            tracing::debug!(queue, conversation = %key.0, sequence = key.1, reason, "a job was postponed");
+            return verdict;
         }
         let slows_down = failure.kind != FailureKind::Refused
             && state.slowdown.failed(reason, retries::shows_outage(failure), now);
@@ -279,7 +289,9 @@ impl<C: Consumer> Attempt<'_, C> {
         let is_reported = failure.kind != FailureKind::NotNow;
         let reason = is_reported.then(|| failure.reason.clone());
         let when_made: fn(&Engine) = if is_reported { note_retry } else { |_| {} };
-        let change = Change::Release(Release { delay, attempts, reason, ..lease.untried.clone() });
+        let is_postponed = !is_counted && retries::is_postponement(&failure);
+        let change =
+            Change::Release(Release { delay, attempts, is_postponed, reason, ..lease.untried.clone() });
         let is_released = self.end_lease(lease, change, when_made).await;
         Ok(if is_released && is_reported {
             End::Failed { failure, is_retried: true, is_counted }

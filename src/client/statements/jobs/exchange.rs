@@ -230,7 +230,7 @@ fn report_jobs(rows: Rows) -> String {
     let has_postponements = rows == Rows::Jobs { has_postponements: true };
     let columns = format!(
         "w.lost_leases, {} AS postponements, DATEDIFF_BIG(millisecond, w.first_failed, @now) AS failing_for, {} AS waits",
-        if has_postponements { "ISNULL(w.postponements, 0)" } else { "0" },
+        if has_postponements { "ISNULL(w.postponements, 0)" } else { "CAST(NULL AS int)" },
         waits_for_conversation("w")
     );
     // The index on `due` finds the jobs of this take, so they need no table variable.

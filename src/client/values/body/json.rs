@@ -64,6 +64,7 @@ impl Body {
         })?;
         serde_json::from_str(&read.text).map_err(|error| {
             Error::unreadable(format!("the body is not valid json for the type {}: {error}", kind::<T>()))
+                .with_other_shape(serde_json::from_str::<serde::de::IgnoredAny>(&read.text).is_ok())
         })
     }
 }
