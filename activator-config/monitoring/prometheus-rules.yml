@@ -76,6 +76,14 @@ groups:
           summary: "Jobs of {{ $labels.app }} have been failing for more than an hour."
           description: "`ssbroker retries` shows their last errors. By default they become dead letters after a day."
 
+      - alert: JobsPostponed
+        expr: ssbroker_activator_warning{id="jobs-postponed"} > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: "Jobs of {{ $labels.app }} have been tried 100 times without finishing."
+          description: "`ssbroker retries` shows why their handler postpones them."
+
       - alert: WatchStale
         expr: ssbroker_activator_warning{id="watch-stale"} > 0
         for: 1m

@@ -225,6 +225,13 @@ pub const CHECKS: &[Check] = &[
         stored::jobs_failing,
     ),
     check(
+        "jobs-postponed",
+        Warning,
+        "Jobs keep postponing themselves",
+        "sql/11-work-items.sql",
+        stored::jobs_postponed,
+    ),
+    check(
         "jobs-overdue",
         Warning,
         "No handler takes the jobs that are due",

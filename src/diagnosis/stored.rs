@@ -92,6 +92,20 @@ pub(super) fn jobs_failing(facts: &Facts<'_>, found: &mut Sightings) {
     }
 }
 
+pub(super) fn jobs_postponed(facts: &Facts<'_>, found: &mut Sightings) {
+    for it in facts.seen.jobs.iter().filter(|it| it.postponed > 0) {
+        found.add(
+            subject(facts, &it.queue),
+            format!("{} been tried 100 times or more without finishing", jobs_have(it.postponed)),
+            "rows of ssbroker.work_items that their handler has postponed",
+            list_jobs(
+                &it.queue,
+                "This shows the handler's reasons. A postponed job never becomes a dead letter by itself.",
+            ),
+        );
+    }
+}
+
 /// While any job runs, the due ones only wait for a free handler.
 pub(super) fn jobs_overdue(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.jobs.iter().filter(|it| it.due_seconds >= OVERDUE_SECONDS && it.running == 0) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::client::{Body, ErrorBody, Message, MessageKind};
 
-/// The result of [`TestBroker::handle`](super::TestBroker::handle).
+/// The result of [`TestBroker::handle`](super::TestBroker::handle) and [`handle_job`](super::TestBroker::handle_job).
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Handled {

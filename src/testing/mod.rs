@@ -114,10 +114,43 @@ impl TestBroker {
         message_type: &str,
         body: impl Into<Body>,
     ) -> Result<Handled> {
+        self.run(handler, (service, message_type, body.into()), None).await
+    }
+
+    /// Like [`handle`](Self::handle), but runs the handler as a [job](crate::Worker::jobs) with the default retries.
+    /// [`Delivery::attempt`](crate::Delivery::attempt) returns `attempt`, which starts at 1.
+    ///
+    /// # Errors
+    /// As [`handle`](Self::handle), and [`ErrorKind::Config`] if `attempt` is 0.
+    pub async fn handle_job(
+        &self,
+        handler: impl Handler,
+        service: &str,
+        message_type: &str,
+        body: impl Into<Body>,
+        attempt: u32,
+    ) -> Result<Handled> {
+        if attempt == 0 {
+            return Err(Error::config("the first attempt of a job is 1, not 0"));
+        }
+        self.run(handler, (service, message_type, body.into()), Some(attempt)).await
+    }
+
+    async fn run(
+        &self,
+        handler: impl Handler,
+        (service, message_type, body): (&str, &str, Body),
+        job_attempt: Option<u32>,
+    ) -> Result<Handled> {
         let queue = self.queue_of(service).await?;
-        let sides = conversation::deliver(self, service, message_type, body.into()).await?;
+        let sides = conversation::deliver(self, service, message_type, body).await?;
         let before = conversation::waiting(self).await?;
-        let decision = single_message::handle(self, queue, sides.target, handler).await?;
+        let decision = match job_attempt {
+            Some(attempt) => {
+                Box::pin(single_message::handle_job(self, queue, (sides.target, attempt), handler)).await?
+            }
+            None => single_message::handle(self, queue, sides.target, handler).await?,
+        };
         let mut after = conversation::waiting(self).await?;
         after.retain(|(key, _)| before.iter().all(|(earlier, _)| earlier != key));
         let answers = conversation::answers(self, sides.initiator).await?;

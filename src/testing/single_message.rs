@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use super::handled::Decision;
 use crate::client::engine::{
-    Consumer, DeliveryRef, Engine, EngineSettings, FailedAttempt, FailureKind, Outcome, Reader, Source,
-    call_handler,
+    Consumer, DeliveryRef, Engine, EngineSettings, FailedAttempt, FailureKind, JobReader, Leasing, Outcome,
+    Reader, Reading, RetryRule, Source, call_handler,
 };
 use crate::client::{Broker, ConversationHandle, Error, ErrorKind, Handler, QueueName, Result};
 
@@ -35,12 +35,7 @@ pub(super) async fn handle(
     let mut reader = Reader::open(engine, broker.sessions().clone()).await?;
     let mut call = OneCall { handler, kind: None, decision: None, has_left_queue: false };
     let decision = loop {
-        let batch = reader.next(Some(WAIT)).await?.ok_or_else(|| {
-            Error::new(
-                ErrorKind::Handler,
-                format!("another reader of {} has taken the message", queue.quoted()),
-            )
-        })?;
+        let batch = reader.next(Some(WAIT)).await?.ok_or_else(|| taken_by_another(&queue))?;
         reader.process(batch, &mut call).await?;
         if let Some(decision) = call.decision.take() {
             break decision;
@@ -55,6 +50,37 @@ pub(super) async fn handle(
     Ok(decision)
 }
 
+/// Like [`handle`], for a job in this attempt.
+pub(super) async fn handle_job(
+    broker: &Broker,
+    queue: QueueName,
+    (conversation, attempt): (ConversationHandle, u32),
+    handler: impl Handler,
+) -> Result<Decision> {
+    let settings = EngineSettings {
+        retries: RetryRule::for_jobs(),
+        leasing: Some(Leasing::Jobs),
+        takes_requeued: false,
+        ..EngineSettings::new(queue.clone())
+    };
+    let engine = Arc::new(Engine::new(settings, Arc::default()));
+    let mut reader = JobReader::open(engine, broker.sessions().clone()).await?;
+    let job =
+        reader.lease_next_of(conversation, attempt - 1).await?.ok_or_else(|| taken_by_another(&queue))?;
+    let (id, mut call) =
+        (job.row.key.0, OneCall { handler, kind: None, decision: None, has_left_queue: false });
+    reader.process(job, &mut call).await?;
+    reader.close().await;
+    broker.execute("DELETE FROM ssbroker.work_items WHERE id = @P1", &[id.into()]).await?;
+    call.decision.ok_or_else(|| {
+        Error::new(ErrorKind::Handler, "the job has lost its lease, so its outcome is unknown")
+    })
+}
+
+fn taken_by_another(queue: &QueueName) -> Error {
+    Error::new(ErrorKind::Handler, format!("another reader of {} has taken the message", queue.quoted()))
+}
+
 impl<H: Handler> Consumer for OneCall<H> {
     async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
         let handled = call_handler(None, self.handler.handle(delivery)).await;
@@ -64,6 +90,10 @@ impl<H: Handler> Consumer for OneCall<H> {
 
     fn wants_more(&self) -> bool {
         false
+    }
+
+    fn needs_outcome(&self) -> bool {
+        true
     }
 
     async fn settled(&mut self, outcome: &Outcome<'_>) {

@@ -228,6 +228,9 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
         push(it, "conversations", two);
     }),
     ("jobs-busy", hung_jobs),
+    ("jobs-postponed", |it| {
+        push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "waiting": 2, "postponed": 2 }))
+    }),
     ("jobs-failing", |it| push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "due": 2, "failing": 2 }))),
     ("jobs-overdue", |it| {
         push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "due": 2, "due_seconds": 600 }))

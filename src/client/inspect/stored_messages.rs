@@ -38,6 +38,7 @@ impl JobsByQueue {
                 due: row.get("due")?,
                 due_seconds: row.get("due_seconds")?,
                 failing: row.get("failing")?,
+                postponed: row.get("postponed")?,
             };
             by_queue.insert(jobs.queue.to_lowercase(), jobs);
         }

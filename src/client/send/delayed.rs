@@ -14,7 +14,7 @@ use crate::client::connect::Session;
 use crate::client::connect::SessionPool;
 use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::conversation::{self, validation};
-use crate::client::error::{Error, ErrorKind, Result, server_codes};
+use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result, server_codes};
 use crate::client::runtime::random_fraction;
 use crate::client::statements::{self, DialogSpec, Due, DuePage, Opening, Scope};
 use crate::client::values::{Backoff, MessageTypeName, OutgoingMessage, Row, SqlValue};
@@ -83,6 +83,8 @@ impl DialogPool {
     /// As [`send`](Self::send); the messages stay in the table. Dropping the future leaves it unknown whether they
     /// were sent; they are not sent twice.
     pub async fn send_due(&self) -> Result<DueSent> {
+        // This process sends the delayed messages, so the database needs no pump.
+        self.begin_pump_check();
         let mut locked = Vec::new();
         // The messages of a locked dialog pile up, and can fill the first page. Those of other dialogs are newer.
         for page in [DuePage::Oldest, DuePage::Newest] {
@@ -227,8 +229,25 @@ impl DialogPool {
     ) -> Result<()> {
         let spec = self.spec_of(destination);
         let kept = session.execute(&statements::delay(due, &spec, destination.order_key(), message)).await;
-        kept.map(drop).map_err(|error| error.during("storing a message in ssbroker.delayed_messages"))
+        kept.map_err(|error| error.during("storing a message in ssbroker.delayed_messages"))?;
+        if self.begin_pump_check() {
+            warn_without_pump(session).await?;
+        }
+        Ok(())
     }
+}
+
+/// This is no error, because another process may run [`DialogPool::run_delayed`].
+async fn warn_without_pump(session: &mut Session) -> Result<()> {
+    let results = session.batch(statements::HAS_PUMP).await?;
+    if results.first_row().map(|row| row.get::<i32>("has_pump")).transpose()? == Some(0) {
+        tracing::warn!(
+            "a delayed message was stored, but this database has no pump that sends it; call \
+             broker.ensure_tables(&[Table::SendProcedure]) or {CREATE_TABLES}, unless a process runs \
+             `DialogPool::run_delayed`"
+        );
+    }
+    Ok(())
 }
 
 pub(super) fn due_after(delay: Duration) -> Result<Due> {

@@ -112,7 +112,8 @@ impl Sender {
     ///
     /// **Something must send the stored messages**: the pump in the database
     /// ([`Table::SendProcedure`](crate::client::setup::Table::SendProcedure)), or [`DialogPool::run_delayed`] in any
-    /// process. Only the latter uses the dialog that the key's other messages use.
+    /// process. Only the latter uses the dialog that the key's other messages use. The first delayed send logs a warning
+    /// if the database has no pump.
     ///
     /// # Examples
     /// ```no_run

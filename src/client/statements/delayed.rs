@@ -44,6 +44,11 @@ pub(crate) fn delay<'a>(
     bind_delayed(statement, spec, key, message)
 }
 
+/// Returns one row: `has_pump`, 1 if the pump in the database sends delayed messages. A login may see only the procedure
+/// or only the trigger.
+pub(crate) const HAS_PUMP: &str = "SELECT CASE WHEN OBJECT_ID(N'ssbroker.send', N'P') IS NULL AND \
+     OBJECT_ID(N'ssbroker.delayed_messages_wake_pump', N'TR') IS NULL THEN 0 ELSE 1 END AS has_pump;";
+
 fn bind_delayed<'a>(
     statement: Statement<'a>,
     spec: &'a DialogSpec,

@@ -69,7 +69,7 @@ async fn an_explicit_policy_replaces_the_default() {
     let two = PoisonPolicy::new(2, PoisonAction::Park);
     for (policy, cause, attempts, took) in [
         (two.with_retry_delay(seconds(30)), "attempts", 2, 30..32),
-        (two.with_retries(schedule), "retries", 4, 60..122),
+        (two.with_retries(schedule), "retries", 4, 61..125),
     ] {
         let (shop, calls) = (shop().await, Calls::default());
         shop.send_jobs("job", 1).await;

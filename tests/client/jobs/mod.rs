@@ -7,6 +7,7 @@ mod cost;
 mod failures;
 mod interruptions;
 mod leases;
+mod retries;
 mod sessions;
 mod switching;
 

@@ -29,8 +29,9 @@ const STUCK: [&str; 11] = [
     "queue-missing",
 ];
 /// Warnings that repeat a finding about their queue in other words.
-const REPEATED: [(&str, &str); 5] = [
+const REPEATED: [(&str, &str); 6] = [
     ("jobs-failing", "jobs-failing"),
+    ("jobs-postponed", "jobs-postponed"),
     ("dead-letters", "dead-letters"),
     ("queue-disabled", "queue-off"),
     ("queue-off", "queue-off"),

@@ -21,8 +21,11 @@ pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation) {
         problems.iter().any(|problem| problem.queues.contains(queue) && explains(problem))
     };
     let backlogs = seen.queues.iter().filter(|queue| !queue.is_shipped).filter_map(backlog);
-    let repeats_finding =
-        |retries: &Problem| problems.iter().any(|it| it.id == "jobs-failing" && it.page == retries.page);
+    let repeats_finding = |retries: &Problem| {
+        problems
+            .iter()
+            .any(|it| matches!(&*it.id, "jobs-failing" | "jobs-postponed") && it.page == retries.page)
+    };
     let retries = retries(seen).filter(|it| !repeats_finding(it));
     let found: Vec<Problem> =
         retries.chain(backlogs).filter(|it| !it.queues.iter().any(is_explained)).collect();

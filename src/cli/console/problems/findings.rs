@@ -69,7 +69,9 @@ fn problem(seen: &Observation, LocatedFinding { finding, queues, services }: Loc
     (problem.page, problem.remedy) = match finding.id {
         "queue-off" => (queue.clone().map(Page::Queue), queue.map(Remedy::EnableQueue)),
         "conversation-blocked" => (queue.clone().map(Page::Queue), queue.map(Remedy::FreeQueue)),
-        "jobs-failing" => (Some(Page::Retries(queue.clone())), queue.map(Remedy::RunRetries)),
+        "jobs-failing" | "jobs-postponed" => {
+            (Some(Page::Retries(queue.clone())), queue.map(Remedy::RunRetries))
+        }
         "retries-overdue" | "jobs-overdue" | "jobs-stored" => (Some(Page::Retries(queue)), None),
         "messages-unsent" => (Some(Page::Unsent), None),
         "dead-letters" => {

@@ -29,6 +29,8 @@ mod retries;
 #[cfg(all(test, feature = "activator"))]
 mod retry_trace;
 mod run;
+#[cfg(feature = "emulator")]
+mod single_job;
 mod slowdown;
 mod transaction;
 

@@ -209,6 +209,8 @@ parts! {
         due_seconds: i64,
         /// The running, waiting and due jobs that have kept failing for an hour.
         failing: i64,
+        /// Those that their handler has postponed, and that have been tried 100 times.
+        postponed: i64,
     }
 
     /// A message that has failed and holds up its conversation.

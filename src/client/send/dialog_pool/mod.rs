@@ -125,12 +125,19 @@ struct PoolState {
     attachment: Attachment,
     prechecks: precheck::Prechecks,
     has_warned_of_pending: AtomicBool,
+    /// Whether it is known, or has been logged, who sends the delayed messages.
+    has_checked_pump: AtomicBool,
 }
 
 impl DialogPool {
     pub(crate) fn new(sessions: SessionPool, options: PoolOptions, attachment: Attachment) -> Result<Self> {
         options.check()?;
         Ok(Self::with_checked(sessions, options, attachment))
+    }
+
+    /// Returns true at the first call only.
+    pub(super) fn begin_pump_check(&self) -> bool {
+        !self.shared.has_checked_pump.swap(true, std::sync::atomic::Ordering::Relaxed)
     }
 
     /// A pool with the default options.
@@ -158,6 +165,7 @@ impl DialogPool {
             attachment,
             prechecks: precheck::Prechecks::default(),
             has_warned_of_pending: AtomicBool::new(false),
+            has_checked_pump: AtomicBool::new(false),
         };
         Self { shared: Arc::new(shared) }
     }

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
-use super::super::receiving::{HEADER_COLUMNS, RECEIVED_TABLE, insert_received};
+use super::super::receiving::{HEADER_COLUMNS, RECEIVED_TABLE};
 use super::super::template::template;
 use super::super::{Statement, packed};
-use super::{HAS_POSTPONEMENTS, LeaseKey, millis, waits_for_conversation};
+use super::{HAS_POSTPONEMENTS, LeaseKey, insert_leased, millis, waits_for_conversation};
 use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, QueueName};
 
 /// A job that has lost this many leases may be killing its process.
@@ -209,14 +209,13 @@ fn take_jobs(queue: &QueueName, is_by_name: bool) -> String {
     ]);
     let suspect_after = SUSPECT_AFTER.to_string();
     let leasing = [("lease_job", template!("sql/lease_job.sql").text()), ("suspect_after", &suspect_after)];
-    let columns = [("lease", "@lease"), ("leased_until", "@until"), ("lost_leases", "0")];
     template!("sql/take_jobs.sql").fill(&[
         leasing[0],
         leasing[1],
         ("received_table", RECEIVED_TABLE),
         ("take_due_jobs", &template!("sql/take_due_jobs.sql").fill(&leasing)),
         ("receive", &receive),
-        ("insert_received", &insert_received("@queue", "@until", &columns)),
+        ("insert_received", &insert_leased()),
     ])
 }
 

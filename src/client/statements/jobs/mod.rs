@@ -130,3 +130,31 @@ pub(crate) fn adopt_waiting_rows(spec: &ReceiveSpec, from_retries: bool) -> Stat
     ]))
     .bind_queue(&spec.queue)
 }
+
+/// Leases the next message of a conversation as a job. Returns its `id` and its message, or no row.
+#[cfg(feature = "emulator")]
+pub(crate) fn lease_conversation(
+    queue: &QueueName,
+    conversation: crate::client::values::ConversationHandle,
+    (lease, span): (Uuid, Duration),
+) -> Statement<'static> {
+    Statement::new(template!("sql/lease_conversation.sql").fill(&[
+        ("received_table", RECEIVED_TABLE),
+        ("header_columns", HEADER_COLUMNS),
+        ("queue", &queue.quoted()),
+        ("insert_received", &insert_leased()),
+    ]))
+    .bind_queue(queue)
+    .bind_handle("@handle", conversation)
+    .bind_uuid("@lease", lease)
+    .bind_millis("@span", span)
+}
+
+/// Copies `@received` to the table as jobs of `@queue`, leased under `@lease` until `@until`.
+fn insert_leased() -> String {
+    insert_received(
+        "@queue",
+        "@until",
+        &[("lease", "@lease"), ("leased_until", "@until"), ("lost_leases", "0")],
+    )
+}

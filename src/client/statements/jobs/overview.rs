@@ -17,13 +17,20 @@ fn if_jobs_exist(table: &str, query: &str, parameters: &str) -> String {
     )
 }
 
-/// The jobs of each queue in a database, or in the current one. Rows: `queue`, `running`, `waiting`, `due`, `failing` and
-/// `due_seconds`.
+/// The jobs of each queue in a database, or in the current one. Rows: `queue`, `running`, `waiting`, `due`, `failing`,
+/// `postponed` and `due_seconds`.
 pub(crate) fn counts(database: Option<&str>) -> String {
     let table =
         format!("{}[ssbroker].[work_items]", database.map_or_else(String::new, |name| quote(name) + "."));
-    let query = template!("sql/count_jobs.sql").fill(&[("table", &table)]);
-    if_jobs_exist(&table, &query, "")
+    let query = |postponements| {
+        template!("sql/count_jobs.sql").fill(&[("table", &table), ("postponements", postponements)])
+    };
+    format!(
+        "IF COL_LENGTH({}, N'postponements') IS NOT NULL EXEC sp_executesql {}; ELSE {}",
+        quoted_text(&table),
+        quoted_text(&query("postponements")),
+        if_jobs_exist(&table, &query("0"), "")
+    )
 }
 
 /// Like `counts`, for a login that may lack SELECT permission. If it has the permission, a row with the single column

@@ -188,7 +188,16 @@ impl AppBoard {
                 on.database
             ),
         });
-        let found = found.collect();
+        let postponed = jobs.iter().filter(|jobs| jobs.postponed > 0).map(|jobs| Found {
+            id: "jobs-postponed",
+            text: format!("queue {on} has {} without a result after 100 tries", counted(jobs.postponed, "postponed job")),
+            cure: format!(
+                "see the handler's reasons with `ssbroker retries` in database {}; a postponed job never becomes a dead \
+                 letter by itself",
+                on.database
+            ),
+        });
+        let found = found.chain(postponed).collect();
         let Some(place) = self.places.get_mut(&listener) else { return Changes::default() };
         place.jobs = jobs;
         place.job_warning.replace(found, now)
