@@ -202,7 +202,7 @@ async fn a_lease_that_runs_out_is_recorded_whoever_notices_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_handler_that_blocks_the_runtime_is_told_about_spawn_blocking_and_does_not_repeat_for_ever() {
+async fn a_handler_that_blocks_the_runtime_becomes_a_dead_letter_that_names_spawn_blocking() {
     let (shop, calls) = (shop().await, Calls::default());
     shop.send_jobs("job", 1).await;
     let handler = with_state(calls.clone(), async |delivery: Delivery, calls: Calls| -> HandlerResult {

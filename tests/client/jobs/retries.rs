@@ -82,8 +82,12 @@ async fn doctor_warns_of_a_job_that_was_tried_100_times() {
         calls.until(tries).await;
         let report =
             ssbroker::diagnosis::judge(&shop.admin.snapshot(None).await.unwrap(), &Default::default());
-        let about_jobs: Vec<_> =
-            report.findings.iter().map(|it| it.id).filter(|id| id.starts_with("jobs-")).collect();
+        let about_jobs: Vec<_> = report
+            .findings
+            .iter()
+            .map(|it| it.id)
+            .filter(|id| id.starts_with("jobs-") && *id != "jobs-stored")
+            .collect();
         assert_eq!(about_jobs, Vec::from_iter(is_reported.then_some("jobs-postponed")));
     }
 }

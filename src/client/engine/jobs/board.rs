@@ -190,7 +190,7 @@ impl<N> Board<N> {
         }
     }
 
-    /// Records that the reader of a job was told to stop. The process may be killed soon, so the jobs that have not
+    /// Records that the reader of a job was asked to stop. The process may be killed soon, so the jobs that have not
     /// started are released.
     pub(super) fn note_stop(&mut self, key: LeaseKey, now: Instant) {
         self.held.note_stop(key, now);

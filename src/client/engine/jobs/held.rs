@@ -17,7 +17,7 @@ struct Held {
     /// The count by which the row records attempts that did not end: `lost_leases`, or a long worker's `attempts`.
     interrupted: u32,
     is_suspect: bool,
-    /// Whether its reader was told to stop, so that the end of the process would be no crash.
+    /// Whether its reader was asked to stop, so that the end of the process would be no crash.
     is_stopping: bool,
 }
 

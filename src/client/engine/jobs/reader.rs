@@ -43,7 +43,7 @@ enum Until {
 }
 
 impl JobReader {
-    /// Runs the work on a leased row. If the reader is told to stop meanwhile, the row is marked, so that the end of the
+    /// Runs the work on a leased row. If the reader is asked to stop meanwhile, the row is marked, so that the end of the
     /// process does not count as a crash of this job.
     pub(crate) async fn while_leased<T>(&self, key: LeaseKey, work: impl Future<Output = T>) -> T {
         let mut work = pin!(work);

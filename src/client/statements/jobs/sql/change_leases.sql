@@ -22,7 +22,7 @@ BEGIN
     END
     ELSE IF @kind = 1
     BEGIN
-        -- A process that was told to stop sends a count that is one too low. If it is then killed, the end of its
+        -- A process that was asked to stop sends a count that is one too low. If it is then killed, the end of its
         -- lease restores the count instead of raising it.
         SET @interrupted = CAST(SUBSTRING(@data, @at + 25, 4) AS int);
         UPDATE w

@@ -1,5 +1,5 @@
 -- Releases the item of a long worker after a failure. Its take has counted an attempt, which @uncounted undoes. A
--- process that was told to stop has undone it already.
+-- process that was asked to stop has undone it already.
 UPDATE w
 SET lease = NULL,
     leased_until = NULL,
