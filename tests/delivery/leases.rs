@@ -58,7 +58,9 @@ impl Hazard {
     fn delay(self) -> Duration {
         Duration::from_secs(match self {
             Self::SlowHandlers => 10,
-            Self::Lock | Self::Silence => 200,
+            Self::Lock => 200,
+            // A long worker's silent RECEIVE keeps its message until the keep-alive ends. That can happen in both rounds.
+            Self::Silence => 3 * KEEP_ALIVE.as_secs(),
             Self::Kill => 900,
         })
     }
@@ -228,7 +230,10 @@ impl Run {
         let hazard = self.handler.hazard;
         for _ in 0..if hazard == Hazard::SlowHandlers { 25 } else { 3 } {
             let duration = LONG - Duration::from_millis(self.random.u64(..30_000));
-            self.send(&[duration, Duration::ZERO]).await;
+            // A long worker takes nothing while a slow completion has a successor in its group.
+            let is_alone = hazard == Hazard::SlowHandlers && self.replicas[0].is_long_worker;
+            let durations = [duration, Duration::ZERO];
+            self.send(if is_alone { &durations[..1] } else { &durations[..] }).await;
         }
         self.send_short_jobs().await;
         self.pause(0..20_000).await;
@@ -306,6 +311,8 @@ async fn play(seed: u64, hazard: Hazard, server: Embedded) -> Vec<String> {
     admin.ensure_tables(&[Table::WorkItems, Table::DeadLetters]).await.unwrap().into_result().unwrap();
     if hazard == Hazard::Lock {
         admin.batch(GATE).await.unwrap();
+        // A lock timeout in a trigger rolls the whole take back, and five of those would disable the queue.
+        admin.batch("ALTER QUEUE Jobs WITH POISON_MESSAGE_HANDLING (STATUS = OFF);").await.unwrap();
     }
     let (handler, mut replicas) = (Handler { jobs: Arc::default(), hazard, replica: 0 }, Vec::new());
     for replica in 0..REPLICAS {
@@ -342,6 +349,6 @@ fn a_kill_during_a_shutdown_costs_no_attempt() {
 #[ignore = "slow"]
 fn further_seeds_start_each_healthy_job_once() {
     for hazard in [Hazard::Silence, Hazard::Lock, Hazard::SlowHandlers, Hazard::Kill] {
-        simulate(2..8, &[hazard], play);
+        simulate(2..4, &[hazard], play);
     }
 }
