@@ -15,7 +15,8 @@ const MINUTE: Duration = Duration::from_secs(60);
 async fn released() -> Stage {
     let done = "CREATE TABLE dbo.Done (body nvarchar(50), attempt int);";
     let new = "EXEC ssbroker.send N'//Web', N'//Mails', N'postponed';";
-    restore(&[&SCRIPTS[..], &[done, include_str!("written/rows.sql"), new]].concat()).await
+    // A tracking watch would poll four times in each of the many seconds that these tests wait.
+    restore(&[&SCRIPTS[..2], &[done, include_str!("written/rows.sql"), new]].concat()).await
 }
 
 async fn store_and_reply(delivery: Delivery) -> HandlerResult {
