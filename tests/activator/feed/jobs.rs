@@ -51,8 +51,9 @@ async fn explicit_attempts_end_in_a_dead_letter() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_waiting_job_keeps_no_handler_is_reported_after_an_hour_and_launches_one_when_due() {
     let stage = stage_with(&["bad"]).await;
-    let postpones = handler("say(id=i, retry='1h') if m['attempt'] == 1 else say(id=i, done=True)");
-    let daemon = stage.python(&postpones, &format!("{QUICK}\njobs = true\nfeed = {{ idle = \"0s\" }}"));
+    let fails_once = handler("say(id=i, fail='a bug') if m['attempt'] == 1 else say(id=i, done=True)");
+    let daemon = stage
+        .python(&fails_once, &format!("{QUICK}\njobs = true\nfeed = {{ idle = \"0s\", retry = \"1h\" }}"));
     daemon.outcomes(1).await;
     let change = async |columns: &str| {
         stage.objects.broker.batch(&format!("UPDATE ssbroker.work_items SET {columns}")).await.unwrap()
