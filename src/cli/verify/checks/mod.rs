@@ -91,7 +91,7 @@ pub(super) fn all() -> Vec<Check> {
     let check = |id, area, setup, run| of_areas(id, &[area], setup, run);
     let shared = |id, area, run| check(id, area, &Setup::SHARED, run);
     let own = |id, area, run| check(id, area, &Setup::OWN, run);
-    let mut checks = vec![
+    with_repetitions(vec![
         shared("send-plain", Sending, |it| Box::pin(sending::plain(it))),
         shared("send-keyed", Sending, |it| Box::pin(sending::keyed(it))),
         shared("send-delayed", Sending, |it| Box::pin(sending::delayed(it))),
@@ -156,7 +156,11 @@ pub(super) fn all() -> Vec<Check> {
         }),
         check("install", Installation, &Setup::EMPTY, |it| Box::pin(installation::twice_and_removed(it))),
         check("upgrade", Installation, &Setup::EMPTY, |it| Box::pin(installation::upgrade(it))),
-    ];
+    ])
+}
+
+/// Adds the checks that run again in the databases with other settings.
+fn with_repetitions(mut checks: Vec<Check>) -> Vec<Check> {
     let again = |prefix: &str, setup, ids: &[&str]| -> Vec<Check> {
         let chosen = checks.iter().filter(|check| ids.contains(&check.id.as_str()));
         chosen.map(|check| Check { id: format!("{prefix}-{}", check.id), setup, ..check.clone() }).collect()
