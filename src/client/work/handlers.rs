@@ -110,6 +110,8 @@ impl<H: Handler> Handlers<H> {
             None if breaker.succeeded(message_type) => {
                 tracing::info!(queue, message_type, "messages of this type are handled again");
             }
+            // A job's postponement is no failure, unless a schedule counts it.
+            Some(FailureKind::RetryAfter(_)) if self.settings.poison.retries().is_none() => {}
             Some(FailureKind::Error | FailureKind::RetryAfter(_) | FailureKind::TimedOut)
                 if breaker.failed(message_type, Instant::now()) =>
             {

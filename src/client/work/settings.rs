@@ -313,7 +313,7 @@ impl<H: Handler> Worker<H> {
 
     /// Adds a circuit breaker for each message type. After `failures` in a row, messages of that type are deferred
     /// for `pause` without an attempt. Then one is tried, and its success lets the others through. Rejected messages
-    /// do not count, since they say nothing about the handler. Needs a
+    /// and postponed jobs do not count, since they say nothing about the handler. Needs a
     /// [`RetrySchedule`](crate::client::RetrySchedule), in whose table they wait; they lose their position in their
     /// conversation. By default there is no breaker.
     pub fn breaker(mut self, failures: u32, pause: Duration) -> Self {

@@ -61,6 +61,16 @@ async fn postponements_are_counted_across_restarts_and_do_not_start_the_day() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn postponements_do_not_open_the_circuit_breaker() {
+    let (shop, calls) = (shop().await, Calls::default());
+    shop.send_jobs("job", 20).await;
+    let _worker =
+        spawn(shop.admin.worker(QUEUE, with_state(calls.clone(), postpone)).breaker(3, HOUR).jobs(1));
+    sleep(seconds(3)).await;
+    assert!(calls.all().len() >= 40, "{} calls", calls.all().len());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_table_of_version_3_works_and_a_running_worker_notices_its_upgrade() {
     let (shop, calls) = (shop().await, Calls::default());
     shop.run("ALTER TABLE ssbroker.work_items DROP COLUMN postponements").await;
