@@ -11,7 +11,9 @@ WITH next AS (
         AND NOT EXISTS (
             SELECT 1
             FROM [ssbroker].[work_items] AS e WITH (READCOMMITTEDLOCK, INDEX ([ix_work_items_group]), FORCESEEK)
-            WHERE e.conversation_group_id = w.conversation_group_id AND e.queue_name = w.queue_name AND e.id < w.id
+            WHERE e.conversation_group_id = w.conversation_group_id AND e.id < w.id
+                -- The expression rules out a seek on the queue, which would wait for the items of other groups.
+                AND e.queue_name + N'' = w.queue_name
         )
         -- A paused worker chooses its probe with this filter and this order.
         $(filter)
