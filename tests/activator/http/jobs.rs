@@ -59,9 +59,11 @@ async fn every_tool_shows_a_job_that_keeps_failing() {
     let (activator, pages) =
         stage.process_with_pages(&endpoint.url(), "jobs = true\nhttp.retry = \"1h\"").await;
     stage.until_rows("ssbroker.work_items WHERE attempts = 1", 1).await;
-    let aged = "UPDATE ssbroker.work_items SET attempts = 12, first_failed = DATEADD(hour, -2, first_failed)";
+    let aged = "UPDATE ssbroker.work_items SET attempts = 12, postponements = 88, \
+                first_failed = DATEADD(hour, -2, first_failed)";
     stage.site.owner.batch(aged).await.unwrap();
     warning(&stage.state(), APP, "jobs-failing").await;
+    warning(&stage.state(), APP, "jobs-postponed").await;
     pages.until_sample(&format!("jobs_waiting{{app=\"{APP}\"}} 1")).await;
     for (command, expected) in [
         ("queues", "0 running, 1 waiting"),

@@ -401,7 +401,8 @@ impl AppBoard {
         let queue = queue.map(|(_, place)| place.queue.clone()).unwrap_or_default();
         let of_places = places.iter().flat_map(|(_, place)| place.warnings.list());
         let dead_letters = places.iter().find_map(|(_, place)| place.dead_letter_warning.list().first());
-        let jobs = places.iter().find_map(|(_, place)| place.job_warning.list().first());
+        let jobs = places.iter().map(|(_, place)| place.job_warning.list()).find(|list| !list.is_empty());
+        let jobs = jobs.unwrap_or_default();
         let own = self.own_warnings_for(audience);
         let warnings = own.into_iter().chain(of_places.chain(dead_letters).chain(jobs).cloned()).collect();
         let (is_http, running) = (self.app.kind.http().is_some(), self.current_handlers().running);
