@@ -3,9 +3,9 @@
 
 use super::faults::{handler, unfit};
 use super::stage::{QUICK, Stage, lines};
-use crate::activator::daemon::{Daemon, eventually, parse};
+use crate::activator::daemon::{Daemon, parse};
 use crate::activator::site::status;
-use crate::support::run_script;
+use crate::support::{eventually, run_script};
 use ssbroker::activator::Record;
 use ssbroker::client::Dialog;
 use std::fs;
@@ -117,8 +117,9 @@ async fn a_body_that_our_own_disk_does_not_take_is_no_fault_of_its_message() {
     let stage = Stage::new().await;
     let keys = format!("{QUICK}\nfeed = {{ retry = \"10ms\", attempts = 1, file_above = \"1KiB\" }}");
     let daemon = stage.python(&handler("pass").replace("else:\n", "else:\n        text = 'read'\n"), &keys);
-    let bodies = stage.file("state").join("bodies");
-    eventually("the folder is there", || bodies.exists().then_some(())).await;
+    let (state, bodies) = (stage.file("state"), stage.file("state").join("bodies"));
+    // The daemon fails to start if the folder vanishes between its creation and its clean-up.
+    eventually(|| async { status(&state).await.ok_or("the daemon has not started") }).await;
     fs::remove_dir(&bodies).unwrap();
     stage.send(&"x".repeat(5_000)).await;
     let reason = daemon.until(|records: &[Record]| unfit(records).pop()).await;
