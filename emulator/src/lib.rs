@@ -59,6 +59,7 @@ mod stack;
 mod tds;
 #[cfg(test)]
 mod testing;
+mod time_zones;
 mod tokens;
 mod tsql;
 mod unbuilt;

@@ -35,6 +35,7 @@ mod seek;
 mod sequences;
 mod standard_constraints;
 mod synonyms;
+mod time_zones;
 mod transactions;
 mod triggers;
 mod types;
@@ -176,6 +177,7 @@ fn families() -> impl Iterator<Item = &'static [View]> {
         properties::VIEWS,
         standard_constraints::VIEWS,
         security_policies::VIEWS,
+        time_zones::VIEWS,
     ]
     .into_iter()
 }

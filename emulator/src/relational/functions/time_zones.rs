@@ -1,13 +1,10 @@
 //! UTC offsets: SWITCHOFFSET, TODATETIMEOFFSET and AT TIME ZONE.
-//!
-//! The table below lists the supported zones under their Windows names, with the current daylight saving rules. A
-//! conversion for a year before those rules is rejected.
 
 use super::{Call, Function, Parameter, pure};
 use crate::error::SqlError;
-use crate::relational::convert::calendar::{Civil, weekday};
 use crate::relational::convert::{Moment, moment_of};
 use crate::relational::errors;
+use crate::time_zones::Zone;
 use crate::value::{SqlType, Value};
 
 /// The functions of this file.
@@ -20,48 +17,10 @@ pub(super) const FUNCTIONS: &[Function] = &[
 pub(crate) const AT_TIME_ZONE: Function =
     pure("AT TIME ZONE", &[Parameter::Moment, Parameter::Unicode], with_offset, at_time_zone);
 
-/// When daylight saving time applies.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Summer {
-    /// Never.
-    Never,
-    /// From the last Sunday of March to the last of October, everywhere at 01:00 UTC.
-    Europe,
-    /// From the second Sunday of March to the first of November, at 02:00.
-    America,
-}
-
-/// Name, minutes east of UTC in winter, summer time.
-const ZONES: &[(&str, i16, Summer)] = &[
-    ("Alaskan Standard Time", -540, Summer::America),
-    ("Arabian Standard Time", 240, Summer::Never),
-    ("Atlantic Standard Time", -240, Summer::America),
-    ("Central Europe Standard Time", 60, Summer::Europe),
-    ("Central European Standard Time", 60, Summer::Europe),
-    ("Central Standard Time", -360, Summer::America),
-    ("China Standard Time", 480, Summer::Never),
-    ("Eastern Standard Time", -300, Summer::America),
-    ("FLE Standard Time", 120, Summer::Europe),
-    ("GMT Standard Time", 0, Summer::Europe),
-    ("GTB Standard Time", 120, Summer::Europe),
-    ("Greenwich Standard Time", 0, Summer::Never),
-    ("Hawaiian Standard Time", -600, Summer::Never),
-    ("India Standard Time", 330, Summer::Never),
-    ("Korea Standard Time", 540, Summer::Never),
-    ("Mountain Standard Time", -420, Summer::America),
-    ("Pacific Standard Time", -480, Summer::America),
-    ("Romance Standard Time", 60, Summer::Europe),
-    ("SE Asia Standard Time", 420, Summer::Never),
-    ("Singapore Standard Time", 480, Summer::Never),
-    ("South Africa Standard Time", 120, Summer::Never),
-    ("Tokyo Standard Time", 540, Summer::Never),
-    ("US Mountain Standard Time", -420, Summer::Never),
-    ("UTC", 0, Summer::Never),
-    ("W. Europe Standard Time", 60, Summer::Europe),
-];
-
 /// 100 ns units in a minute.
 const MINUTE: i128 = 600_000_000;
+/// The seconds from 0001-01-01 to 1970-01-01.
+const UNIX_EPOCH: i64 = 62_135_596_800;
 
 fn with_offset(types: &[SqlType]) -> SqlType {
     SqlType::DateTimeOffset(match types.first() {
@@ -119,58 +78,17 @@ fn attached(local: Moment, offset: i16, ty: SqlType) -> Result<Value, SqlError> 
     moment.to_value(ty).ok_or_else(|| errors::date_overflow("datetimeoffset"))
 }
 
+/// A local time that a clock change skips moves forward by the length of the gap. A repeated one gets the offset from
+/// before the change (documented).
 fn at_time_zone(call: &Call<'_>) -> Result<Value, SqlError> {
     let name = call.string(1);
-    let zone = ZONES.iter().find(|(known, ..)| known.eq_ignore_ascii_case(&name));
-    let Some((_, winter, summer)) = zone else {
-        return Err(match name.to_lowercase().ends_with("standard time") || name.starts_with("UTC") {
-            true => SqlError::unsupported(format!("the time zone {name}")),
-            false => errors::unknown_time_zone(&name),
-        });
-    };
+    let zone = Zone::named(&name).ok_or_else(|| errors::unknown_time_zone(&name))?;
     let moment = moment(call);
-    // The comparison uses the zone's standard (winter) time.
-    let shift = match moment.offset {
-        Some(offset) => i128::from(*winter) - i128::from(offset),
-        None => 0,
-    };
-    let clock = moment.plus_ticks(shift * MINUTE).ok_or_else(|| errors::date_overflow("datetimeoffset"))?;
-    let is_summer = in_summer(clock, *winter, *summer)?;
-    let offset = winter + if is_summer { 60 } else { 0 };
-    match moment.offset {
-        Some(_) => seen_from(moment, offset, call.ty),
-        None => attached(moment, offset, call.ty),
+    let local = i64::from(moment.days) * 86_400 + (moment.ticks / 10_000_000).cast_signed() - UNIX_EPOCH;
+    let offset = moment.offset.unwrap_or_else(|| zone.offset_of_local(local));
+    let utc = local - i64::from(offset) * 60;
+    if !zone.is_known_at(utc) {
+        return Err(SqlError::unsupported(format!("AT TIME ZONE '{name}' for years before 1996")));
     }
-}
-
-/// Whether daylight saving time applies at `clock`, given in standard time. For a wall-clock time, an hour that occurs
-/// twice resolves to the later occurrence.
-fn in_summer(clock: Moment, winter: i16, summer: Summer) -> Result<bool, SqlError> {
-    let year = Civil::from_days(clock.days).year;
-    let sunday = |month: i32, which: i32| -> i128 {
-        let first = Civil { year, month, day: 1 }.days().unwrap_or(0);
-        let first_sunday = first + (7 - weekday(first)) % 7;
-        let day = match which {
-            // The last Sunday is in the last seven days of the month.
-            0 => {
-                let last = Civil { year, month, day: 31 }.days().unwrap_or(first);
-                last - weekday(last)
-            }
-            number => first_sunday + (number - 1) * 7,
-        };
-        i128::from(day) * i128::from(Moment::TICKS_PER_DAY)
-    };
-    let (first_year, begins, ends) = match summer {
-        Summer::Never => return Ok(false),
-        Summer::Europe => {
-            let hour = (i128::from(winter) + 60) * MINUTE;
-            (1996, sunday(3, 0) + hour, sunday(10, 0) + hour)
-        }
-        Summer::America => (2007, sunday(3, 2) + 120 * MINUTE, sunday(11, 1) + 60 * MINUTE),
-    };
-    if year < first_year {
-        return Err(SqlError::unsupported(format!("AT TIME ZONE for years before {first_year}")));
-    }
-    let now = clock.total_ticks();
-    Ok((begins..ends).contains(&now))
+    seen_from(Moment { offset: Some(offset), ..moment }, zone.offset_at(utc), call.ty)
 }
