@@ -98,6 +98,11 @@ impl<'a> Tx<'a> {
         self.module = module;
     }
 
+    /// Sets the principal of the operation, for a function with EXECUTE AS. The session's context does not change.
+    pub(crate) fn run_as(&mut self, principal: Principal) {
+        self.principal = principal;
+    }
+
     /// Sets the lowest id of the temporary tables that belong to the running program; see [`Core::next_temporary_id`].
     pub(crate) fn own_temporary_tables_from(&mut self, first: ObjectId) {
         self.first_own_temporary = first;

@@ -16,9 +16,9 @@ pub(super) const FUNCTIONS: &[Function] = &[
     of_session("SUSER_ID", &[Parameter::Unicode], int, login_id),
     of_session("SYSTEM_USER", &[], sysname, |_, ctx| Ok(text(&ctx.env.session().login))),
     of_session("ORIGINAL_LOGIN", &[], sysname, |_, ctx| Ok(text(&ctx.env.session().original_login))),
-    of_session("USER", &[], sysname, |_, ctx| Ok(text(&ctx.env.session().user))),
-    of_session("CURRENT_USER", &[], sysname, |_, ctx| Ok(text(&ctx.env.session().user))),
-    of_session("SESSION_USER", &[], sysname, |_, ctx| Ok(text(&ctx.env.session().user))),
+    of_session("USER", &[], sysname, |_, ctx| Ok(text(&acting_user(ctx)))),
+    of_session("CURRENT_USER", &[], sysname, |_, ctx| Ok(text(&acting_user(ctx)))),
+    of_session("SESSION_USER", &[], sysname, |_, ctx| Ok(text(&acting_user(ctx)))),
     of_session("USER_NAME", &[Parameter::Int], sysname, user_name),
     of_session("USER_ID", &[Parameter::Unicode], int, user_id),
     of_session("DATABASE_PRINCIPAL_ID", &[Parameter::Unicode], int, user_id),
@@ -158,9 +158,16 @@ fn login_id(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     Ok(login_named(call, ctx).map_or(Value::Null, |login| Value::Int(login.id.0)))
 }
 
+/// The name of the session's user, or of the user that a function with EXECUTE AS runs as.
+fn acting_user(ctx: &Context<'_, '_>) -> String {
+    let acting = ctx.tx.principal().user;
+    let user = find_user(ctx, |user| user.id == acting);
+    user.map_or_else(|| ctx.env.session().user.to_string(), |user| user.name.to_string())
+}
+
 fn user_name(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
     match call.arguments.first() {
-        None => Ok(text(&ctx.env.session().user)),
+        None => Ok(text(&acting_user(ctx))),
         Some(Value::Int(id)) => {
             let user = find_user(ctx, |user| user.id.0 == *id);
             Ok(user.map_or(Value::Null, |user| text(&user.name)))
@@ -170,7 +177,7 @@ fn user_name(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
 }
 
 fn user_id(call: &Call<'_>, ctx: &mut Context<'_, '_>) -> Op<Value> {
-    let Some(name) = argument(call).unwrap_or_else(|| Some(ctx.env.session().user.to_string())) else {
+    let Some(name) = argument(call).unwrap_or_else(|| Some(acting_user(ctx))) else {
         return Ok(Value::Null);
     };
     let user = user_named(ctx, &name);

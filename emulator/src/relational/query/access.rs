@@ -77,8 +77,9 @@ impl Restriction<'_> {
                         && is_unicode(ty) == is_unicode(self.ty)
                         && self.collation == column.collation
                 }
-                // Binary values compare equal regardless of trailing zeros, but index keys do not.
-                ty if ty.is_binary() => false,
+                // Binary values compare equal regardless of trailing zeros, but index keys do not. So a seek needs
+                // a column of fixed length, to which `as_key` brings the value.
+                ty if ty.is_binary() => matches!(ty, SqlType::Binary(_)) && self.ty.is_binary(),
                 ty => ty == self.ty,
             }
     }
@@ -88,6 +89,18 @@ impl Restriction<'_> {
         matches!(self.op, CompareOp::Less | CompareOp::LessOrEqual)
             && is_ordered_in_index(self.ty)
             && column.column.ty == self.ty
+    }
+}
+
+/// The key under which an index on a column of this type lists the rows that can equal the value.
+pub(super) fn as_key(value: Value, column: Option<SqlType>) -> Value {
+    match (value, column) {
+        (Value::Binary(bytes), Some(SqlType::Binary(length))) if bytes.len() != usize::from(length) => {
+            let mut key = bytes.to_vec();
+            key.resize(usize::from(length), 0);
+            Value::Binary(key.into())
+        }
+        (value, _) => value,
     }
 }
 

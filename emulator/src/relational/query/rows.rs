@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use super::access::{Restriction, Seek, restrictions};
+use super::access::{Restriction, Seek, as_key, restrictions};
 use super::broker_rows::{QUEUE_HANDLE, VIEW_HANDLE, queue_rows, view_rows};
 use super::join::join_rows;
 use super::source::Source;
@@ -293,7 +293,8 @@ impl KeyRange {
         for restriction in restrictions {
             let Some(value) = restriction.value(reading.outer, ctx)? else { return Ok(None) };
             let is_null = value.is_null();
-            prefix.push(in_collation(value, restriction.collation.of_values()));
+            let column = ctx.tx.table_def(table).map(|it| it.columns[restriction.column].column.ty);
+            prefix.push(in_collation(as_key(value, column), restriction.collation.of_values()));
             if is_null {
                 return Ok(Some(KeyRange { index, prefix, next_column: None, limit: None }));
             }

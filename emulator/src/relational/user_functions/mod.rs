@@ -44,6 +44,8 @@ pub(crate) struct UserFunction {
     parameters: Vec<(String, Declared)>,
     /// The return type; `None` for a table-valued function.
     result: Option<Declared>,
+    /// The user of its EXECUTE AS clause.
+    execute_as: Option<crate::engine::PrincipalId>,
 }
 
 /// A table-valued function and its arguments.
@@ -94,7 +96,7 @@ impl UserFunction {
             FunctionResult::Value(data_type) => Some(types.declared(data_type)?),
             _ => None,
         };
-        Ok(Some(Rc::new(UserFunction { key, definition, parameters, result })))
+        Ok(Some(Rc::new(UserFunction { key, definition, parameters, result, execute_as: module.execute_as })))
     }
 
     /// The return type; `None` for a table-valued function.
@@ -154,7 +156,8 @@ impl UserFunction {
         Ok(result)
     }
 
-    /// Runs `work` with the function's variables in scope and with its owner's permissions.
+    /// Runs `work` with the function's variables in scope, with its owner's permissions, and as the user of its
+    /// EXECUTE AS clause.
     fn within<T>(
         &self,
         arguments: Vec<Value>,
@@ -173,7 +176,11 @@ impl UserFunction {
             );
         }
         ctx.tx.run_in_module(Some(self.key));
+        let outer = *ctx.tx.principal();
+        let inner = self.execute_as.map_or(outer, |user| ctx.tx.impersonated(self.key.database, user));
+        ctx.tx.run_as(inner);
         let outcome = work(&mut locals, &mut *ctx.tx);
+        ctx.tx.run_as(outer);
         ctx.tx.run_in_module(caller);
         outcome
     }
