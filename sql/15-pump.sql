@@ -97,6 +97,7 @@ CREATE OR ALTER VIEW [ssbroker_internal].[codes] AS
 SELECT -1 AS wake_lane, -- Callers share its dialogs to wake the pump.
     -2 AS timer_lane, -- Its dialog has the pump's timer.
     -3 AS fence_lane, -- Its rows are not sent. The later rows of their route wait until the earlier ones have been consumed.
+    -4 AS schedule_lane, -- Its dialog carries the runs of one recurring schedule.
     -10 AS unkeyed_lane, -- Callers share the dialogs of this lane and of the 15 below it for messages without a key.
     -1 AS fence_hold; -- The hold_id of a fence that the pump has seen.
 GO
@@ -242,9 +243,10 @@ BEGIN
     VALUES (@number, @route, CAST(SUBSTRING(@hash, 1, 1) AS int) % 16, @from, @to, @contract, @instance, @type, @body);
 END;
 GO
+-- A recurring schedule has a route of its own, which does not follow from the services.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[begin_dialog]
     @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @lane int,
-    @handle uniqueidentifier OUTPUT
+    @handle uniqueidentifier OUTPUT, @route binary(32) = NULL
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -254,8 +256,8 @@ BEGIN
         BEGIN DIALOG @handle FROM SERVICE @from TO SERVICE @to, @instance ON CONTRACT @contract WITH ENCRYPTION = OFF;
     INSERT INTO [ssbroker_internal].[dialogs] WITH (ROWLOCK) (route, lane, conversation_handle, conversation_id, from_service_name,
         to_service_name, contract_name, broker_instance, is_retired, sent, used)
-    SELECT [ssbroker_internal].[route_of](@from, @to, @contract, @instance), @lane, @handle, conversation_id, @from, @to,
-        @contract, @instance, 0, 0, SYSUTCDATETIME()
+    SELECT ISNULL(@route, [ssbroker_internal].[route_of](@from, @to, @contract, @instance)), @lane, @handle, conversation_id, @from,
+        @to, @contract, @instance, 0, 0, SYSUTCDATETIME()
     FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
 END;
 GO
@@ -762,7 +764,7 @@ BEGIN
                     IF @@ROWCOUNT = 1
                     BEGIN
                         IF @handle IS NULL
-                            EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, @instance, @lane, @handle OUTPUT;
+                            EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, @instance, @lane, @handle OUTPUT, @route;
                         EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
                     END;
                     SET @next_run = NULL;
@@ -898,6 +900,7 @@ BEGIN
             IF OBJECT_ID(N'ssbroker_internal.read_watches', N'P') IS NOT NULL
                 EXEC [ssbroker_internal].[read_watches] @is_reading OUTPUT, @is_polling OUTPUT;
             EXEC [ssbroker_internal].[release_due] @next_due OUTPUT;
+            IF OBJECT_ID(N'ssbroker_internal.run_schedules', N'P') IS NOT NULL EXEC [ssbroker_internal].[run_schedules] @next_due OUTPUT;
             IF @now >= @next_count AND OBJECT_ID(N'ssbroker_internal.check_row_counts', N'P') IS NOT NULL
             BEGIN
                 EXEC [ssbroker_internal].[check_row_counts];
@@ -933,16 +936,18 @@ BEGIN
     END;
 END;
 GO
--- The state of the pump for `doctor`, `outbox` and `drain`, without any message body: its timer, the rows of its log, and the
--- delayed messages that are due. It counts up to 100,000 new rows, and up to 10,000 rows of each held lane.
+-- The state of the pump for `doctor`, `outbox` and `drain`, without any message body: its timer, the rows of its log, the delayed
+-- messages that are due, and the state of schedules. It counts up to 100,000 new rows, and up to 10,000 rows of each held lane.
 CREATE OR ALTER PROCEDURE [ssbroker].[pump_state] WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @timer_lane int = (SELECT timer_lane FROM [ssbroker_internal].[codes]);
+    DECLARE @timer_lane int = (SELECT timer_lane FROM [ssbroker_internal].[codes]), @has_schedules bit = 0;
+    IF OBJECT_ID(N'ssbroker_internal.schedules', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[schedules] WITH (NOLOCK) WHERE is_paused = 0) SET @has_schedules = 1;
     SELECT CAST((SELECT COUNT(*) FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) WHERE d.lane = @timer_lane AND EXISTS (
             SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK)
             WHERE e.conversation_handle = d.conversation_handle AND e.state = 'SO')) AS bit) AS has_timer,
-        CAST(CASE WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[scheduled] WITH (NOLOCK)) THEN 1 ELSE 0 END AS bit) AS has_delayed;
+        CAST(CASE WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[scheduled] WITH (NOLOCK)) THEN 1 ELSE @has_schedules END AS bit) AS has_delayed;
     SELECT o.from_service_name AS from_service, o.to_service_name AS service, COUNT_BIG(*) AS count,
         DATEDIFF(second, MIN(o.stored), SYSUTCDATETIME()) AS seconds, NULLIF(MAX(o.reason), N'') AS reason
     FROM (
@@ -963,6 +968,7 @@ BEGIN
         SELECT TOP (10000) from_service_name, to_service_name, due
         FROM [ssbroker].[delayed_messages] WITH (READPAST, READCOMMITTEDLOCK) WHERE due <= SYSUTCDATETIME()
     ) AS d GROUP BY from_service_name, to_service_name;
+    IF OBJECT_ID(N'ssbroker_internal.schedule_state', N'P') IS NOT NULL EXEC [ssbroker_internal].[schedule_state];
 END;
 GO
 IF NOT EXISTS (SELECT 1 FROM sys.service_queues

@@ -45,38 +45,26 @@ END;
 GO
 IF EXISTS (SELECT 1 FROM [ssbroker].[delayed_messages] WITH (NOLOCK)) EXEC [ssbroker].[wake_pump];
 GO
--- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
-CREATE OR ALTER PROCEDURE [ssbroker].[send]
-    @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
-    @to nvarchar(4000),
-    @text nvarchar(max) = NULL,
-    @body varbinary(max) = NULL,
-    @contract nvarchar(4000) = NULL,
-    @type nvarchar(4000) = NULL,
-    @key nvarchar(4000) = NULL,
-    @after_seconds int = NULL
-WITH EXECUTE AS 'ssbroker_pump' AS
+-- Checks the arguments that ssbroker.send and ssbroker.schedule share, and fills in their defaults. @queue is that of the sending
+-- service. @problem is NULL if the message can be sent.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_message]
+    @from nvarchar(4000), @to nvarchar(4000), @queue nvarchar(600), @is_denied bit, @text nvarchar(max), @body varbinary(max) OUTPUT,
+    @contract nvarchar(4000) OUTPUT, @type nvarchar(4000) OUTPUT, @after_seconds int, @problem nvarchar(2048) OUTPUT
+AS
 BEGIN
-    -- ssbroker schema version 004
     SET NOCOUNT ON;
-    SET ROWCOUNT 0;
-    DECLARE @is_denied bit = 0, @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
-    DECLARE @queue nvarchar(600) = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id));
-    EXECUTE AS CALLER;
-    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
-    REVERT;
     SELECT @contract = ISNULL(@contract, N'DEFAULT'), @type = ISNULL(@type, N'DEFAULT');
     DECLARE @contract_id int = (SELECT service_contract_id FROM sys.service_contracts WHERE name = @contract),
         @target_id int = (SELECT service_id FROM sys.services WHERE name = @to);
     DECLARE @validation char(1) = (SELECT LEFT(validation, 1) FROM sys.service_message_types WHERE name = @type),
         @content varbinary(max) = COALESCE(@body, CAST(@text AS varbinary(max)), 0x);
-    DECLARE @problem nvarchar(2048) = CASE
+    SET @problem = CASE
         WHEN @text IS NOT NULL AND @body IS NOT NULL THEN N'pass either @text or @body, not both'
         WHEN @after_seconds < 0 THEN N'@after_seconds is negative'
         WHEN ISNULL(DATALENGTH(@to), 0) NOT BETWEEN 2 AND 512 THEN N'@to must be a service name of 1 to 256 characters'
         WHEN [ssbroker_internal].[is_reserved](@from) = 1 THEN CONCAT(N'the service "', @from, N'" is internal')
         WHEN [ssbroker_internal].[is_reserved](@to) = 1 THEN CONCAT(N'the service "', @to, N'" is internal')
-        WHEN @queue_id IS NULL
+        WHEN @queue IS NULL
             THEN CONCAT(N'the sending service "', @from, N'" does not exist in this database; names are case-sensitive')
         WHEN @is_denied = 1
             THEN CONCAT(N'a member of ssbroker_sender needs RECEIVE on the queue ', @queue, N' to send from "', @from, N'"')
@@ -96,6 +84,32 @@ BEGIN
         WHEN @validation = 'E' THEN CONCAT(N'the message type "', @type, N'" requires an empty body')
         WHEN TRY_CAST(@content AS xml) IS NULL THEN CONCAT(N'the message type "', @type, N'" requires well-formed XML')
         END;
+    SET @body = @content;
+END;
+GO
+-- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
+CREATE OR ALTER PROCEDURE [ssbroker].[send]
+    @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
+    @to nvarchar(4000),
+    @text nvarchar(max) = NULL,
+    @body varbinary(max) = NULL,
+    @contract nvarchar(4000) = NULL,
+    @type nvarchar(4000) = NULL,
+    @key nvarchar(4000) = NULL,
+    @after_seconds int = NULL
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    -- ssbroker schema version 004
+    SET NOCOUNT ON;
+    SET ROWCOUNT 0;
+    DECLARE @is_denied bit = 0, @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
+    DECLARE @queue nvarchar(600) = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id)),
+        @problem nvarchar(2048);
+    EXECUTE AS CALLER;
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    REVERT;
+    EXEC [ssbroker_internal].[check_message] @from, @to, @queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
+        @after_seconds, @problem OUTPUT;
     IF @problem IS NOT NULL
     BEGIN
         -- THROW reads a percent sign as a format specification.
@@ -104,7 +118,6 @@ BEGIN
     END;
 
     SET XACT_ABORT ON;
-    SET @body = @content;
     DECLARE @is_sent bit = 0, @is_new bit = 0, @number bigint;
     BEGIN TRANSACTION;
     IF @after_seconds > 0

@@ -28,6 +28,13 @@ WHERE OBJECT_ID(N'ssbroker.' + name, N'U') IS NOT NULL
 
 SELECT @sql += CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_', role, N'];') FROM (VALUES
     (N'sender', N'ssbroker.send', N'EXECUTE'),
+    (N'sender', N'ssbroker.schedule', N'EXECUTE'),
+    (N'sender', N'ssbroker.unschedule', N'EXECUTE'),
+    (N'sender', N'ssbroker.next_run', N'EXECUTE'),
+    (N'sender', N'ssbroker.schedules', N'SELECT'),
+    (N'sender', N'ssbroker_internal.change_schedule', N'EXECUTE'),
+    (N'sender', N'ssbroker_internal.list_unnamed', N'EXECUTE'),
+    (N'sender', N'ssbroker_internal.change_unnamed', N'EXECUTE'),
     (N'sender', N'ssbroker.count_pending', N'EXECUTE'),
     (N'sender', N'ssbroker.pending_messages', N'EXECUTE'),
     (N'sender', N'ssbroker.is_shared_dialog', N'EXECUTE'),
@@ -50,6 +57,8 @@ SELECT @sql += CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_',
     (N'consumer', N'ssbroker.handled_messages', N'SELECT, INSERT, DELETE'),
     (N'monitor', N'ssbroker.pump_state', N'EXECUTE'),
     (N'monitor', N'ssbroker.watch_states', N'EXECUTE'),
+    (N'monitor', N'ssbroker.next_run', N'EXECUTE'),
+    (N'monitor', N'ssbroker.schedules', N'SELECT'),
     (N'monitor', N'ssbroker.dead_letters', N'VIEW DEFINITION'),
     (N'monitor', N'ssbroker.unsent', N'VIEW DEFINITION'),
     (N'monitor', N'ssbroker_internal.pump_queue', N'VIEW DEFINITION')

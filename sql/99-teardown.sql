@@ -33,6 +33,8 @@ IF OBJECT_ID(N'ssbroker_internal.outgoing', N'U') IS NOT NULL
     SELECT @messages += COUNT_BIG(*) FROM [ssbroker_internal].[outgoing];
 IF OBJECT_ID(N'ssbroker_internal.scheduled', N'U') IS NOT NULL
     SELECT @messages += COUNT_BIG(*) FROM [ssbroker_internal].[scheduled];
+IF OBJECT_ID(N'ssbroker_internal.schedules', N'U') IS NOT NULL
+    SELECT @messages += COUNT_BIG(*) FROM [ssbroker_internal].[schedules];
 IF @messages > 0 AND @delete_messages = 0
 BEGIN
     DECLARE @error nvarchar(200) = CONCAT(N'The teardown would delete ', @messages,
@@ -61,7 +63,10 @@ IF EXISTS (SELECT 1 FROM sys.service_message_types WHERE name = N'//ssbroker/End
 -- End of the example.
 DROP TRIGGER IF EXISTS [ssbroker].[delayed_messages_wake_pump];
 DROP PROCEDURE IF EXISTS [ssbroker].[send], [ssbroker].[wake_pump], [ssbroker].[resume_watches], [ssbroker].[pump_state],
-    [ssbroker].[watch_states], [ssbroker].[pending_messages], [ssbroker].[count_pending], [ssbroker].[is_shared_dialog];
+    [ssbroker].[watch_states], [ssbroker].[pending_messages], [ssbroker].[count_pending], [ssbroker].[is_shared_dialog],
+    [ssbroker].[schedule], [ssbroker].[unschedule];
+DROP VIEW IF EXISTS [ssbroker].[schedules];
+DROP FUNCTION IF EXISTS [ssbroker].[next_run];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[dead_letters_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[retries_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[work_items_by_queue];

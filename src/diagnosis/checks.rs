@@ -9,7 +9,7 @@ use super::finding::Severity::{self, Error, Info, Warning};
 use super::finding::{Finding, Sighting, Sightings};
 use super::{
     activation, availability, conversations, database, installation, neighbours, notifications, outbox, pump,
-    queues, routes, security, servers, services, sessions, stored, table_changes, waits,
+    queues, routes, schedules, security, servers, services, sessions, stored, table_changes, waits,
 };
 
 /// One problem that `doctor` looks for.
@@ -903,6 +903,21 @@ pub const CHECKS: &[Check] = &[
         "Delayed messages are overdue",
         "sql/08-delayed-messages.sql",
         pump::delayed_overdue,
+    ),
+    check(
+        "schedule-failing",
+        Warning,
+        "A schedule cannot send its message",
+        "sql/17-schedules.sql",
+        schedules::failing,
+    ),
+    check("schedule-overdue", Warning, "A schedule is overdue", "sql/17-schedules.sql", schedules::overdue),
+    check(
+        "schedule-skipped",
+        Warning,
+        "The runs of a schedule keep being skipped",
+        "sql/17-schedules.sql",
+        schedules::skipped,
     ),
     check(
         "objects-outdated",

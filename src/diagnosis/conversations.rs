@@ -204,7 +204,11 @@ fn is_never_ended(facts: &Facts<'_>, it: &Conversations) -> bool {
     let queued: Option<i64> = own.into_iter().chain(far).map(|queue| waiting_in(facts, queue)).sum();
     let names = [facts.service_name(it.service), Some(it.far_service.as_str())];
     let is_held = facts.seen.held.iter().any(|held| names.contains(&Some(&held.to_service)));
-    own.is_some() && !is_held && queued.is_some_and(|queued| it.count - queued >= NEVER_ENDED)
+    let between = facts.seen.schedule_dialogs.iter().filter(|dialogs| {
+        names.contains(&Some(&dialogs.from_service)) && names.contains(&Some(&dialogs.service))
+    });
+    let of_schedules: i64 = between.map(|dialogs| dialogs.count).sum();
+    own.is_some() && !is_held && queued.is_some_and(|queued| it.count - of_schedules - queued >= NEVER_ENDED)
 }
 
 /// When both sides are in this database, only the target is reported: it should end the dialog first.

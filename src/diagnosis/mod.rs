@@ -34,6 +34,7 @@ mod pump;
 mod queues;
 mod routes;
 mod routing;
+mod schedules;
 mod security;
 mod servers;
 mod services;

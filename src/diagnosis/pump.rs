@@ -7,8 +7,8 @@ use crate::client::counted;
 use crate::client::inspect::snapshot::WatchState;
 
 /// The pump is late when a message has waited this long.
-const LATE_SECONDS: i64 = 60;
-const FIX_OTHERS_FIRST: &str = "Fix the findings about the broker, the pump and the target's queue first; the pump then \
+pub(super) const LATE_SECONDS: i64 = 60;
+pub(super) const FIX_OTHERS_FIRST: &str = "Fix the findings about the broker, the pump and the target's queue first; the pump then \
      continues by itself. If there are none, check the server's error log for messages from ssbroker_internal.pump.";
 
 pub(super) fn stopped(facts: &Facts<'_>, found: &mut Sightings) {
@@ -27,8 +27,7 @@ pub(super) fn stopped(facts: &Facts<'_>, found: &mut Sightings) {
     } else {
         return;
     };
-    let seen =
-        "the pump is not running, so table changes and the keyed or delayed messages of ssbroker.send wait";
+    let seen = "the pump is not running, so table changes, schedules and the keyed or delayed messages of ssbroker.send wait";
     found.add(facts.database(), seen, evidence, fix);
 }
 

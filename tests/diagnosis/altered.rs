@@ -27,6 +27,9 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
     }),
     ("pump-late", |it| it["outgoing"] = json!([{"service": "//orders", "count": 3, "seconds": 60}])),
     ("delayed-overdue", |it| it["overdue"] = json!([{"service": "//orders", "count": 3, "seconds": 600}])),
+    ("schedule-failing", |it| it["schedules"] = json!([{"name": "report", "error": "no"}])),
+    ("schedule-overdue", |it| it["schedules"] = json!([{"name": "report", "seconds": 60}])),
+    ("schedule-skipped", |it| it["schedules"] = json!([{"name": "report", "skipped": 3}])),
     ("objects-outdated", |it| it["installed"] = json!([{"name": "ssbroker.send", "version": 1}])),
     ("objects-foreign-control", |it| {
         it["controllers"] = json!([{"securable": "SCHEMA::[ssbroker]", "principal": "app"}]);

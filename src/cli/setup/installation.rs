@@ -8,10 +8,11 @@ use crate::client::{Broker, OUTDATED_WORK_ITEMS, ROLES_SCRIPT, SCHEMA_VERSION, T
 const READER: &str = "ssbroker_internal.read:";
 const SENDING: &str = "ssbroker.count_pending";
 const PUMP: &str = "ssbroker_internal.relay";
+const SCHEDULES: &str = "ssbroker.schedule";
 const WATCHES: &str = "ssbroker_internal.read_watches";
 /// The roles get their permissions in one transaction.
 const HAS_ROLES: &str = "SELECT 1 FROM sys.database_permissions
-    WHERE grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') AND major_id = OBJECT_ID(N'ssbroker.pump_state');";
+    WHERE grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') AND major_id = OBJECT_ID(N'ssbroker.schedules');";
 
 pub(in crate::cli) struct Installation {
     installed: Vec<Installed>,
@@ -65,7 +66,9 @@ impl Installation {
     pub(super) fn upgrades(&self) -> Vec<(&'static str, String)> {
         let is_outdated = |names: &[&str]| self.outdated().any(|name| names.contains(&name));
         let mut parts = Vec::new();
-        if is_outdated(&[PUMP, "ssbroker_internal.pump", "ssbroker.send"]) {
+        if is_outdated(&[PUMP, "ssbroker_internal.pump", "ssbroker.send", SCHEDULES])
+            || self.has(PUMP) && !self.has(SCHEDULES)
+        {
             parts.push(("the pump and ssbroker.send", Table::SendProcedure.script()));
         } else if is_outdated(&[SENDING]) {
             parts.push(("the procedures for pending messages", Table::Sending.script()));

@@ -62,8 +62,9 @@ impl Broker {
     /// # Errors
     /// As [`ensure_objects`](Self::ensure_objects). Needs CREATE TABLE, and CREATE SCHEMA the first time.
     /// [`Table::Sending`] needs a member of db_owner, who also upgrades its procedures of earlier versions.
-    /// [`Table::SendProcedure`] needs such a member too. A change to an existing table waits five seconds for open
-    /// transactions on it. The call then fails with [`Transient`](crate::client::ErrorKind::Transient), and changes nothing.
+    /// [`Table::SendProcedure`] needs such a member too, who also upgrades a pump that has no schedules yet.
+    /// A change to an existing table waits five seconds for open transactions on it. The call then fails with
+    /// [`Transient`](crate::client::ErrorKind::Transient), and changes nothing.
     ///
     /// # Cancellation
     /// As [`ensure_objects`](Self::ensure_objects).

@@ -97,10 +97,13 @@ impl Procedures {
 async fn create_tables(session: &mut Session, tables: &[Table]) -> Result<Verification> {
     let before = verify_tables(session, tables).await?;
     let lacks = |name: &str| before.missing().iter().any(|finding| finding.object == name);
+    // Programs of earlier versions do not need schedules, so a verification does not miss them.
+    let adds_schedules =
+        tables.contains(&Table::SendProcedure) && is_present(session, texts::MISSING_SCHEDULES).await?;
     for table in Table::with_prerequisites(tables) {
         let definition = table.definition();
         if !(definition.names().any(|name| lacks(&name))
-            || (table == Table::SendProcedure && lacks(SEND_PROCEDURE))
+            || (table == Table::SendProcedure && (lacks(SEND_PROCEDURE) || adds_schedules))
             || (table == Table::WorkItems && is_present(session, texts::OUTDATED_WORK_ITEMS).await?)
             || (table == Table::Sending && Procedures::read(session).await?.can_be_upgraded))
         {
@@ -109,7 +112,7 @@ async fn create_tables(session: &mut Session, tables: &[Table]) -> Result<Verifi
         run(session, definition).await?;
     }
     // The roles have permissions on single objects, so they need them on the new ones.
-    if !before.missing().is_empty() && is_present(session, texts::ROLES).await? {
+    if (adds_schedules || !before.missing().is_empty()) && is_present(session, texts::ROLES).await? {
         run(session, Definition::ROLES).await?;
     }
     let mut after = verify_tables(session, tables).await?;

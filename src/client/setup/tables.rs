@@ -38,8 +38,9 @@ pub enum Table {
     Runs,
     /// `ssbroker.leases` (`sql/14-leases.sql`): for an active/standby pair of activators.
     Leases,
-    /// The procedure `ssbroker.send` and its pump (`sql/15-pump.sql`, `sql/16-send.sql`): for sending from T-SQL,
-    /// and for delayed messages without a running program. It includes `Sending` and `DelayedMessages`.
+    /// The procedures `ssbroker.send` and `ssbroker.schedule` and their pump (`sql/15-pump.sql`, `sql/16-send.sql`,
+    /// `sql/17-schedules.sql`): for sending from T-SQL, for schedules, and for delayed messages without a running
+    /// program. It includes `Sending` and `DelayedMessages`.
     SendProcedure,
 }
 
@@ -116,7 +117,9 @@ impl Table {
             Table::HandledMessages => ("12-handled-messages.sql", texts::HANDLED_MESSAGES_SCRIPT),
             Table::Runs => ("13-runs.sql", texts::RUNS_SCRIPT),
             Table::Leases => ("14-leases.sql", texts::LEASES_SCRIPT),
-            Table::SendProcedure => ("15-pump.sql and sql/16-send.sql", texts::SEND_PROCEDURE_SCRIPT),
+            Table::SendProcedure => {
+                ("15-pump.sql, sql/16-send.sql and sql/17-schedules.sql", texts::SEND_PROCEDURE_SCRIPT)
+            }
         };
         Definition { file, script }
     }

@@ -13,8 +13,11 @@ pub(crate) const WORK_ITEMS_SCRIPT: &str = include_str!("../../../sql/11-work-it
 pub(crate) const HANDLED_MESSAGES_SCRIPT: &str = include_str!("../../../sql/12-handled-messages.sql");
 pub(crate) const RUNS_SCRIPT: &str = include_str!("../../../sql/13-runs.sql");
 pub(crate) const LEASES_SCRIPT: &str = include_str!("../../../sql/14-leases.sql");
-pub(crate) const SEND_PROCEDURE_SCRIPT: &str =
-    concat!(include_str!("../../../sql/15-pump.sql"), include_str!("../../../sql/16-send.sql"));
+pub(crate) const SEND_PROCEDURE_SCRIPT: &str = concat!(
+    include_str!("../../../sql/15-pump.sql"),
+    include_str!("../../../sql/16-send.sql"),
+    include_str!("../../../sql/17-schedules.sql")
+);
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) const WATCHES_SCRIPT: &str = include_str!("../../../sql/17-watches.sql");
 pub(crate) const ROLES_SCRIPT: &str = include_str!("../../../sql/18-roles.sql");
@@ -35,13 +38,17 @@ pub(crate) fn installed_versions(database: &str) -> String {
          schema version ', m.definition), 0) + 27, 3) AS int), 1) AS version FROM {database}.sys.schemas AS s WITH \
          (NOLOCK) JOIN {database}.sys.procedures AS p WITH (NOLOCK) ON p.schema_id = s.schema_id JOIN \
          {database}.sys.sql_modules AS m WITH (NOLOCK) ON m.object_id = p.object_id WHERE m.definition IS NOT NULL AND \
-         (s.name = N'ssbroker' AND p.name IN (N'count_pending', N'send') OR s.name = N'ssbroker_internal' AND (p.name \
+         (s.name = N'ssbroker' AND p.name IN (N'count_pending', N'send', N'schedule') OR s.name = N'ssbroker_internal' AND (p.name \
          IN (N'relay', N'pump', N'read_watches') OR p.name LIKE N'read:%')) ORDER BY 1;"
     )
 }
 
 /// One row: `is_present` says whether the roles of `sql/18-roles.sql` exist, and this login may run that script.
 pub(crate) const ROLES: &str = "SELECT CAST(CASE WHEN DATABASE_PRINCIPAL_ID(N'ssbroker_consumer') IS NOT NULL AND \
+     IS_MEMBER(N'db_owner') = 1 THEN 1 ELSE 0 END AS bit) AS is_present;";
+
+/// One row: `is_present` says whether `ssbroker.schedule` is missing, and this login may create it.
+pub(crate) const MISSING_SCHEDULES: &str = "SELECT CAST(CASE WHEN OBJECT_ID(N'ssbroker.schedule', N'P') IS NULL AND \
      IS_MEMBER(N'db_owner') = 1 THEN 1 ELSE 0 END AS bit) AS is_present;";
 
 /// One row: `is_present` says whether `ssbroker.send` exists and this login can see it.

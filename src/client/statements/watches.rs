@@ -27,7 +27,7 @@ pub(super) fn resume_for(queue: &QueueName) -> String {
 /// The parts of a snapshot that `ssbroker.pump_state` returns, in order.
 #[cfg(feature = "json")]
 pub(crate) const PUMP_STATE: (&[&str], &str) =
-    (&["pumps", "outgoing", "overdue"], "EXEC [ssbroker].[pump_state];");
+    (&["pumps", "outgoing", "overdue", "schedules", "schedule_dialogs"], "EXEC [ssbroker].[pump_state];");
 
 /// The parts of a snapshot that `ssbroker.watch_states` returns, in order.
 #[cfg(feature = "json")]

@@ -21,8 +21,8 @@ pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Blocker, Certificate, Contents, Contract, Controller, Conversation,
     Conversations, Database, Held, HostedService, Installed, Jobs, Kept, MasterKey, Membership, MessageType,
     Monitor, Notification, Offer, Outgoing, Ownership, Permission, Principal, Priority, Procedure, Pump,
-    Queue, QueueSession, Route, Server, Service, Session, Stored, Transport, TransportCertificate, Unread,
-    Wait, WatchQueue, WatchState,
+    Queue, QueueSession, Route, ScheduleDialogs, Server, Service, Session, Stored, Transport,
+    TransportCertificate, TroubledSchedule, Unread, Wait, WatchQueue, WatchState,
 };
 
 /// The format version of a saved snapshot. Adding a field keeps the version. It increases when a field changes its
@@ -69,6 +69,8 @@ pub struct Snapshot {
     pub(crate) outgoing: Vec<Outgoing>,
     /// The delayed messages that are due.
     pub(crate) overdue: Vec<Outgoing>,
+    pub(crate) schedules: Vec<TroubledSchedule>,
+    pub(crate) schedule_dialogs: Vec<ScheduleDialogs>,
     pub(crate) watches: Vec<WatchState>,
     pub(crate) watch_queues: Vec<WatchQueue>,
     pub(crate) installed: Vec<Installed>,

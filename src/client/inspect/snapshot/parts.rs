@@ -33,6 +33,21 @@ parts! {
         has_delayed: bool,
     }
 
+    /// A schedule that fails, is overdue or keeps being skipped.
+    TroubledSchedule {
+        name: String,
+        from_service: String,
+        service: String,
+        /// How long it has been due. It is negative before that time.
+        seconds: i64,
+        /// The runs that were skipped since the last one was sent.
+        skipped: i64,
+        error: Option<String>,
+    }
+
+    /// The dialogs that recurring schedules keep open between two services.
+    ScheduleDialogs { from_service: String, service: String, count: i64, }
+
     /// A procedure that states the version of the script, or of the watch, that it belongs to.
     Installed { name: String, version: i32, }
 

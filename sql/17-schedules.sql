@@ -1,0 +1,668 @@
+-- Schedules: messages that wait in the database under a name, to be sent once or again and again.
+--
+--   EXEC ssbroker.schedule @from = N'//shop/web', @to = N'//shop/orders', @name = N'report', @text = N'go', @cron = N'0 2 * * *';
+--   EXEC ssbroker.unschedule @from = N'//shop/web', @name = N'report';
+--
+-- Run it after 16-send.sql, as a member of db_owner. Needs SQL Server 2016 SP1 or later. The permissions are those of ssbroker.send.
+-- The pump changes a schedule in the transaction that sends its message, so no program has to run.
+--
+-- Errors have the number 50000. Their state is 1 if the message cannot be sent, 2 after a deadlock or a lock timeout, 3 for an
+-- invalid name or time, and 4 for a missing permission.
+--
+-- Other statements queue up behind a change that waits for a lock, so the script waits five seconds at most.
+-- After error 1222, run it again.
+SET LOCK_TIMEOUT 5000;
+-- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
+IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker.schedule')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 004')
+BEGIN
+    PRINT N'Skipped sql/17-schedules.sql, because the database has a later version of its objects.';
+    SET NOEXEC ON;
+END;
+GO
+-- An older pump would never send what the procedures accept.
+IF OBJECT_ID(N'ssbroker_internal.check_message', N'P') IS NULL
+    OR ISNULL(CHARINDEX(N'run_schedules', OBJECT_DEFINITION(OBJECT_ID(N'ssbroker_internal.pump'))), 0) = 0
+BEGIN
+    RAISERROR(N'Run sql/15-pump.sql and sql/16-send.sql of this version before sql/17-schedules.sql.', 16, 1);
+    SET NOEXEC ON;
+END;
+GO
+-- cron and time_zone are NULL for a message that is sent once. attempt_at is when the pump looks at the row next: at the due time,
+-- or later after an error. skipped counts the runs that were skipped since the last one was sent.
+--
+-- As with the log, a statement must seek or skip locked rows, because a scan would wait for the transaction of every caller.
+IF OBJECT_ID(N'ssbroker_internal.schedules', N'U') IS NULL
+BEGIN
+    CREATE TABLE [ssbroker_internal].[schedules] (
+        name_hash binary(32) NOT NULL CONSTRAINT [pk_schedules] PRIMARY KEY,
+        name nvarchar(200) NOT NULL,
+        from_service_name nvarchar(256) NOT NULL,
+        to_service_name nvarchar(256) NOT NULL,
+        contract_name nvarchar(256) NOT NULL,
+        message_type_name nvarchar(256) NOT NULL,
+        order_key nvarchar(4000) NULL,
+        message_body varbinary(max) NOT NULL,
+        cron nvarchar(200) NULL,
+        time_zone nvarchar(128) NULL,
+        due datetime2(3) NOT NULL,
+        attempt_at datetime2(3) NOT NULL,
+        is_paused bit NOT NULL,
+        last_sent datetime2(3) NULL,
+        skipped int NOT NULL,
+        last_error nvarchar(2048) NULL,
+        INDEX [ix_schedules_attempt] (is_paused, attempt_at),
+        INDEX [ix_schedules_cron] (cron)
+    );
+    ALTER TABLE [ssbroker_internal].[schedules] SET (LOCK_ESCALATION = DISABLE);
+END;
+GO
+-- A name belongs to its sending service. Both are compared byte by byte.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[hash_of_name] (@from nvarchar(4000), @name nvarchar(4000)) RETURNS binary(32) AS
+BEGIN
+    RETURN HASHBYTES('SHA2_256', CONCAT(N'schedule ', DATALENGTH(RTRIM(@from)), N' ', RTRIM(@from), @name));
+END;
+GO
+-- The quoted name of a service's queue, also for a caller who cannot see the service.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[queue_of] (@service nvarchar(4000)) RETURNS nvarchar(600)
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    DECLARE @id int = (SELECT service_queue_id FROM sys.services WHERE name = @service COLLATE Latin1_General_BIN2);
+    RETURN QUOTENAME(OBJECT_SCHEMA_NAME(@id)) + N'.' + QUOTENAME(OBJECT_NAME(@id));
+END;
+GO
+-- A cron expression in capitals, with one space between its fields, and with its abbreviation replaced.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_text] (@cron nvarchar(4000)) RETURNS nvarchar(4000) AS
+BEGIN
+    SET @cron = LTRIM(RTRIM(REPLACE(UPPER(@cron COLLATE Latin1_General_BIN2), NCHAR(9), N' ')));
+    WHILE CHARINDEX(N'  ', @cron COLLATE Latin1_General_BIN2) > 0 SET @cron = REPLACE(@cron COLLATE Latin1_General_BIN2, N'  ', N' ');
+    RETURN CASE @cron COLLATE Latin1_General_BIN2 WHEN N'@HOURLY' THEN N'0 * * * *' WHEN N'@DAILY' THEN N'0 0 * * *'
+        WHEN N'@WEEKLY' THEN N'0 0 * * 0' WHEN N'@MONTHLY' THEN N'0 0 1 * *' ELSE @cron END;
+END;
+GO
+-- The field of a cron_text at this position, from 1 on. It is empty after the last field.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_field] (@cron nvarchar(4000), @position int) RETURNS nvarchar(4000) AS
+BEGIN
+    -- The text has at most 200 characters, so each field ends up within its own 200.
+    RETURN LTRIM(RTRIM(SUBSTRING(REPLACE(@cron COLLATE Latin1_General_BIN2, N' ', SPACE(200)), 200 * @position - 199, 200)));
+END;
+GO
+-- A number, or the name of a month or weekday in its field. NULL for any other text.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_value] (@text nvarchar(4000), @position int) RETURNS int AS
+BEGIN
+    IF @text COLLATE Latin1_General_BIN2 NOT LIKE N'%[^0-9]%' RETURN CASE WHEN LEN(@text) BETWEEN 1 AND 2 THEN CAST(@text AS int) END;
+    RETURN NULLIF(CHARINDEX(N',' + @text + N',', CASE @position WHEN 4 THEN N'    ,JAN,FEB,MAR,APR,MAY,JUN,JUL,AUG,SEP,OCT,NOV,DEC,'
+        WHEN 5 THEN N',SUN,MON,TUE,WED,THU,FRI,SAT,' END COLLATE Latin1_General_BIN2), 0) / 4;
+END;
+GO
+-- The values of the field at this position, with one bit for each. NULL if the field is invalid.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_bits] (@cron nvarchar(4000), @position int) RETURNS bigint AS
+BEGIN
+    DECLARE @rest nvarchar(4000) = [ssbroker_internal].[cron_field](@cron, @position) + N',',
+        @low int = CASE WHEN @position IN (3, 4) THEN 1 ELSE 0 END,
+        @high int = CASE @position WHEN 1 THEN 59 WHEN 2 THEN 23 WHEN 3 THEN 31 WHEN 4 THEN 12 ELSE 6 END, @two bigint = 2;
+    IF @rest COLLATE Latin1_General_BIN2 = N'*,' RETURN POWER(@two, @high + 1) - POWER(@two, @low);
+    DECLARE @bits bigint, @part nvarchar(4000), @comma int, @slash int, @dash int, @first int, @last int, @step int;
+    WHILE DATALENGTH(@rest) > 0
+    BEGIN
+        SET @comma = CHARINDEX(N',', @rest COLLATE Latin1_General_BIN2);
+        SET @part = LEFT(@rest, @comma - 1);
+        SELECT @rest = SUBSTRING(@rest, @comma + 1, 4000), @slash = CHARINDEX(N'/', @part COLLATE Latin1_General_BIN2), @step = 1;
+        IF @slash > 0
+        BEGIN
+            SET @step = [ssbroker_internal].[cron_value](SUBSTRING(@part, @slash + 1, 4000), 1);
+            SET @part = LEFT(@part, @slash - 1);
+        END;
+        SET @dash = CHARINDEX(N'-', @part COLLATE Latin1_General_BIN2);
+        IF @part COLLATE Latin1_General_BIN2 = N'*' SELECT @first = @low, @last = @high;
+        ELSE IF @dash > 0
+            SELECT @first = [ssbroker_internal].[cron_value](LEFT(@part, @dash - 1), @position),
+                @last = [ssbroker_internal].[cron_value](SUBSTRING(@part, @dash + 1, 4000), @position);
+        ELSE
+        BEGIN
+            SET @first = [ssbroker_internal].[cron_value](@part, @position);
+            SET @last = CASE WHEN @slash > 0 THEN @high ELSE @first END;
+        END;
+        -- Sunday is both 0 and 7, so it can end a range.
+        IF @position = 5 AND @first > 0 AND @last = 0 SET @last = 7;
+        IF CASE WHEN @step BETWEEN 1 AND @high - @low + 1 AND @first >= @low
+            AND @last BETWEEN @first AND CASE @position WHEN 5 THEN 7 ELSE @high END THEN 1 ELSE 0 END = 0 RETURN NULL;
+        WHILE @first <= @last
+        BEGIN
+            SET @bits = ISNULL(@bits, 0) | POWER(@two, CASE @position WHEN 5 THEN @first % 7 ELSE @first END);
+            SET @first += @step;
+        END;
+    END;
+    RETURN @bits;
+END;
+GO
+-- The first whole minute from @local on that has these bits, on a clock that never changes. Leap days are at most eight years apart.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_match] (
+    @local datetime2(3), @minutes bigint, @hours bigint, @days bigint, @months bigint, @weekdays bigint
+) RETURNS datetime2(3) AS
+BEGIN
+    DECLARE @end datetime2(3) = DATEADD(year, 9, @local), @two bigint = 2, @later bigint, @sunday date = '00010107';
+    WHILE @local < @end
+    BEGIN
+        IF @months & POWER(@two, MONTH(@local)) = 0
+            SET @local = DATEADD(month, 1, DATEFROMPARTS(YEAR(@local), MONTH(@local), 1));
+        ELSE IF @days & POWER(@two, DAY(@local)) = 0 OR @weekdays & POWER(@two, DATEDIFF(day, @sunday, @local) % 7) = 0
+            OR @hours < POWER(@two, DATEPART(hour, @local))
+            SET @local = DATEADD(day, 1, CAST(@local AS date));
+        ELSE
+        BEGIN
+            SET @later = @minutes / POWER(@two, DATEPART(minute, @local));
+            -- `x & -x` is the lowest bit of x, and its logarithm is the distance to the next minute.
+            IF @later > 0 AND @hours & POWER(@two, DATEPART(hour, @local)) > 0
+                RETURN DATEADD(minute, CAST(ROUND(LOG(@later & -@later) / LOG(2), 0) AS int), @local);
+            SET @local = DATEADD(minute, 60 - DATEPART(minute, @local), @local);
+        END;
+    END;
+    RETURN NULL;
+END;
+GO
+-- The first run after @after, both in UTC. NULL if the expression is invalid or never matches.
+CREATE OR ALTER FUNCTION [ssbroker].[next_run] (@cron nvarchar(4000), @time_zone nvarchar(4000), @after datetime2(7))
+RETURNS datetime2(3) AS
+BEGIN
+    IF @cron IS NULL OR DATALENGTH(@cron) > 400 OR ISNULL(YEAR(@after), 0) NOT BETWEEN 2 AND 9980 RETURN NULL;
+    SELECT @cron = [ssbroker_internal].[cron_text](@cron), @time_zone = ISNULL(@time_zone, N'UTC');
+    DECLARE @minutes bigint = [ssbroker_internal].[cron_bits](@cron, 1), @hours bigint = [ssbroker_internal].[cron_bits](@cron, 2),
+        @days bigint = [ssbroker_internal].[cron_bits](@cron, 3), @months bigint = [ssbroker_internal].[cron_bits](@cron, 4),
+        @weekdays bigint = [ssbroker_internal].[cron_bits](@cron, 5);
+    IF @minutes | @hours | @days | @months | @weekdays IS NULL OR DATALENGTH([ssbroker_internal].[cron_field](@cron, 6)) > 0
+        OR N'*' NOT IN ([ssbroker_internal].[cron_field](@cron, 3), [ssbroker_internal].[cron_field](@cron, 5)) RETURN NULL;
+    DECLARE @utc datetime2(3) = DATEADD(minute, 1, DATETIME2FROMPARTS(YEAR(@after), MONTH(@after), DAY(@after),
+        DATEPART(hour, @after), DATEPART(minute, @after), 0, 0, 0)), @local datetime2(3), @gap int, @run datetime2(3);
+
+    -- A schedule for every hour follows elapsed time, so the search steps through UTC. Clocks can change at any full hour.
+    WHILE @hours = 16777215
+    BEGIN
+        SET @local = CAST(TODATETIMEOFFSET(@utc, 0) AT TIME ZONE @time_zone AS datetime2(3));
+        SET @gap = DATEDIFF(minute, @local, [ssbroker_internal].[cron_match](@local, @minutes, @hours, @days, @months, @weekdays));
+        IF ISNULL(@gap, 0) = 0 RETURN CASE WHEN @gap = 0 THEN @utc END;
+        -- Days without a run are passed in one step, which ends early enough for any clock change on the way.
+        SET @utc = DATEADD(minute, CASE WHEN DATEPART(minute, @local) = 0 AND @gap > 240 THEN @gap - 180
+            WHEN @gap < 60 - DATEPART(minute, @local) THEN @gap ELSE 60 - DATEPART(minute, @local) END, @utc);
+    END;
+
+    -- Any other follows the clock on the wall. AT TIME ZONE takes the first of two equal times, and moves a time that does not exist
+    -- forward. Such a run can still be ahead just after the change, so the search starts with the offset of three hours ago.
+    DECLARE @offset int = DATEPART(tzoffset, TODATETIMEOFFSET(@utc, 0) AT TIME ZONE @time_zone), @moment datetimeoffset(3),
+        @earlier_offset int = DATEPART(tzoffset, TODATETIMEOFFSET(DATEADD(hour, -3, @utc), 0) AT TIME ZONE @time_zone);
+    SET @local = DATEADD(minute, CASE WHEN @earlier_offset < @offset THEN @earlier_offset ELSE @offset END, @utc);
+    WHILE 1 = 1
+    BEGIN
+        SET @local = [ssbroker_internal].[cron_match](@local, @minutes, @hours, @days, @months, @weekdays);
+        IF @local IS NULL BREAK;
+        SET @moment = @local AT TIME ZONE @time_zone;
+        SET @utc = CAST(SWITCHOFFSET(@moment, 0) AS datetime2(3));
+        IF @utc > @after AND (@run IS NULL OR @utc < @run) SET @run = @utc;
+        -- A time that was moved can be overtaken by a later one.
+        IF @utc > @after AND CAST(@moment AS datetime2(3)) = @local BREAK;
+        SET @local = DATEADD(minute, 1, @local);
+    END;
+    RETURN @run;
+END;
+GO
+-- Why next_run finds no run for this expression.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_problem] (@cron nvarchar(4000)) RETURNS nvarchar(1000) AS
+BEGIN
+    IF DATALENGTH(@cron) > 400 RETURN N'is longer than 200 characters';
+    SET @cron = [ssbroker_internal].[cron_text](@cron);
+    IF LEFT(@cron, 1) = N'@' RETURN N'is not one of @hourly, @daily, @weekly and @monthly';
+    IF DATALENGTH([ssbroker_internal].[cron_field](@cron, 6)) > 0
+        RETURN N'has more than five fields (minute, hour, day, month, weekday); seconds and years are not supported';
+    IF DATALENGTH([ssbroker_internal].[cron_field](@cron, 5)) = 0 RETURN N'needs five fields: minute, hour, day, month and weekday';
+    DECLARE @position int = 1;
+    WHILE @position <= 5
+    BEGIN
+        IF [ssbroker_internal].[cron_bits](@cron, @position) IS NULL
+            RETURN CONCAT(N'has the invalid ', CASE @position WHEN 1 THEN N'minute' WHEN 2 THEN N'hour' WHEN 3 THEN N'day'
+                WHEN 4 THEN N'month' ELSE N'weekday' END, N' "', [ssbroker_internal].[cron_field](@cron, @position), N'"; use ',
+                CASE @position WHEN 1 THEN N'0 to 59' WHEN 2 THEN N'0 to 23' WHEN 3 THEN N'1 to 31' WHEN 4 THEN N'1 to 12 or JAN to DEC'
+                ELSE N'0 to 7 or SUN to SAT' END, N', with *, lists (1,5), ascending ranges (1-5) and steps (*/2)',
+                CASE WHEN @position IN (3, 5) THEN N'; L, W, # and ? are not supported' END);
+        SET @position += 1;
+    END;
+    IF N'*' NOT IN ([ssbroker_internal].[cron_field](@cron, 3), [ssbroker_internal].[cron_field](@cron, 5))
+        RETURN N'restricts both the day and the weekday; set one of them to *, or use two schedules';
+    RETURN N'never matches, because none of its months has such a day';
+END;
+GO
+-- Makes the calls for one name wait for each other until their transactions end.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[lock_name] @hash binary(32) AS
+BEGIN
+    DECLARE @resource nvarchar(100) = N'ssbroker.schedule ' + CONVERT(nvarchar(64), @hash, 2), @outcome int;
+    EXEC @outcome = sp_getapplock @Resource = @resource, @LockMode = 'Exclusive', @DbPrincipal = 'dbo';
+    IF @outcome < 0
+        THROW 50000, N'Another transaction is changing this schedule, and the wait ended in a deadlock or a lock timeout. Run the transaction again.', 2;
+END;
+GO
+-- Moves a message that is sent once to the log, which frees its name. The open transaction must have locked its row.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_once] @hash binary(32) AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @key nvarchar(4000), @type nvarchar(256), @body varbinary(max);
+    SELECT @from = from_service_name, @to = to_service_name, @contract = contract_name, @key = order_key, @type = message_type_name,
+        @body = message_body
+    FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
+    DELETE s FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
+    EXEC [ssbroker_internal].[append] @from, @to, @contract, NULL, @key, @type, @body;
+END;
+GO
+-- Whether a message on this dialog is pending, queued, running or waiting for a retry. The places are read in the order in which
+-- a message passes them. A consumer that has taken it in an open transaction causes a lock timeout.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_dialog] @handle uniqueidentifier, @conversation uniqueidentifier, @is_busy bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    SET LOCK_TIMEOUT 0;
+    SET @is_busy = 1;
+    IF EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0) RETURN;
+    DECLARE @target uniqueidentifier, @state char(2), @queue nvarchar(600), @has_unread bit = 0, @error nvarchar(max);
+    SELECT @target = conversation_handle, @state = state FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_id = @conversation AND is_initiator = 0;
+    IF @target IS NOT NULL
+    BEGIN TRY
+        -- The consumer may have ended the conversation without having committed yet.
+        IF @state IN ('CD', 'DO')
+            SELECT @state = state FROM sys.conversation_endpoints WITH (READCOMMITTEDLOCK) WHERE conversation_handle = @target;
+        IF @state NOT IN ('CD', 'DO') EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
+        IF @has_unread = 1 RETURN;
+        IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK) WHERE conversation_handle = @target) RETURN;
+        IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+            IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK) WHERE conversation_handle = @target) RETURN;
+    END TRY
+    BEGIN CATCH
+        IF ERROR_NUMBER() <> 1222 OR XACT_STATE() <> 1 THROW;
+        RETURN;
+    END CATCH;
+    SET @is_busy = 0;
+END;
+GO
+-- Sends a run of a recurring schedule, unless the previous run is unfinished. The open transaction must have locked its row.
+--
+-- The route of its dialogs is the hash of its name. So whatever is on them is an earlier run, also after the schedule was changed, or
+-- removed and added again.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_run] @hash binary(32), @is_busy bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @type nvarchar(256), @body varbinary(max),
+        @handle uniqueidentifier, @conversation uniqueidentifier, @lane int = (SELECT schedule_lane FROM [ssbroker_internal].[codes]);
+    SELECT @from = from_service_name, @to = to_service_name, @contract = contract_name, @type = message_type_name, @body = message_body
+    FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
+    IF [ssbroker_internal].[is_disabled](@to) = 1 THROW 50000, N'The queue of the target service is disabled.', 1;
+    -- A run that was pending when its dialog failed has returned to the front of the log.
+    SET @is_busy = (SELECT COUNT(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0 AND route = @hash);
+    DECLARE own_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route = @hash;
+    OPEN own_dialogs;
+    WHILE @is_busy = 0
+    BEGIN
+        FETCH NEXT FROM own_dialogs INTO @handle, @conversation;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        EXEC [ssbroker_internal].[check_dialog] @handle, @conversation, @is_busy OUTPUT;
+    END;
+    IF @is_busy = 1 RETURN;
+    SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+        WHERE route = @hash AND lane = @lane AND is_retired = 0 AND to_service_name = @to AND contract_name = @contract);
+    IF NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
+    BEGIN
+        UPDATE d SET is_retired = 1 FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE route = @hash AND is_retired = 0;
+        EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, NULL, @lane, @handle OUTPUT, @hash;
+    END;
+    -- A reader of replies can keep the dialog locked, and must not hold up the pump.
+    SET LOCK_TIMEOUT 0;
+    EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
+END;
+GO
+-- Runs one schedule in a transaction of its own: if it is due and not locked, or by hand in any case. @outcome is 'sent', 'skipped'
+-- or 'failed', and NULL if there was nothing to do. The run stays due after an error, and is tried again within 30 seconds.
+--
+-- Schedules that are due together often have the same expression and zone. So @known_next remembers the next run of @known_for.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[run_schedule]
+    @hash binary(32), @by_hand bit, @outcome varchar(10) OUTPUT, @reason nvarchar(2048) OUTPUT,
+    @known_for nvarchar(400) = NULL OUTPUT, @known_next datetime2(3) = NULL OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    SET XACT_ABORT OFF;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @next datetime2(3), @cron nvarchar(200), @zone nvarchar(128),
+        @is_busy bit = 0, @mode varchar(32) = CASE WHEN @by_hand = 1 THEN 'Exclusive' ELSE 'Shared' END, @is_transient bit;
+    SELECT @outcome = NULL, @reason = NULL;
+    BEGIN TRANSACTION;
+    SAVE TRANSACTION before_run;
+    BEGIN TRY
+        IF @by_hand = 1
+            SELECT @due = due, @cron = cron, @zone = time_zone
+            FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, UPDLOCK, FORCESEEK) WHERE name_hash = @hash;
+        ELSE
+            SELECT @due = due, @cron = cron, @zone = time_zone
+            FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK)
+            WHERE name_hash = @hash AND is_paused = 0 AND attempt_at <= @now;
+        IF @cron IS NOT NULL
+        BEGIN
+            -- Counting from now turns any number of missed runs into one.
+            SET @next = CASE WHEN @due > @now THEN @due WHEN @known_next > @now AND @known_for = @cron + N'|' + @zone THEN @known_next END;
+            IF @next IS NULL
+            BEGIN
+                SET @next = [ssbroker].[next_run](@cron, @zone, @now);
+                SELECT @known_for = @cron + N'|' + @zone, @known_next = @next;
+            END;
+            EXEC [ssbroker_internal].[lock_pump] @mode;
+            EXEC [ssbroker_internal].[send_run] @hash, @is_busy OUTPUT;
+            UPDATE s SET due = @next, attempt_at = @next, last_error = NULL,
+                skipped = CASE WHEN @is_busy = 1 THEN skipped + 1 ELSE 0 END, last_sent = CASE WHEN @is_busy = 1 THEN last_sent ELSE @now END
+            FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
+        END
+        ELSE IF @due IS NOT NULL EXEC [ssbroker_internal].[release_once] @hash;
+        COMMIT;
+        SET @outcome = CASE WHEN @is_busy = 1 THEN 'skipped' WHEN @due IS NOT NULL THEN 'sent' END;
+    END TRY
+    BEGIN CATCH
+        SELECT @outcome = 'failed', @reason = LEFT(ERROR_MESSAGE(), 2048),
+            @is_transient = CASE WHEN ERROR_NUMBER() IN (601, 1205, 1222, 8426, 8429, 51222) THEN 1 ELSE 0 END;
+        -- Five full rollbacks of a RECEIVE would disable the application's queue.
+        IF XACT_STATE() = 1
+        BEGIN
+            ROLLBACK TRANSACTION before_run;
+            COMMIT;
+        END
+        ELSE IF XACT_STATE() = -1 ROLLBACK;
+        UPDATE [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        SET last_error = CASE WHEN @is_transient = 1 THEN last_error ELSE @reason END,
+            attempt_at = CASE WHEN attempt_at > @now THEN attempt_at
+                WHEN due < DATEADD(minute, -5, @now) THEN DATEADD(second, 30, @now)
+                ELSE DATEADD(second, 1 + DATEDIFF(second, due, @now) / 10, @now) END
+        WHERE name_hash = @hash AND due = @due;
+    END CATCH;
+END;
+GO
+-- The pump's step. It runs due schedules for up to a quarter of a second, so that the log gets its turn, and brings @next_due forward
+-- to the time of its next work. The pump never sleeps for longer than ten seconds.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[run_schedules] @next_due datetime2(3) OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @hash binary(32), @earliest datetime2(3), @outcome varchar(10), @reason nvarchar(2048),
+        @known_for nvarchar(400), @known_next datetime2(3);
+    DECLARE @horizon datetime2(3) = DATEADD(second, 11, @now), @pause_at datetime2(3) = DATEADD(millisecond, 250, @now);
+    SELECT TOP (1) @earliest = attempt_at FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+    WHERE is_paused = CAST(0 AS bit) AND attempt_at <= @horizon ORDER BY attempt_at;
+    IF @earliest <= @now
+    BEGIN
+        -- The index can show rows that callers have locked. If there are only those, the pump must not spin.
+        SET @earliest = @pause_at;
+        DECLARE due_schedules CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+            SELECT TOP (1000) name_hash FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+            WHERE is_paused = CAST(0 AS bit) AND attempt_at <= @now ORDER BY attempt_at;
+        OPEN due_schedules;
+        WHILE @earliest = @pause_at OR SYSUTCDATETIME() < @pause_at
+        BEGIN
+            FETCH NEXT FROM due_schedules INTO @hash;
+            IF @@FETCH_STATUS <> 0 BREAK;
+            EXEC [ssbroker_internal].[run_schedule] @hash, 0, @outcome OUTPUT, @reason OUTPUT, @known_for OUTPUT, @known_next OUTPUT;
+            IF @outcome IS NOT NULL SET @earliest = @now;
+        END;
+    END;
+    IF @earliest < ISNULL(@next_due, '99990101') SET @next_due = @earliest;
+END;
+GO
+-- Fails unless the caller may change the waiting messages of this service. Those of a service that was dropped can still be changed.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_caller] @from nvarchar(4000), @queue nvarchar(600), @is_denied bit, @hash binary(32) AS
+BEGIN
+    DECLARE @problem nvarchar(2048) = CASE
+        WHEN @queue IS NULL AND (@is_denied = 1 OR @hash IS NOT NULL
+                AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[schedules] WITH (NOLOCK) WHERE name_hash = @hash))
+            THEN CONCAT(N'The sending service "', LEFT(@from, 256), N'" does not exist in this database; names are case-sensitive.')
+        WHEN @is_denied = 1
+            THEN CONCAT(N'A member of ssbroker_sender needs RECEIVE on the queue ', @queue, N' to change the schedules of "', @from, N'".')
+        END;
+    SET @problem = REPLACE(@problem, N'%', N'%%');
+    DECLARE @state tinyint = CASE WHEN @queue IS NULL THEN 1 ELSE 4 END;
+    IF @problem IS NOT NULL THROW 50000, @problem, @state;
+END;
+GO
+-- Removes a schedule. If @found is 1 and the transaction commits, the message that waited will never be sent.
+CREATE OR ALTER PROCEDURE [ssbroker].[unschedule] @from nvarchar(4000), @name nvarchar(4000), @found bit = NULL OUTPUT
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    SET ROWCOUNT 0;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    IF ISNULL(DATALENGTH(@name), 0) NOT BETWEEN 2 AND 400 THROW 50000, N'ssbroker.unschedule: @name must have 1 to 200 characters.', 3;
+    DECLARE @is_denied bit = 0, @queue nvarchar(600) = [ssbroker_internal].[queue_of](@from),
+        @hash binary(32) = [ssbroker_internal].[hash_of_name](@from, @name);
+    EXECUTE AS CALLER;
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    REVERT;
+    EXEC [ssbroker_internal].[check_caller] @from, @queue, @is_denied, @hash;
+    SET XACT_ABORT ON;
+    BEGIN TRANSACTION;
+    EXEC [ssbroker_internal].[lock_name] @hash;
+    DELETE s FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
+    SET @found = @@ROWCOUNT;
+    COMMIT;
+END;
+GO
+-- For the command line and the console. @action is 'run', 'pause' or 'resume'. It returns one row, whose outcome is NULL if there is
+-- no such schedule.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[change_schedule] @from nvarchar(4000), @name nvarchar(4000), @action varchar(10)
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    SET LOCK_TIMEOUT 5000;
+    -- A run by hand pauses the pump until it is committed.
+    IF @@TRANCOUNT > 0 THROW 50000, N'A schedule cannot be run, paused or resumed inside a transaction.', 1;
+    DECLARE @is_denied bit = 0, @queue nvarchar(600) = [ssbroker_internal].[queue_of](@from), @outcome varchar(10), @reason nvarchar(2048),
+        @hash binary(32) = [ssbroker_internal].[hash_of_name](@from, @name), @due datetime2(3);
+    EXECUTE AS CALLER;
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    REVERT;
+    EXEC [ssbroker_internal].[check_caller] @from, @queue, @is_denied, @hash;
+    IF @action = 'run' EXEC [ssbroker_internal].[run_schedule] @hash, 1, @outcome OUTPUT, @reason OUTPUT;
+    ELSE
+    BEGIN
+        SET XACT_ABORT ON;
+        BEGIN TRANSACTION;
+        -- After a pause, a recurring schedule continues from now.
+        SELECT @outcome = 'changed', @due = CASE WHEN @action = 'resume' AND is_paused = 1 AND cron IS NOT NULL
+            THEN [ssbroker].[next_run](cron, time_zone, SYSUTCDATETIME()) ELSE due END
+        FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, UPDLOCK, FORCESEEK) WHERE name_hash = @hash;
+        UPDATE s SET due = @due, attempt_at = @due, is_paused = IIF(@action = 'resume', 0, 1)
+        FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash AND @due IS NOT NULL;
+        COMMIT;
+    END;
+    EXEC [ssbroker].[wake_pump];
+    SELECT @outcome AS outcome, @reason AS reason;
+END;
+GO
+CREATE OR ALTER VIEW [ssbroker].[schedules] AS
+SELECT name, from_service_name, to_service_name, cron, time_zone, due, is_paused, last_sent, skipped, last_error
+FROM [ssbroker_internal].[schedules]
+WHERE 1 = CASE WHEN ISNULL(IS_MEMBER(N'ssbroker_sender'), 0) = 0 THEN 1
+    ELSE HAS_PERMS_BY_NAME([ssbroker_internal].[queue_of](from_service_name), N'OBJECT', N'RECEIVE') END;
+GO
+-- The delayed messages without a name: those of ssbroker.send ('sql') and those of the library ('lib').
+CREATE OR ALTER VIEW [ssbroker_internal].[unnamed_messages] AS
+SELECT 'sql' AS source, number, from_service_name COLLATE Latin1_General_BIN2 AS from_service_name, to_service_name, message_type_name,
+    due, SUBSTRING(message_body, 1, 400) AS body_start
+FROM [ssbroker_internal].[scheduled] WITH (NOLOCK)
+UNION ALL
+SELECT 'lib', id, from_service_name COLLATE Latin1_General_BIN2, to_service_name COLLATE DATABASE_DEFAULT,
+    message_type_name COLLATE DATABASE_DEFAULT, due, SUBSTRING(message_body, 1, 400)
+FROM [ssbroker].[delayed_messages] WITH (NOLOCK);
+GO
+-- For the command line and the console. It returns the number of such messages, and then @take of them by their due times.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[list_unnamed] @from nvarchar(4000), @skip int, @take int
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @services TABLE (name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL, queue nvarchar(600) NULL);
+    INSERT INTO @services SELECT name, [ssbroker_internal].[queue_of](name) FROM (
+        SELECT DISTINCT from_service_name FROM [ssbroker_internal].[unnamed_messages]) AS senders (name) WHERE @from IS NULL OR name = @from;
+    EXECUTE AS CALLER;
+    IF IS_MEMBER(N'ssbroker_sender') = 1 DELETE FROM @services WHERE ISNULL(HAS_PERMS_BY_NAME(queue, N'OBJECT', N'RECEIVE'), 0) = 0;
+    REVERT;
+    SELECT COUNT_BIG(*) AS total FROM [ssbroker_internal].[unnamed_messages] WHERE from_service_name IN (SELECT name FROM @services);
+    SELECT source, number, from_service_name, to_service_name, message_type_name, due, body_start
+    FROM [ssbroker_internal].[unnamed_messages] WHERE from_service_name IN (SELECT name FROM @services)
+    ORDER BY due, source, number OFFSET @skip ROWS FETCH NEXT @take ROWS ONLY;
+END;
+GO
+-- Makes such a message due ('run'), or deletes it ('remove'). It returns one row, whose outcome is NULL if the message has left.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[change_unnamed] @source char(3), @number bigint, @action varchar(10)
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    SET LOCK_TIMEOUT 5000;
+    DECLARE @from nvarchar(256), @due datetime2(3), @is_denied bit = 0, @now datetime2(3) = SYSUTCDATETIME(), @count int = 0;
+    SELECT @from = from_service_name, @due = due FROM [ssbroker_internal].[unnamed_messages] WHERE source = @source AND number = @number;
+    DECLARE @queue nvarchar(600) = [ssbroker_internal].[queue_of](@from);
+    EXECUTE AS CALLER;
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    REVERT;
+    IF @from IS NOT NULL
+    BEGIN
+        EXEC [ssbroker_internal].[check_caller] @from, @queue, @is_denied, NULL;
+        IF @source = 'sql' AND @action = 'remove'
+            DELETE s FROM [ssbroker_internal].[scheduled] AS s WITH (ROWLOCK, FORCESEEK) WHERE due = @due AND number = @number;
+        ELSE IF @source = 'sql'
+            UPDATE s SET due = IIF(due < @now, due, @now) FROM [ssbroker_internal].[scheduled] AS s WITH (ROWLOCK, FORCESEEK)
+            WHERE due = @due AND number = @number;
+        ELSE IF @action = 'remove'
+            DELETE FROM [ssbroker].[delayed_messages] WHERE id = @number;
+        ELSE
+            UPDATE [ssbroker].[delayed_messages] SET due = IIF(due < @now, due, @now) WHERE id = @number;
+        SET @count = @@ROWCOUNT;
+        EXEC [ssbroker].[wake_pump];
+    END;
+    SELECT CASE WHEN @count > 0 THEN 'changed' END AS outcome, CAST(NULL AS nvarchar(2048)) AS reason;
+END;
+GO
+-- For pump_state: up to 100 schedules that fail, have been due for a minute, or have skipped three runs in a row. Then the number
+-- of dialogs that schedules keep open, which are no leak.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[schedule_state] AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME();
+    DECLARE @soon datetime2(3) = DATEADD(second, 30, @now), @late datetime2(3) = DATEADD(second, -60, @now);
+    SELECT TOP (100) name, from_service_name AS from_service, to_service_name AS service, DATEDIFF_BIG(second, due, @now) AS seconds,
+        skipped, last_error AS error
+    FROM (
+        SELECT name, from_service_name, to_service_name, due, skipped, last_error FROM [ssbroker_internal].[schedules] WITH (NOLOCK)
+        WHERE cron > N'' AND is_paused = 0 AND (due <= @late OR skipped >= 3 OR last_error IS NOT NULL)
+        UNION ALL
+        SELECT name, from_service_name, to_service_name, due, skipped, last_error FROM [ssbroker_internal].[schedules] WITH (NOLOCK)
+        WHERE is_paused = CAST(0 AS bit) AND attempt_at <= @soon AND cron IS NULL AND (due <= @late OR last_error IS NOT NULL)
+    ) AS troubled ORDER BY due;
+    SELECT from_service_name AS from_service, to_service_name AS service, COUNT_BIG(*) AS count
+    FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE lane = (SELECT schedule_lane FROM [ssbroker_internal].[codes])
+    GROUP BY from_service_name, to_service_name;
+END;
+GO
+-- These two read the pump's schema through an ownership chain, which needs them to have the same owner.
+IF (SELECT principal_id FROM sys.schemas WHERE name = N'ssbroker') <> (SELECT principal_id FROM sys.schemas WHERE name = N'ssbroker_internal')
+BEGIN
+    DECLARE @sql nvarchar(max) = N'';
+    SELECT @sql += CONCAT(N'ALTER AUTHORIZATION ON OBJECT::[ssbroker].', QUOTENAME(o.name), N' TO ', QUOTENAME(USER_NAME(s.principal_id)), N';')
+    FROM sys.objects AS o JOIN sys.schemas AS s ON s.name = N'ssbroker_internal'
+    WHERE o.object_id IN (OBJECT_ID(N'ssbroker.schedules'), OBJECT_ID(N'ssbroker.next_run')) AND ISNULL(o.principal_id, 0) <> s.principal_id;
+    EXEC (@sql);
+END;
+GO
+-- Stores a message under a name, or replaces the one that has this name. It takes one of @after_seconds, @at and @cron.
+--
+-- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
+CREATE OR ALTER PROCEDURE [ssbroker].[schedule]
+    @from nvarchar(4000), -- Longer than any name, so that a name is never truncated to another one.
+    @to nvarchar(4000),
+    @name nvarchar(4000),
+    @text nvarchar(max) = NULL,
+    @body varbinary(max) = NULL,
+    @contract nvarchar(4000) = NULL,
+    @type nvarchar(4000) = NULL,
+    @key nvarchar(4000) = NULL,
+    @after_seconds int = NULL,
+    @at datetimeoffset(7) = NULL,
+    @cron nvarchar(4000) = NULL,
+    @time_zone nvarchar(4000) = NULL,
+    @keep_due bit = 0
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    -- ssbroker schema version 004
+    SET NOCOUNT ON;
+    SET ROWCOUNT 0;
+    -- The caller's level returns when the procedure ends.
+    SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
+    DECLARE @is_denied bit = 0, @queue nvarchar(600) = [ssbroker_internal].[queue_of](@from), @problem nvarchar(2048),
+        @zone nvarchar(128) = N'UTC', @due datetime2(3);
+    EXECUTE AS CALLER;
+    IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+    REVERT;
+    EXEC [ssbroker_internal].[check_message] @from, @to, @queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
+        @after_seconds, @problem OUTPUT;
+    IF @time_zone <> N'UTC' COLLATE Latin1_General_CI_AS
+        SET @zone = (SELECT TOP (1) name FROM sys.time_zone_info WHERE name = @time_zone COLLATE Latin1_General_CI_AS);
+    DECLARE @state tinyint = CASE WHEN @problem IS NULL THEN 3 WHEN @is_denied = 1 AND @queue IS NOT NULL THEN 4 ELSE 1 END;
+    SET @problem = CASE
+        WHEN @problem IS NOT NULL THEN @problem
+        WHEN ISNULL(DATALENGTH(@name), 0) NOT BETWEEN 2 AND 400 THEN N'@name must have 1 to 200 characters'
+        WHEN IIF(@after_seconds IS NULL, 0, 1) + IIF(@at IS NULL, 0, 1) + IIF(@cron IS NULL, 0, 1) <> 1
+            THEN N'pass exactly one of @after_seconds, @at and @cron'
+        WHEN @cron IS NOT NULL AND @key IS NOT NULL THEN N'@key cannot be used with @cron, because the runs have a dialog of their own'
+        WHEN @zone IS NULL THEN CONCAT(N'the time zone "', LEFT(@time_zone, 200),
+            N'" is unknown; use a name of sys.time_zone_info, such as "W. Europe Standard Time"')
+        WHEN @cron IS NULL AND @zone <> N'UTC' THEN N'@time_zone applies only to @cron; give @at its offset with AT TIME ZONE'
+        END;
+    IF @problem IS NULL AND @cron IS NULL
+        SELECT @zone = NULL, @due = CASE WHEN @at IS NULL THEN DATEADD(second, @after_seconds, SYSUTCDATETIME())
+            ELSE CAST(SWITCHOFFSET(@at, 0) AS datetime2(7)) END;
+    ELSE IF @problem IS NULL
+    BEGIN
+        SET @due = [ssbroker].[next_run](@cron, @zone, SYSUTCDATETIME());
+        IF @due IS NULL SET @problem = CONCAT(N'the cron expression "', LEFT(@cron, 200), N'" ', [ssbroker_internal].[cron_problem](@cron));
+    END;
+    IF @problem IS NOT NULL
+    BEGIN
+        -- THROW reads a percent sign as a format specification.
+        SET @problem = CONCAT(N'ssbroker.schedule: ', REPLACE(@problem, N'%', N'%%'), N'.');
+        THROW 50000, @problem, @state;
+    END;
+
+    SET XACT_ABORT ON;
+    DECLARE @hash binary(32) = [ssbroker_internal].[hash_of_name](@from, @name), @old_due datetime2(3), @was_paused bit,
+        @old_cron nvarchar(200), @old_zone nvarchar(128);
+    BEGIN TRANSACTION;
+    EXEC [ssbroker_internal].[lock_name] @hash;
+    SELECT @old_due = due, @was_paused = is_paused, @old_cron = cron, @old_zone = time_zone
+    FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, UPDLOCK, FORCESEEK) WHERE name_hash = @hash;
+    -- The pump skips a locked row, so steady calls could otherwise keep the message waiting for ever.
+    IF @keep_due = 1 AND @old_cron IS NULL AND @was_paused = 0 AND @old_due <= SYSUTCDATETIME()
+    BEGIN
+        EXEC [ssbroker_internal].[release_once] @hash;
+        SET @old_due = NULL;
+    END;
+    IF @old_due IS NULL
+        INSERT INTO [ssbroker_internal].[schedules] WITH (ROWLOCK) (name_hash, name, from_service_name, to_service_name, contract_name,
+            message_type_name, order_key, message_body, cron, time_zone, due, attempt_at, is_paused, skipped)
+        VALUES (@hash, @name, RTRIM(@from), @to, @contract, @type, @key, @body, @cron, @zone, @due, @due, 0, 0);
+    ELSE
+    BEGIN
+        DECLARE @keeps_time bit = CASE WHEN @keep_due = 1 THEN 1 WHEN @cron IS NULL OR @old_cron IS NULL OR @zone <> @old_zone THEN 0
+            WHEN [ssbroker_internal].[cron_text](@cron) = [ssbroker_internal].[cron_text](@old_cron) THEN 1 ELSE 0 END;
+        UPDATE s SET to_service_name = @to, contract_name = @contract, message_type_name = @type, order_key = @key, message_body = @body,
+            cron = @cron, time_zone = @zone, due = IIF(@keeps_time = 1, due, @due), attempt_at = IIF(@keeps_time = 1, attempt_at, @due),
+            is_paused = is_paused & @keeps_time, skipped = IIF(@cron IS NULL, 0, skipped), last_error = IIF(@keeps_time = 1, last_error, NULL)
+        FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
+    END;
+    EXEC [ssbroker].[wake_pump];
+    COMMIT;
+END;
+GO
+SET NOEXEC OFF;
+SET LOCK_TIMEOUT -1;
+GO

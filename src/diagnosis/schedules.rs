@@ -1,0 +1,63 @@
+//! Checks of the schedules. A snapshot has only those that are in trouble, and none that is paused.
+
+use super::facts::{Facts, age};
+use super::finding::{Sightings, Subject};
+use super::fix;
+use super::pump::{FIX_OTHERS_FIRST, LATE_SECONDS};
+use crate::client::inspect::snapshot::TroubledSchedule;
+use crate::printable::shell_word;
+
+/// One slow run can skip a few others, so fewer are no problem.
+const SKIPPED_RUNS: i64 = 3;
+
+pub(super) fn failing(facts: &Facts<'_>, found: &mut Sightings) {
+    for schedule in &facts.seen.schedules {
+        let Some(error) = &schedule.error else { continue };
+        let run = format!(
+            "ssbroker schedule run --from={} -- {}",
+            shell_word(&schedule.from_service),
+            shell_word(&schedule.name)
+        );
+        found.add(
+            subject(schedule),
+            format!("its message to {} could not be sent: {error}", schedule.service),
+            "ssbroker.schedules.last_error",
+            fix::command(
+                &run,
+                "Fix the cause first. The pump also retries a due run by itself, within 30 seconds.",
+            ),
+        );
+    }
+}
+
+pub(super) fn overdue(facts: &Facts<'_>, found: &mut Sightings) {
+    let is_overdue = |it: &&TroubledSchedule| it.error.is_none() && it.seconds >= LATE_SECONDS;
+    for schedule in facts.seen.schedules.iter().filter(is_overdue) {
+        found.add(
+            subject(schedule),
+            format!("it has been due for {}, and nothing has sent it", age(schedule.seconds)),
+            "ssbroker.schedules.due",
+            format!("End any open transaction that has changed this schedule. {FIX_OTHERS_FIRST}"),
+        );
+    }
+}
+
+pub(super) fn skipped(facts: &Facts<'_>, found: &mut Sightings) {
+    for schedule in facts.seen.schedules.iter().filter(|it| it.skipped >= SKIPPED_RUNS) {
+        found.add(
+            subject(schedule),
+            format!("its last {} runs were skipped, because an earlier run has not finished", schedule.skipped),
+            "ssbroker.schedules.skipped",
+            format!(
+                "Check that a consumer handles the messages to {}, and look for the earlier run with `ssbroker \
+                 retries` and `ssbroker outbox`. If a run needs this long, schedule it less often.",
+                schedule.service
+            ),
+        );
+    }
+}
+
+fn subject(schedule: &TroubledSchedule) -> Subject {
+    let label = format!("schedule {} of {}", schedule.name, schedule.from_service);
+    Subject { label, ..Subject::pair(&schedule.from_service, &schedule.service) }
+}
