@@ -58,7 +58,7 @@ pub(crate) use runtime::random_fraction;
 pub(crate) use runtime::system_time;
 pub use send::outbox;
 #[cfg(feature = "cli")]
-pub(crate) use send::procedure::ProcedureCall;
+pub(crate) use send::{procedure::ProcedureCall, schedule::explain_schedule_error};
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use statements::setup_tables::{OUTDATED_WORK_ITEMS, ROLES_SCRIPT, WATCHES_SCRIPT};
 #[cfg(all(feature = "cli", feature = "emulator"))]
@@ -101,7 +101,7 @@ pub mod sending {
     pub use super::conversation::SendOutcome;
     pub use super::send::{
         DeliveryStatus, Destination, DialogBuilder, DialogPool, DueSent, PoolOptions, PoolStats, Repair,
-        SendOnce, UnsentMessage, UnsentMessages,
+        Schedule, SendOnce, UnsentMessage, UnsentMessages,
     };
     pub use super::values::{Charset, ConversationState, Envelope, TextEncoding, TraceContext};
 }

@@ -13,6 +13,7 @@ mod once;
 pub mod outbox;
 #[cfg(feature = "cli")]
 pub(crate) mod procedure;
+pub(crate) mod schedule;
 mod sender;
 pub(crate) mod staged;
 mod transaction;
@@ -25,6 +26,7 @@ pub use dialog::{Dialog, DialogBuilder};
 pub use dialog_pool::{Destination, DialogPool, PoolOptions, PoolStats, Repair};
 pub use executor::Executor;
 pub use once::SendOnce;
+pub use schedule::Schedule;
 pub use sender::Sender;
 pub use transaction::Transaction;
 pub use unsent::{UnsentMessage, UnsentMessages};

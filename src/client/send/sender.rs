@@ -7,6 +7,7 @@ use tracing::{Instrument as _, Span};
 
 use super::delayed::due_after;
 use super::dialog_pool::{Destination, DialogPool};
+use super::schedule::Schedule;
 use super::staged::Staged;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::conversation::trace_carrier::TraceCarrier;
@@ -127,6 +128,21 @@ impl Sender {
         Self { delay, ..self.clone() }
     }
 
+    /// A message that waits in the database under this name, so that it can be moved, cancelled or repeated. The name
+    /// belongs to the sending service, and has at most 200 characters.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(mut broker: ssbroker::Broker, reminders: ssbroker::Sender) -> ssbroker::Result<()> {
+    /// let hour = std::time::Duration::from_secs(3600);
+    /// reminders.schedule("basket 7").after(hour).save(&mut broker, "DEFAULT", "your basket is waiting").await?;
+    /// let was_waiting = reminders.schedule("basket 7").cancel(&mut broker).await?;
+    /// # Ok(()) }
+    /// ```
+    pub fn schedule(&self, name: impl ToString) -> Schedule {
+        Schedule::new(self.clone(), name.to_string())
+    }
+
     /// Sends the current OpenTelemetry trace context with each message, so that its handler and its replies
     /// continue the trace. Feature `opentelemetry`. Default: off.
     ///
@@ -236,6 +252,22 @@ impl Sender {
         (spec, self.carrier.is_some())
     }
 
+    pub(super) fn destination(&self) -> Result<&Destination> {
+        self.destination.as_ref().map_err(Error::clone)
+    }
+
+    /// The dialog spec for a schedule. It rejects the settings that the pump would ignore.
+    pub(super) fn for_schedule(&self) -> Result<DialogSpec> {
+        let spec = self.pool.spec_of(self.destination()?);
+        if !self.delay.is_zero() || spec.broker_instance.is_some() || spec.encryption {
+            return Err(Error::config(
+                "a schedule has its own time, and the pump sends it on its own dialogs; use a sender without `delay`, \
+                 `broker_instance` and `encryption`",
+            ));
+        }
+        Ok(spec)
+    }
+
     /// Checks a message and prepares it for a transaction, which sends it when it commits.
     pub(crate) async fn stage(&self, message_type: Result<MessageTypeName>, body: Body) -> Result<Staged> {
         let mut messages = [OutgoingMessage::new(message_type?, body)];
@@ -254,12 +286,12 @@ impl Sender {
     }
 
     /// Opens the span of a call, and puts its context on the messages if that is wanted.
-    async fn begin_publishing(
+    pub(super) async fn begin_publishing(
         &self,
         when: Publishing,
         messages: &mut [OutgoingMessage],
     ) -> Result<(&Destination, Span)> {
-        let destination = self.destination.as_ref().map_err(Error::clone)?;
+        let destination = self.destination()?;
         let span = telemetry::publish_span(Some(destination.target().as_str()), when, messages);
         if let Some(carrier) = &self.carrier {
             let sessions = self.pool.sessions();

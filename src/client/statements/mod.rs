@@ -31,6 +31,7 @@ mod receiving;
 #[cfg(feature = "console")]
 pub(crate) mod repairs;
 mod requests;
+pub(crate) mod schedules;
 #[cfg(feature = "cli")]
 pub(crate) mod send_procedure;
 mod sending;

@@ -24,6 +24,7 @@ mod retry_after;
 mod row_deserializer;
 mod rows;
 mod sql;
+mod time_zones;
 mod trace_context;
 mod truncation;
 
@@ -53,5 +54,6 @@ pub use queue_location::QueueLocation;
 pub(crate) use retry_after::retry_after;
 pub use rows::{ColumnIndex, ResultSet, Results, Row};
 pub use sql::{FromSqlValue, SqlDateTime, SqlType, SqlValue};
+pub(crate) use time_zones::windows_time_zone;
 pub use trace_context::TraceContext;
 pub(crate) use truncation::truncate_utf16;

@@ -169,6 +169,8 @@ fn set_up_texts() -> Vec<String> {
         setup_objects::alter_route("r", &RouteSettings::to("TCP://far:4022")),
         setup_tables::COLUMNS.to_owned(),
         setup_tables::DEAD_LETTERS_SCRIPT.to_owned(),
+        schedules::SCHEDULE.to_owned(),
+        schedules::UNSCHEDULE.to_owned(),
         setup_tables::add_column("t", "c", &setup_tables::column_type("bigint", true)),
         setup_tables::alter_column("t", "c", &setup_tables::column_type("varbinary(max)", false)),
     ];
