@@ -7,7 +7,10 @@ const EXAMPLE: &str = "  ssbroker demo --keep    # needs no SQL Server, and prin
 const GROUPS: [(&str, &[&str]); 6] = [
     ("Setup commands", &["demo", "emulator", "verify", "setup"]),
     ("Service commands", &["activator", "watch", "scaler"]),
-    ("Message commands", &["send", "request", "receive", "peek", "tail", "end", "timer", "drain"]),
+    (
+        "Message commands",
+        &["send", "request", "receive", "peek", "tail", "end", "timer", "schedule", "drain"],
+    ),
     ("Monitoring commands", &["console", "doctor", "top", "queues", "dialogs", "outbox", "waits", "routes"]),
     ("Recovery commands", &["dlq", "retries", "unsent", "requests"]),
     ("Other commands", &["bench", "completions"]),

@@ -21,10 +21,12 @@ mod listing;
 mod manual;
 mod messages;
 mod outage;
+mod preview;
 mod progress;
 mod routes;
 #[cfg(feature = "scaler")]
 mod scaler;
+mod schedule;
 mod script;
 mod server;
 mod setup;
@@ -90,6 +92,9 @@ enum Command {
     End(messages::EndArguments),
     /// Start a conversation timer, which delivers a DialogTimer message after a delay
     Timer(messages::TimerArguments),
+    /// Send a message later or repeatedly, under a name by which to change it
+    #[command(subcommand)]
+    Schedule(schedule::Command),
     /// Put the changes of a table on a queue
     #[command(subcommand)]
     Watch(watch::Command),
@@ -215,6 +220,7 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         }
         Command::Doctor(arguments) => block_on_until_interrupted(doctor::run(&arguments, environment)),
         Command::Verify(arguments) => block_on(verify::run(&arguments, environment)),
+        Command::Schedule(command) => block_on_until_interrupted(schedule::run(command, environment)),
         Command::Watch(command) => block_on_until_interrupted(watch::run(command, environment)),
         Command::Dlq(command) => block_on_until_interrupted(stored::dead_letters(command, environment)),
         Command::Unsent(command) => block_on_until_interrupted(stored::unsent(command, environment)),

@@ -14,6 +14,8 @@ use super::stored::start_with_tables;
 const SENDS: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; GRANT SEND ON SERVICE::[//shop/orders] TO u; \
                      GRANT REFERENCES ON CONTRACT::[//shop/order] TO u;";
 
+const SCHEDULES: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; ALTER ROLE ssbroker_sender ADD MEMBER u;";
+
 /// What a login needs, besides CONNECT, to run the examples of a command.
 const COMMANDS: &[(&str, &[&str])] = &[
     ("send", &[SENDS, "GRANT EXECUTE ON ssbroker.send TO u;"]),
@@ -39,6 +41,12 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("unsent resend", &[SENDS, "GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO u;"]),
     ("retries", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
     ("requests", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
+    ("schedule add", &[SCHEDULES]),
+    ("schedule list", &[SCHEDULES]),
+    ("schedule run", &[SCHEDULES]),
+    ("schedule pause", &[SCHEDULES]),
+    ("schedule resume", &[SCHEDULES]),
+    ("schedule remove", &[SCHEDULES]),
     ("drain", &["ALTER ROLE db_owner ADD MEMBER u;"]),
     (
         "watch add",
@@ -116,6 +124,7 @@ async fn every_example_runs_with_the_rights_of_its_role() {
         .unwrap()
         .into_result()
         .unwrap();
+    crate::support::run_script(&server.owner, include_str!("../../sql/18-roles.sql")).await;
     let folder = tempfile::tempdir().unwrap();
     std::fs::write(folder.path().join("orders.jsonl"), r#"{"body": {"item": "teapot"}}"#).unwrap();
     for (command, rights) in COMMANDS.iter().copied() {

@@ -1,10 +1,9 @@
 //! Message bodies as readable text, and edited text as a body again. Pure.
 
-use std::fmt::Write;
-
 use quick_xml::events::{BytesText, Event};
 use sha2::{Digest, Sha256};
 
+use crate::cli::preview::hex_lines;
 use crate::client::{Body, Envelope, Text, detect};
 use crate::printable;
 
@@ -12,8 +11,6 @@ use crate::printable;
 pub(super) const EDITABLE_BYTES: usize = 256 << 10;
 /// Deeper levels are not indented further, which bounds the size of the result.
 const DEEPEST_INDENT: usize = 24;
-const BYTES_PER_LINE: usize = 16;
-const PREVIEW_CHARACTERS: usize = 100;
 
 /// A body as a page shows it.
 #[derive(Debug, PartialEq, Eq)]
@@ -48,23 +45,6 @@ pub(super) fn readable(body: &Body, limit: usize) -> Readable {
         headers: headers.map(header).collect(),
         text: printable::lines(&text[..end.unwrap_or(text.len())].replace("\r\n", "\n")).to_string(),
         is_cut: end.is_some(),
-    }
-}
-
-/// The start of a body on one line. `start` may end in the middle of a character.
-pub(super) fn preview(start: &Body) -> String {
-    let bytes = start.after_headers();
-    let whole = match str::from_utf8(bytes) {
-        Err(error) if error.error_len().is_none() && bytes.len() > PREVIEW_CHARACTERS => {
-            &bytes[..error.valid_up_to()]
-        }
-        _ => bytes,
-    };
-    let text = detect::read(whole).map_or_else(|| hex_lines(bytes), |text| text.text.into_owned());
-    let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
-    match line.char_indices().nth(PREVIEW_CHARACTERS) {
-        Some((end, _)) => format!("{}…", printable::line(&line[..end])),
-        None => printable::line(&line).to_string(),
     }
 }
 
@@ -139,17 +119,6 @@ fn encode(submitted: &str, like: &Text<'_>) -> Result<Vec<u8>, String> {
     let lacks = |character| format!("the body's encoding, {}, has no character {character:?}", like.charset);
     let mark = if like.has_mark { like.charset.mark() } else { &[] };
     Ok([mark, &like.charset.encode(&text).map_err(lacks)?].concat())
-}
-
-fn hex_lines(bytes: &[u8]) -> String {
-    let mut text = String::new();
-    for (index, byte) in bytes.iter().enumerate() {
-        if index > 0 {
-            text.push(if index % BYTES_PER_LINE == 0 { '\n' } else { ' ' });
-        }
-        write!(text, "{byte:02x}").expect("writing to a string does not fail");
-    }
-    text
 }
 
 fn indent(text: &str) -> Option<(&'static str, String)> {
@@ -271,15 +240,6 @@ mod tests {
         assert!(edited(&Body::utf8("{\"a\":1}"), "{\"a\":").unwrap_err().contains("not valid JSON"));
         assert!(edited(&Body::utf8("<a/>"), "<a>").unwrap_err().contains("not well-formed XML"));
         assert_eq!(edited(&Body::utf8("{\"a\":"), "{\"a\":1}").unwrap(), Body::utf8("{\"a\":1}"));
-    }
-
-    #[test]
-    fn a_preview_is_one_line_of_a_body_that_was_cut_anywhere() {
-        let whole: Body = Envelope::new(Body::utf8("größe\n".repeat(100))).header("key", "7").unwrap().into();
-        for end in 400..410 {
-            let shown = preview(&Body::bytes(&whole.as_bytes()[..end]));
-            assert!(shown.starts_with("größe größe") && shown.ends_with('…'), "{end}: {shown}");
-        }
     }
 
     #[test]

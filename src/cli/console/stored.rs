@@ -11,7 +11,8 @@ use axum::response::Response;
 use super::ids::{Ids, MAX_IDS};
 use super::observation::{Observation, Total};
 use super::visit::{Fields, Visit};
-use super::{Console, body, pages, reasons};
+use super::{Console, pages, reasons};
+use crate::cli::preview::preview;
 use crate::client::{
     Body, Broker, DeadLetter, DeadLetterCause, Error, SqlDateTime, StoredTable, UnsentMessage,
 };
@@ -93,7 +94,7 @@ impl Store {
     ) -> Result<HashMap<i64, String>, Error> {
         let ids: Vec<i64> = messages.iter().map(|message| message.id).collect();
         let starts = broker.body_starts(self.table(), &ids).await?;
-        Ok(starts.iter().map(|(id, start)| (*id, body::preview(start))).collect())
+        Ok(starts.iter().map(|(id, start)| (*id, preview(start))).collect())
     }
 
     /// The matches among the next messages before an id, newest first.

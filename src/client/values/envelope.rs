@@ -220,7 +220,7 @@ impl Body {
     }
 
     /// The bytes after the headers of an envelope whose end may have been cut off, or all bytes of another body.
-    #[cfg(feature = "console")]
+    #[cfg(feature = "cli")]
     pub(crate) fn after_headers(&self) -> &[u8] {
         let Some(rest) = self.as_bytes().strip_prefix(MAGIC) else { return self.as_bytes() };
         let mut cursor = Cursor(rest);

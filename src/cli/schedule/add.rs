@@ -1,0 +1,130 @@
+//! `schedule add`: stores a schedule, and prints its next runs.
+
+use std::time::{Duration, SystemTime};
+
+use time::OffsetDateTime;
+use time::format_description::well_known::{Iso8601, Rfc3339};
+
+use crate::activator::config::parse_duration;
+use crate::activator::rfc3339;
+use crate::cli::environment::Environment;
+use crate::cli::exit::{CliError, ExitStatus};
+use crate::cli::messages::BodyArguments;
+use crate::cli::server::ServerArguments;
+use crate::cli::terminal;
+use crate::client::sending::Schedule;
+use crate::client::{Broker, Error};
+
+const EXAMPLES: &str = r"Examples:
+  ssbroker schedule add report //shop/web //shop/orders sales --cron '0 2 * * *' --time-zone Europe/Berlin --contract //shop/order --type //shop/new
+  ssbroker schedule add 'basket 7' //shop/web //shop/orders 7 --delay 1h --contract //shop/order --type //shop/new
+
+The pump in the database sends the message. `ssbroker setup print tables` creates it.";
+
+/// Up to three rows: `run` in UTC, its `local` time of day if the schedule has another zone, and `is_paused`.
+const NEXT_RUNS: &str = "DECLARE @cron nvarchar(200), @zone nvarchar(128), @first datetime2(3), @is_paused bit;
+    SELECT @cron = cron, @zone = time_zone, @first = due, @is_paused = is_paused FROM [ssbroker].[schedules] WITH (NOLOCK)
+    WHERE from_service_name = @P1 COLLATE Latin1_General_BIN2 AND CAST(name AS varbinary(400)) = CAST(@P2 AS varbinary(8000));
+    DECLARE @second datetime2(3) = [ssbroker].[next_run](@cron, @zone, IIF(@first > SYSUTCDATETIME(), @first, SYSUTCDATETIME()));
+    DECLARE @third datetime2(3) = [ssbroker].[next_run](@cron, @zone, @second);
+    SELECT run, @is_paused AS is_paused, CASE WHEN @zone <> N'UTC'
+        THEN CONVERT(nvarchar(5), CAST(TODATETIMEOFFSET(run, 0) AT TIME ZONE @zone AS time), 108) + N' in ' + @zone END AS local
+    FROM (VALUES (@first), (@second), (@third)) AS runs (run) WHERE run IS NOT NULL ORDER BY run;";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = EXAMPLES)]
+#[command(group = clap::ArgGroup::new("when").required(true))]
+pub(in crate::cli) struct Arguments {
+    /// A name of up to 200 characters, which belongs to the sending service
+    name: String,
+    /// The sending service
+    from: String,
+    /// The receiving service
+    to: String,
+    /// The body; `-` reads it from stdin
+    #[arg(value_name = "BODY")]
+    text: Option<String>,
+    /// Send whenever this matches: minute, hour, day, month and weekday, or a word such as @daily
+    #[arg(long, value_name = "EXPRESSION", group = "when")]
+    cron: Option<String>,
+    /// The time zone of --cron, such as Europe/Berlin or 'W. Europe Standard Time' [default: UTC]
+    #[arg(long, value_name = "ZONE", conflicts_with_all = ["at", "delay"])]
+    time_zone: Option<String>,
+    /// Send once at this time, such as 2030-01-31T09:00:00+01:00
+    #[arg(long, value_name = "TIME", value_parser = parse_moment, group = "when")]
+    at: Option<SystemTime>,
+    /// Send once after this time, such as 30s or 2h
+    #[arg(long, value_name = "DURATION", value_parser = parse_duration, group = "when")]
+    delay: Option<Duration>,
+    /// Send the message in order with the other messages of this key
+    #[arg(long, value_name = "TEXT", conflicts_with = "cron")]
+    key: Option<String>,
+    /// Contract
+    #[arg(long, value_name = "NAME", default_value = "DEFAULT")]
+    contract: String,
+    /// Message type
+    #[arg(long = "type", value_name = "NAME", default_value = "DEFAULT")]
+    message_type: String,
+    #[command(flatten)]
+    body: BodyArguments,
+    #[command(flatten)]
+    server: ServerArguments,
+}
+
+pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
+    let body = arguments.body.read(arguments.text.as_deref())?;
+    let broker = arguments.server.connect(environment).await?;
+    arguments.schedule(&broker).save(&mut &broker, arguments.message_type.as_str(), body).await?;
+    if let Err(error) = print_next_runs(&broker, arguments).await {
+        terminal::remark(format_args!(
+            "the schedule is saved, but its next runs cannot be read: {}",
+            terminal::chain(&error)
+        ));
+    }
+    Ok(ExitStatus::Done)
+}
+
+impl Arguments {
+    fn schedule(&self, broker: &Broker) -> Schedule {
+        let mut sender = broker.sender(self.from.as_str(), self.to.as_str()).contract(self.contract.as_str());
+        if let Some(key) = &self.key {
+            sender = sender.key(key);
+        }
+        let schedule = sender.schedule(&self.name);
+        match (&self.cron, self.at) {
+            (Some(cron), _) => schedule.cron(cron).time_zone(self.time_zone.as_deref().unwrap_or("UTC")),
+            (None, Some(moment)) => schedule.at(moment),
+            (None, None) => schedule.after(self.delay.unwrap_or_default()),
+        }
+    }
+}
+
+async fn print_next_runs(broker: &Broker, arguments: &Arguments) -> Result<(), Error> {
+    let values = [arguments.from.as_str().into(), arguments.name.as_str().into()];
+    let runs = broker.execute(NEXT_RUNS, &values).await?.into_rows();
+    match runs.first().map(|row| row.get("is_paused")).transpose()? {
+        None => terminal::remark("the schedule was saved, and no longer waits"),
+        Some(true) => terminal::remark(
+            "the schedule is saved and stays paused; `ssbroker schedule resume` continues it",
+        ),
+        Some(false) => {
+            terminal::remark("the schedule is saved, and runs next at:");
+            for row in &runs {
+                let local = row.get::<Option<String>>("local")?.map(|local| format!("  ({local})"));
+                terminal::say(format_args!("{}{}", rfc3339(row.get("run")?), local.unwrap_or_default()));
+            }
+        }
+    }
+    Ok(())
+}
+
+/// A time without an offset is rejected, because the zones of the user, the program and the server can all differ.
+fn parse_moment(text: &str) -> Result<SystemTime, &'static str> {
+    let text = text.replacen(' ', "T", 1);
+    let moment =
+        OffsetDateTime::parse(&text, &Rfc3339).or_else(|_| OffsetDateTime::parse(&text, &Iso8601::DEFAULT));
+    let moment = moment.ok().filter(|moment| (1970..9999).contains(&moment.year()));
+    moment
+        .map(SystemTime::from)
+        .ok_or("write a date and a time with Z or an offset, such as 2030-01-31T09:00:00+01:00")
+}
