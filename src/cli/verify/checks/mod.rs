@@ -7,6 +7,7 @@ mod installation;
 mod pump;
 mod receiving;
 mod roles;
+mod schedules;
 mod sending;
 mod topologies;
 pub(super) mod watches;
@@ -24,7 +25,8 @@ const ROW_VERSIONS: Setup = Setup { option: Some("READ_COMMITTED_SNAPSHOT ON"), 
 const TWO_DATABASES: Setup = Setup { has_peer: true, ..Setup::OWN };
 
 /// These checks run again in the databases with other settings.
-const MAIN: [&str; 5] = ["send-plain", "worker", "procedure", "trigger-changes", "tracking-changes"];
+const MAIN: [&str; 6] =
+    ["send-plain", "worker", "procedure", "schedules", "trigger-changes", "tracking-changes"];
 
 /// These also run at the lowest level, because their T-SQL converts values.
 const CONVERTING: [&str; 3] = ["trigger-types", "trigger-filter", "tracking-types"];
@@ -110,6 +112,7 @@ pub(super) fn all() -> Vec<Check> {
         shared("savepoints", Receiving, |it| Box::pin(receiving::savepoints(it))),
         shared("activator", Activator, |it| Box::pin(activator::launches_a_handler(it))),
         shared("procedure", Procedure, |it| Box::pin(sending::procedure(it))),
+        shared("schedules", Procedure, |it| Box::pin(schedules::run(it))),
         shared("role-sender", Roles, |it| Box::pin(roles::sender(it))),
         shared("role-consumer", Roles, |it| Box::pin(roles::consumer(it))),
         shared("role-monitor", Roles, |it| Box::pin(roles::monitor(it))),
