@@ -25,6 +25,8 @@ PAGES = {
     "free": f"queue/free?name={ORDERS}",
     "retries": "retries",
     "retries-confirm": "retries/confirm?action=dead-letter",
+    "schedules": "schedules",
+    "schedules-confirm": "schedules/confirm?target=id%3Dsql-1",
     "dead-letters": "dead-letters",
     "dead-letters-confirm": "dead-letters/confirm?action=delete",
     "dead-letter": "dead-letters/message?id=9",
@@ -80,6 +82,7 @@ def cause_trouble(stage: Stage) -> None:
         dead_letters(3, "N'KeyError: price'"),
         dialogs(3, to="ordres"),
         "EXEC ssbroker.send @from = N'web', @to = N'orders', @text = N'reminder', @after_seconds = 3600;",
+        "EXEC ssbroker.schedule N'web', N'orders', N'report', @cron = N'0 2 29 2 *', @time_zone = N'Tokyo Standard Time';",
         """INSERT INTO ssbroker.retries (queue_name, due, attempts, retries, last_reason, conversation_group_id,
             conversation_handle, message_sequence_number, service_name, service_contract_name, message_type_name, validation, priority)
         SELECT N'[dbo].[Replies]', DATEADD(hour, hours, SYSUTCDATETIME()), 3, 1, N'the mail server answered 451', NEWID(),

@@ -12,7 +12,9 @@ use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::{get, post};
 
 use super::access::Decision;
-use super::pages::{applications, map, overview, queue, retries, stored_list, stored_message, watches};
+use super::pages::{
+    applications, map, overview, queue, retries, schedules, stored_list, stored_message, watches,
+};
 use super::visit::{Fields, without_token};
 use super::{Console, actions, body, pages};
 use crate::activator::STYLE;
@@ -41,6 +43,9 @@ pub(super) fn router(console: &Arc<Console>) -> Router {
         .route("/retries", get(retries::page))
         .route("/retries/confirm", get(retries::confirm))
         .route("/retries/change", post(actions::retries::change))
+        .route("/schedules", get(schedules::page))
+        .route("/schedules/confirm", get(schedules::confirm))
+        .route("/schedules/change", post(actions::schedules::change))
         .route("/watches", get(watches::list))
         .route("/watch", get(watches::one))
         .route("/applications", get(applications::list))

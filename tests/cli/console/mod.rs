@@ -2,6 +2,7 @@
 
 mod headline;
 mod jobs;
+mod schedules;
 mod stale_pages;
 
 use std::process::Stdio;
@@ -18,31 +19,34 @@ use super::stored::start_with_tables;
 use crate::support::{Link, eventually, within};
 
 const ORDER_QUEUE: &str = "/queue?name=%5Bdbo%5D.%5BOrderQueue%5D";
-const PAGES: [&str; 9] = [
+const PAGES: [&str; 10] = [
     "/",
     "/findings",
     "/map",
     ORDER_QUEUE,
     "/retries",
+    "/schedules",
     "/dead-letters",
     "/unsent",
     "/watches",
     "/applications",
 ];
-const ACTIONS: [&str; 9] = [
+const ACTIONS: [&str; 10] = [
     "/dead-letters/change",
     "/dead-letters/message?id=1",
     "/unsent/change",
     "/retries/change",
+    "/schedules/change",
     "/queue/dead-letter",
     "/queue/enable",
     "/queue/free",
     "/application/pause",
     "/application/resume",
 ];
-const CONFIRMATIONS: [&str; 3] = [
+const CONFIRMATIONS: [&str; 4] = [
     "/dead-letters/confirm?id=1&action=delete",
     "/retries/confirm?action=run",
+    "/schedules/confirm?target=id%3Dlib-1",
     "/queue/free?name=%5Bdbo%5D.%5BOrderQueue%5D",
 ];
 const RETRIES: &str = "Retries";

@@ -4,6 +4,7 @@
 pub(super) mod application;
 pub(super) mod queue;
 pub(super) mod retries;
+pub(super) mod schedules;
 pub(super) mod stored;
 
 use std::fmt::Display;

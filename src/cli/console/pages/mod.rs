@@ -12,6 +12,7 @@ mod problem;
 pub(super) mod queue;
 mod queue_table;
 pub(super) mod retries;
+pub(super) mod schedules;
 pub(super) mod stored_list;
 pub(super) mod stored_message;
 pub(super) mod watches;
@@ -96,10 +97,12 @@ fn navigation(visit: &Visit, section: &str) -> Markup {
         Some(Err(_)) => vec![Health::Stuck],
         None => Vec::new(),
     });
+    let schedules = i64::try_from(seen.snapshot.schedules.len()).unwrap_or(i64::MAX);
     let entries = [
         ("/", "Overview", 0, Health::Good),
         ("/map", "Map", 0, Health::Good),
         ("/retries", retries::TITLE, seen.retries().count, Health::Good),
+        ("/schedules", "Schedules", schedules, Health::Warning),
         stored(Store::DeadLetters),
         stored(Store::Unsent),
         ("/watches", "Watches", watches.0, watches.1),

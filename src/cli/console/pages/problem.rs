@@ -73,6 +73,7 @@ fn link(visit: &Visit, page: &Page) -> Option<(&'static str, String)> {
         Page::DeadLetters(queue) => {
             ("Open the dead letters", Store::DeadLetters.path(), queue.as_ref().map(|it| ("to", it)))
         }
+        Page::Schedules => ("Open the schedules", "/schedules", None),
         Page::Unsent => ("Open the unsent messages", Store::Unsent.path(), None),
         Page::Retries(queue) => {
             ("Open the jobs and retries", "/retries", queue.as_ref().map(|it| ("queue", it)))

@@ -73,6 +73,7 @@ fn problem(seen: &Observation, LocatedFinding { finding, queues, services }: Loc
             (Some(Page::Retries(queue.clone())), queue.map(Remedy::RunRetries))
         }
         "retries-overdue" | "jobs-overdue" | "jobs-stored" => (Some(Page::Retries(queue)), None),
+        "schedule-failing" | "schedule-overdue" | "schedule-skipped" => (Some(Page::Schedules), None),
         "messages-unsent" => (Some(Page::Unsent), None),
         "dead-letters" => {
             // A snapshot counts the oldest letters only, so the newest ones may be those of another queue.

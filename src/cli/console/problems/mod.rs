@@ -58,6 +58,7 @@ pub(super) enum Page {
     Queue(String),
     DeadLetters(Option<String>),
     Unsent,
+    Schedules,
     Retries(Option<String>),
     Watch(String),
     Application(String),

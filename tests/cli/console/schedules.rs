@@ -1,0 +1,46 @@
+//! The page of schedules.
+
+use ssbroker::client::Table;
+
+use super::{Console, field, number, start_with_tables};
+
+const CHANGE: &str = "/schedules/change";
+
+#[tokio::test]
+async fn schedules_and_delayed_messages_are_shown_run_paused_and_removed() {
+    let server = start_with_tables().await;
+    server.owner.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
+    let orders = server.owner.sender("//shop/web", "//shop/orders").contract("//shop/order");
+    let leap = orders.schedule("<b>leap\n&day").cron("0 0 29 2 *");
+    leap.save(&mut &server.owner, "//shop/new", "go").await.unwrap();
+    let console = Console::start(&server).await;
+    let page = console
+        .shows("/schedules", &["&lt;b&gt;leap", "0 0 29 2 * (UTC)", "-02-29 00:00:00", "1 of 1"])
+        .await;
+    let target = field(&page, "target").replace("&amp;", "&");
+    let form = |action| [("target", &*target), ("action", action)];
+
+    console.submit(CHANGE, &form("run"), "Ran the schedule").await;
+    for _ in 0..3 {
+        console.submit(CHANGE, &form("run"), "previous run has not finished").await;
+    }
+    console.shows("/", &["its last 3 runs were skipped", "Open the schedules"]).await;
+    console.submit(CHANGE, &form("pause"), ">Resume<").await;
+    console.submit(CHANGE, &form("resume"), ">Pause<").await;
+    server.batch("ALTER QUEUE dbo.OrderQueue WITH STATUS = OFF").await;
+    console.submit(CHANGE, &form("run"), "The action failed").await;
+    console.shows("/schedules", &["Failed", "The queue of the target service is disabled"]).await;
+    console.shows("/schedules?q=other", &["No name matches"]).await;
+
+    let link = page.split('"').find(|part| part.contains("schedules/confirm")).unwrap();
+    console.shows(link, &["Remove the schedule"]).await;
+    console.submit(CHANGE, &form("remove"), "No schedules").await;
+    console.submit(CHANGE, &form("remove"), "does not exist").await;
+
+    let later = orders.delay(std::time::Duration::from_secs(3_600));
+    later.send_all((1..=51).map(|n| ("//shop/new", format!("reminder {n}")))).await.unwrap();
+    console.shows("/schedules", &["reminder 50", "50 of 51", "Send now"]).await;
+    let last = console.shows("/schedules?delayed=2", &["reminder 51"]).await;
+    console.submit(CHANGE, &[("target", field(&last, "target")), ("action", "remove")], "50 of 50").await;
+    assert_eq!(number(&server, "SELECT CAST(MAX(id) AS int) FROM ssbroker.delayed_messages").await, 50);
+}
