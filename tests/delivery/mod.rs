@@ -37,6 +37,7 @@ mod producers;
 mod run;
 mod runtime;
 mod scenario;
+mod schedules;
 mod seeds;
 mod sharing;
 mod world;

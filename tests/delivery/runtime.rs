@@ -35,7 +35,7 @@ pub(super) fn on_virtual_time<T>(seed: u64, play: impl AsyncFnOnce(Embedded) -> 
     seeded(seed, async |emulator| play(Embedded::with(emulator).await).await)
 }
 
-fn seeded<T>(seed: u64, play: impl AsyncFnOnce(EmulatorBuilder) -> T) -> T {
+pub(super) fn seeded<T>(seed: u64, play: impl AsyncFnOnce(EmulatorBuilder) -> T) -> T {
     let runtime = Builder::new_current_thread().enable_all().start_paused(true).build().unwrap();
     runtime.block_on(async {
         let mut random = Rng::with_seed(seed);

@@ -5,6 +5,7 @@
 mod dialogs;
 pub(crate) mod quiet;
 mod roles;
+mod schedules;
 mod send;
 pub(crate) mod stage;
 mod unnoticed;
