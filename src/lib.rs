@@ -210,6 +210,8 @@ mod pages {
     struct GettingStarted;
     #[doc = include_str!("../docs/jobs.md")]
     struct Jobs;
+    #[doc = include_str!("../docs/database/schedules.md")]
+    struct Schedules;
     #[doc = include_str!("../docs/activator/handlers.md")]
     struct Handlers;
     #[doc = include_str!("../docs/library/connecting.md")]
