@@ -1,0 +1,136 @@
+using System.Diagnostics;
+using System.Text.Json;
+using System.Text.Unicode;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace SsBroker;
+
+/// <summary>Checks a request of the activator, runs its handler, and responds with the outcome.</summary>
+internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> handlers, JobOptions options, IServiceProvider services)
+{
+    private const string Dead = "dead";
+    private const int MaxReasonLength = 2000;
+
+    private static readonly Func<ILogger, Guid, int, IDisposable?> BeginJobScope =
+        LoggerMessage.DefineScope<Guid, int>("Job {JobId}, attempt {Attempt}");
+
+    private readonly Signatures signatures = new(options);
+    private readonly HandledJobs? handled = string.IsNullOrEmpty(options.Queue) ? null : new(options.Queue);
+    private readonly ILogger logger = services.GetRequiredService<ILogger<JobEndpoint>>();
+    private readonly int maxBodySize = options.MaxBodySize > 0
+        ? options.MaxBodySize
+        : throw new InvalidOperationException("SsBroker:MaxBodySize must be a positive number of bytes.");
+
+    /// <summary>Why a job is not done. Without a decision, the activator retries it with its usual backoff.</summary>
+    private sealed record Failure(int Status, string Reason, string? Decision = null, Exception? Error = null)
+    {
+        public LogLevel Level { get; init; } = Error is null ? LogLevel.Warning : LogLevel.Error;
+    }
+
+    public async Task RespondAsync(HttpContext http)
+    {
+        var body = await ReadBodyAsync(http).ConfigureAwait(false);
+        if (body is null)
+        {
+            var reason = $"the body is larger than SsBroker:MaxBodySize, which is {maxBodySize} bytes";
+            await FailAsync(http, new(StatusCodes.Status413PayloadTooLarge, reason, Dead)).ConfigureAwait(false);
+            return;
+        }
+        if (signatures.Problem(http.Request.Headers, body, DateTimeOffset.UtcNow) is { } problem)
+        {
+            await FailAsync(http, new(StatusCodes.Status401Unauthorized, problem)).ConfigureAwait(false);
+            return;
+        }
+        var context = new JobContext(http.Request.Headers, handled);
+        using var activity = ContinueTrace(http.Request.Headers);
+        using var scope = BeginJobScope(logger, context.Id, context.Attempt);
+        if (await RunAsync(http, context, body).ConfigureAwait(false) is { } failure)
+        {
+            await FailAsync(http, failure).ConfigureAwait(false);
+            return;
+        }
+        http.Response.StatusCode = StatusCodes.Status204NoContent;
+    }
+
+    private Task FailAsync(HttpContext http, Failure failure)
+    {
+        var reason = failure.Reason[..Math.Min(failure.Reason.Length, MaxReasonLength)];
+        LogFailure(logger, failure.Level, failure.Error, failure.Status, reason);
+        http.Response.StatusCode = failure.Status;
+        http.Response.Headers["ssbroker-decision"] = failure.Decision;
+        http.Response.ContentType = "text/plain; charset=utf-8";
+        return http.Response.WriteAsync(reason);
+    }
+
+    /// <summary>Returns the body, or null if it is above the limit.</summary>
+    private async Task<byte[]?> ReadBodyAsync(HttpContext http)
+    {
+        // At its own limit the server would close the connection, and the activator could miss the response.
+        if (http.Features.Get<IHttpMaxRequestBodySizeFeature>() is { IsReadOnly: false } serverLimit)
+        {
+            serverLimit.MaxRequestBodySize = null;
+        }
+        using var body = new MemoryStream();
+        var buffer = new byte[8192];
+        while (await http.Request.Body.ReadAsync(buffer, http.RequestAborted).ConfigureAwait(false) is > 0 and var count)
+        {
+            if (body.Length + count > maxBodySize)
+            {
+                return null;
+            }
+            body.Write(buffer, 0, count);
+        }
+        return body.ToArray();
+    }
+
+    private async Task<Failure?> RunAsync(HttpContext http, JobContext context, byte[] body)
+    {
+        JsonElement json;
+        try
+        {
+            // The parser does not check the bytes inside strings.
+            json = Utf8.IsValid(body) ? JsonElement.Parse(body) : throw new JsonException("It is not UTF-8.");
+        }
+        catch (JsonException error)
+        {
+            return new(StatusCodes.Status400BadRequest, $"the body is not valid JSON: {error.Message}", Dead);
+        }
+        try
+        {
+            var kind = JobJson.KindOf(json);
+            if (kind is null || !handlers.TryGetValue(kind, out var handler))
+            {
+                // A newer replica may know it.
+                var what = kind is null ? "a job without the JSON property \"type\"" : $"the type \"{JsonEncodedText.Encode(kind)}\"";
+                return new(StatusCodes.Status501NotImplemented, $"no handler is mapped for {what}");
+            }
+            await handler.RunAsync(JobJson.Read(json, handler.JobType), http, context).ConfigureAwait(false);
+            return null;
+        }
+        catch (RejectJobException rejected)
+        {
+            return new(StatusCodes.Status422UnprocessableEntity, rejected.Message, Dead);
+        }
+        catch (PostponeJobException postponed)
+        {
+            var decision = $"retry={(long)Math.Ceiling(postponed.Delay.TotalMilliseconds)}ms";
+            return new(StatusCodes.Status503ServiceUnavailable, postponed.Message, decision) { Level = LogLevel.Information };
+        }
+        catch (Exception error)
+        {
+            return new(StatusCodes.Status500InternalServerError, $"{error.GetType().Name}: {error.Message}", Error: error);
+        }
+    }
+
+    /// <summary>ASP.NET Core continues the trace by itself, unless the application has neither a logger nor a listener.</summary>
+    private static Activity? ContinueTrace(IHeaderDictionary headers) =>
+        Activity.Current is null && headers.TraceParent is [{ } parent]
+            ? new Activity("SsBroker.Job") { TraceStateString = headers.TraceState }.SetParentId(parent).Start()
+            : null;
+
+    [LoggerMessage(EventId = 1, Message = "A job was not done (status {Status}): {Reason}")]
+    private static partial void LogFailure(ILogger logger, LogLevel level, Exception? error, int status, string reason);
+}

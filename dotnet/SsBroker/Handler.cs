@@ -1,0 +1,74 @@
+using System.Reflection;
+using System.Runtime.CompilerServices;
+using Microsoft.AspNetCore.Http;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace SsBroker;
+
+/// <summary>A user's delegate, and the source of each of its arguments. Mistakes are reported at startup.</summary>
+internal sealed class Handler
+{
+    // Any other result could stand for a failure or for unfinished work, and the job would be deleted all the same.
+    // Task<int> is the row count of a statement.
+    private static readonly Type[] ReturnTypes = [typeof(void), typeof(Task), typeof(ValueTask), typeof(Task<int>)];
+
+    private readonly Delegate target;
+    private readonly MethodInfo invoke;
+    private readonly Func<HttpContext, JobContext, object?>[] arguments;
+
+    public Handler(Delegate handler, IServiceProvider services)
+    {
+        ArgumentNullException.ThrowIfNull(handler);
+        (target, invoke) = (handler, handler.GetType().GetMethod(nameof(Action.Invoke))!);
+        // Only the method has the attributes. An extension method has one more parameter than its delegate.
+        var parameters = handler.Method.GetParameters()[^invoke.GetParameters().Length..];
+        var registry = services.GetRequiredService<IServiceProviderIsKeyedService>();
+        if (parameters is not [var job, .. var others] || FromRequest(job) is not null || registry.IsService(job.ParameterType))
+        {
+            throw new ArgumentException("The first parameter of a handler must be its job.", nameof(handler));
+        }
+        (JobType, Kind) = (job.ParameterType, JobJson.KindOf(job.ParameterType));
+        var isAsyncVoid = invoke.ReturnType == typeof(void) && handler.Method.IsDefined(typeof(AsyncStateMachineAttribute));
+        if (isAsyncVoid || !ReturnTypes.Contains(invoke.ReturnType) || !handler.HasSingleTarget)
+        {
+            throw new ArgumentException(
+                $"The handler of {Kind} must be one method that returns Task, ValueTask or nothing, and not async void. "
+                + "It reports a failure by throwing.", nameof(handler));
+        }
+        arguments = Array.ConvertAll(others, parameter => FromRequest(parameter) ?? FromServices(parameter, registry));
+    }
+
+    public Type JobType { get; }
+
+    public string Kind { get; }
+
+    public Task RunAsync(object? job, HttpContext http, JobContext context)
+    {
+        object?[] values = [job, .. arguments.Select(argument => argument(http, context))];
+        return invoke.Invoke(target, BindingFlags.DoNotWrapExceptions, null, values, null) switch
+        {
+            Task task => task,
+            ValueTask task => task.AsTask(),
+            _ when invoke.ReturnType == typeof(void) => Task.CompletedTask,
+            _ => throw new InvalidOperationException($"The handler of {Kind} returned null instead of a task."),
+        };
+    }
+
+    private static Func<HttpContext, JobContext, object?>? FromRequest(ParameterInfo parameter) =>
+        parameter.ParameterType == typeof(JobContext) ? (_, context) => context
+        : parameter.ParameterType == typeof(CancellationToken) ? (http, _) => http.RequestAborted
+        : null;
+
+    private Func<HttpContext, JobContext, object?> FromServices(ParameterInfo parameter, IServiceProviderIsKeyedService registry)
+    {
+        var (type, key) = (parameter.ParameterType, parameter.GetCustomAttribute<FromKeyedServicesAttribute>()?.Key);
+        if (registry.IsKeyedService(type, key))
+        {
+            return (http, _) => http.RequestServices.GetRequiredKeyedService(type, key);
+        }
+        var isOptional = parameter.HasDefaultValue || new NullabilityInfoContext().Create(parameter).ReadState == NullabilityState.Nullable;
+        return isOptional
+            ? (_, _) => parameter.HasDefaultValue ? parameter.DefaultValue : null
+            : throw new ArgumentException($"The handler of {Kind} has the parameter \"{parameter.Name}\", but no service {type} is registered.");
+    }
+}

@@ -1,0 +1,41 @@
+using System.Collections.Concurrent;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Routing;
+
+namespace SsBroker;
+
+/// <summary>The endpoint of one queue, with a handler for each kind of job.</summary>
+public sealed class JobEndpoint : IEndpointConventionBuilder
+{
+    private readonly ConcurrentDictionary<string, Handler> handlers = new(StringComparer.Ordinal);
+    private readonly IServiceProvider services;
+    private readonly IEndpointConventionBuilder route;
+
+    internal JobEndpoint(IEndpointRouteBuilder endpoints, string pattern, JobOptions options)
+    {
+        services = endpoints.ServiceProvider;
+        route = endpoints.MapPost(pattern, new Dispatcher(handlers, options, services).RespondAsync);
+    }
+
+    /// <summary>Adds the handler of one kind of job. The job is done when the handler returns, and is retried if it throws.</summary>
+    /// <param name="handler">
+    /// Its first parameter is the job. The others are services, a <see cref="JobContext"/>, or a
+    /// <see cref="CancellationToken"/> that is cancelled when the activator stops waiting for the response.
+    /// </param>
+    /// <returns>This endpoint.</returns>
+    /// <exception cref="ArgumentException">The kind already has a handler, or a parameter or the return type is not supported.</exception>
+    public JobEndpoint On(Delegate handler)
+    {
+        var added = new Handler(handler, services);
+        return handlers.TryAdd(added.Kind, added)
+            ? this
+            : throw new ArgumentException(
+                $"The kind \"{added.Kind}\" already has a handler, for {handlers[added.Kind].JobType}. [JobType] sets another kind.", nameof(handler));
+    }
+
+    /// <inheritdoc/>
+    void IEndpointConventionBuilder.Add(Action<EndpointBuilder> convention) => route.Add(convention);
+
+    /// <inheritdoc/>
+    void IEndpointConventionBuilder.Finally(Action<EndpointBuilder> finallyConvention) => route.Finally(finallyConvention);
+}
