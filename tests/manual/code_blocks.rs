@@ -10,7 +10,7 @@ use super::assert_none;
 use super::page::{pages, read};
 
 const CHECKED: [&str; 8] = ["rust", "sh", "console", "sql", "toml", "xml", "python", "json"];
-const UNCHECKED: [&str; 5] = ["text", "yaml", "ini", "powershell", "bat"];
+const UNCHECKED: [&str; 6] = ["text", "yaml", "ini", "powershell", "bat", "csharp"];
 
 /// Completes a configuration that shows only some sections.
 const REQUIRED_SECTIONS: &str = r#"
