@@ -13,7 +13,7 @@ use crate::support::{self, Backend, Embedded, InDatabase};
 
 /// An empty database, the login `ea`, and an empty directory.
 pub(super) struct Newcomer {
-    server: std::sync::Arc<InDatabase>,
+    pub(super) server: std::sync::Arc<InDatabase>,
     pub(super) owner: Broker,
     pub(super) folder: TempDir,
 }

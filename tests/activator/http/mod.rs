@@ -3,6 +3,7 @@
 mod blame;
 mod configuration;
 mod decisions;
+mod dotnet_package;
 mod edited_starters;
 mod failures;
 mod idle;

@@ -4,6 +4,7 @@
 //! `--language`, and `existing.rs` reads the configuration for `--add`.
 
 mod existing;
+mod job_receiver;
 mod plan;
 mod starter;
 
@@ -196,6 +197,10 @@ fn handler(arguments: &Arguments) -> Result<(Handler<'_>, Option<Starter>), CliE
     }
     let local = (language.is_some() && *kind == Some(Kind::Http)).then_some(LOCAL_URL);
     match (kind, arguments.url.as_deref().or(local), language) {
+        // The package does not reply.
+        (None | Some(Kind::Http), Some(url), Some(Language::Csharp)) if arguments.jobs && !reply => {
+            Ok((Handler::Http { url, replies: false }, Some(Starter::job_receiver(name, url)?)))
+        }
         (None | Some(Kind::Http), Some(url), _) => {
             let starter = language.map(|language| Starter::receiver(language, name, url)).transpose()?;
             Ok((Handler::Http { url, replies: *reply }, starter))

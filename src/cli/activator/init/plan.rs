@@ -169,6 +169,7 @@ impl Plan<'_> {
         if !has_connection {
             lines.push(format!("Set {CONNECTION} to a connection string with Database={}.", self.database));
         }
+        lines.extend(self.starter.as_ref().and_then(|starter| starter.before_build(word)));
         if let Some(command) = self.starter.as_ref().and_then(|starter| starter.build_command(word)) {
             lines.extend(["Build the program:".to_owned(), format!("  {command}")]);
         }
@@ -196,9 +197,10 @@ impl Plan<'_> {
         lines.push(format!("  ssbroker activator run --config {}", file(CONFIGURATION)));
         if self.watches.is_empty() {
             let services = [self.own_service("client"), self.service(None)].map(shell_word).join(" ");
+            let body = shell_word(self.starter.as_ref().and_then(Starter::first_message).unwrap_or("hello"));
             lines.extend([
                 "Send a message from another terminal:".to_owned(),
-                format!("  ssbroker send {services} hello"),
+                format!("  ssbroker send {services} {body}"),
             ]);
         } else {
             lines.push("Each change of a watched table is then delivered.".to_owned());

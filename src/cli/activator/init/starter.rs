@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use super::job_receiver;
 use crate::cli::exit::CliError;
 
 const PROJECT: &str = include_str!("../../../../samples/csharp/Handler.csproj");
@@ -12,7 +13,7 @@ pub(super) enum Language {
     Python,
     /// Node.js 18 or later
     Node,
-    /// C#, built with the .NET SDK 6 or later
+    /// C#, built with the .NET SDK 6 or later; a receiver of jobs needs 10, and uses the package SsBroker
     Csharp,
     /// POSIX shell; only for a feed-mode handler
     Shell,
@@ -24,6 +25,8 @@ pub(super) struct Starter {
     pub(super) files: Vec<(String, &'static str)>,
     /// The folder of a .NET project, which has to be built first.
     project: Option<String>,
+    /// Whether that project refers to the package SsBroker.
+    uses_package: bool,
     pub(super) interpreter: &'static str,
     /// The file that the interpreter runs.
     pub(super) entry: String,
@@ -63,6 +66,15 @@ impl Starter {
         Ok(Self::new(language, app, "Receiver", text))
     }
 
+    /// The C# receiver of jobs. It has the file names and the arguments of the plain one.
+    pub(super) fn job_receiver(app: &str, url: &str) -> Result<Self, CliError> {
+        let mut starter = Self::receiver(Language::Csharp, app, url)?;
+        for (path, text) in &mut starter.files {
+            *text = if path.ends_with(".csproj") { job_receiver::PROJECT } else { job_receiver::PROGRAM };
+        }
+        Ok(Self { uses_package: true, ..starter })
+    }
+
     fn new(language: Language, app: &str, role: &str, text: &'static str) -> Self {
         let name = format!("{app}-{}", role.to_lowercase());
         let (interpreter, extension) = match language {
@@ -73,16 +85,34 @@ impl Starter {
                 let files =
                     vec![(format!("{name}/{role}.cs"), text), (format!("{name}/{role}.csproj"), PROJECT)];
                 let entry = format!("{name}/bin/{role}.dll");
-                return Self { files, project: Some(name), interpreter: "dotnet", entry };
+                return Self {
+                    files,
+                    project: Some(name),
+                    uses_package: false,
+                    interpreter: "dotnet",
+                    entry,
+                };
             }
         };
         let entry = format!("{name}.{extension}");
-        Self { files: vec![(entry.clone(), text)], project: None, interpreter, entry }
+        Self { files: vec![(entry.clone(), text)], project: None, uses_package: false, interpreter, entry }
     }
 
     /// The command that builds it, if it needs one. `word` turns a path into a word for the shell.
     pub(super) fn build_command(&self, word: impl Fn(&Path) -> String) -> Option<String> {
         let project = Path::new(self.project.as_ref()?);
-        Some(format!("dotnet build {} --output {}", word(project), word(&project.join("bin"))))
+        let source = if self.uses_package { format!(" --source {}", word(project)) } else { String::new() };
+        Some(format!("dotnet build {} --output {}{source}", word(project), word(&project.join("bin"))))
+    }
+
+    /// What the user has to do before that command.
+    pub(super) fn before_build(&self, word: impl Fn(&Path) -> String) -> Option<String> {
+        let project = self.project.as_ref().filter(|_| self.uses_package)?;
+        Some(job_receiver::package_step(&word(Path::new(project))))
+    }
+
+    /// The first message, unless the program takes any text.
+    pub(super) fn first_message(&self) -> Option<&'static str> {
+        self.uses_package.then_some(job_receiver::FIRST_JOB)
     }
 }

@@ -1,0 +1,32 @@
+//! The ASP.NET Core receiver that `activator init --jobs --language csharp` writes for an HTTP application. Pure.
+
+pub(super) const PROGRAM: &str = include_str!("receivers/JobReceiver.cs");
+
+pub(super) const PROJECT: &str = concat!(
+    r#"<Project Sdk="Microsoft.NET.Sdk.Web">
+  <PropertyGroup>
+    <TargetFramework>net10.0</TargetFramework>
+    <ImplicitUsings>enable</ImplicitUsings>
+    <Nullable>enable</Nullable>
+    <UseAppHost>false</UseAppHost>
+  </PropertyGroup>
+  <ItemGroup>
+    <PackageReference Include="SsBroker" Version=""#,
+    env!("CARGO_PKG_VERSION"),
+    r#"" />
+  </ItemGroup>
+</Project>
+"#
+);
+
+/// A job that the program handles.
+pub(super) const FIRST_JOB: &str = r#"{"type":"Hello","name":"Ann"}"#;
+
+/// How the project in `folder` gets its package, which is in no public feed.
+pub(super) fn package_step(folder: &str) -> String {
+    format!(
+        "The program needs the .NET SDK 10 and the package SsBroker (see \"Jobs in .NET\" in the manual).\n\
+         Run `packaging/build nuget` in a clone of ssbroker, and copy target/packages/SsBroker.{}.nupkg into {folder}.",
+        env!("CARGO_PKG_VERSION")
+    )
+}
