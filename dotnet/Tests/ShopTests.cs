@@ -7,6 +7,7 @@ namespace SsBroker.Tests;
 internal static class ShopTests
 {
     private const int Orders = 1000;
+    private const string CountSchedules = "SELECT COUNT(*) FROM ssbroker.schedules WHERE name IS NOT NULL";
 
     public static async Task EachCommittedOrderIsShippedOnceDespiteKills(Stage stage)
     {
@@ -27,14 +28,16 @@ internal static class ShopTests
 
         var (confirmed, rolledBack) = (0, 0);
         using var client = new HttpClient(new SocketsHttpHandler { UseProxy = false }) { Timeout = Deadline };
+        using var basket = await client.PostAsJsonAsync($"{urls[0]}/baskets", new { address = "7@example.com", item = "teapot" });
+        Equal("2", await stage.SqlAsync(CountSchedules));
         Task PlaceOrdersAsync(int count) => Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = 4 }, async (number, _) =>
         {
             var replica = number;
-            if (number % 7 == 0 && await OrderAsync(client, urls[replica % 2], "samovar") == HttpStatusCode.Conflict)
+            if (number % 7 == 0 && await OrderAsync(client, urls[replica % 2], number, "samovar") == HttpStatusCode.Conflict)
             {
                 Interlocked.Increment(ref rolledBack);
             }
-            await Until(async () => await OrderAsync(client, urls[replica++ % 2], "teapot") == HttpStatusCode.OK);
+            await Until(async () => await OrderAsync(client, urls[replica++ % 2], number, "teapot") == HttpStatusCode.OK);
             Interlocked.Increment(ref confirmed);
         });
         async Task<int> CountAsync(string sql) => int.Parse((await stage.SqlAsync($"SELECT COUNT(*) FROM {sql}"))!, CultureInfo.InvariantCulture);
@@ -63,14 +66,15 @@ internal static class ShopTests
         Equal(orders, await CountAsync("dbo.Shipments"));
         Equal(orders, await CountAsync("(SELECT DISTINCT order_id FROM dbo.Shipments) AS s JOIN dbo.Orders AS o ON o.id = s.order_id"));
         Equal(0, await CountAsync("dbo.Orders WHERE item = N'samovar'"));
+        Equal("1", await stage.SqlAsync(CountSchedules));
     }
 
     /// <summary>Returns null if the replica is down.</summary>
-    private static async Task<HttpStatusCode?> OrderAsync(HttpClient client, string url, string item)
+    private static async Task<HttpStatusCode?> OrderAsync(HttpClient client, string url, int customer, string item)
     {
         try
         {
-            using var response = await client.PostAsJsonAsync($"{url}/orders", new { address = "ann@example.com", item });
+            using var response = await client.PostAsJsonAsync($"{url}/orders", new { address = $"{customer}@example.com", item });
             return response.StatusCode;
         }
         catch (HttpRequestException)

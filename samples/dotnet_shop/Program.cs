@@ -10,12 +10,17 @@ builder.Services.AddSingleton<PostOffice>();
 var app = builder.Build();
 var jobs = new Destination(from: "//shop/client", to: "//shop/service");
 
+// Each change of a basket moves its reminder, and an order removes it.
+app.MapPost("/baskets", (Order basket, SqlConnection database) => database.ScheduleAsync(
+    jobs, $"basket of {basket.Address}", new Mail(basket.Address, $"Your {basket.Item} is waiting."), Schedule.After(TimeSpan.FromHours(1))));
+
 app.MapPost("/orders", async (Order order, SqlConnection database) =>
 {
     var id = Guid.NewGuid();
     await database.OpenAsync();
     await using var transaction = database.BeginTransaction();
     await Execute(transaction, "INSERT INTO dbo.Orders (id, address, item) VALUES (@p0, @p1, @p2)", id, order.Address, order.Item);
+    await transaction.UnscheduleAsync(jobs, $"basket of {order.Address}");
     await transaction.SendAsync(jobs, new ShipOrder(id));
     await transaction.SendAsync(jobs, new Mail(order.Address, $"How do you like your {order.Item}?"), delay: TimeSpan.FromDays(7));
     if (await Execute(transaction, "UPDATE dbo.Stock SET quantity -= 1 WHERE item = @p0 AND quantity > 0", order.Item) == 0)
@@ -57,6 +62,11 @@ app.MapJobs("/jobs", options => options.Queue = "dbo.shop_queue")
         Console.WriteLine($"mail to {mail.Address}: {mail.Text}");
     });
 
+// Every replica may do this at every start.
+await using (var database = new SqlConnection(app.Configuration["SSBROKER_CONNECTION"]))
+{
+    await database.ScheduleAsync(jobs, "stock", new Mail("owner@example.com", "Count the stock."), Schedule.Cron("0 8 * * MON", "Europe/Berlin"));
+}
 await app.RunAsync();
 
 static async Task<int> Execute(SqlTransaction transaction, string sql, params object[] values)

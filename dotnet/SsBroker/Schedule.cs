@@ -1,0 +1,38 @@
+namespace SsBroker;
+
+/// <summary>When a named job is sent.</summary>
+public sealed class Schedule
+{
+    private readonly Func<Command, Command> addTime;
+    private readonly bool isRecurring;
+
+    private Schedule(Func<Command, Command> addTime, bool isRecurring = false) => (this.addTime, this.isRecurring) = (addTime, isRecurring);
+
+    /// <summary>Sends the job once, after a delay.</summary>
+    /// <param name="delay">The delay by the server's clock, which is rounded up to whole seconds.</param>
+    /// <param name="keepDue">If a job of this name is waiting, keeps its time and replaces only the job.</param>
+    public static Schedule After(TimeSpan delay, bool keepDue = false)
+    {
+        var seconds = Command.Seconds(delay);
+        return new(command => command.With("@after_seconds", seconds).With("@keep_due", keepDue));
+    }
+
+    /// <summary>Sends the job once, at a time.</summary>
+    /// <param name="time">The time by the server's clock.</param>
+    /// <param name="keepDue">If a job of this name is waiting, keeps its time and replaces only the job.</param>
+    public static Schedule At(DateTimeOffset time, bool keepDue = false) => new(command => command.With("@at", time).With("@keep_due", keepDue));
+
+    /// <summary>Sends the job repeatedly. It has no envelope, because every run needs an id of its own.</summary>
+    /// <param name="expression">Five fields, such as <c>0 2 * * *</c>.</param>
+    /// <param name="timeZone">An IANA name such as <c>Europe/Berlin</c>, or a name in <c>sys.time_zone_info</c>.</param>
+    public static Schedule Cron(string expression, string timeZone = "UTC")
+    {
+        ArgumentException.ThrowIfNullOrWhiteSpace(expression);
+        ArgumentException.ThrowIfNullOrWhiteSpace(timeZone);
+        var zone = TimeZoneInfo.TryConvertIanaIdToWindowsId(timeZone, out var converted) ? converted : timeZone;
+        return new(command => command.With("@cron", expression).With("@time_zone", zone), isRecurring: true);
+    }
+
+    internal Command Save(Destination destination, string name, object job) =>
+        addTime(new Command("ssbroker.schedule").WithJob(destination, job, mayUseEnvelope: !isRecurring).With("@name", name));
+}
