@@ -34,7 +34,7 @@ async fn a_sender_sees_and_changes_only_the_schedules_of_its_own_services() {
              EXEC ssbroker.send N'orders', N'orders', @after_seconds = 600; EXEC ssbroker.send N'web', N'orders', @after_seconds = 600;"
         ))
         .await;
-    sender.execute(schedule("n", "go", LEAP_DAY), &[]).await.unwrap();
+    sender.execute(&schedule("n", "go", LEAP_DAY), &[]).await.unwrap();
     sender.execute("EXEC ssbroker_internal.change_schedule N'web', N'n', 'run'", &[]).await.unwrap();
     assert_eq!(stage.queued().await, ["go"]);
     assert_eq!((count(&sender, ROWS).await, count(&monitor, ROWS).await), (1, 2));
