@@ -41,7 +41,7 @@ fn driver() -> Option<PathBuf> {
 
 /// Gives the generated project its package, a driver and the second handler.
 async fn complete_project(user: &Newcomer, driver: &Path) {
-    let (folder, project) = (user.folder.path(), user.folder.path().join("orders-receiver"));
+    let (folder, project) = (user.folder.path(), user.folder.path().join("orders-jobs"));
     succeed(Command::new(Path::new(ROOT).join("packaging/build")).arg("nuget")).await;
     fs::copy(Path::new(ROOT).join("target/packages").join(PACKAGE), project.join(PACKAGE)).unwrap();
     // The user's own cache could hold an earlier build of this version. The warnings are about the driver.
@@ -53,9 +53,8 @@ async fn complete_project(user: &Newcomer, driver: &Path) {
     );
     fs::write(folder.join("Directory.Build.props"), settings).unwrap();
     fs::write(folder.join("connection"), user.server.connection_string()).unwrap();
-    let program = fs::read_to_string(project.join("Receiver.cs")).unwrap().replace("app.Run(", RELAY);
-    fs::write(project.join("Receiver.cs"), program + "record Relay(string Text, Guid? ReceivedId);\n")
-        .unwrap();
+    let program = fs::read_to_string(project.join("Jobs.cs")).unwrap().replace("app.Run(", RELAY);
+    fs::write(project.join("Jobs.cs"), program + "record Relay(string Text, Guid? ReceivedId);\n").unwrap();
 }
 
 /// The first job that a Rust worker gets, with its envelope.
@@ -75,12 +74,26 @@ async fn handled_by_rust(user: &Newcomer) -> (Value, Envelope) {
     }
 }
 
+/// Scripts for 0.2.0 build and start this receiver, and have no package.
+#[tokio::test]
+async fn the_plain_receiver_is_written_too() {
+    let user = Newcomer::new().await;
+    user.run("activator init orders --language csharp --kind http --dir ordered").await;
+    user.run("activator init orders --language csharp --kind http --dir jobs --jobs").await;
+    let text =
+        |dir: &str, file: &str| fs::read(user.folder.path().join(dir).join("orders-receiver").join(file));
+    for file in ["Receiver.cs", "Receiver.csproj"] {
+        assert_eq!(text("jobs", file).unwrap(), text("ordered", file).unwrap(), "{file}");
+    }
+    assert!(!user.folder.path().join("ordered/orders-jobs").exists());
+}
+
 #[tokio::test]
 async fn the_printed_steps_lead_to_a_receiver_that_exchanges_jobs_with_rust() {
     let (user, port) = (Newcomer::new().await, ReservedPort::new());
     let init = format!("activator init orders --jobs --language csharp --url http://{}/in", port.address());
     let printed = user.run(&init).await;
-    assert!(printed.contains(&format!("copy target/packages/{PACKAGE} into orders-receiver")), "{printed}");
+    assert!(printed.contains(&format!("copy target/packages/{PACKAGE} into orders-jobs")), "{printed}");
     let Some(driver) = driver() else { return };
     complete_project(&user, &driver).await;
     let steps: Vec<_> = printed.lines().filter_map(|line| line.strip_prefix("  ")).collect();

@@ -22,10 +22,11 @@ pub(super) const PROJECT: &str = concat!(
 /// A job that the program handles.
 pub(super) const FIRST_JOB: &str = r#"{"type":"Hello","name":"Ann"}"#;
 
-/// How the project in `folder` gets its package, which is in no public feed.
-pub(super) fn package_step(folder: &str) -> String {
+/// How the project in `folder` gets its package, which is in no public feed. `plain` has the receiver without it.
+pub(super) fn package_step(folder: &str, plain: &str) -> String {
     format!(
-        "The program needs the .NET SDK 10 and the package SsBroker (see \"Jobs in .NET\" in the manual).\n\
+        "These steps use {folder}, which needs the .NET SDK 10 and the package SsBroker (\"Jobs in .NET\" in the manual).\n\
+         The alternative in {plain} needs no package, and is only for local development. Delete the one that you do not use.\n\
          Run `packaging/build nuget` in a clone of ssbroker, and copy target/packages/SsBroker.{}.nupkg into {folder}.",
         env!("CARGO_PKG_VERSION")
     )

@@ -13,7 +13,7 @@ pub(super) enum Language {
     Python,
     /// Node.js 18 or later
     Node,
-    /// C#, built with the .NET SDK 6 or later; a receiver of jobs needs 10, and uses the package SsBroker
+    /// C#, built with the .NET SDK 6 or later; an endpoint for --jobs also gets a project for the package SsBroker
     Csharp,
     /// POSIX shell; only for a feed-mode handler
     Shell,
@@ -25,8 +25,8 @@ pub(super) struct Starter {
     pub(super) files: Vec<(String, &'static str)>,
     /// The folder of a .NET project, which has to be built first.
     project: Option<String>,
-    /// Whether that project refers to the package SsBroker.
-    uses_package: bool,
+    /// If that project refers to the package SsBroker, the folder of the alternative that does not.
+    plain_project: Option<String>,
     pub(super) interpreter: &'static str,
     /// The file that the interpreter runs.
     pub(super) entry: String,
@@ -66,13 +66,15 @@ impl Starter {
         Ok(Self::new(language, app, "Receiver", text))
     }
 
-    /// The C# receiver of jobs. It has the file names and the arguments of the plain one.
+    /// The C# endpoint for jobs, which uses the package SsBroker. The plain receiver is written beside it, because
+    /// scripts build that one without the package.
     pub(super) fn job_receiver(app: &str, url: &str) -> Result<Self, CliError> {
-        let mut starter = Self::receiver(Language::Csharp, app, url)?;
-        for (path, text) in &mut starter.files {
-            *text = if path.ends_with(".csproj") { job_receiver::PROJECT } else { job_receiver::PROGRAM };
-        }
-        Ok(Self { uses_package: true, ..starter })
+        let Self { mut files, project: plain_project, .. } = Self::receiver(Language::Csharp, app, url)?;
+        let name = format!("{app}-jobs");
+        files.push((format!("{name}/Jobs.cs"), job_receiver::PROGRAM));
+        files.push((format!("{name}/Jobs.csproj"), job_receiver::PROJECT));
+        let entry = format!("{name}/bin/Jobs.dll");
+        Ok(Self { files, project: Some(name), plain_project, interpreter: "dotnet", entry })
     }
 
     fn new(language: Language, app: &str, role: &str, text: &'static str) -> Self {
@@ -88,31 +90,32 @@ impl Starter {
                 return Self {
                     files,
                     project: Some(name),
-                    uses_package: false,
+                    plain_project: None,
                     interpreter: "dotnet",
                     entry,
                 };
             }
         };
         let entry = format!("{name}.{extension}");
-        Self { files: vec![(entry.clone(), text)], project: None, uses_package: false, interpreter, entry }
+        Self { files: vec![(entry.clone(), text)], project: None, plain_project: None, interpreter, entry }
     }
 
     /// The command that builds it, if it needs one. `word` turns a path into a word for the shell.
     pub(super) fn build_command(&self, word: impl Fn(&Path) -> String) -> Option<String> {
         let project = Path::new(self.project.as_ref()?);
-        let source = if self.uses_package { format!(" --source {}", word(project)) } else { String::new() };
+        let source =
+            if self.plain_project.is_some() { format!(" --source {}", word(project)) } else { String::new() };
         Some(format!("dotnet build {} --output {}{source}", word(project), word(&project.join("bin"))))
     }
 
     /// What the user has to do before that command.
     pub(super) fn before_build(&self, word: impl Fn(&Path) -> String) -> Option<String> {
-        let project = self.project.as_ref().filter(|_| self.uses_package)?;
-        Some(job_receiver::package_step(&word(Path::new(project))))
+        let (project, plain) = self.project.as_ref().zip(self.plain_project.as_ref())?;
+        Some(job_receiver::package_step(&word(Path::new(project)), &word(Path::new(plain))))
     }
 
     /// The first message, unless the program takes any text.
     pub(super) fn first_message(&self) -> Option<&'static str> {
-        self.uses_package.then_some(job_receiver::FIRST_JOB)
+        self.plain_project.is_some().then_some(job_receiver::FIRST_JOB)
     }
 }

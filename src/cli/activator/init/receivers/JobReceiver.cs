@@ -1,7 +1,7 @@
 // An ASP.NET Core endpoint for the activator's jobs. "Jobs in .NET" in ssbroker's manual shows how to send jobs in
 // your own transaction, and how a handler's SQL takes effect exactly once.
 //
-// usage: dotnet Receiver.dll URL SECRET_FILE
+// usage: dotnet Jobs.dll URL SECRET_FILE
 using SsBroker;
 
 var url = new Uri(args[0]);
