@@ -260,8 +260,8 @@ BEGIN
     SET @is_busy = 1;
     IF EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK)
         WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0) RETURN;
-    DECLARE @target uniqueidentifier, @state char(2), @queue nvarchar(600), @has_unread bit = 0, @error nvarchar(max);
-    SELECT @target = conversation_handle, @state = state FROM sys.conversation_endpoints WITH (NOLOCK)
+    DECLARE @target uniqueidentifier, @group uniqueidentifier, @state char(2), @queue nvarchar(600), @has_unread bit = 0, @error nvarchar(max);
+    SELECT @target = conversation_handle, @group = conversation_group_id, @state = state FROM sys.conversation_endpoints WITH (NOLOCK)
     WHERE conversation_id = @conversation AND is_initiator = 0;
     IF @target IS NOT NULL
     BEGIN TRY
@@ -270,8 +270,10 @@ BEGIN
             SELECT @state = state FROM sys.conversation_endpoints WITH (READCOMMITTEDLOCK) WHERE conversation_handle = @target;
         IF @state NOT IN ('CD', 'DO') EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
         IF @has_unread = 1 RETURN;
+        -- FORCESEEK fails without a suitable index, and before version 3 this table has one only on the group.
         IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
-            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK) WHERE conversation_handle = @target) RETURN;
+            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK)
+                WHERE conversation_group_id = @group AND conversation_handle = @target) RETURN;
         IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
             IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK) WHERE conversation_handle = @target) RETURN;
     END TRY
