@@ -52,9 +52,11 @@ BEGIN CATCH
     THROW;
 END CATCH;
 GO
--- The changes of version 4. postponements counts how often the job's own handler has postponed it. NULL means 0.
+-- The changes of version 4. postponements counts how often the job's own handler has postponed it, and NULL means 0. started
+-- is when the job was leased. host and process_id are those of its last lease, and first_reason is its first error.
 IF COL_LENGTH(N'ssbroker.work_items', N'postponements') IS NULL
-    ALTER TABLE [ssbroker].[work_items] ADD postponements int NULL;
+    ALTER TABLE [ssbroker].[work_items] ADD postponements int NULL, started datetime2(3) NULL, host nvarchar(128) NULL,
+        process_id bigint NULL, first_reason nvarchar(2000) NULL;
 GO
 -- The index covers the search for free jobs. Before version 4 it had no included columns.
 IF NOT EXISTS (SELECT 1 FROM sys.indexes WHERE name = N'ix_work_items_due' AND object_id = OBJECT_ID(N'ssbroker.work_items'))

@@ -865,6 +865,24 @@ BEGIN
     IF @count > 0 EXEC [ssbroker_internal].[send_rows] @rows;
 END;
 GO
+-- Removes up to 1,000 expired rows from the history of each queue, in case its consumers have stopped. @has_more says that more
+-- may be left.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[remove_finished_jobs] @has_more bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @queue nvarchar(300) = N'', @expired datetime2(3);
+    SET @has_more = 0;
+    WHILE 1 = 1
+    BEGIN
+        SELECT TOP (1) @queue = queue_name, @expired = DATEADD(second, -ISNULL(keep_seconds, 0), SYSUTCDATETIME())
+        FROM [ssbroker].[job_queues] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE queue_name > @queue ORDER BY queue_name;
+        IF @@ROWCOUNT = 0 RETURN;
+        DELETE TOP (1000) f FROM [ssbroker].[finished_jobs] AS f WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
+        WHERE queue_name = @queue AND finished < @expired;
+        IF @@ROWCOUNT = 1000 SET @has_more = 1;
+    END;
+END;
+GO
 -- The activated procedure. Every message on its queue only wakes it. It keeps a timer running, as a safety net.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
@@ -878,7 +896,7 @@ BEGIN
     SET LOCK_TIMEOUT 250;
     DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
-        @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0;
+        @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1;
     DECLARE @next_sweep datetime2(3) = @started, @next_count datetime2(3) = @started, @stay_until datetime2(3) = @started;
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
     EXEC [ssbroker_internal].[set_timer] 5;
@@ -906,6 +924,9 @@ BEGIN
                 EXEC [ssbroker_internal].[check_row_counts];
                 SET @next_count = DATEADD(second, 5, @now);
             END;
+            -- Once in each run of this procedure, until nothing is left.
+            IF OBJECT_ID(N'ssbroker.finished_jobs', N'U') IS NULL SET @is_removing = 0;
+            IF @is_removing = 1 EXEC [ssbroker_internal].[remove_finished_jobs] @is_removing OUTPUT;
         END TRY
         BEGIN CATCH
             IF XACT_STATE() <> 0 ROLLBACK;
@@ -916,7 +937,7 @@ BEGIN
         SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
             SELECT ISNULL(@next_due, '99990101') UNION ALL
             SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
-            SELECT DATEADD(millisecond, CASE WHEN @is_busy = 1 OR @is_reading = 1 THEN 0 WHEN @is_polling = 1 THEN 250
+            SELECT DATEADD(millisecond, CASE WHEN @is_busy = 1 OR @is_reading = 1 THEN 0 WHEN @is_polling = 1 OR @is_removing = 1 THEN 250
                 ELSE 10000 END, @now)
         ) AS reasons (moment);
         IF @wait >= 1000 AND @is_woken = 0 AND @now >= @stay_until

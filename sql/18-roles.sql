@@ -22,7 +22,7 @@ DECLARE @sql nvarchar(max) = N'SET XACT_ABORT ON; SET LOCK_TIMEOUT 5000; BEGIN T
 SELECT @sql += CONCAT(N'EXEC (N''CREATE SECURITY POLICY [ssbroker].[', name, N'_by_queue]
     ADD FILTER PREDICATE [ssbroker].[is_own_queue](queue_name) ON [ssbroker].[', name, N'],
     ADD BLOCK PREDICATE [ssbroker].[is_own_queue](queue_name) ON [ssbroker].[', name, N'];'');')
-FROM (VALUES (N'dead_letters'), (N'retries'), (N'work_items'), (N'handled_messages')) AS shared (name)
+FROM (VALUES (N'dead_letters'), (N'retries'), (N'work_items'), (N'job_queues'), (N'finished_jobs'), (N'handled_messages')) AS shared (name)
 WHERE OBJECT_ID(N'ssbroker.' + name, N'U') IS NOT NULL
     AND NOT EXISTS (SELECT 1 FROM sys.security_predicates WHERE target_object_id = OBJECT_ID(N'ssbroker.' + name));
 
@@ -54,11 +54,18 @@ SELECT @sql += CONCAT(N'GRANT ', permission, N' ON ', object, N' TO [ssbroker_',
     (N'consumer', N'ssbroker.dead_letters', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'consumer', N'ssbroker.retries', N'SELECT, INSERT, UPDATE, DELETE'),
     (N'consumer', N'ssbroker.work_items', N'SELECT, INSERT, UPDATE, DELETE'),
+    (N'consumer', N'ssbroker.job_queues', N'SELECT, INSERT, UPDATE, DELETE'),
+    (N'consumer', N'ssbroker.finished_jobs', N'SELECT, INSERT, UPDATE, DELETE'),
+    (N'consumer', N'ssbroker.job_counts', N'SELECT'),
+    (N'consumer', N'ssbroker.set_jobs', N'EXECUTE'),
     (N'consumer', N'ssbroker.handled_messages', N'SELECT, INSERT, DELETE'),
     (N'monitor', N'ssbroker.pump_state', N'EXECUTE'),
     (N'monitor', N'ssbroker.watch_states', N'EXECUTE'),
     (N'monitor', N'ssbroker.next_run', N'EXECUTE'),
     (N'monitor', N'ssbroker.schedules', N'SELECT'),
+    (N'monitor', N'ssbroker.job_counts', N'SELECT'),
+    (N'monitor', N'ssbroker.work_items', N'VIEW DEFINITION'),
+    (N'monitor', N'ssbroker.job_queues', N'VIEW DEFINITION'),
     (N'monitor', N'ssbroker.dead_letters', N'VIEW DEFINITION'),
     (N'monitor', N'ssbroker.unsent', N'VIEW DEFINITION'),
     (N'monitor', N'ssbroker_internal.pump_queue', N'VIEW DEFINITION')

@@ -64,12 +64,15 @@ IF EXISTS (SELECT 1 FROM sys.service_message_types WHERE name = N'//ssbroker/End
 DROP TRIGGER IF EXISTS [ssbroker].[delayed_messages_wake_pump];
 DROP PROCEDURE IF EXISTS [ssbroker].[send], [ssbroker].[wake_pump], [ssbroker].[resume_watches], [ssbroker].[pump_state],
     [ssbroker].[watch_states], [ssbroker].[pending_messages], [ssbroker].[count_pending], [ssbroker].[is_shared_dialog],
-    [ssbroker].[schedule], [ssbroker].[unschedule];
+    [ssbroker].[schedule], [ssbroker].[unschedule], [ssbroker].[set_jobs];
 DROP VIEW IF EXISTS [ssbroker].[schedules];
+DROP VIEW IF EXISTS [ssbroker].[job_counts];
 DROP FUNCTION IF EXISTS [ssbroker].[next_run];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[dead_letters_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[retries_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[work_items_by_queue];
+DROP SECURITY POLICY IF EXISTS [ssbroker].[job_queues_by_queue];
+DROP SECURITY POLICY IF EXISTS [ssbroker].[finished_jobs_by_queue];
 DROP SECURITY POLICY IF EXISTS [ssbroker].[handled_messages_by_queue];
 DROP FUNCTION IF EXISTS [ssbroker].[is_own_queue];
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = N'//ssbroker/pump') DROP SERVICE [//ssbroker/pump];
@@ -107,6 +110,8 @@ IF OBJECT_ID(N'ssbroker.waiter_messages', N'U') IS NOT NULL DROP TABLE [ssbroker
 IF OBJECT_ID(N'ssbroker.waiters', N'U') IS NOT NULL DROP TABLE [ssbroker].[waiters];
 IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL DROP TABLE [ssbroker].[retries];
 IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL DROP TABLE [ssbroker].[work_items];
+IF OBJECT_ID(N'ssbroker.job_queues', N'U') IS NOT NULL DROP TABLE [ssbroker].[job_queues];
+IF OBJECT_ID(N'ssbroker.finished_jobs', N'U') IS NOT NULL DROP TABLE [ssbroker].[finished_jobs];
 IF OBJECT_ID(N'ssbroker.handled_messages', N'U') IS NOT NULL DROP TABLE [ssbroker].[handled_messages];
 IF OBJECT_ID(N'ssbroker.runs', N'U') IS NOT NULL DROP TABLE [ssbroker].[runs];
 IF OBJECT_ID(N'ssbroker.leases', N'U') IS NOT NULL DROP TABLE [ssbroker].[leases];

@@ -60,7 +60,9 @@ pub use send::outbox;
 #[cfg(feature = "cli")]
 pub(crate) use send::{procedure::ProcedureCall, schedule::explain_schedule_error};
 #[cfg(all(feature = "cli", feature = "emulator"))]
-pub(crate) use statements::setup_tables::{OUTDATED_WORK_ITEMS, ROLES_SCRIPT, WATCHES_SCRIPT};
+pub(crate) use statements::setup_tables::{
+    JOB_CONTROL_SCRIPT, MISSING_JOB_CONTROL, OUTDATED_WORK_ITEMS, ROLES_SCRIPT, WATCHES_SCRIPT,
+};
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use statements::watches::WATCH_SERVICES;
 #[cfg(feature = "json")]

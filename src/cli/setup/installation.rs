@@ -2,7 +2,10 @@
 
 use crate::cli::exit::CliError;
 use crate::client::inspect::snapshot::Installed;
-use crate::client::{Broker, OUTDATED_WORK_ITEMS, ROLES_SCRIPT, SCHEMA_VERSION, Table, WATCHES_SCRIPT};
+use crate::client::{
+    Broker, JOB_CONTROL_SCRIPT, MISSING_JOB_CONTROL, OUTDATED_WORK_ITEMS, ROLES_SCRIPT, SCHEMA_VERSION,
+    Table, WATCHES_SCRIPT,
+};
 
 /// The name prefix of a watch's reader procedure, which carries the watch's version. The watch's name follows it.
 const READER: &str = "ssbroker_internal.read:";
@@ -10,15 +13,21 @@ const SENDING: &str = "ssbroker.count_pending";
 const PUMP: &str = "ssbroker_internal.relay";
 const SCHEDULES: &str = "ssbroker.schedule";
 const WATCHES: &str = "ssbroker_internal.read_watches";
-/// The roles get their permissions in one transaction.
-const HAS_ROLES: &str = "SELECT 1 FROM sys.database_permissions
-    WHERE grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') AND major_id = OBJECT_ID(N'ssbroker.schedules');";
+const JOB_CONTROL: &str = "ssbroker.set_jobs";
+const HAS_ROLES: &str = "SELECT CAST(CASE WHEN DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') IS NULL THEN 0 ELSE 1 END AS bit) AS is_present;";
+/// The roles get their permissions in one transaction, so those on the newest objects stand for all.
+const LACKS_GRANTS: &str = "SELECT CAST(COUNT(*) AS bit) AS is_present
+    FROM (VALUES (OBJECT_ID(N'ssbroker.schedules')), (OBJECT_ID(N'ssbroker.job_counts'))) AS newest (id)
+    WHERE id IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.database_permissions
+        WHERE grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') AND major_id = newest.id);";
 
 pub(in crate::cli) struct Installation {
     installed: Vec<Installed>,
     has_roles: bool,
+    lacks_grants: bool,
     /// Whether the table of work items exists without a column or index of this version.
     has_old_work_items: bool,
+    lacks_job_control: bool,
 }
 
 impl Installation {
@@ -42,10 +51,13 @@ impl Installation {
                 newer.name, newer.version
             )));
         }
-        let has_roles = broker.execute(HAS_ROLES, &[]).await?.first_row().is_some();
-        let work_items = broker.execute(OUTDATED_WORK_ITEMS, &[]).await?;
-        let has_old_work_items = work_items.first_row().map_or(Ok(false), |row| row.get("is_present"))?;
-        Ok(Self { has_old_work_items, installed: seen.installed, has_roles })
+        Ok(Self {
+            installed: seen.installed,
+            has_roles: is_present(broker, HAS_ROLES).await?,
+            lacks_grants: is_present(broker, LACKS_GRANTS).await?,
+            has_old_work_items: is_present(broker, OUTDATED_WORK_ITEMS).await?,
+            lacks_job_control: is_present(broker, MISSING_JOB_CONTROL).await?,
+        })
     }
 
     /// Whether the objects that all watches share exist in the current version.
@@ -76,11 +88,14 @@ impl Installation {
         if is_outdated(&[WATCHES]) {
             parts.push(("the objects that all watches share", WATCHES_SCRIPT.to_owned()));
         }
-        if self.has(PUMP) && !(parts.is_empty() && self.has_roles) {
-            parts.push(("the roles", ROLES_SCRIPT.to_owned()));
-        }
         if self.has_old_work_items {
             parts.push(("the table of work items", Table::WorkItems.script()));
+        }
+        if self.lacks_job_control || is_outdated(&[JOB_CONTROL]) {
+            parts.push(("the settings and the history of jobs", JOB_CONTROL_SCRIPT.to_owned()));
+        }
+        if (self.has(PUMP) || self.has_roles) && (self.lacks_grants || !parts.is_empty()) {
+            parts.push(("the roles", ROLES_SCRIPT.to_owned()));
         }
         parts
     }
@@ -96,4 +111,8 @@ impl Installation {
     fn has(&self, name: &str) -> bool {
         self.installed.iter().any(|it| it.name == name)
     }
+}
+
+async fn is_present(broker: &Broker, query: &str) -> Result<bool, CliError> {
+    Ok(broker.execute(query, &[]).await?.first_row().map_or(Ok(false), |row| row.get("is_present"))?)
 }

@@ -159,7 +159,7 @@ impl Engine {
         tracing::warn!(
             queue = &*self.queue,
             item,
-            "the lease on a work item was lost; this worker abandons the item"
+            "the lease on a work item was lost, or an operator has cancelled it; this worker abandons the item"
         );
     }
 

@@ -31,7 +31,7 @@ impl JobsByQueue {
     fn add(&mut self, row: &Row) -> Result<()> {
         let by_queue = self.0.get_or_insert_default();
         if row.columns().len() > 1 {
-            let jobs = Jobs {
+            let mut jobs = Jobs {
                 queue: row.get("queue")?,
                 running: row.get("running")?,
                 waiting: row.get("waiting")?,
@@ -39,7 +39,16 @@ impl JobsByQueue {
                 due_seconds: row.get("due_seconds")?,
                 failing: row.get("failing")?,
                 postponed: row.get("postponed")?,
+                ..Jobs::default()
             };
+            if row.columns().iter().any(|column| column == "max_running") {
+                jobs.running_seconds = row.get::<Option<i64>>("running_seconds")?.unwrap_or_default();
+                (jobs.paused_seconds, jobs.pause_reason) =
+                    (row.get("paused_seconds")?, row.get("pause_reason")?);
+                (jobs.rate_count, jobs.rate_seconds) = (row.get("rate_count")?, row.get("rate_seconds")?);
+                (jobs.max_running, jobs.keep_seconds) = (row.get("max_running")?, row.get("keep_seconds")?);
+                jobs.consumer_seconds = row.get("consumer_seconds")?;
+            }
             by_queue.insert(jobs.queue.to_lowercase(), jobs);
         }
         Ok(())

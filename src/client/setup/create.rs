@@ -111,8 +111,16 @@ async fn create_tables(session: &mut Session, tables: &[Table]) -> Result<Verifi
         }
         run(session, definition).await?;
     }
+    // Jobs run without their settings and their history, so a verification does not miss those either.
+    let adds_job_control =
+        tables.contains(&Table::WorkItems) && is_present(session, texts::MISSING_JOB_CONTROL).await?;
+    if adds_job_control {
+        run(session, Definition::JOB_CONTROL).await?;
+    }
     // The roles have permissions on single objects, so they need them on the new ones.
-    if (adds_schedules || !before.missing().is_empty()) && is_present(session, texts::ROLES).await? {
+    if (adds_schedules || adds_job_control || !before.missing().is_empty())
+        && is_present(session, texts::ROLES).await?
+    {
         run(session, Definition::ROLES).await?;
     }
     let mut after = verify_tables(session, tables).await?;

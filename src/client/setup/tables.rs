@@ -29,7 +29,8 @@ pub enum Table {
     Waiters,
     /// `ssbroker.retries` (`sql/10-retries.sql`): for workers with a retry schedule.
     Retries,
-    /// `ssbroker.work_items` (`sql/11-work-items.sql`): for jobs and for the long worker.
+    /// `ssbroker.work_items` (`sql/11-work-items.sql`): for jobs and for the long worker. A member of `db_owner` also
+    /// gets the settings and the history of jobs (`sql/12-job-control.sql`).
     WorkItems,
     /// `ssbroker.handled_messages` (`sql/12-handled-messages.sql`): for workers that skip messages they have
     /// handled before.
@@ -80,7 +81,7 @@ impl Table {
         let tables = Table::ALL.into_iter().chain([Table::Leases, Table::SendProcedure]);
         tables
             .map(|table| table.definition().script)
-            .chain([texts::WATCHES_SCRIPT, texts::ROLES_SCRIPT])
+            .chain([texts::JOB_CONTROL_SCRIPT, texts::WATCHES_SCRIPT, texts::ROLES_SCRIPT])
             .collect()
     }
 
@@ -126,6 +127,8 @@ impl Table {
 }
 
 impl Definition {
+    pub(super) const JOB_CONTROL: Self =
+        Self { file: "12-job-control.sql", script: texts::JOB_CONTROL_SCRIPT };
     pub(super) const ROLES: Self = Self { file: "18-roles.sql", script: texts::ROLES_SCRIPT };
 
     /// The batches of the script.

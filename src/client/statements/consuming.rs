@@ -1,6 +1,6 @@
 //! The delivery engine's queries other than RECEIVE: which messages are waiting, and which conversations are finished.
 
-use super::jobs::HAS_JOB_COLUMNS;
+use super::jobs::{HAS_JOB_COLUMNS, clear_consumer};
 use super::receiving::{JOBS, REQUEUED, RETRIES};
 use super::unsent::insert_unsent;
 use super::{Argument, ReceiveSpec, Statement, quoted_text};
@@ -11,7 +11,16 @@ use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessa
 ///
 /// Dead letters are only marked as requeued while there is no retry table, and no index finds them. So they
 /// are searched only then, or if `searches_all`.
-pub(crate) fn next_due(spec: &ReceiveSpec, searches_all: bool, finds_jobs: bool) -> Statement<'static> {
+///
+/// With `is_ordered` it also records that the queue is no longer one of jobs. Doing so each time outlasts a consumer of
+/// jobs that stops later.
+pub(crate) fn next_due(
+    spec: &ReceiveSpec,
+    searches_all: bool,
+    finds_jobs: bool,
+    is_ordered: bool,
+) -> Statement<'static> {
+    let clear = if is_ordered && !spec.only_replies { clear_consumer(&spec.queue) } else { String::new() };
     let hints = "READPAST, READCOMMITTEDLOCK";
     // An older table lacks a column of this query, so it is compiled only if it runs.
     let next_job = quoted_text(&format!(
@@ -24,7 +33,7 @@ pub(crate) fn next_due(spec: &ReceiveSpec, searches_all: bool, finds_jobs: bool)
          @all = 1; IF @all = 1 AND HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'DELETE') = 1 SELECT \
          @requeued = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(parked)) FROM {}; IF @finds_jobs = 1 AND \
          {HAS_JOB_COLUMNS} AND HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'DELETE') = 1 EXEC sp_executesql \
-         {next_job}, N'@job bigint OUTPUT', @job OUTPUT; SELECT @retry AS retry, @requeued AS requeued, @job AS job;",
+         {next_job}, N'@job bigint OUTPUT', @job OUTPUT; {clear} SELECT @retry AS retry, @requeued AS requeued, @job AS job;",
         spec.waiting_rows(RETRIES, hints),
         spec.waiting_rows(REQUEUED, hints)
     ))

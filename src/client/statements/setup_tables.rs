@@ -10,6 +10,7 @@ pub(crate) const DELAYED_MESSAGES_SCRIPT: &str = include_str!("../../../sql/08-d
 pub(crate) const WAITERS_SCRIPT: &str = include_str!("../../../sql/09-waiters.sql");
 pub(crate) const RETRIES_SCRIPT: &str = include_str!("../../../sql/10-retries.sql");
 pub(crate) const WORK_ITEMS_SCRIPT: &str = include_str!("../../../sql/11-work-items.sql");
+pub(crate) const JOB_CONTROL_SCRIPT: &str = include_str!("../../../sql/12-job-control.sql");
 pub(crate) const HANDLED_MESSAGES_SCRIPT: &str = include_str!("../../../sql/12-handled-messages.sql");
 pub(crate) const RUNS_SCRIPT: &str = include_str!("../../../sql/13-runs.sql");
 pub(crate) const LEASES_SCRIPT: &str = include_str!("../../../sql/14-leases.sql");
@@ -38,8 +39,8 @@ pub(crate) fn installed_versions(database: &str) -> String {
          schema version ', m.definition), 0) + 27, 3) AS int), 1) AS version FROM {database}.sys.schemas AS s WITH \
          (NOLOCK) JOIN {database}.sys.procedures AS p WITH (NOLOCK) ON p.schema_id = s.schema_id JOIN \
          {database}.sys.sql_modules AS m WITH (NOLOCK) ON m.object_id = p.object_id WHERE m.definition IS NOT NULL AND \
-         (s.name = N'ssbroker' AND p.name IN (N'count_pending', N'send', N'schedule') OR s.name = N'ssbroker_internal' AND (p.name \
-         IN (N'relay', N'pump', N'read_watches') OR p.name LIKE N'read:%')) ORDER BY 1;"
+         (s.name = N'ssbroker' AND p.name IN (N'count_pending', N'send', N'schedule', N'set_jobs') OR s.name = \
+         N'ssbroker_internal' AND (p.name IN (N'relay', N'pump', N'read_watches') OR p.name LIKE N'read:%')) ORDER BY 1;"
     )
 }
 
@@ -50,6 +51,13 @@ pub(crate) const ROLES: &str = "SELECT CAST(CASE WHEN DATABASE_PRINCIPAL_ID(N'ss
 /// One row: `is_present` says whether `ssbroker.schedule` is missing, and this login may create it.
 pub(crate) const MISSING_SCHEDULES: &str = "SELECT CAST(CASE WHEN OBJECT_ID(N'ssbroker.schedule', N'P') IS NULL AND \
      IS_MEMBER(N'db_owner') = 1 THEN 1 ELSE 0 END AS bit) AS is_present;";
+
+/// One row: `is_present` says whether `ssbroker.work_items` exists, `sql/12-job-control.sql` has not run to its end, and
+/// this login may run it.
+pub(crate) const MISSING_JOB_CONTROL: &str = "SELECT CAST(CASE WHEN OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL AND \
+     IS_MEMBER(N'db_owner') = 1 AND NOT EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = \
+     OBJECT_ID(N'ssbroker.set_jobs') AND CHARINDEX(N'-- ssbroker schema version ', definition) > 0) THEN 1 ELSE 0 END AS bit) \
+     AS is_present;";
 
 /// One row: `is_present` says whether `ssbroker.send` exists and this login can see it.
 pub(crate) const SEND_PROCEDURE: &str = "SELECT CAST(CASE WHEN OBJECT_ID(N'ssbroker.send', N'P') IS NULL THEN 0 ELSE 1 END AS bit) AS is_present;";

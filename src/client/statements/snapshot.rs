@@ -79,7 +79,8 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
         "kept",
         "SELECT t.name AS name, SUM(p.rows) AS rows FROM sys.tables AS t WITH (NOLOCK) JOIN sys.partitions AS p \
          WITH (NOLOCK) ON p.object_id = t.object_id WHERE t.schema_id = SCHEMA_ID(N'ssbroker') AND t.name IN \
-         (N'dead_letters', N'unsent', N'retries', N'waiters', N'attempts', N'work_items') AND p.index_id IN (0, 1) GROUP BY t.name;",
+         (N'dead_letters', N'unsent', N'retries', N'waiters', N'attempts', N'work_items', N'job_queues') AND p.index_id IN (0, 1) \
+         GROUP BY t.name;",
     ),
     // The pump touches no queue through a trigger, so a permission on a queue does not count.
     (

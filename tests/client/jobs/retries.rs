@@ -73,7 +73,11 @@ async fn postponements_do_not_open_the_circuit_breaker() {
 #[tokio::test(start_paused = true)]
 async fn a_table_of_version_3_works_and_a_running_worker_notices_its_upgrade() {
     let (shop, calls) = (shop().await, Calls::default());
-    shop.run("ALTER TABLE ssbroker.work_items DROP COLUMN postponements").await;
+    shop.run(
+        "DROP PROCEDURE ssbroker.set_jobs; DROP VIEW ssbroker.job_counts; DROP TABLE ssbroker.job_queues, ssbroker.finished_jobs;
+        ALTER TABLE ssbroker.work_items DROP COLUMN postponements, started, host, process_id, first_reason;",
+    )
+    .await;
     shop.send_jobs("job", 1).await;
     let _worker = spawn(shop.replica().await.worker(QUEUE, with_state(calls.clone(), postpone)).jobs(2));
     calls.until(3).await;

@@ -6,7 +6,7 @@ use uuid::Uuid;
 
 use super::board::{Answer, LeasedRow};
 use crate::client::error::Result;
-use crate::client::statements::jobs::missed_changes;
+use crate::client::statements::jobs::{JobSchema, missed_changes};
 use crate::client::values::{Message, Results, Row};
 
 /// `lease` is the one under which the request has taken rows.
@@ -31,14 +31,20 @@ pub(super) fn read_answer(results: Results, lease: Uuid) -> Result<Answer> {
                 (answer.has_rows, answer.wait) = (flag(&row, "has_rows")?, span(&row, "wait")?);
                 answer.has_messages = flag(&row, "has_messages")?;
                 answer.meets_requester = flag(&row, "meets_requester")?;
-                answer.has_postponements = flag(&row, "has_postponements")?;
+                answer.limit_wait =
+                    row.get::<Option<i32>>("limit_wait")?.map(|wait| milliseconds(wait.into()));
+                answer.schema = read_schema(&row)?;
             }
         }
     }
     Ok(answer)
 }
 
-pub(super) fn flag(row: &Row, column: &'static str) -> Result<bool> {
+pub(super) fn read_schema(row: &Row) -> Result<Option<JobSchema>> {
+    Ok(row.get::<Option<i32>>("job_schema")?.map(JobSchema::from_number))
+}
+
+fn flag(row: &Row, column: &'static str) -> Result<bool> {
     Ok(number(row, column)? > 0)
 }
 
@@ -47,5 +53,9 @@ fn number(row: &Row, column: &'static str) -> Result<u32> {
 }
 
 fn span(row: &Row, column: &'static str) -> Result<Option<Duration>> {
-    Ok(row.get::<Option<i64>>(column)?.map(|millis| Duration::from_millis(millis.max(0).unsigned_abs())))
+    Ok(row.get::<Option<i64>>(column)?.map(milliseconds))
+}
+
+fn milliseconds(number: i64) -> Duration {
+    Duration::from_millis(number.max(0).unsigned_abs())
 }

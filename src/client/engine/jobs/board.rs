@@ -8,7 +8,7 @@ use super::super::batch_size::MAX_BYTES;
 use super::held::{HeldLeases, WHILE_LOCKED};
 use crate::client::error::Error;
 use crate::client::runtime::Instant;
-use crate::client::statements::jobs::{Change, LeaseKey, MAX_TAKEN_BYTES, Release, SUSPECT_AFTER};
+use crate::client::statements::jobs::{Change, JobSchema, LeaseKey, MAX_TAKEN_BYTES, Release, SUSPECT_AFTER};
 use crate::client::values::{Backoff, Message};
 
 /// A job that has not started within this time is released for other replicas.
@@ -20,6 +20,8 @@ const MAX_PREFETCH: usize = 64;
 const MAX_TAKEN: usize = 1_000;
 /// How often the queue is polled while it holds replies to a requester, which make waiting for messages impossible.
 const QUEUE_POLL: Duration = Duration::from_millis(100);
+/// The shortest wait for the next start under a rate. A high rate then gives several jobs for each request.
+const SHORTEST_LIMIT_WAIT: Duration = Duration::from_millis(50);
 /// The limits of the pause before the last message of a conversation is checked again.
 const LAST_MESSAGE_PAUSES: (Duration, Duration) = (Duration::from_millis(100), Duration::from_secs(900));
 
@@ -75,7 +77,7 @@ pub(super) struct Request<N> {
 pub(super) struct Wanted {
     pub(super) count: u32,
     pub(super) has_rows: bool,
-    pub(super) rows_first: u32,
+    pub(super) is_turn_of_rows: bool,
     pub(super) takes_suspect: bool,
     pub(super) has_messages: bool,
 }
@@ -92,8 +94,10 @@ pub(super) struct Answer {
     pub(super) has_messages: bool,
     /// Whether the queue has replies to a requester.
     pub(super) meets_requester: bool,
-    /// Whether the table has the column `postponements`.
-    pub(super) has_postponements: bool,
+    /// The time until the queue's limits may allow another job. `None` if it has no limit and is not paused.
+    pub(super) limit_wait: Option<Duration>,
+    /// `None` if the request has not checked it.
+    pub(super) schema: Option<JobSchema>,
 }
 
 /// The request that the dispatcher is waiting for.
@@ -119,6 +123,7 @@ struct Errors {
 pub(super) struct Board<N> {
     pub(super) terms: Terms,
     pub(super) held: HeldLeases,
+    pub(super) schema: JobSchema,
     /// How many readers are open, how many of them wait for a job, and how many jobs wait for a connection.
     pub(super) readers: usize,
     pub(super) waiting: usize,
@@ -139,6 +144,8 @@ pub(super) struct Board<N> {
     failures: u32,
     paused_until: Instant,
     takes_from: Instant,
+    /// When the queue's limits may allow the next take. `None` if it has no limit and is not paused.
+    limited_until: Option<Instant>,
     /// Whether the last take has succeeded.
     is_readable: bool,
     errors: Errors,
@@ -149,6 +156,7 @@ impl<N> Board<N> {
         Self {
             terms,
             held: HeldLeases::new(terms.span),
+            schema: JobSchema::default(),
             readers: 0,
             waiting: 0,
             starved: 0,
@@ -158,11 +166,12 @@ impl<N> Board<N> {
             largest_body: 0,
             rows_due: Some(now),
             messages_due: None,
-            is_turn_of_rows: false,
+            is_turn_of_rows: true,
             phase: Phase::Idle,
             failures: 0,
             paused_until: now,
             takes_from: now,
+            limited_until: None,
             is_readable: false,
             errors: Errors::default(),
         }
@@ -188,6 +197,8 @@ impl<N> Board<N> {
         if self.held.remove(key) || !self.terms.are_jobs {
             self.expect_rows(now);
         }
+        // Another job may run in its place.
+        self.limited_until = self.limited_until.map(|until| until.min(now));
     }
 
     /// Records that the reader of a job was asked to stop. The process may be killed soon, so the jobs that have not
@@ -262,12 +273,15 @@ impl<N> Board<N> {
     pub(super) fn demand(&self, may_prefetch: bool, now: Instant) -> usize {
         let may_take =
             self.readers > 0 && self.starved == 0 && now >= self.takes_from && !self.errors.is_unseen;
-        if !may_take || !self.is_anything_due(now) {
+        // A request that ends leases may as well ask for their places.
+        let is_held_back = self.limited_until.is_some_and(|until| until > now) && self.endings.is_empty();
+        if !may_take || is_held_back || !self.is_anything_due(now) {
             return 0;
         }
         let bodies_in = |bytes: u32| bytes as usize / self.largest_body.max(1);
         let recent = self.finished.iter().filter(|at| now - **at < PREFETCH_WINDOW).count();
-        let prefetch = if may_prefetch && self.is_readable { recent.min(bodies_in(MAX_BYTES)) } else { 0 };
+        let may_prefetch = may_prefetch && self.is_readable && self.limited_until.is_none();
+        let prefetch = if may_prefetch { recent.min(bodies_in(MAX_BYTES)) } else { 0 };
         let is_worthwhile = self.ready.len() <= self.waiting + prefetch / 2 || !self.endings.is_empty();
         let wanted = (self.waiting + prefetch).saturating_sub(self.ready.len());
         // Rows beyond the bytes of one response would only be released again.
@@ -335,7 +349,7 @@ impl<N> Board<N> {
     /// When there may be something to do, unless a reader does something earlier.
     pub(super) fn next_check(&self, now: Instant) -> Option<Instant> {
         let unstarted = self.ready.iter().map(|(arrived, _)| *arrived + START_WITHIN).min();
-        let due = [self.rows_due, self.messages_due, Some(self.takes_from)]
+        let due = [self.rows_due, self.messages_due, Some(self.takes_from), self.limited_until]
             .map(|at| at.filter(|_| self.waiting > 0));
         due.into_iter().chain([unstarted, Some(self.paused_until)]).flatten().filter(|at| *at > now).min()
     }
@@ -348,12 +362,10 @@ impl<N> Board<N> {
         let has_rows = self.rows_due.take_if(|due| *due <= now).is_some();
         // Each poll of the table checks the queue too, in case the wait for it has missed something.
         let has_messages = self.messages_due.take_if(|due| has_rows || *due <= now).is_some() || has_rows;
-        self.is_turn_of_rows ^= has_rows;
-        let count = u32::try_from(count).unwrap_or(u32::MAX);
         Wanted {
-            count,
+            count: u32::try_from(count).unwrap_or(u32::MAX),
             has_rows,
-            rows_first: (count + u32::from(self.is_turn_of_rows)) / 2,
+            is_turn_of_rows: self.is_turn_of_rows,
             takes_suspect: !self.held.has_suspect(),
             has_messages,
         }
@@ -362,6 +374,10 @@ impl<N> Board<N> {
     fn note_take(&mut self, wanted: Wanted, mut answer: Answer, (begun, now): (Instant, Instant)) {
         (self.failures, self.is_readable) = (0, true);
         self.errors.latest.take_if(|_| !self.errors.is_unseen);
+        self.is_turn_of_rows ^= wanted.has_rows && !answer.rows.is_empty();
+        self.limited_until = answer
+            .limit_wait
+            .map(|wait| if wait.is_zero() { now } else { now + wait.max(SHORTEST_LIMIT_WAIT) });
         if answer.has_rows {
             self.expect_rows(now);
         } else if wanted.has_rows {

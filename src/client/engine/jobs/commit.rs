@@ -16,8 +16,8 @@ use crate::client::runtime::Instant;
 use crate::client::send::dialog_pool::{DialogHold, TransactionSession};
 use crate::client::send::staged::{Sent, Staged, send_staged};
 use crate::client::statements::consuming;
-use crate::client::statements::jobs::Completion;
-use crate::client::values::{Message, Row};
+use crate::client::statements::jobs::{Completion, JobSchema};
+use crate::client::values::{END_OF_STREAM, Message, Row};
 
 /// The parts of a job that are committed in one request.
 pub(super) struct Commit<'a> {
@@ -27,6 +27,7 @@ pub(super) struct Commit<'a> {
     pub(super) effects: Option<&'a Effects>,
     /// The cause, the last failure and the number of attempts, if the job becomes a dead letter.
     pub(super) dead_letter: Option<(DeadLetterCause, &'a FailedAttempt, u32)>,
+    pub(super) schema: JobSchema,
 }
 
 /// The end of the conversation that the message requires or its handler has requested, if any.
@@ -44,12 +45,16 @@ impl Commit<'_> {
     /// # Errors
     /// `CommitUnknown` if the response was lost. After any other error nothing is committed.
     pub(super) async fn run(self, session: &mut Session) -> Result<()> {
-        let Self { engine, row, effects, dead_letter } = self;
+        let Self { engine, row, effects, dead_letter, schema } = self;
         let (message, mut completion) = (&row.message, Completion::new(row.key));
         let deferred = effects.map(Effects::deferred).unwrap_or_default();
         let sends: Vec<_> = deferred.iter().map(|reply| (reply.conversation, &reply.message)).collect();
         conversation::check_bodies(session, sends.iter().map(|(_, message)| *message))?;
         completion.send(message, &sends);
+        if schema == JobSchema::History && message.is_user_message() && message.message_type != END_OF_STREAM
+        {
+            completion.record(&engine.settings.queue);
+        }
         let mut wanted = wanted_end(message, effects);
         if let Some((cause, failure, attempts)) = dead_letter {
             completion.dead_letter(cause.as_str(), &failure.reason, attempts);

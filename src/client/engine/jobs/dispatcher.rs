@@ -95,6 +95,7 @@ impl Task {
                     biased;
                     self.watch_queue(),
                     maintenance::run(engine, leases, sessions),
+                    maintenance::report(engine, leases, sessions),
                     connections.end_idle_transactions()
                 );
             }

@@ -11,14 +11,14 @@ use uuid::Uuid;
 
 use super::super::shared::Engine;
 use super::super::stats::count;
-use super::answer::{flag, read_answer};
+use super::answer::{read_answer, read_schema};
 use super::board::{Answer, Request, Terms, Wanted};
 use super::lease::{Leases, Notice};
 use super::requesters;
 use crate::client::error::{Error, Result, server_codes};
 use crate::client::receive::ReceiverConnection;
 use crate::client::runtime::{Instant, random_fraction, random_uuid};
-use crate::client::statements::jobs::{self, Change, Claim, ItemOrder, Rows, Take};
+use crate::client::statements::jobs::{self, Change, Claim, ItemOrder, JobSchema, Rows, Take};
 use crate::client::telemetry;
 
 /// A connection is replaced if it is silent for a third of the lease, but at least this long, which exceeds the wait
@@ -104,9 +104,12 @@ impl Exchanges {
             Some(rows) => rows,
             None => {
                 let results = session.batch(&jobs::prepare_for_takes()).await?;
-                let has_postponements =
-                    results.first_row().map_or(Ok(false), |row| flag(row, "has_postponements"))?;
-                if self.terms.are_jobs { Rows::Jobs { has_postponements } } else { Rows::Items }
+                let schema = results.first_row().map_or(Ok(None), read_schema)?.unwrap_or_default();
+                if self.terms.are_jobs {
+                    note_schema(&self.engine, &self.leases, schema)
+                } else {
+                    Rows::Items
+                }
             }
         };
         if let Some(lease) = self.unanswered {
@@ -121,18 +124,18 @@ impl Exchanges {
         let (queue, terms) = (&self.engine.settings.queue, self.terms);
         let session = self.connection.connected().await?;
         let mut take = None;
-        if let Some(Wanted { count, has_rows, rows_first, takes_suspect, has_messages }) = request.take {
+        if let Some(Wanted { count, has_rows, is_turn_of_rows, takes_suspect, has_messages }) = request.take {
             let mut groups = None;
             if self.avoids_requesters && has_messages {
                 groups = requesters::other_groups(&self.engine, session, count).await?;
                 self.avoids_requesters = groups.is_some();
             }
             let claim = match terms.are_jobs {
-                true => Claim::Jobs { has_rows, rows_first, takes_suspect, has_messages, groups },
+                true => Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups },
                 false => Claim::InOrder(order),
             };
             let horizon = if has_rows { terms.poll } else { Duration::ZERO };
-            take = Some(Take { lease: random_uuid(), count, claim, horizon });
+            take = Some(Take { lease: random_uuid(), count, claim, horizon, process: std::process::id() });
         }
         let statement = jobs::exchange(queue, (terms.span, rows), &request.changes, take.as_ref());
         let lease = take.map(|take| take.lease);
@@ -157,8 +160,10 @@ impl Exchanges {
             count(&engine.counters.batches);
         }
         if request.take.is_some() && self.terms.are_jobs {
-            self.rows = Some(Rows::Jobs { has_postponements: answer.has_postponements });
             engine.note_readable();
+        }
+        if let Some(schema) = answer.schema {
+            self.rows = Some(note_schema(engine, &self.leases, schema));
         }
         let has_new_leases = !answer.rows.is_empty();
         let notices = self.leases.board().succeed(request, answer, Instant::now());
@@ -169,9 +174,10 @@ impl Exchanges {
     }
 
     /// Rolls back any open transaction, or closes the connection if that fails. Returns the error if the readers need to
-    /// see it. They do not for a lost connection, or when a long worker has waited for an item that is being completed.
+    /// see it. They do not for a lost connection, when a long worker has waited for an item that is being completed, or
+    /// when the settings or the history can no longer be used.
     async fn recover(&mut self, error: Error) -> Option<Error> {
-        self.rows = None;
+        let before = self.rows.take();
         let Some(session) = self.connection.session() else { return Some(error) };
         if !session.is_clean() || session.rollback_if_open().await.is_err() {
             self.connection.lose(&error);
@@ -180,7 +186,32 @@ impl Exchanges {
             count(&self.engine.counters.troubles);
             return None;
         }
-        let is_expected = !self.terms.are_jobs && error.server_number() == Some(server_codes::LOCK_TIMEOUT);
+        let is_expected = match before {
+            Some(Rows::Jobs(used)) if used >= JobSchema::Settings && !error.is_retryable() => {
+                matches!(self.prepare().await, Ok(Rows::Jobs(usable)) if usable < used)
+            }
+            _ => !self.terms.are_jobs && error.server_number() == Some(server_codes::LOCK_TIMEOUT),
+        };
         (!is_expected).then(|| error.during(format_args!("receiving from {}", self.engine.queue)))
     }
+}
+
+/// Records which objects the consumer can use, and warns once if a database of version 4 withholds some.
+fn note_schema(engine: &Engine, leases: &Leases, schema: JobSchema) -> Rows {
+    let is_new = std::mem::replace(&mut leases.board().schema, schema) != schema;
+    let lacking = match schema {
+        JobSchema::Columns => {
+            Some(("ssbroker.job_queues", "ignores pauses and limits, and keeps no history"))
+        }
+        JobSchema::Settings => Some(("ssbroker.finished_jobs", "keeps no history")),
+        JobSchema::Version3 | JobSchema::History => None,
+    };
+    if let Some((table, effect)) = lacking.filter(|_| is_new) {
+        tracing::warn!(
+            queue = &*engine.queue,
+            "this consumer of jobs {effect}, because it cannot use {table}; run `ssbroker setup upgrade --yes`, and grant \
+             its login SELECT, INSERT, UPDATE and DELETE on that table"
+        );
+    }
+    Rows::Jobs(schema)
 }

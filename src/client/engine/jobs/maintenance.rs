@@ -1,5 +1,5 @@
-//! The periodic work beside jobs: turning retries and requeued dead letters into jobs, and ending conversations that
-//! have nothing left. It uses pooled connections, so that no lease waits for it.
+//! The periodic work beside jobs: turning retries and requeued dead letters into jobs, ending conversations that
+//! have nothing left, recording that the consumer lives and removing expired history. It uses pooled connections, so that no lease waits for it.
 
 use std::time::Duration;
 
@@ -10,10 +10,14 @@ use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::runtime::Instant;
 use crate::client::statements::Selection;
-use crate::client::statements::jobs::{MAX_ADOPTED, adopt_waiting_rows};
+use crate::client::statements::jobs::{
+    JobSchema, MAX_ADOPTED, MAX_REMOVED, adopt_waiting_rows, note_consumer,
+};
 
 /// The shortest pause between two rounds.
 const SHORTEST_PAUSE: Duration = Duration::from_millis(10);
+/// How often a consumer reports that it lives. The server records that at most every ten seconds.
+const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 
 /// Does each task when it is due. This never returns.
 pub(super) async fn run(engine: &Engine, leases: &Leases, sessions: &SessionPool) {
@@ -47,4 +51,29 @@ pub(super) async fn adopt(engine: &Engine, leases: &Leases, sessions: &SessionPo
         }
     }
     Ok(is_waiting)
+}
+
+/// Keeps the queue's row of `ssbroker.job_queues` and its history up to date. This never returns.
+pub(super) async fn report(engine: &Engine, leases: &Leases, sessions: &SessionPool) {
+    loop {
+        let answered = leases.answered.notified();
+        let schema = leases.board().schema;
+        if schema < JobSchema::Settings {
+            answered.await;
+            continue;
+        }
+        let mut pause = REPORT_INTERVAL;
+        let reported = async {
+            let results = pooled_session(sessions)
+                .await?
+                .execute(&note_consumer(&engine.settings.queue, schema))
+                .await?;
+            if results.first_row().map_or(Ok(0), |row| row.get::<i32>("removed"))? == MAX_REMOVED {
+                pause = SHORTEST_PAUSE;
+            }
+            Ok(())
+        };
+        engine.log_failure(reported.await);
+        tokio::time::sleep(pause).await;
+    }
 }

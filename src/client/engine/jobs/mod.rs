@@ -9,7 +9,8 @@
 //!    that with everything that the handler has sent.
 //! 4. `retries.rs` gathers the facts about a failure, and `slowdown.rs` paces the handlers while everything fails.
 //!
-//! `maintenance.rs` turns retries and requeued dead letters into jobs, and ends finished conversations.
+//! `maintenance.rs` turns retries and requeued dead letters into jobs, ends finished conversations, and reports that the
+//! consumer lives. The server applies the pause and the limits of a queue in each take.
 //!
 //! A long worker uses the dispatcher and the readers too. It claims only the first row of each conversation group, and
 //! completes it in a batch.

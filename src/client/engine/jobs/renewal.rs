@@ -11,7 +11,7 @@ use super::lease::Leases;
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::Result;
 use crate::client::runtime::{Instant, random_fraction};
-use crate::client::statements::jobs::{self, Rows};
+use crate::client::statements::jobs::{self, JobSchema, Rows};
 use crate::client::values::Backoff;
 
 pub(super) struct Renewer<'a> {
@@ -70,7 +70,8 @@ impl Renewer<'_> {
             let board = self.leases.board();
             (board.terms, board.held.interval())
         };
-        let rows = if terms.are_jobs { Rows::Jobs { has_postponements: false } } else { Rows::Items };
+        // A renewal uses nothing that came after version 3.
+        let rows = if terms.are_jobs { Rows::Jobs(JobSchema::Version3) } else { Rows::Items };
         let statement =
             jobs::exchange(&self.engine.settings.queue, (terms.span, rows), &renewal.changes, None);
         let mut session = match self.session.take() {

@@ -185,7 +185,8 @@ impl<C: Consumer> Attempt<'_, C> {
         dead_letter: Option<(DeadLetterCause, &FailedAttempt, u32)>,
     ) -> Result<()> {
         let effects = Some(&*self.effects).filter(|_| keeps_effects);
-        let commit = Commit { engine: self.engine, row: self.row, effects, dead_letter };
+        let schema = self.reader.dispatcher.leases.board().schema;
+        let commit = Commit { engine: self.engine, row: self.row, effects, dead_letter, schema };
         let committed = Box::pin(commit.run(self.transaction.session().await?)).await;
         match &committed {
             Ok(()) => self.transaction.committed().await,

@@ -84,7 +84,12 @@ impl Engine {
         sessions: &SessionPool,
     ) -> Result<(Vec<Selection>, bool)> {
         let (settings, is_first) = (&self.settings, !self.state().schedule.has_checked_tables);
-        let statement = consuming::next_due(&settings.receive_spec(), is_first, settings.leasing.is_none());
+        let statement = consuming::next_due(
+            &settings.receive_spec(),
+            is_first,
+            settings.leasing.is_none(),
+            !settings.runs_jobs(),
+        );
         let results = pooled_session(sessions).await?.execute(&statement).await?;
         let (mut due, mut is_waiting) = (Vec::new(), false);
         let Some(row) = results.first_row() else { return Ok((due, is_waiting)) };

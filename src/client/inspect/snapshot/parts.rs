@@ -217,6 +217,8 @@ parts! {
         queue: String,
         /// Under a lease that has not run out.
         running: i64,
+        /// How long the oldest running job has run. 0 if its consumer does not record that.
+        running_seconds: i64,
         /// Waiting for the time of their next attempt.
         waiting: i64,
         /// The jobs that are waiting for a handler. `due_seconds` is how long the first of them has waited.
@@ -226,6 +228,19 @@ parts! {
         failing: i64,
         /// Those that their handler has postponed, and that have been tried 100 times.
         postponed: i64,
+        /// How long the queue has been paused.
+        paused_seconds: Option<i64>,
+        pause_reason: Option<String>,
+        max_running: Option<i32>,
+        /// At most `rate_count` jobs start in `rate_seconds`.
+        rate_count: Option<i32>,
+        rate_seconds: Option<i32>,
+        /// How long finished jobs are kept.
+        keep_seconds: Option<i32>,
+        /// How long ago a consumer of jobs was last seen. `None` if there was none, or an ordered consumer came later.
+        consumer_seconds: Option<i64>,
+        /// `None` without a minute of history.
+        finished_last_minute: Option<i64>,
     }
 
     /// A message that has failed and holds up its conversation.

@@ -154,10 +154,11 @@ impl<'a> Taking<'a> {
         self.united("blockers", selects.collect()).await
     }
 
-    /// Counts the jobs, if the part `kept` shows that their table has rows.
+    /// Counts the jobs, if the part `kept` shows that they or their settings have rows.
     async fn jobs(&mut self, seen: &Snapshot) -> Result<()> {
-        if seen.kept.iter().any(|it| it.name == "work_items" && it.rows > 0) {
-            self.several(&[("jobs", &jobs::overview::counts(None))]).await?;
+        if seen.kept.iter().any(|it| ["work_items", "job_queues"].contains(&it.name.as_str()) && it.rows > 0)
+        {
+            self.several(&[("jobs", &jobs::overview::counts())]).await?;
         }
         Ok(())
     }

@@ -7,6 +7,7 @@ use super::super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
 use super::super::template::template;
 use super::super::{Argument, Statement};
 use super::LeaseKey;
+use super::control::record_finished;
 use crate::client::error::server_codes;
 use crate::client::values::{ConversationHandle, Message, OutgoingMessage, QueueName, SqlValue};
 
@@ -16,23 +17,33 @@ pub(crate) const LEASE_IS_LOST: u32 = 50_901;
 /// error.
 pub(crate) const DIALOG_IS_SHARED: u32 = 50_902;
 
+const KEEPS_HISTORY: &str = "EXISTS (SELECT 1 FROM [ssbroker].[job_queues] WITH (NOLOCK, FORCESEEK) WHERE queue_name = \
+                             @job_queue AND keep_seconds IS NOT NULL)";
+
 /// The steps that complete one job. Each is a statement with its own variables.
 #[derive(Debug)]
 pub(crate) struct Completion {
     key: LeaseKey,
     /// The cause, the reason and the number of attempts, if the job becomes a dead letter.
     dead_letter: Option<(&'static str, String, u32)>,
+    /// The job's queue, if the job is copied to the history in case that queue keeps one.
+    history_of: Option<String>,
     sends: Option<Statement<'static>>,
     end: Option<Statement<'static>>,
 }
 
 impl Completion {
     pub(crate) fn new(key: LeaseKey) -> Self {
-        Self { key, dead_letter: None, sends: None, end: None }
+        Self { key, dead_letter: None, history_of: None, sends: None, end: None }
     }
 
     pub(crate) fn dead_letter(&mut self, cause: &'static str, reason: &str, attempts: u32) {
         self.dead_letter = Some((cause, reason.to_owned(), attempts));
+    }
+
+    /// Copies the job to the history if its queue keeps one, unless it becomes a dead letter.
+    pub(crate) fn record(&mut self, queue: &QueueName) {
+        self.history_of = Some(queue.quoted());
     }
 
     /// A reply whose conversation is over returns a row with `kept`. Any other message that is rejected fails the job.
@@ -78,13 +89,16 @@ impl Completion {
     /// After an error they return a row with `failure` and `error_message`, and end the request. They roll the
     /// transaction back first, so that none of its locks waits for the client, and begin an empty one.
     pub(in super::super) fn add_to(&self, statement: Statement<'static>) -> (Statement<'static>, String) {
-        let (mut statement, mut dead_letter) = (statement.bind_lease(self.key.0, self.key.1), "");
+        let (mut statement, mut copy) = (statement.bind_lease(self.key.0, self.key.1), String::new());
         if let Some((cause, reason, attempts)) = &self.dead_letter {
-            dead_letter = template!("sql/dead_letter_job.sql").text();
+            copy.push_str(template!("sql/dead_letter_job.sql").text());
             statement = statement
                 .bind_int("@attempts", i32::try_from(*attempts).unwrap_or(i32::MAX))
                 .bind("@cause", "nvarchar(32)", Argument::Text(cause))
                 .bind("@reason", "nvarchar(2000)", Argument::Value(reason.as_str().into()));
+        } else if let Some(queue) = &self.history_of {
+            copy = format!("IF {KEEPS_HISTORY} {}", record_finished("@lease", false));
+            statement = statement.bind("@job_queue", "nvarchar(300)", Argument::Value(queue.as_str().into()));
         }
         let sends = self.sends.as_ref().map(|sends| statement.call(sends, "sends"));
         let end = self.end.as_ref().map(|end| {
@@ -94,7 +108,7 @@ impl Completion {
             ])
         });
         let text = template!("sql/complete_job.sql").fill(&[
-            ("dead_letter", dead_letter),
+            ("copy", &copy),
             ("lease_is_lost", &LEASE_IS_LOST.to_string()),
             ("sends", &sends.unwrap_or_default()),
             ("end", &end.unwrap_or_default()),

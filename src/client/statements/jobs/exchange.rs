@@ -6,23 +6,32 @@ use uuid::Uuid;
 
 use super::super::receiving::{HEADER_COLUMNS, RECEIVED_TABLE};
 use super::super::template::template;
-use super::super::{Statement, packed};
-use super::{HAS_POSTPONEMENTS, LeaseKey, insert_leased, millis, waits_for_conversation};
-use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, QueueName};
+use super::super::{Argument, Statement, packed};
+use super::control::record_finished;
+use super::{HOLDER, JobSchema, LeaseKey, insert_leased, last_types, millis, waits_for_conversation};
+use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, QueueName, SqlValue};
 
 /// A job that has lost this many leases may be killing its process.
 pub(crate) const SUSPECT_AFTER: u32 = 2;
 /// The most bytes of bodies that one take returns, unless it returns a single body. They have to arrive well within a
 /// lease, also on a slow network.
 pub(crate) const MAX_TAKEN_BYTES: u32 = 1 << 20;
+/// While a pause or a limit holds jobs back, a consumer asks again after at most this many milliseconds.
+const LONGEST_LIMIT_WAIT: &str = "1000";
 
 /// The kind of rows that a consumer leases.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Rows {
     /// The items of a long worker.
     Items,
-    /// Jobs. A table of schema version 3 has no column for their postponements.
-    Jobs { has_postponements: bool },
+    Jobs(JobSchema),
+}
+
+impl Rows {
+    /// Whether these are jobs, and the database has these objects for them.
+    fn has(self, objects: JobSchema) -> bool {
+        matches!(self, Self::Jobs(schema) if schema >= objects)
+    }
 }
 
 /// What happens to a row that this process has leased.
@@ -67,9 +76,9 @@ pub(crate) enum Claim {
     InOrder(ItemOrder),
     /// Due rows and new messages.
     Jobs {
-        /// Whether rows may be due, and how many of them go before new messages.
+        /// Whether rows may be due, and whether they rather than new messages get the last lease of an odd number.
         has_rows: bool,
-        rows_first: u32,
+        is_turn_of_rows: bool,
         /// Whether one row that has lost [`SUSPECT_AFTER`] leases may be taken.
         takes_suspect: bool,
         /// Whether the queue may have messages.
@@ -87,6 +96,8 @@ pub(crate) struct Take {
     pub(crate) claim: Claim,
     /// How far ahead the request looks for the next row that is due.
     pub(crate) horizon: Duration,
+    /// The id of this process.
+    pub(crate) process: u32,
 }
 
 /// Applies the changes, and then takes new leases. `span` is the length of a lease. The name of a row's first column
@@ -96,8 +107,9 @@ pub(crate) struct Take {
 /// - `id`: a leased row with its message, its counts and its `last_reason`. `stored_for` and `failing_for` are in
 ///   milliseconds, and `waits` is 1 for a row that ends a conversation which has other rows. `bytes` is the length of
 ///   the body, which is NULL if it did not fit into the response.
-/// - `has_rows`, `has_messages`, `meets_requester` and `has_postponements`, each 0 or 1, and `wait`, the milliseconds
-///   until the next row is due. This row is there only after a take.
+/// - `has_rows`, `has_messages` and `meets_requester`, each 0 or 1, and `wait`, the milliseconds until the next row is
+///   due. `limit_wait` is the milliseconds until the queue's limits may allow another job, or NULL if it has none.
+///   `job_schema` is NULL if it was not checked. This row is there only after a take.
 pub(crate) fn exchange(
     queue: &QueueName,
     (span, rows): (Duration, Rows),
@@ -107,14 +119,17 @@ pub(crate) fn exchange(
     let (claim, report) = match take.map(|take| &take.claim) {
         None => Default::default(),
         Some(Claim::InOrder(order)) => (take_items(*order), report_items()),
-        Some(Claim::Jobs { groups, .. }) => (take_jobs(queue, groups.is_some()), report_jobs(rows)),
+        Some(Claim::Jobs { groups, .. }) => (take_jobs(queue, rows, groups.is_some()), report_jobs(rows)),
     };
-    let parts = [("changes", &*change_leases(rows)), ("take", &claim), ("report", &report)];
+    let settings = read_settings(rows, take.is_some());
+    let parts =
+        [("settings", &*settings), ("changes", &change_leases(rows)), ("take", &claim), ("report", &report)];
     let statement = Statement::new(template!("sql/exchange.sql").fill(&parts))
+        .bind_queue(queue)
         .bind_millis("@span", span)
         .bind_length(changes.len())
         .bind_binary("@data", pack(changes));
-    take.into_iter().fold(statement, |statement, take| bind_take(statement.bind_queue(queue), take))
+    take.into_iter().fold(statement, bind_take)
 }
 
 /// Reads the column `missed`: the index of each change that was not made, and whether its row was only locked.
@@ -132,13 +147,14 @@ fn bind_take(statement: Statement<'static>, take: &Take) -> Statement<'static> {
         .bind_uuid("@lease", take.lease)
         .bind_int("@wanted", int(take.count))
         .bind_int("@max_bytes", int(MAX_TAKEN_BYTES));
-    let Claim::Jobs { has_rows, rows_first, takes_suspect, has_messages, groups } = &take.claim else {
+    let Claim::Jobs { has_rows, is_turn_of_rows, takes_suspect, has_messages, groups } = &take.claim else {
         return statement;
     };
     let groups = groups.as_deref().unwrap_or_default();
     statement
         .bind_int("@has_rows", i32::from(*has_rows))
-        .bind_int("@rows_first", int(*rows_first))
+        .bind_int("@is_turn_of_rows", i32::from(*is_turn_of_rows))
+        .bind("@process", "bigint", Argument::Value(SqlValue::I64(take.process.into())))
         .bind_int("@takes_suspect", i32::from(*takes_suspect))
         .bind_int("@has_messages", i32::from(*has_messages))
         .bind_millis("@horizon", take.horizon)
@@ -169,23 +185,38 @@ fn pack(changes: &[(LeaseKey, Change)]) -> Vec<u8> {
     data
 }
 
+/// A take needs the limits, and any other request only needs to know whether the queue keeps a history.
+fn read_settings(rows: Rows, is_take: bool) -> String {
+    let read = template!("sql/read_settings.sql").text();
+    match is_take {
+        true if rows.has(JobSchema::Settings) => {
+            format!("{read} {}", template!("sql/lock_limits.sql").text())
+        }
+        false if rows.has(JobSchema::History) => read.to_owned(),
+        _ => String::new(),
+    }
+}
+
 fn change_leases(rows: Rows) -> String {
+    const OF_JOBS: &str = ", lost_leases = @lost_leases, first_failed = CASE WHEN @attempts > attempts THEN \
+                           ISNULL(first_failed, @now) ELSE first_failed END";
+    const SINCE_VERSION_4: &str = ", postponements = ISNULL(postponements, 0) + @postponed, started = NULL, first_reason = \
+                                   CASE WHEN attempts = 0 AND @attempts > 0 THEN @reason ELSE first_reason END";
     let (renewed, released) = match rows {
         Rows::Items => ("attempts = @interrupted", String::new()),
-        Rows::Jobs { has_postponements } => (
+        Rows::Jobs(schema) => (
             "due = @until, lost_leases = @interrupted",
-            format!(
-                ", lost_leases = @lost_leases, first_failed = CASE WHEN @attempts > attempts THEN ISNULL(first_failed, \
-                 @now) ELSE first_failed END{}",
-                if has_postponements {
-                    ", postponements = ISNULL(postponements, 0) + @postponed"
-                } else {
-                    ""
-                }
-            ),
+            format!("{OF_JOBS}{}", if schema >= JobSchema::Columns { SINCE_VERSION_4 } else { "" }),
         ),
     };
-    template!("sql/change_leases.sql").fill(&[("when_renewed", renewed), ("when_released", &released)])
+    let with_history = rows.has(JobSchema::History).then(|| {
+        template!("sql/delete_with_history.sql").fill(&[("record_finished", &record_finished("@held", true))])
+    });
+    template!("sql/change_leases.sql").fill(&[
+        ("delete_with_history", &with_history.unwrap_or_default()),
+        ("when_renewed", renewed),
+        ("when_released", &released),
+    ])
 }
 
 fn take_items(order: ItemOrder) -> String {
@@ -199,7 +230,7 @@ fn take_items(order: ItemOrder) -> String {
     template!("sql/take_items.sql").fill(&[("filter", filter), ("order", order)])
 }
 
-fn take_jobs(queue: &QueueName, is_by_name: bool) -> String {
+fn take_jobs(queue: &QueueName, rows: Rows, is_by_name: bool) -> String {
     let receive =
         if is_by_name { template!("sql/receive_groups.sql") } else { template!("sql/receive_next.sql") };
     let receive = receive.fill(&[
@@ -207,16 +238,33 @@ fn take_jobs(queue: &QueueName, is_by_name: bool) -> String {
         ("header_columns", HEADER_COLUMNS),
         ("is_for_requester", &GroupMark::is_for_requests_in_sql("conversation_group_id")),
     ]);
+    let holder: &[_] = if rows.has(JobSchema::Columns) { &HOLDER } else { &[] };
+    let (columns, assignments): (String, String) =
+        holder.iter().map(|(column, value)| (format!(", {column}"), format!(", {column} = {value}"))).unzip();
+    let lease_job = template!("sql/lease_job.sql").fill(&[("set_holder", &assignments)]);
     let suspect_after = SUSPECT_AFTER.to_string();
-    let leasing = [("lease_job", template!("sql/lease_job.sql").text()), ("suspect_after", &suspect_after)];
-    template!("sql/take_jobs.sql").fill(&[
-        leasing[0],
-        leasing[1],
+    let leasing =
+        [("lease_job", &*lease_job), ("holder_columns", &columns), ("suspect_after", &suspect_after)];
+    let (apply_limits, spend_tokens) =
+        if rows.has(JobSchema::Settings) { limits(queue) } else { Default::default() };
+    let parts = [
         ("received_table", RECEIVED_TABLE),
+        ("apply_limits", &apply_limits),
         ("take_due_jobs", &template!("sql/take_due_jobs.sql").fill(&leasing)),
         ("receive", &receive),
-        ("insert_received", &insert_leased()),
-    ])
+        ("insert_received", &insert_leased(holder)),
+        ("spend_tokens", &spend_tokens),
+    ];
+    template!("sql/take_jobs.sql").fill(&[&leasing[..], &parts].concat())
+}
+
+/// The steps before and after a take that keep it within the limits of its queue.
+fn limits(queue: &QueueName) -> (String, String) {
+    (
+        template!("sql/apply_limits.sql")
+            .fill(&[("queue", &queue.quoted()), ("longest_wait", LONGEST_LIMIT_WAIT)]),
+        template!("sql/spend_tokens.sql").fill(&[("last_types", &last_types())]),
+    )
 }
 
 fn report_items() -> String {
@@ -226,16 +274,20 @@ fn report_items() -> String {
 }
 
 fn report_jobs(rows: Rows) -> String {
-    let has_postponements = rows == Rows::Jobs { has_postponements: true };
     let columns = format!(
         "w.lost_leases, {} AS postponements, DATEDIFF_BIG(millisecond, w.first_failed, @now) AS failing_for, {} AS waits",
-        if has_postponements { "ISNULL(w.postponements, 0)" } else { "CAST(NULL AS int)" },
+        if rows.has(JobSchema::Columns) { "ISNULL(w.postponements, 0)" } else { "CAST(NULL AS int)" },
         waits_for_conversation("w")
     );
     // The index on `due` finds the jobs of this take, so they need no table variable.
     let leased = "[ssbroker].[work_items] AS w WITH (NOLOCK, FORCESEEK) WHERE w.queue_name = @queue AND w.due = @until \
                   AND w.lease = @lease";
-    let next = template!("sql/next_job.sql").fill(&[("has_postponements", HAS_POSTPONEMENTS)]);
+    let schema = if rows.has(JobSchema::History) {
+        "CAST(NULL AS int)"
+    } else {
+        template!("sql/job_schema.sql").text()
+    };
+    let next = template!("sql/next_job.sql").fill(&[("job_schema", schema)]);
     format!("{} {next}", leased_rows(&columns, leased))
 }
 

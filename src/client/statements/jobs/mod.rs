@@ -7,6 +7,7 @@
 //! The statements are in the folder `sql`. The Rust files fill their placeholders and bind their parameters.
 
 mod completion;
+mod control;
 mod exchange;
 #[cfg(feature = "json")]
 pub(crate) mod overview;
@@ -21,6 +22,10 @@ use super::{Argument, ReceiveSpec, Statement};
 use crate::client::values::{MessageTypeName, QueueName, SqlValue};
 
 pub(crate) use completion::{Completion, DIALOG_IS_SHARED, LEASE_IS_LOST};
+pub(super) use control::clear_consumer;
+#[cfg(feature = "activator")]
+pub(crate) use control::note_idle_consumer;
+pub(crate) use control::{JobSchema, MAX_REMOVED, note_consumer};
 pub(crate) use exchange::{
     Change, Claim, ItemOrder, MAX_TAKEN_BYTES, Release, Rows, SUSPECT_AFTER, Take, exchange, missed_changes,
 };
@@ -31,9 +36,8 @@ pub(crate) type LeaseKey = (i64, Uuid);
 /// A condition that holds if the table has the columns for jobs, and this login can see it.
 pub(super) const HAS_JOB_COLUMNS: &str = "COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NOT NULL";
 
-/// An expression that is 1 if the table has the column of schema version 4, and otherwise 0.
-const HAS_POSTPONEMENTS: &str =
-    "CASE WHEN COL_LENGTH(N'ssbroker.work_items', N'postponements') IS NULL THEN 0 ELSE 1 END";
+/// The columns of schema version 4 that say who runs a job, with their values in a take.
+const HOLDER: [(&str, &str); 3] = [("started", "@now"), ("host", "HOST_NAME()"), ("process_id", "@process")];
 
 /// The most rows that one request moves from the retries or the dead letters.
 pub(crate) const MAX_ADOPTED: u32 = 200;
@@ -61,21 +65,25 @@ fn millis(span: Duration) -> i32 {
     i32::try_from(span.as_millis()).unwrap_or(i32::MAX)
 }
 
-/// An expression that is 1 if the row `row` ends a conversation whose other rows have to go first, and otherwise 0.
-pub(super) fn waits_for_conversation(row: &str) -> String {
-    let last_types = format!(
+/// The types of the messages that end a conversation, as a list for IN.
+fn last_types() -> String {
+    format!(
         "N'{}', N'{}', N'{}'",
         MessageTypeName::END_DIALOG,
         MessageTypeName::ERROR,
         crate::client::values::END_OF_STREAM
-    );
-    template!("sql/waits_for_conversation.sql").fill(&[("row", row), ("last_types", &last_types)])
+    )
+}
+
+/// An expression that is 1 if the row `row` ends a conversation whose other rows have to go first, and otherwise 0.
+pub(super) fn waits_for_conversation(row: &str) -> String {
+    template!("sql/waits_for_conversation.sql").fill(&[("row", row), ("last_types", &last_types())])
 }
 
 /// The batch that prepares the connection which takes leases. The lock timeout is set for the session, so that it also
-/// covers the compilation of a RECEIVE. Returns one row: `has_postponements`.
+/// covers the compilation of a RECEIVE. Returns one row: `job_schema`.
 pub(crate) fn prepare_for_takes() -> String {
-    format!("SET LOCK_TIMEOUT 2000; SELECT {HAS_POSTPONEMENTS} AS has_postponements;")
+    format!("SET LOCK_TIMEOUT 2000; SELECT {} AS job_schema;", template!("sql/job_schema.sql").text())
 }
 
 /// Waits until the queue has a message, without receiving it. Returns one row: `is_ready`.
@@ -142,7 +150,7 @@ pub(crate) fn lease_conversation(
         ("received_table", RECEIVED_TABLE),
         ("header_columns", HEADER_COLUMNS),
         ("queue", &queue.quoted()),
-        ("insert_received", &insert_leased()),
+        ("insert_received", &insert_leased(&[])),
     ]))
     .bind_queue(queue)
     .bind_handle("@handle", conversation)
@@ -150,11 +158,9 @@ pub(crate) fn lease_conversation(
     .bind_millis("@span", span)
 }
 
-/// Copies `@received` to the table as jobs of `@queue`, leased under `@lease` until `@until`.
-fn insert_leased() -> String {
-    insert_received(
-        "@queue",
-        "@until",
-        &[("lease", "@lease"), ("leased_until", "@until"), ("lost_leases", "0")],
-    )
+/// Copies `@received` to the table as jobs of `@queue`, leased under `@lease` until `@until`. `more` holds further
+/// columns with their values.
+fn insert_leased(more: &[(&str, &str)]) -> String {
+    let lease = [("lease", "@lease"), ("leased_until", "@until"), ("lost_leases", "0")];
+    insert_received("@queue", "@until", &[&lease, more].concat())
 }

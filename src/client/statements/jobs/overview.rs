@@ -6,7 +6,6 @@ use super::super::template::template;
 use super::super::{Argument, Statement};
 #[cfg(feature = "cli")]
 use crate::client::values::SqlValue;
-use crate::client::values::quote;
 
 /// Runs a query only if the table has the columns for jobs. It would not compile otherwise.
 fn if_jobs_exist(table: &str, query: &str, parameters: &str) -> String {
@@ -17,30 +16,49 @@ fn if_jobs_exist(table: &str, query: &str, parameters: &str) -> String {
     )
 }
 
-/// The jobs of each queue in a database, or in the current one. Rows: `queue`, `running`, `waiting`, `due`, `failing`,
-/// `postponed` and `due_seconds`.
-pub(crate) fn counts(database: Option<&str>) -> String {
-    let table =
-        format!("{}[ssbroker].[work_items]", database.map_or_else(String::new, |name| quote(name) + "."));
-    let query = |postponements| {
-        template!("sql/count_jobs.sql").fill(&[("table", &table), ("postponements", postponements)])
-    };
+/// The columns of the view `ssbroker.job_counts`, without `finished_last_minute`, which reads the history.
+const COUNTS: &str = "queue, running, running_seconds, waiting, due, due_seconds, failing, postponed, paused_seconds, \
+                      pause_reason, max_running, rate_count, rate_seconds, keep_seconds, consumer_seconds";
+
+fn may_read(object: &str) -> String {
+    format!("HAS_PERMS_BY_NAME({}, N'OBJECT', N'SELECT') = 1", quoted_text(object))
+}
+
+/// The jobs of each queue, with the columns of `ssbroker.job_counts`. Without that view, the rows have only `queue`,
+/// `running`, `waiting`, `due`, `failing`, `postponed` and `due_seconds`.
+pub(crate) fn counts() -> String {
+    const VIEW: &str = "[ssbroker].[job_counts]";
     format!(
-        "IF COL_LENGTH({}, N'postponements') IS NOT NULL EXEC sp_executesql {}; ELSE {}",
-        quoted_text(&table),
-        quoted_text(&query("postponements")),
-        if_jobs_exist(&table, &query("0"), "")
+        "IF {} SELECT {COUNTS}, finished_last_minute FROM {VIEW} WITH (NOLOCK); ELSE {}",
+        may_read(VIEW),
+        count_in_table("[ssbroker].[work_items]")
     )
 }
 
-/// Like `counts`, for a login that may lack SELECT permission. If it has the permission, a row with the single column
-/// `is_readable` follows.
+/// Like `counts` without `finished_last_minute`, for any database and a login that may lack SELECT permission. If it has
+/// the permission, a row with the single column `is_readable` follows.
 #[cfg(feature = "activator")]
 pub(crate) fn counts_if_permitted(database: &str) -> String {
-    let table = quoted_text(&format!("{}.[ssbroker].[work_items]", quote(database)));
+    let [view, table] = ["job_counts", "work_items"]
+        .map(|name| format!("{}.[ssbroker].[{name}]", crate::client::values::quote(database)));
     format!(
-        "IF HAS_PERMS_BY_NAME({table}, N'OBJECT', N'SELECT') = 1 BEGIN {} SELECT 1 AS is_readable; END;",
-        counts(Some(database))
+        "IF {} BEGIN SELECT {COUNTS} FROM {view} WITH (NOLOCK); SELECT 1 AS is_readable; END ELSE IF {} BEGIN {} SELECT 1 AS \
+         is_readable; END;",
+        may_read(&view),
+        may_read(&table),
+        count_in_table(&table)
+    )
+}
+
+fn count_in_table(table: &str) -> String {
+    let query = |postponements| {
+        template!("sql/count_jobs.sql").fill(&[("table", table), ("postponements", postponements)])
+    };
+    format!(
+        "IF COL_LENGTH({}, N'postponements') IS NOT NULL EXEC sp_executesql {}; ELSE {}",
+        quoted_text(table),
+        quoted_text(&query("postponements")),
+        if_jobs_exist(table, &query("0"), "")
     )
 }
 

@@ -429,7 +429,9 @@ fn consuming_texts() -> Vec<String> {
             &ReceiveSpec { only_replies: true, ..ReceiveSpec::new(queue.clone()) },
             true,
             true,
+            true,
         ),
+        consuming::next_due(&ReceiveSpec::new(queue.clone()), true, true, true),
         consuming::queue_facts(&queue),
         consuming::has_carried_one_request(message.conversation),
         consuming::waiting_units(&queue, None, (9, false)),
@@ -463,29 +465,35 @@ fn received() -> Message {
 
 /// The statements of jobs and of the long worker.
 fn job_statements(received: &Message) -> Vec<Statement<'static>> {
-    use jobs::{Change, Claim, Completion, Rows, Take};
+    use jobs::{Change, Claim, Completion, JobSchema, Rows, Take};
     let (queue, key, second) =
         (QueueName::new("it's] q").unwrap(), (1, uuid::Uuid::from_u128(4)), Duration::from_secs(1));
     let of_jobs = |groups| Claim::Jobs {
         has_rows: true,
-        rows_first: 1,
+        is_turn_of_rows: true,
         takes_suspect: true,
         has_messages: true,
         groups,
     };
     let claims =
         [of_jobs(None), of_jobs(Some(Vec::new())), Claim::InOrder(ItemOrder::Untried { is_newest: true })];
-    let takes = claims.map(|claim| Take { lease: key.1, count: 2, claim, horizon: second });
+    let takes = claims.map(|claim| Take { lease: key.1, count: 2, claim, horizon: second, process: 1 });
     let exchange = |rows, take| jobs::exchange(&queue, (second, rows), &[(key, Change::Delete)], take);
     let mut completion = Completion::new(key);
     completion.dead_letter("refused", "a reason", 1);
     completion.send(received, &[(received.conversation, &message(b"x"))]);
     let rule = guard::EndRule::WithError { code: 1, description: "text".to_owned() };
     completion.end((&queue, received.conversation), &rule, true);
+    let mut recorded = Completion::new(key);
+    recorded.record(&queue);
     vec![
-        exchange(Rows::Jobs { has_postponements: true }, None),
-        exchange(Rows::Jobs { has_postponements: true }, Some(&takes[0])),
-        exchange(Rows::Jobs { has_postponements: false }, Some(&takes[1])),
+        slots::committing::send_and_commit((&[], false), None, Some(&recorded)),
+        jobs::note_consumer(&queue, JobSchema::History),
+        jobs::note_idle_consumer("it's] db", &queue),
+        Statement::new(jobs::overview::counts()),
+        exchange(Rows::Jobs(JobSchema::History), None),
+        exchange(Rows::Jobs(JobSchema::History), Some(&takes[0])),
+        exchange(Rows::Jobs(JobSchema::Version3), Some(&takes[1])),
         exchange(Rows::Items, Some(&takes[2])),
         Statement::new(jobs::prepare_for_takes()),
         Statement::new(SETTINGS_AFTER_RESET),

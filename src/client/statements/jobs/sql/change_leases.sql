@@ -7,12 +7,14 @@
 --      length of the reason follow (4 bytes each), and then the reason in UTF-16.
 -- @missed gets five bytes for each change that was not made: its position, and 1 if the row still has the lease.
 DECLARE @at int = 1, @id bigint, @held uniqueidentifier, @kind tinyint, @interrupted int,
-    @delay int, @attempts int, @lost_leases int, @postponed int, @length int;
+    @delay int, @attempts int, @lost_leases int, @postponed int, @length int, @reason nvarchar(2000);
 WHILE @position < @count
 BEGIN
     SELECT @id = CAST(SUBSTRING(@data, @at, 8) AS bigint),
         @held = CAST(SUBSTRING(@data, @at + 8, 16) AS uniqueidentifier),
         @kind = CAST(SUBSTRING(@data, @at + 24, 1) AS tinyint);
+    -- delete_with_history.sql or nothing
+    $(delete_with_history)
     IF @kind = 0
     BEGIN
         DELETE w
@@ -40,14 +42,14 @@ BEGIN
             @lost_leases = CAST(SUBSTRING(@data, @at + 33, 4) AS int),
             @postponed = CAST(SUBSTRING(@data, @at + 37, 4) AS int),
             @length = CAST(SUBSTRING(@data, @at + 41, 4) AS int);
+        SET @reason = CASE WHEN @length > 0 THEN CAST(SUBSTRING(@data, @at + 45, @length) AS nvarchar(2000)) END;
         UPDATE w
         SET lease = NULL,
             leased_until = NULL,
             due = DATEADD(millisecond, @delay, @now),
             attempts = @attempts,
-            last_reason = CASE WHEN @length = 0 THEN last_reason
-                ELSE CAST(SUBSTRING(@data, @at + 45, @length) AS nvarchar(2000)) END
-            -- A job also sets lost_leases, first_failed and postponements.
+            last_reason = ISNULL(@reason, last_reason)
+            -- A job also sets lost_leases, first_failed, and the columns of schema version 4.
             $(when_released)
         FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
         WHERE id = @id AND lease = @held;

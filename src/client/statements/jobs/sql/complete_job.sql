@@ -1,7 +1,7 @@
 -- The steps before the COMMIT of a job's transaction.
 BEGIN TRY
-    -- dead_letter_job.sql or nothing
-    $(dead_letter)
+    -- dead_letter_job.sql, or record_finished.sql if the queue keeps a history, or nothing
+    $(copy)
     -- If another process has taken the job over, nothing of this attempt may be committed.
     DELETE w
     FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK)

@@ -1,4 +1,4 @@
--- Counts the jobs of each queue, for status displays and warnings.
+-- Counts the jobs of each queue, for a login that cannot read the view ssbroker.job_counts.
 DECLARE @now datetime2(3) = SYSUTCDATETIME();
 SELECT queue_name AS queue,
     SUM(CAST(CASE WHEN leased_until > @now THEN 1 ELSE 0 END AS bigint)) AS running,

@@ -11,6 +11,8 @@ DECLARE @until datetime2(3) = DATEADD(millisecond, @span, @now);
 BEGIN TRANSACTION;
 SAVE TRANSACTION ssb_before_changes;
 BEGIN TRY
+    -- read_settings.sql, and before a take lock_limits.sql; nothing if the database has no settings
+    $(settings)
     -- change_leases.sql
     $(changes)
     -- take_jobs.sql, take_items.sql or nothing

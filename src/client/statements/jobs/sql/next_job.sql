@@ -6,5 +6,5 @@ IF @horizon > 0 AND @has_rows = 0
     WHERE queue_name = @queue AND due <= @latest AND due > @now
     ORDER BY due;
 SELECT @has_rows AS has_rows, @has_messages AS has_messages, @meets_requester AS meets_requester, @wait AS wait,
-    -- This lets a running consumer notice an upgrade.
-    $(has_postponements) AS has_postponements;
+    -- job_schema.sql lets a running consumer notice an upgrade. It is left out once the consumer uses all objects.
+    @limit_wait AS limit_wait, $(job_schema) AS job_schema;

@@ -2,7 +2,7 @@
 IF @has_rows = 1 AND @take > 0
 BEGIN
     WITH next AS (
-        SELECT TOP (@take) due, lease, leased_until, lost_leases, last_reason
+        SELECT TOP (@take) due, lease, leased_until, lost_leases, last_reason$(holder_columns)
         FROM [ssbroker].[work_items] WITH (UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK, FORCESEEK)
         WHERE queue_name = @queue AND due <= @now AND (lease IS NULL OR leased_until <= @now)
             AND ISNULL(lost_leases, 0) + CASE WHEN lease IS NULL THEN 0 ELSE 1 END < $(suspect_after)

@@ -1,16 +1,20 @@
--- Leases up to @wanted jobs of @queue under @lease. Due rows get the first @rows_first leases, new messages come next,
--- and due rows get any leases that remain. A leased job is due when its lease ends.
+-- Leases up to @wanted jobs of @queue under @lease. Due rows get the first half of the leases, new messages come next,
+-- and due rows get any leases that remain. @is_turn_of_rows says who gets the odd one. A leased job is due when its
+-- lease ends.
 --
 -- @has_rows and @has_messages say where jobs may be, and become 0 when that place has no more.
 $(received_table)
-DECLARE @left int = @wanted, @take int, @meets_requester int = 0, @handle uniqueidentifier;
+DECLARE @left int, @take int, @meets_requester int = 0, @handle uniqueidentifier, @limit_wait int;
+-- apply_limits.sql or nothing
+$(apply_limits)
+SET @left = @wanted;
 
 -- A job that has lost several leases may be killing its process, which therefore runs one at a time. It is taken only
 -- once it is among the first due rows. Searching further would read every due row in every request.
-IF @has_rows = 1 AND @takes_suspect = 1
+IF @has_rows = 1 AND @takes_suspect = 1 AND @left > 0
 BEGIN
     WITH next AS (
-        SELECT TOP (@left) due, lease, leased_until, lost_leases, last_reason
+        SELECT TOP (@left) due, lease, leased_until, lost_leases, last_reason$(holder_columns)
         FROM [ssbroker].[work_items] WITH (UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK, FORCESEEK)
         WHERE queue_name = @queue AND due <= @now AND (lease IS NULL OR leased_until <= @now)
         ORDER BY due, id
@@ -21,7 +25,7 @@ BEGIN
     SET @left -= @@ROWCOUNT;
 END;
 
-SET @take = CASE WHEN @rows_first < @left THEN @rows_first ELSE @left END;
+SET @take = (@left + @is_turn_of_rows) / 2;
 -- take_due_jobs.sql
 $(take_due_jobs)
 
@@ -37,3 +41,5 @@ END;
 
 SET @take = @left;
 $(take_due_jobs)
+-- spend_tokens.sql or nothing
+$(spend_tokens)
