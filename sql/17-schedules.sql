@@ -310,7 +310,10 @@ BEGIN
     IF @is_busy = 1 RETURN;
     SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
         WHERE route = @hash AND lane = @lane AND is_retired = 0 AND to_service_name = @to AND contract_name = @contract);
-    IF NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
+    IF @handle IS NOT NULL
+        SET @handle = (SELECT conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
+    IF @handle IS NULL
     BEGIN
         UPDATE d SET is_retired = 1 FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE route = @hash AND is_retired = 0;
         EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, NULL, @lane, @handle OUTPUT, @hash;
