@@ -6,7 +6,7 @@ use super::fix;
 use super::outbox::{Undelivered, explain};
 use crate::client::counted;
 use crate::client::inspect::snapshot::{Backlog, CONVERSATIONS, Conversations, QUEUED_MESSAGES, Queue};
-use crate::printable::shell_word;
+use crate::printable::{shell_option, shell_word};
 
 /// This many conversations show a pattern.
 const MANY: i64 = 100;
@@ -63,11 +63,11 @@ fn unread_on(facts: &Facts<'_>, conversations: &Conversations) -> Unread {
 
 /// The command that lists these conversations, and ends them with `--yes`.
 fn end_command(facts: &Facts<'_>, it: &Conversations, state: &str) -> String {
-    let service = facts.service_name(it.service).map(|name| format!(" --service {}", shell_word(name)));
+    let service = facts.service_name(it.service).map(|name| format!(" {}", shell_option("service", name)));
     format!(
-        "ssbroker end{} --to {} --state {state}",
+        "ssbroker end{} {} --state {state}",
         service.unwrap_or_default(),
-        shell_word(&it.far_service)
+        shell_option("to", &it.far_service)
     )
 }
 

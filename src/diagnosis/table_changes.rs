@@ -5,7 +5,7 @@ use super::finding::{Sightings, Subject};
 use super::fix;
 use crate::client::inspect::snapshot::WatchState;
 use crate::client::quote;
-use crate::printable::shell_word;
+use crate::printable::shell_command;
 
 /// The checks that find a stale watch: a copy that is kept from its events may differ from the table.
 pub(crate) const STALE_WATCH: [&str; 6] = [
@@ -28,7 +28,7 @@ pub(super) fn subject(watch: &WatchState) -> Subject {
 }
 
 fn refresh(watch: &WatchState, note: &str) -> String {
-    fix::command(&format!("ssbroker watch refresh {} --yes", shell_word(&watch.name)), note)
+    fix::command(&shell_command("watch refresh", &[&watch.name], "--yes"), note)
 }
 
 /// The watches whose table exists.
@@ -47,8 +47,8 @@ pub(super) fn object_missing(facts: &Facts<'_>, found: &mut Sightings) {
             "ssbroker_internal.watches has no row for it",
             format!(
                 "Run its `ssbroker watch add` or `ssbroker watch subscribe` command again, which keeps the queue. \
-                 `ssbroker watch remove {}` removes it instead.",
-                shell_word(&queue.name)
+                 `{}` removes it instead.",
+                shell_command("watch remove", &[&queue.name], "")
             ),
         );
     }
@@ -59,7 +59,7 @@ pub(super) fn object_missing(facts: &Facts<'_>, found: &mut Sightings) {
                 format!("its table {}.{} was dropped or renamed", watch.schema, watch.table),
                 "OBJECT_ID of the table is NULL",
                 fix::command(
-                    &format!("ssbroker watch remove {}", shell_word(&watch.name)),
+                    &shell_command("watch remove", &[&watch.name], ""),
                     "This shows how many unread events --yes deletes. To keep them, add the new table with the same --as.",
                 ),
             );
@@ -105,7 +105,7 @@ pub(super) fn without_queue(facts: &Facts<'_>, found: &mut Sightings) {
             "it has neither a queue nor a subscriber, so its events are discarded",
             "ssbroker_internal.watch_queues has no row for it",
             fix::command(
-                &format!("ssbroker watch subscribe {} SUBSCRIBER --yes", shell_word(&watch.name)),
+                &shell_command("watch subscribe", &[&watch.name, "SUBSCRIBER"], "--yes"),
                 "Or run its `ssbroker watch add` command with --with-queue.",
             ),
         );

@@ -25,9 +25,37 @@ pub(crate) fn shell_word(text: impl Display) -> String {
     format!("$'{}'", text.chars().map(escaped).collect::<String>())
 }
 
+/// An option with its value. A value that starts with `-` is joined to it, or it would be read as another option.
+pub(crate) fn shell_option(name: &str, value: impl Display) -> String {
+    let value = value.to_string();
+    format!("--{name}{}{}", if value.starts_with('-') { '=' } else { ' ' }, shell_word(value))
+}
+
+/// `ssbroker` with a subcommand, its operands and its options, which are already quoted. If an operand starts with `-`,
+/// the options come first, and `--` ends them.
+pub(crate) fn shell_command(subcommand: &str, operands: &[&str], options: &str) -> String {
+    let words = operands.iter().map(shell_word).collect::<Vec<_>>().join(" ");
+    let parts = match operands.iter().any(|operand| operand.starts_with('-')) {
+        true => vec!["ssbroker", subcommand, options, "--", &words],
+        false => vec!["ssbroker", subcommand, &words, options],
+    };
+    parts.into_iter().filter(|part| !part.is_empty()).collect::<Vec<_>>().join(" ")
+}
+
 #[cfg(test)]
 mod tests {
-    use super::shell_word;
+    use super::{shell_command, shell_option, shell_word};
+
+    #[test]
+    fn a_name_that_starts_with_a_hyphen_is_not_read_as_an_option() {
+        assert_eq!(shell_command("watch reload", &["a b"], "--yes"), "ssbroker watch reload 'a b' --yes");
+        assert_eq!(
+            shell_command("watch reload", &["-a b"], "--yes"),
+            "ssbroker watch reload --yes -- '-a b'"
+        );
+        assert_eq!(shell_command("send", &["a", "-b"], ""), "ssbroker send -- a -b");
+        assert_eq!([shell_option("as", "a"), shell_option("as", "-a b")], ["--as a", "--as='-a b'"]);
+    }
 
     #[test]
     fn a_word_is_quoted_where_a_shell_would_change_it() {

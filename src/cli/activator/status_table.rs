@@ -4,7 +4,7 @@ use super::super::table::table;
 use crate::activator::Run;
 use crate::activator::status::{AppStatus, ListenerStatus, PairRole, PairStatus, Status, Warning};
 use crate::client::counted;
-use crate::printable::shell_word;
+use crate::printable::shell_command;
 use std::fmt::Write;
 
 /// The status: a table of applications, one of notification services, and every warning with its fix.
@@ -77,13 +77,14 @@ fn role(pair: &PairStatus) -> String {
 
 /// Names the messages that hold up their conversations, each with the command that removes it.
 fn blocking(text: &mut String, app: &AppStatus) {
-    let queue = shell_word(app.queue.split_once('.').map_or(&*app.queue, |(_database, queue)| queue));
+    let queue = app.queue.split_once('.').map_or(&*app.queue, |(_database, queue)| queue);
     for message in &app.blocking {
         let (conversation, sequence) = (&message.conversation, message.sequence);
+        let add = shell_command("dlq add", &[queue, &conversation.to_string(), &sequence.to_string()], "");
         write!(
             text,
             "\n{}: message {sequence} of conversation {conversation} has failed {} and holds up the later ones: {}\n  \
-             to move it to the dead letters: ssbroker dlq add {queue} {conversation} {sequence}\n",
+             to move it to the dead letters: {add}\n",
             app.name,
             counted(message.attempts, "time"),
             message.error

@@ -10,7 +10,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::server::ServerArguments;
 use crate::cli::{script, terminal, watch};
 use crate::client::{Broker, SCHEMA_VERSION};
-use crate::printable::shell_word;
+use crate::printable::shell_command;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
@@ -42,8 +42,8 @@ pub(in crate::cli) async fn run(
         let outcome = match watch::upgrade(&broker, name).await? {
             Ok(script) => apply(arguments, &broker, &part, &script).await,
             Err(reason) => Err(CliError::not_well(format!(
-                "{part} is not upgraded: {reason}; `ssbroker watch refresh {} --yes` repairs and upgrades it",
-                shell_word(name)
+                "{part} is not upgraded: {reason}; `{}` repairs and upgrades it",
+                shell_command("watch refresh", &[name], "--yes")
             ))),
         };
         match outcome {

@@ -7,6 +7,7 @@ use super::script::Plan;
 use crate::cli::exit::CliError;
 use crate::cli::{progress, terminal};
 use crate::client::{Broker, Row};
+use crate::printable::shell_command;
 
 /// The command stops waiting when no row has been read for this long.
 const STUCK_TIMEOUT: Duration = Duration::from_secs(60);
@@ -61,9 +62,8 @@ pub(super) async fn follow(
         }
         (0, Backfill::Never) => return Ok(()),
         (0, _) => {
-            terminal::remark(
-                "the watch has sent its rows before; `ssbroker watch refresh --backfill` sends them again",
-            );
+            let again = shell_command("watch refresh", &[name], "--backfill --yes");
+            terminal::remark(format_args!("the watch has sent its rows before; `{again}` sends them again"));
             return Ok(());
         }
         (1, Backfill::Never) => terminal::remark(format_args!(

@@ -12,7 +12,7 @@ use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
 use crate::client::Broker;
-use crate::printable::shell_word;
+use crate::printable::shell_option;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
@@ -125,7 +125,7 @@ pub(super) async fn continued(
     stored: &Stored,
 ) -> Result<(Watch, Shape, Vec<String>), CliError> {
     let Watch { name, schema, table, capture, .. } = &stored.watch;
-    let add = format!("ssbroker watch add TABLE --as {} --capture {}", shell_word(name), capture.word());
+    let add = format!("ssbroker watch add TABLE {} --capture {}", shell_option("as", name), capture.word());
     let shape = catalog::shape(broker, &stored.watch.quoted_table(), name).await?.ok_or_else(|| {
         let table = typed(schema, table);
         CliError::not_well(format!(

@@ -12,7 +12,7 @@ use crate::cli::server::ServerArguments;
 use crate::cli::table::table;
 use crate::cli::terminal;
 use crate::client::{Broker, WATCH_SCHEMA, WATCH_SERVICES};
-use crate::printable::shell_word;
+use crate::printable::{shell_option, shell_word};
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
@@ -88,9 +88,9 @@ pub(in crate::cli) async fn definition_lines(
 
 /// The command that would create the watch.
 fn command(watch: &Watch) -> String {
-    let (table, name) = (typed(&watch.schema, &watch.table), shell_word(&watch.name));
+    let (table, name) = (typed(&watch.schema, &watch.table), shell_option("as", &watch.name));
     let start =
-        format!("ssbroker watch add {} --as {name} --capture {}", shell_word(&table), watch.capture.word());
+        format!("ssbroker watch add {} {name} --capture {}", shell_word(&table), watch.capture.word());
     [vec![start], options(watch)].concat().join(" ")
 }
 
@@ -103,8 +103,7 @@ pub(super) fn options(watch: &Watch) -> Vec<String> {
         ("where", watch.filter.as_ref().map(ToString::to_string)),
         ("changed", (!watch.changed.is_empty()).then(|| watch.changed.join(","))),
     ];
-    let given =
-        values.into_iter().filter_map(|(name, value)| Some(format!("--{name} {}", shell_word(value?))));
+    let given = values.into_iter().filter_map(|(name, value)| Some(shell_option(name, value?)));
     given.chain((!watch.has_queue).then(|| "--no-queue".to_owned())).collect()
 }
 

@@ -13,7 +13,7 @@ use crate::activator::text::lines::readable;
 use crate::activator::text::moments::rfc3339;
 use crate::client::engine::{Blocker, Engine, describe_pause, ways_out};
 use crate::client::{CREATE_TABLES, MessageKey, QueueName, counted};
-use crate::printable::shell_word;
+use crate::printable::{shell_command, shell_word};
 use prometheus_client::metrics::histogram::Histogram;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -278,7 +278,7 @@ impl FeedTotals {
                 "the endpoint of {app} has asked with Retry-After for no requests until {end}, so its messages wait{}",
                 outage.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default()
             ),
-            cure: format!("wait, or end the wait with `ssbroker activator resume {}`", shell_word(app)),
+            cure: format!("wait, or end the wait with `{}`", shell_command("activator resume", &[app], "")),
         });
         let paused = outage.map(|reason| self.pause_warning(application, &reason));
         let gone = self.gone.as_ref().filter(|_| is_http).map(shown).map(|reason| Found {

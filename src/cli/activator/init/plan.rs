@@ -10,7 +10,7 @@ use crate::cli::exit::CliError;
 use crate::cli::server::CONNECTION;
 use crate::cli::setup::{check_name, render, with_lock};
 use crate::client::{Table, WATCH_SCHEMA, quote};
-use crate::printable::shell_word;
+use crate::printable::{shell_command, shell_word};
 
 pub(super) const CONFIGURATION: &str = "activator.toml";
 /// Marks where the script for ssbroker's tables is inserted in the template.
@@ -196,11 +196,11 @@ impl Plan<'_> {
         });
         lines.push(format!("  ssbroker activator run --config {}", file(CONFIGURATION)));
         if self.watches.is_empty() {
-            let services = [self.own_service("client"), self.service(None)].map(shell_word).join(" ");
-            let body = shell_word(self.starter.as_ref().and_then(Starter::first_message).unwrap_or("hello"));
+            let (from, to) = (self.own_service("client"), self.service(None));
+            let body = self.starter.as_ref().and_then(Starter::first_message).unwrap_or("hello");
             lines.extend([
                 "Send a message from another terminal:".to_owned(),
-                format!("  ssbroker send {services} {body}"),
+                format!("  {}", shell_command("send", &[&from, &to, body], "")),
             ]);
         } else {
             lines.push("Each change of a watched table is then delivered.".to_owned());

@@ -7,7 +7,7 @@ use crate::activator::status::{AppStatus, PairRole, Status, Warning};
 use crate::cli::console::observation::{Observation, QueueView};
 use crate::cli::console::visit::Loaded;
 use crate::client::counted;
-use crate::printable::shell_word;
+use crate::printable::shell_command;
 
 /// The warnings that describe the same outage, most informative first.
 const OUTAGE: [&str; 3] = ["endpoint-gone", "consumer-paused", "endpoint-unreachable"];
@@ -118,7 +118,7 @@ fn outage(app: &AppStatus, queue: Option<&QueueView>) -> Option<Problem> {
             health: health_of_application(app),
             id: "paused".to_owned(),
             seen: ["it is paused, so it handles no messages".to_owned()].into_iter().chain(waiting).collect(),
-            cure: format!("ssbroker activator resume {}", shell_word(&app.name)),
+            cure: shell_command("activator resume", &[&app.name], ""),
             remedy: resume,
             ..Problem::default()
         }),
