@@ -11,11 +11,16 @@ internal static class KeepCopy
         FROM ssbroker_watch.Orders), TIMEOUT 5000;";
 
     // OrdersVersions has the seq of each key's last event, also for deleted rows. Its row without an id stands for the last `t`.
+    // Its id gets the type and the collation of the copy's id, and NULLIF makes it nullable.
     // The lock keeps other processes from writing between a comparison and its change.
     private const string Prepare = @"DECLARE @outcome int;
         EXEC @outcome = sp_getapplock N'dbo.OrdersCopy', 'Exclusive';
         IF @outcome < 0 THROW 50000, N'The copy cannot be locked.', 1;
-        IF OBJECT_ID(N'dbo.OrdersVersions') IS NULL CREATE TABLE dbo.OrdersVersions (id int NULL UNIQUE, seq bigint NOT NULL);";
+        IF OBJECT_ID(N'dbo.OrdersVersions') IS NULL
+        BEGIN
+            SELECT TOP (0) NULLIF(id, id) AS id, CAST(0 AS bigint) AS seq INTO dbo.OrdersVersions FROM dbo.OrdersCopy;
+            CREATE UNIQUE CLUSTERED INDEX ix_OrdersVersions ON dbo.OrdersVersions (id);
+        END;";
 
     // A late event changes nothing, and a late `t` deletes only the older rows.
     private const string Reload = @"IF EXISTS (SELECT 1 FROM dbo.OrdersVersions WHERE id IS NULL AND seq >= @seq) RETURN;
@@ -73,7 +78,8 @@ internal static class KeepCopy
         {
             var row = change.GetProperty(op == "d" ? "before" : "after");
             command.Parameters.AddWithValue("@op", op);
-            command.Parameters.AddWithValue("@id", row.GetProperty("id").GetInt32());
+            // The server converts the text and compares the keys, so 'Ann' and 'ann ' are one row wherever they are in the table.
+            command.Parameters.AddWithValue("@id", row.GetProperty("id").ToString());
             command.Parameters.AddWithValue("@json", row.GetRawText());
         }
         command.ExecuteNonQuery();

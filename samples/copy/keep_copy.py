@@ -1,14 +1,21 @@
 #!/usr/bin/env python3
 """A feed-mode handler that keeps a copy of a watched table in SQLite.
 
-usage: keep_copy.py DATABASE_FILE KEY_COLUMN...
+usage: keep_copy.py DATABASE_FILE KEY_COLUMN[:COLLATION]...
+
+Give a text column its collation, such as email:Latin1_General_CI_AS, so that the copy compares keys as the table does.
+For a datetimeoffset or varbinary column, give that type instead.
 
 Each row is stored as JSON, so the copy needs no migration when the table gets one.
 """
 
+import base64
 import json
+import re
 import sqlite3
 import sys
+import unicodedata
+from datetime import datetime
 from pathlib import Path
 from typing import Any
 
@@ -18,6 +25,32 @@ TABLES = """
     CREATE TABLE IF NOT EXISTS versions (key TEXT PRIMARY KEY, seq INTEGER NOT NULL);
 """
 RELOAD = "t"
+COLLATION = re.compile(r"\w+_(c[is]_a[is]|bin2?)(_\w+)?")
+
+
+def comparable(value: str, comparison: str) -> str:
+    """One spelling for all values that SQL Server treats as equal. It ignores the rules of single languages."""
+    if comparison == "varbinary":
+        return base64.b64decode(value).rstrip(b"\0").hex()
+    if comparison == "datetimeoffset":
+        seconds, fraction, offset = re.split(r"(?<=:\d\d)(\.\d+|)(?=Z|[+-])", value)
+        moment = datetime.fromisoformat(seconds + offset.replace("Z", "+00:00"))
+        return f"{moment.timestamp():.0f}{fraction.rstrip('.0')}"
+    flags = comparison.split("_")
+    value = value.rstrip(" ")
+    if "ai" in flags:
+        value = "".join(part for part in unicodedata.normalize("NFD", value) if not unicodedata.combining(part))
+    return value.lower() if "ci" in flags else value
+
+
+def key_part(row: dict[str, Any], column: str) -> object:
+    if column in row or ":" not in column:
+        return row[column]
+    name, comparison = column.rsplit(":", 1)
+    comparison = comparison.lower()
+    if comparison not in ("varbinary", "datetimeoffset") and not COLLATION.fullmatch(comparison):
+        raise ValueError(f"{column} does not end with a collation, varbinary or datetimeoffset")
+    return comparable(row[name], comparison)
 
 
 def is_outdated(copy: sqlite3.Connection, key: str, seq: int) -> bool:
@@ -35,7 +68,7 @@ def apply(copy: sqlite3.Connection, event: dict[str, Any], key_columns: list[str
         copy.execute("DELETE FROM rows WHERE key NOT IN (SELECT key FROM versions)")
     else:
         row = event["after"] or event["before"]
-        key = json.dumps([row[name] for name in key_columns])
+        key = json.dumps([key_part(row, column) for column in key_columns])
         if is_outdated(copy, key, seq):
             return
         if event["op"] == "d":

@@ -243,3 +243,24 @@ async fn the_sample_keeps_a_copy_through_a_reload() {
     let rows = stage.sql("SELECT json FROM dbo.OrdersCopy;").await;
     assert_eq!(rows.iter().map(|row| row.get(0).unwrap()).collect::<Vec<String>>(), [r#"{"id":1,"n":5}"#]);
 }
+
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_sample_compares_keys_as_the_table_does() {
+    let Some(dotnet) = DotNet::installed() else { return };
+    let server = crate::support::InDatabase::create(Embedded::start().await, "Shop").await;
+    let stage = crate::pump::stage::Stage::empty(server.clone()).await;
+    let id = "id varchar(9) COLLATE Latin1_General_CI_AS PRIMARY KEY";
+    stage
+        .sql(&format!(
+            "CREATE TABLE dbo.Orders ({id}); CREATE TABLE dbo.OrdersCopy ({id}, json nvarchar(max));"
+        ))
+        .await;
+    stage.sql("INSERT INTO dbo.Orders VALUES ('Ann ');").await;
+    stage.succeed(&["watch", "add", "dbo.Orders", "--capture", "tracking", "--backfill", "--yes"]).await;
+    stage.sql("UPDATE dbo.Orders SET id = 'ann';").await;
+    stage.has(2, "ssbroker_watch.Orders").await;
+    dotnet.run(include_str!("../../samples/copy/KeepCopy.cs"), &server.embedded, "Shop").await;
+    let rows = stage.sql("SELECT json FROM dbo.OrdersCopy;").await;
+    assert_eq!(rows.iter().map(|row| row.get(0).unwrap()).collect::<Vec<String>>(), [r#"{"id":"ann"}"#]);
+}

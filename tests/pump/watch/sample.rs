@@ -120,6 +120,20 @@ for order in itertools.permutations(enumerate(history, 1)):
         event = {"op": op, "before": row, "after": None if op == "d" else row, "source": {"seq": seq}}
         keep_copy.apply(copy, event, ["id"])
     assert copy.execute("SELECT row FROM rows").fetchall() == [('{"id": 2, "n": 5}',)], order
+def kept(column, *keys):
+    copy = sqlite3.connect(":memory:")
+    copy.executescript(keep_copy.TABLES)
+    for seq, key in enumerate(keys, 1):
+        keep_copy.apply(copy, {"op": "u", "before": None, "after": {"id": key}, "source": {"seq": seq}}, [column])
+    return [json.loads(row)["id"] for row, in copy.execute("SELECT row FROM rows JOIN versions USING (key) ORDER BY seq")]
+names = ["Zoë", "zoë ", "zoe", "zoe "]
+assert kept("id", *names) == names
+assert kept("id:Latin1_General_BIN2", *names) == ["Zoë", "zoë ", "zoe "]
+assert kept("id:SQL_Latin1_General_CP1_CI_AS", *names) == ["zoë ", "zoe "]
+assert kept("id:Latin1_General_100_CI_AI_SC_UTF8", *names) == ["zoe "]
+assert kept("id:varbinary", "AQ==", "AQA=", "AAE=") == ["AQA=", "AAE="]
+times = ["2026-01-01T10:00:00.5000000+02:00", "2026-01-01T08:00:00.5Z", "2026-01-01T08:00:00+00:00"]
+assert kept("id:datetimeoffset", *times) == times[1:]
 with tempfile.NamedTemporaryFile() as large:
     pathlib.Path(large.name).write_bytes("größer".encode("utf-16-le"))
     assert keep_copy.text_of({"file": large.name}) == "größer"
