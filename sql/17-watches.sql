@@ -2,7 +2,7 @@
 -- that reads change tracking and backfills. `ssbroker watch add` creates the objects of each watch.
 --
 -- A watch is stale when a copy that is kept from its events may differ from the table. At level 1 the rows of the copy are
--- outdated, and a backfill repairs it. At level 2 changes were missed, and it takes a reload.
+-- outdated, and a backfill repairs it. At level 2 changes were missed, by the capture or by one queue, and it takes a reload.
 --
 -- Run it after 15-pump.sql, as a member of db_owner.
 --
@@ -71,9 +71,16 @@ GO
 -- The changes of version 3. A collation is recorded only where it decides about events: for the key and for --where.
 IF COL_LENGTH(N'ssbroker_internal.watched_columns', N'collation_name') IS NULL
     ALTER TABLE [ssbroker_internal].[watched_columns] ADD collation_name sysname NULL;
--- Removed watches that had sent their rows. A consumer may still have that copy, so the next backfill under the name is a reload.
+-- The names of the queues that have missed events since their last reload, whether they exist now or not. A consumer may still have
+-- its copy, so a watch that has such a queue is stale. Version 3 listed only removed watches that had sent their rows.
 IF OBJECT_ID(N'ssbroker_internal.removed_watches', N'U') IS NULL
     CREATE TABLE [ssbroker_internal].[removed_watches] (name nvarchar(100) NOT NULL CONSTRAINT [pk_removed_watches] PRIMARY KEY);
+GO
+-- The changes of version 4. has_lost_event says that a queue is listed because a dead letter was deleted, and not because the queue
+-- was dropped. reload_seq is the `seq` of the last event `t`.
+IF COL_LENGTH(N'ssbroker_internal.removed_watches', N'has_lost_event') IS NULL
+    ALTER TABLE [ssbroker_internal].[removed_watches] ADD has_lost_event bit NULL;
+IF COL_LENGTH(N'ssbroker_internal.watches', N'reload_seq') IS NULL ALTER TABLE [ssbroker_internal].[watches] ADD reload_seq bigint NULL;
 GO
 -- The queues that get the events of each watch, by their names in ssbroker_watch.
 CREATE OR ALTER VIEW [ssbroker_internal].[watch_queues] AS
@@ -130,7 +137,7 @@ OUTER APPLY (SELECT name FROM sys.columns WITH (NOLOCK) WHERE object_id = x.tabl
     AND (s.collation_name IS NULL OR s.collation_name = collation_name COLLATE DATABASE_DEFAULT)) AS c
 WHERE c.name IS NULL OR c.name COLLATE Latin1_General_BIN2 <> s.column_name;
 GO
--- Every reason why a watch is stale. `doctor` has a check of its own for each kind.
+-- Every reason why a watch is stale. `doctor` has a check of its own for each kind, but reports 'queue' like 'missed'.
 CREATE OR ALTER VIEW [ssbroker_internal].[watch_problems] AS
 SELECT w.name AS watch_name, p.kind, p.stale_level, p.reason
 FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK) JOIN [ssbroker_internal].[watched_tables] AS x ON x.name = w.name
@@ -153,6 +160,10 @@ CROSS APPLY (
     UNION ALL SELECT 'missed', w.stale_level, w.stale_reason WHERE w.stale_level > 0
     UNION ALL SELECT stale.* FROM (SELECT TOP (1) 'missed' AS kind, stale_level, stale_reason
         FROM [ssbroker_internal].[watch_notes] WITH (NOLOCK) WHERE watch_name = w.name AND stale_level > 0 ORDER BY stale_level DESC) AS stale
+    UNION ALL SELECT 'queue', 2, CAST(CONCAT(N'the queue ssbroker_watch.', q.name, CASE WHEN m.has_lost_event = 1
+        THEN N' has lost an event that was deleted from the dead letters' ELSE N' has missed events while it was dropped' END) AS nvarchar(2048))
+    FROM [ssbroker_internal].[watch_queues] AS q JOIN [ssbroker_internal].[removed_watches] AS m WITH (NOLOCK) ON m.name = q.name
+    WHERE q.watch_name = w.name
     UNION ALL SELECT 'trigger', 2, N'its trigger was disabled or missing'
     WHERE w.capture = N'trigger' AND ISNULL(x.is_trigger_disabled, 1) = 1
     UNION ALL SELECT 'tracking', 2, N'change tracking was disabled on its table'
@@ -282,6 +293,14 @@ BEGIN
     FROM [ssbroker_internal].[codes];
 END;
 GO
+-- Ends the staleness that the queues of a watch have caused.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[forget_missed_events] @name nvarchar(100) AS
+BEGIN
+    SET NOCOUNT ON;
+    DELETE FROM [ssbroker_internal].[removed_watches]
+    WHERE name = @name OR name IN (SELECT name FROM [ssbroker_internal].[watch_queues] WHERE watch_name = @name);
+END;
+GO
 -- Starts a backfill from the first row. With @is_reload, the event `t` first tells the consumers to empty their copies.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[start_backfill] @name nvarchar(100), @is_reload bit AS
 BEGIN
@@ -297,6 +316,8 @@ BEGIN
             N'","schema":"', STRING_ESCAPE(schema_name, 'json'), N'","table":"', STRING_ESCAPE(table_name, 'json'),
             N'","seq":', @number + 1, N'},"ts_ms":', DATEDIFF_BIG(millisecond, '19700101', SYSUTCDATETIME()), N'}') AS varbinary(max))
     FROM [ssbroker_internal].[watches] WHERE name = @name;
+    UPDATE [ssbroker_internal].[watches] SET reload_seq = @number + 1 WHERE name = @name;
+    EXEC [ssbroker_internal].[forget_missed_events] @name;
     -- Change tracking uses one conversation, which keeps the order by itself.
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WHERE name = @name AND capture = N'tracking') RETURN;
     EXEC [ssbroker_internal].[append_fence] @name, @number;
@@ -359,6 +380,7 @@ BEGIN
 END;
 GO
 -- How stale a watch would be with this table and these options, and why. It changes nothing and locks nothing.
+-- A queue that has missed events does not count here, because the capture can continue where it is.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[assess_change]
     @name nvarchar(100), @table int, @operations nvarchar(3), @has_all_columns bit, @filter nvarchar(max),
     @level tinyint OUTPUT, @reason nvarchar(2048) OUTPUT
@@ -372,7 +394,7 @@ BEGIN
     WHERE w.name = @name;
     SELECT @level = 0, @reason = NULL;
     SELECT TOP (1) @level = stale_level, @reason = CASE WHEN kind LIKE '%column' THEN N'its columns have changed' ELSE reason END
-    FROM [ssbroker_internal].[watch_problems] WHERE watch_name = @name AND (kind <> 'new column' OR @has_all_columns = 1)
+    FROM [ssbroker_internal].[watch_problems] WHERE watch_name = @name AND kind <> 'queue' AND (kind <> 'new column' OR @has_all_columns = 1)
     ORDER BY stale_level DESC;
     -- Objects without a row are left when a test suite empties all tables.
     IF @is_same = 0 OR @is_same IS NULL AND ISNULL(OBJECT_ID(N'ssbroker_watch.' + QUOTENAME(@name), N'SQ'),
@@ -449,26 +471,51 @@ BEGIN
     SET @is_intact = 1 - @is_suspect;
 END;
 GO
--- The first step of adding or refreshing a watch, in the transaction of that script. It stores the options, and releases the table
--- that the watch was on if that is not @table. @level and @reason say how stale the watch is.
+-- Logs the changes that a watch has yet to read from change tracking, before its capture starts anew. The table stays locked until
+-- the caller commits, so either the old or the new capture gets every write. A watch that cannot read its table is left as it is.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[drain_tracking] @name nvarchar(100), @table int AS
+BEGIN
+    SET NOCOUNT ON;
+    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watched_tables] WHERE name = @name AND named_id = @table)
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[watch_problems] WHERE watch_name = @name AND kind NOT IN ('queue', 'new column')) RETURN;
+    DECLARE @reader nvarchar(300) = N'[ssbroker_internal].' + QUOTENAME(N'read:' + @name), @rows bigint,
+        @lock nvarchar(max) = N'DECLARE @found bit; SELECT TOP (1) @found = 1 FROM ' + QUOTENAME(OBJECT_SCHEMA_NAME(@table)) + N'.'
+            + QUOTENAME(OBJECT_NAME(@table)) + N' WITH (TABLOCKX, HOLDLOCK);';
+    IF OBJECT_ID(@reader, N'P') IS NULL RETURN;
+    EXEC (@lock);
+    WHILE ISNULL(@rows, 1) > 0
+    BEGIN
+        SET @rows = 0;
+        EXEC @reader 0, @rows OUTPUT;
+    END;
+END;
+GO
+-- The first step of adding or refreshing a watch, in the transaction of that script. It stores the options, and ends the old capture
+-- if that was on another table or in another mode. @level and @reason say how stale the watch is.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[begin_change]
     @name nvarchar(100), @table int, @capture nvarchar(8), @operations nvarchar(3), @key_column sysname, @has_all_columns bit,
     @filter nvarchar(max), @owns_table bit, @owns_database bit, @level tinyint OUTPUT, @reason nvarchar(2048) OUTPUT, @has_queue bit = 1
 AS
 BEGIN
     SET NOCOUNT ON;
-    DECLARE @old_capture nvarchar(8), @old_table int, @trigger int, @owned bit, @sql nvarchar(max);
-    SELECT @old_capture = capture, @owned = owns_table_tracking FROM [ssbroker_internal].[watches] WITH (UPDLOCK, HOLDLOCK) WHERE name = @name;
-    IF @old_capture <> @capture THROW 50000, N'A watch with this name and another capture mode exists. Remove it first.', 1;
+    DECLARE @old_capture nvarchar(8), @old_key sysname, @old_table int, @trigger int, @owned bit, @sql nvarchar(max), @number bigint;
+    SELECT @old_capture = capture, @old_key = key_column, @owned = owns_table_tracking
+    FROM [ssbroker_internal].[watches] WITH (UPDLOCK, HOLDLOCK) WHERE name = @name;
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @name)
         THROW 50000, N'A subscriber of another watch has a queue with this name. Choose another name with --as.', 1;
     SELECT @old_table = CASE WHEN is_recorded = 1 THEN ISNULL(bound_id, 0) ELSE ISNULL(bound_id, named_id) END
     FROM [ssbroker_internal].[watched_tables] WHERE name = @name;
     EXEC [ssbroker_internal].[assess_change] @name, @table, @operations, @has_all_columns, @filter, @level OUTPUT, @reason OUTPUT;
     IF @old_capture IS NOT NULL AND @owns_table = 1 SELECT @level = 2, @reason = ISNULL(@reason, N'change tracking was disabled on its table');
+    IF @old_capture <> @capture SELECT @level = 2, @reason = N'its capture mode has changed';
 
     IF @has_queue = 1
+    BEGIN
         DELETE FROM [ssbroker_internal].[queueless_watches] WHERE name = @name;
+        IF @@ROWCOUNT > 0
+            INSERT INTO [ssbroker_internal].[removed_watches] (name)
+            SELECT @name EXCEPT SELECT name FROM [ssbroker_internal].[removed_watches] WITH (UPDLOCK, HOLDLOCK) WHERE name = @name;
+    END
     ELSE
     BEGIN
         EXEC [ssbroker_internal].[lock_pump] 'Exclusive';
@@ -477,11 +524,23 @@ BEGIN
             VALUES (@name, [ssbroker_internal].[route_of](N'//ssbroker/pump', N'//ssbroker/watch/' + @name, N'DEFAULT', NULL));
     END;
 
-    SELECT @trigger = object_id FROM sys.triggers WHERE name = N'ssbroker_watch_' + @name AND parent_id <> @table;
+    SELECT @trigger = object_id FROM sys.triggers WHERE name = N'ssbroker_watch_' + @name AND (parent_id <> @table OR @capture = N'tracking');
     SET @sql = N'DROP TRIGGER ' + QUOTENAME(OBJECT_SCHEMA_NAME(@trigger)) + N'.' + QUOTENAME(OBJECT_NAME(@trigger));
     IF @sql IS NOT NULL EXEC (@sql);
-    IF @owned = 1 AND @old_table <> @table AND EXISTS (SELECT 1 FROM sys.change_tracking_tables WHERE object_id = @old_table)
-        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WHERE name <> @name AND capture = N'tracking' AND table_id = @old_table)
+    -- The one conversation of change tracking must not overtake the trigger's sixteen. The other direction gets its fence at the end.
+    IF @old_capture = N'trigger' AND @capture = N'tracking'
+    BEGIN
+        EXEC [ssbroker_internal].[take_numbers] 1, @number OUTPUT;
+        EXEC [ssbroker_internal].[append_fence] @name, @number;
+    END;
+    IF @old_capture = N'tracking' AND (@capture = N'trigger' OR ISNULL(@old_key, N'') <> ISNULL(@key_column, N''))
+        EXEC [ssbroker_internal].[drain_tracking] @name, @table;
+    IF @capture = N'trigger' UPDATE [ssbroker_internal].[watches] SET tracked_version = NULL, begin_version = NULL WHERE name = @name;
+    IF @owned = 1 AND (@old_table <> @table OR @capture = N'trigger')
+        AND EXISTS (SELECT 1 FROM sys.change_tracking_tables WHERE object_id = @old_table)
+        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] AS w WITH (NOLOCK)
+            JOIN [ssbroker_internal].[watched_tables] AS x ON x.name = w.name
+            WHERE w.name <> @name AND w.capture = N'tracking' AND ISNULL(x.bound_id, x.named_id) = @old_table)
     BEGIN
         SET @sql = N'ALTER TABLE ' + QUOTENAME(OBJECT_SCHEMA_NAME(@old_table)) + N'.' + QUOTENAME(OBJECT_NAME(@old_table))
             + N' DISABLE CHANGE_TRACKING';
@@ -499,7 +558,7 @@ BEGIN
         VALUES (@name, N'', N'', @capture, N'', 0, 0, 0);
     -- The count of a watch that has recorded nothing, or another table, means nothing.
     UPDATE [ssbroker_internal].[watches] SET schema_name = OBJECT_SCHEMA_NAME(@table), table_name = OBJECT_NAME(@table),
-        operations = @operations, key_column = @key_column, has_all_columns = @has_all_columns, row_filter = @filter,
+        capture = @capture, operations = @operations, key_column = @key_column, has_all_columns = @has_all_columns, row_filter = @filter,
         owns_table_tracking = @owns_table, owns_database_tracking = @owns_database, reloaded = NULL,
         expected_rows = CASE WHEN EXISTS (SELECT 1 FROM [ssbroker_internal].[watched_tables] AS x
             WHERE x.name = @name AND x.is_recorded = 1 AND x.bound_id = @table) THEN expected_rows END
@@ -507,8 +566,9 @@ BEGIN
 END;
 GO
 -- The last step, when the new trigger has locked the table. It records the table, and starts what repair_of says.
+-- @has_missed says that the script is also to repair a queue that has missed events.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[finish_change]
-    @name nvarchar(100), @table int, @level tinyint, @reason nvarchar(2048), @repair varchar(5), @backfill varchar(5)
+    @name nvarchar(100), @table int, @level tinyint, @reason nvarchar(2048), @repair varchar(5), @backfill varchar(5), @has_missed bit = 0
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -519,9 +579,9 @@ BEGIN
     ) AS found WHERE stale_level > @level ORDER BY stale_level DESC;
     DELETE FROM [ssbroker_internal].[watch_notes] WITH (ROWLOCK) WHERE watch_name = @name;
 
-    DECLARE @is_tracking bit, @is_complete bit, @done tinyint, @number bigint;
+    DECLARE @is_tracking bit, @is_complete bit, @done tinyint, @number bigint, @sql nvarchar(max);
     SELECT @is_tracking = CASE capture WHEN N'tracking' THEN 1 ELSE 0 END, @is_complete = CASE LEN(operations) WHEN 3 THEN 1 ELSE 0 END,
-        @done = [ssbroker_internal].[repair_of](@name, capture, operations, @level, @repair, @backfill)
+        @done = [ssbroker_internal].[repair_of](@name, capture, operations, CASE @has_missed WHEN 1 THEN 2 ELSE @level END, @repair, @backfill)
     FROM [ssbroker_internal].[watches] WHERE name = @name;
     UPDATE [ssbroker_internal].[watches] SET table_id = @table,
         table_created = (SELECT create_date FROM sys.tables WHERE object_id = @table),
@@ -536,12 +596,12 @@ BEGIN
         UPDATE [ssbroker_internal].[watches] SET tracked_version = CHANGE_TRACKING_CURRENT_VERSION(),
             begin_version = (SELECT begin_version FROM sys.change_tracking_tables WHERE object_id = @table)
         WHERE name = @name AND (tracked_version IS NULL OR @done = 2 OR @level = 2 AND @repair = 'never');
-    IF @done > 0
-    BEGIN
-        DECLARE @is_reload bit = @done - 1;
-        EXEC [ssbroker_internal].[start_backfill] @name, @is_reload;
-        DELETE FROM [ssbroker_internal].[removed_watches] WHERE name = @name;
-    END;
+    -- A delete that was listed before the reload could otherwise follow the row that has taken its key since.
+    SET @sql = N'DELETE FROM [ssbroker_internal].' + QUOTENAME(N'changes:' + @name) + N';';
+    IF @is_tracking = 1 AND @done = 2 EXEC (@sql);
+    IF @repair = 'never' OR @repair = 'auto' AND @has_missed = 1 EXEC [ssbroker_internal].[forget_missed_events] @name;
+    DECLARE @is_reload bit = @done / 2;
+    IF @done > 0 EXEC [ssbroker_internal].[start_backfill] @name, @is_reload;
     -- A changed key can move a row to another conversation.
     IF @is_tracking = 0 AND @level = 2 AND @done < 2 AND @repair <> 'later'
     BEGIN
@@ -648,7 +708,7 @@ BEGIN
         DATEDIFF(second, w.failing_since, SYSUTCDATETIME()) AS failing_seconds,
         (SELECT MIN(reason) FROM @problems WHERE watch_name = w.name AND kind = 'column') AS changed_column,
         (SELECT MIN(reason) FROM @problems WHERE watch_name = w.name AND kind = 'new column') AS new_column,
-        (SELECT TOP (1) reason FROM @problems WHERE watch_name = w.name AND kind = 'missed' ORDER BY stale_level DESC) AS stale_reason,
+        (SELECT TOP (1) reason FROM @problems WHERE watch_name = w.name AND kind IN ('missed', 'queue') ORDER BY stale_level DESC) AS stale_reason,
         CAST((SELECT COUNT(*) FROM @problems WHERE watch_name = w.name AND kind = 'service') AS bit) AS lacks_service,
         CASE WHEN x.named_id IS NULL AND x.bound_id IS NOT NULL THEN w.schema_name + N'.' + w.table_name END AS former_name,
         CAST((SELECT COUNT(*) FROM sys.security_predicates AS p JOIN sys.security_policies AS y ON y.object_id = p.object_id
@@ -726,6 +786,49 @@ BEGIN
         EXEC [ssbroker].[wake_pump];
 END;
 GO
+-- Deletes the dead letter @id, or else up to @limit that are @age seconds old, from the queue @queue or from all. In the same
+-- transaction it lists the queues of watches that lose an event by that. The caller gets the row count of the DELETE and no other.
+--
+-- A trigger could not tell a deletion from a requeue, and would make SQL Server reject OUTPUT .. INTO the table.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[delete_dead_letters]
+    @id bigint = NULL, @spares_requeued bit = 1, @queue nvarchar(300) = NULL, @age int = NULL, @limit int = 0
+AS
+BEGIN
+    SET NOCOUNT ON;
+    SET XACT_ABORT ON;
+    -- Everybody may call this procedure, and ownership chaining would skip the check. Row-level security still applies.
+    IF ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'DELETE'), 0) = 0
+        THROW 50000, N'Deleting dead letters needs the DELETE permission on ssbroker.dead_letters.', 1;
+    DECLARE @events TABLE (service_name nvarchar(512) NOT NULL, message_type_name nvarchar(256) NOT NULL, body nvarchar(max) NULL);
+    BEGIN TRANSACTION;
+    SET NOCOUNT OFF;
+    IF @id IS NOT NULL
+        DELETE FROM [ssbroker].[dead_letters]
+        OUTPUT deleted.service_name, deleted.message_type_name,
+            CASE WHEN deleted.service_name LIKE N'//ssbroker/watch/%' THEN CAST(deleted.message_body AS nvarchar(max)) END INTO @events
+        WHERE id = @id AND (@spares_requeued = 0 OR cause <> N'requeued');
+    ELSE
+        DELETE TOP (@limit) FROM [ssbroker].[dead_letters]
+        OUTPUT deleted.service_name, deleted.message_type_name,
+            CASE WHEN deleted.service_name LIKE N'//ssbroker/watch/%' THEN CAST(deleted.message_body AS nvarchar(max)) END INTO @events
+        WHERE parked <= DATEADD(second, -@age, SYSUTCDATETIME()) AND (@queue IS NULL OR queue_name = @queue) AND cause <> N'requeued';
+    SET NOCOUNT ON;
+    IF EXISTS (SELECT 1 FROM @events WHERE service_name LIKE N'//ssbroker/watch/%')
+    BEGIN
+        -- A copy ignores an event from before the last `t`, so that event is no loss. An edited body may have no `seq`.
+        DECLARE @queues TABLE (name nvarchar(100) NOT NULL);
+        INSERT INTO @queues SELECT q.name FROM [ssbroker_internal].[watch_queues] AS q
+        JOIN [ssbroker_internal].[watches] AS w WITH (READCOMMITTEDLOCK) ON w.name = q.watch_name
+        WHERE EXISTS (SELECT 1 FROM @events AS e WHERE e.service_name = N'//ssbroker/watch/' + q.name AND e.message_type_name = N'DEFAULT'
+            AND CASE WHEN TRY_CAST(JSON_VALUE(CASE WHEN ISJSON(e.body) = 1 THEN e.body END, '$.source.seq') AS bigint) < w.reload_seq
+                THEN 0 ELSE 1 END = 1);
+        INSERT INTO [ssbroker_internal].[removed_watches] (name, has_lost_event) SELECT name, 1 FROM @queues AS q
+        WHERE NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[removed_watches] WITH (UPDLOCK, HOLDLOCK) WHERE name = q.name);
+    END;
+    COMMIT;
+END;
+GO
+GRANT EXECUTE ON [ssbroker_internal].[delete_dead_letters] TO [public];
 -- Each watch has a user without a login in this role. Its trigger and its backfill run as that user.
 GRANT INSERT ON [ssbroker_internal].[outgoing] TO [ssbroker_capture];
 GRANT INSERT ON [ssbroker_internal].[watch_notes] TO [ssbroker_capture];
@@ -783,12 +886,13 @@ BEGIN
         BEGIN CATCH
             SET @error = ERROR_NUMBER();
             IF XACT_STATE() <> 0 ROLLBACK;
-            -- A smaller step is more likely to meet no locked row. A command that holds the watch's row resets these columns.
+            -- A smaller step is more likely to meet no locked row. A command that holds the watch's row resets these columns, and
+            -- can have ended its change tracking.
             UPDATE [ssbroker_internal].[watches] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
             SET last_error = ERROR_MESSAGE(), failing_since = ISNULL(failing_since, @now),
                 retry_at = DATEADD(millisecond, CASE WHEN @error IN (601, 1205, 1222) THEN 250 ELSE 2000 END, SYSUTCDATETIME()),
                 backfill_step = CASE WHEN @is_backfill = 1 THEN (backfill_step + 3) / 4 ELSE backfill_step END
-            WHERE name = @name;
+            WHERE name = @name AND (@is_backfill = 1 OR tracked_version IS NOT NULL);
         END CATCH;
     END;
 END;

@@ -204,3 +204,24 @@ async fn an_upgrade_that_has_timed_out_says_why_and_continues_at_that_step() {
     stage.succeed(&UPGRADE).await;
     assert_eq!(stage.succeed(&["setup", "upgrade"]).await, "");
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_watches_of_each_release_change_their_capture_mode_in_place() {
+    let releases: [&[&str]; 3] =
+        [&pump_and_watches::SCRIPTS, &subscribers_and_console::SCRIPTS, &jobs_and_servers::SCRIPTS];
+    for scripts in releases {
+        let stage = restore(scripts).await;
+        stage.succeed(&["watch", "remove", "Orders"]).await;
+        stage.succeed(&UPGRADE).await;
+        assert_eq!(stage.finding("watch-stale").await, None);
+        let queues = "sys.service_queues WHERE schema_id = SCHEMA_ID(N'ssbroker_watch')";
+        let before = stage.count(queues).await;
+        for (table, mode) in [("dbo.Prices", "trigger"), ("dbo.Orders", "tracking")] {
+            stage
+                .succeed(&["watch", "add", table, "--capture", mode, "--where=", "--changed=", "--yes"])
+                .await;
+        }
+        assert!(stage.receive("ssbroker_watch.Prices", 1).await[0].starts_with(r#"{"op":"t""#));
+        assert_eq!((stage.count(queues).await, stage.finding("watch-stale").await), (before, None));
+    }
+}

@@ -12,7 +12,6 @@ use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
 use crate::client::QueueName;
-use crate::printable::shell_word;
 
 const CHOICE: &str = "choose how to capture the changes. `--capture trigger` gives every change with its old and new \
      values within milliseconds, but SQL Server then rejects OUTPUT without INTO on the table, which EF Core 7 and later \
@@ -44,11 +43,11 @@ pub(in crate::cli) struct Arguments {
     /// Send an update only if one of these columns has changed; "" sends every update again
     #[arg(long, value_name = "A,B", value_delimiter = ',')]
     changed: Option<Vec<String>>,
-    /// Keep the order of all rows with the same value in this column, which must not change [default: the
-    /// primary key]
+    /// Keep the order of all rows with the same value in this column, which must not change; "" removes it
+    /// [default: the primary key]
     #[arg(long, value_name = "COLUMN")]
     key: Option<String>,
-    /// Also send the existing rows, unless this watch has done so before
+    /// Also send the existing rows, unless this watch has done so before and has missed nothing since
     #[arg(long)]
     backfill: bool,
     /// Do not send the table again although the watch is stale or its options change; copies stay as they are
@@ -57,7 +56,7 @@ pub(in crate::cli) struct Arguments {
     /// Send the events to the subscribers only; this drops the watch's own queue with its unread events
     #[arg(long)]
     no_queue: bool,
-    /// Give a watch that has --no-queue its own queue again
+    /// Give a watch that has --no-queue its own queue again; it is then stale, unless --backfill reloads it
     #[arg(long, conflicts_with = "no_queue")]
     with_queue: bool,
     #[command(flatten)]
@@ -78,8 +77,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     let shape = target.shape(&table.quoted(), arguments.name.as_deref().unwrap_or(table.name())).await?;
     let name = arguments.name.clone().unwrap_or_else(|| shape.name.clone());
     check_name(&name, "choose another one with --as").map_err(CliError::usage)?;
-    let mut plain = Watch::new(name, shape.schema.clone(), shape.name.clone(), capture);
-    plain.key = arguments.key.as_ref().map(|key| exact_name(key, &shape));
+    let plain = Watch::new(name, shape.schema.clone(), shape.name.clone(), capture);
 
     let existing =
         target.find(&plain.name).await?.map(|stored| continued(&stored, &plain, &shape)).transpose()?;
@@ -114,6 +112,9 @@ impl Arguments {
         if self.no_queue || self.with_queue {
             watch.has_queue = self.with_queue;
         }
+        if let Some(key) = &self.key {
+            watch.key = (!key.is_empty()).then(|| exact_name(key, shape));
+        }
         if self.filter.is_some() {
             watch.filter = filter;
         }
@@ -132,23 +133,18 @@ fn exact_name(name: &str, shape: &Shape) -> String {
     shape.column(name).map_or(name, |column| &column.name).to_owned()
 }
 
-/// The stored watch, applied to the wanted table. Another table, mode or key would mix events that are not ordered
-/// relative to each other, so each can change only after the old one is gone.
+/// The stored watch, applied to the wanted table and capture mode. A name that is in use on another table is more likely
+/// a mistake than a wish to move that watch.
 fn continued(stored: &Stored, wanted: &Watch, shape: &Shape) -> Result<Watch, CliError> {
-    let (watch, _) = stored.on(shape);
     let is_its_table = !stored.has_table
         || stored.watch.quoted_table() == wanted.quoted_table()
         || stored.captured_table() == Some(wanted.quoted_table());
-    let has_lost_key = stored.watch.key.is_some() && watch.key.is_none();
-    let is_its_key = has_lost_key || wanted.key.is_none() || watch.key == wanted.key;
-    if is_its_table && watch.capture == wanted.capture && is_its_key {
-        return Ok(Watch { key: wanted.key.clone().or(watch.key), ..watch });
+    if is_its_table {
+        return Ok(Watch { capture: wanted.capture, ..stored.on(shape).0 });
     }
-    let Watch { name, schema, table, capture, .. } = &stored.watch;
-    let key = watch.key.as_ref().map(|key| format!(" --key {}", shell_word(key))).unwrap_or_default();
+    let Watch { name, schema, table, .. } = &stored.watch;
     Err(CliError::usage(format!(
-        "the watch {name} already exists, on {} with --capture {}{key}; choose another name with --as, or remove it first",
-        typed(schema, table),
-        capture.word()
+        "the watch {name} already exists, on {}; choose another name with --as, or remove it first",
+        typed(schema, table)
     )))
 }

@@ -6,11 +6,12 @@ use super::definition::{Backfill, Capture, Repair, Watch, typed};
 use super::script::{self, Plan};
 use super::shape::{Selection, Shape};
 use super::target::Target;
+use super::{dropped, missed};
 use crate::cli::exit::CliError;
 use crate::cli::setup::Installation;
 use crate::cli::terminal;
 use crate::client::counted;
-use crate::printable::shell_word;
+use crate::printable::shell_command;
 
 const OUTPUT_NOTE: &str = "note: SQL Server rejects OUTPUT without INTO (error 334) on a table with a trigger. In EF Core \
      7 and later, declare the trigger with HasTrigger. If you cannot change the writers, use --capture tracking";
@@ -32,25 +33,39 @@ pub(super) async fn apply(
     let selection = shape.select(&watch).map_err(CliError::not_well)?;
     let before = target.find(&watch.name).await?;
     let dropped_events = match &before {
-        Some(stored) if stored.watch.has_queue && !watch.has_queue => {
-            Some(counted(catalog::unread_events(&target.broker, &watch.names()).await?, "unread event"))
-        }
+        Some(stored) if stored.watch.has_queue && !watch.has_queue => Some((
+            counted(catalog::unread_events(&target.broker, &watch.names()).await?, "unread event"),
+            dropped::with_queue(&target.broker, &watch.names()).await?,
+        )),
         _ => None,
     };
     let has_run = target.install_or_print(&script::add(&watch, &selection, plan)?).await?;
-    if watch.capture == Capture::Trigger && before.is_none() {
+    let old_capture = before.as_ref().map(|stored| stored.watch.capture);
+    if let Some(old) = old_capture.filter(|old| *old != watch.capture) {
+        let (verb, old, new) =
+            (if has_run { "has changed" } else { "would change" }, old.word(), watch.capture.word());
+        terminal::remark(format_args!(
+            "the capture mode of the watch {} {verb} from {old} to {new}",
+            watch.name
+        ));
+    }
+    if watch.capture == Capture::Trigger && old_capture != Some(Capture::Trigger) {
         terminal::remark(OUTPUT_NOTE);
     }
     for warning in warnings(&watch, shape, &target.database) {
         terminal::remark(format_args!("warning: {warning}"));
     }
-    if let Some(events) = dropped_events {
+    if let Some((events, objects)) = dropped_events {
         let verb = if has_run { "has deleted" } else { "would delete" };
         terminal::remark(format_args!("dropping the queue of the watch {} {verb} {events}", watch.name));
+        dropped::report(&objects, has_run);
     }
     if !has_run {
         terminal::remark(forecast(target, &watch, &selection, plan, before.is_some()).await?);
         return Ok(None);
+    }
+    if watch.has_queue && before.is_some_and(|stored| !stored.watch.has_queue) {
+        terminal::remark(dropped::GRANT_AGAIN);
     }
     let outcome = backfill::outcome(&target.broker, &watch).await?;
     Ok(Some(Changed { watch, plan, outcome }))
@@ -62,11 +77,12 @@ impl Changed {
         let Self { watch, plan, outcome } = self;
         let can_run = target.database.is_broker_enabled && !watch.queues().is_empty();
         backfill::follow(&target.broker, watch, *plan, *outcome, can_run).await?;
+        missed::report(&target.broker, &watch.name).await?;
         let changes = format!("the changes of {}", typed(&watch.schema, &watch.table));
         if watch.has_queue {
             target.report_queue(&watch.name, &watch.name, &changes);
         } else {
-            let add = format!("ssbroker watch subscribe {} SUBSCRIBER --yes", shell_word(&watch.name));
+            let add = shell_command("watch subscribe", &[&watch.name, "SUBSCRIBER"], "--yes");
             target.report(
                 &watch.name,
                 None,
@@ -128,6 +144,19 @@ pub(super) fn warnings(watch: &Watch, shape: &Shape, database: &Database) -> Vec
              early and the watch becomes stale; make it the last trigger with sp_settriggerorder, or use --capture tracking"
         )
     });
+    let key = shape.key(watch.capture).unwrap_or_default();
+    let spellings = key.iter().filter(|(column, _)| !is_trigger && column.has_spellings()).map(|(column, _)| {
+        let (name, type_name) = (&column.name, &column.type_name);
+        let (kind, difference) = match &column.collation {
+            Some(collation) => (format!("the collation {collation}"), ", such as its case or trailing spaces,"),
+            None => (format!("the type {type_name}"), ""),
+        };
+        format!(
+            "the key column {name} has {kind}, so one key can have several spellings. Change tracking reports a new \
+             spelling{difference} as an update without the old one. A copy must compare keys as the table does, or it \
+             keeps both rows; otherwise use --capture trigger"
+        )
+    });
     let row_security = format!(
         "row-level security applies to this table. A backfill and --capture tracking send only the rows that the user {} \
          may see",
@@ -154,6 +183,7 @@ pub(super) fn warnings(watch: &Watch, shape: &Shape, database: &Database) -> Vec
         ),
     ];
     earlier
+        .chain(spellings)
         .chain(others.into_iter().filter(|(applies, _)| *applies).map(|(_, text)| text.to_owned()))
         .collect()
 }

@@ -83,7 +83,7 @@ impl Selection<'_> {
         let row_key = |side: &str| {
             // Without the lengths, two keys of several columns could have the same bytes.
             let bytes = self.each_key(" + ", |at, _, _| {
-                let column = format!("{side}.k{at}");
+                let column = folded(self.key[at].0, &format!("{side}.k{at}"));
                 format!("CAST(DATALENGTH({column}) AS binary(4)) + {}", exact_bytes(&column, MAX_KEY_BYTES))
             });
             format!(
@@ -100,8 +100,9 @@ impl Selection<'_> {
             vital_columns => column_list(&vital),
             aliased_columns => aliased_keys.clone() + &order.chain(values).collect::<String>(),
             aliased_keys => aliased_keys,
-            is_same_row => self.is_same_key(|at, _| format!("i.k{at}")),
-            has_deleted_key => self.is_same_key(|_, name| name.to_owned()),
+            is_same_row => self.is_same_key(|at, _| format!("i.k{at}"), None),
+            // After an update, another spelling of the key is that row itself.
+            has_deleted_key => self.is_same_key(|_, name| name.to_owned(), Some("@inserted = 0")),
             changed_lane => self.lane(|column| {
                 let alias = alias(column).unwrap_or_else(|| "o".to_owned());
                 format!("ISNULL(i.{alias}, d.{alias})")
@@ -123,17 +124,19 @@ impl Selection<'_> {
     }
 
     /// Whether another row has exactly the key of `d`. SQL Server treats strings that differ in case or trailing spaces
-    /// as equal, but they are different keys in a consumer's copy.
-    fn is_same_key(&self, other: impl Fn(usize, &str) -> String) -> String {
+    /// as equal, but a consumer's copy may not. While the condition `folds_if` holds, such a string matches too.
+    fn is_same_key(&self, other: impl Fn(usize, &str) -> String, folds_if: Option<&str>) -> String {
         self.each_key(" AND ", |at, name, _| {
             let (column, ours, other) = (self.key[at].0, format!("d.k{at}"), other(at, name));
-            let has_spellings = column.collation.is_some()
-                || ["varbinary", "datetimeoffset", "sql_variant"].contains(&column.type_name.as_str());
             let [left, right] = [&ours, &other].map(|value| exact_bytes(value, MAX_KEY_BYTES));
-            if has_spellings {
-                format!("{ours} = {other} AND {left} = {right}")
-            } else {
-                format!("{ours} = {other}")
+            match folds_if {
+                _ if !column.has_spellings() => format!("{ours} = {other}"),
+                Some(condition) if column.collation.is_some() => {
+                    let [one, two] =
+                        [&ours, &other].map(|value| exact_bytes(&folded(column, value), MAX_KEY_BYTES));
+                    format!("{ours} = {other} AND ({left} = {right} OR {condition} AND {one} = {two})")
+                }
+                _ => format!("{ours} = {other} AND {left} = {right}"),
             }
         })
     }
@@ -158,6 +161,15 @@ fn castable(column: &Column) -> String {
     match column.type_name.as_str() {
         "json" | "vector" => format!("CAST({} AS nvarchar(max))", quote(&column.name)),
         _ => quote(&column.name),
+    }
+}
+
+/// A string without its trailing spaces, and without its case if the column ignores that. Other values stay as they are.
+fn folded(column: &Column, value: &str) -> String {
+    match &column.collation {
+        Some(collation) if collation.contains("_CI_") => format!("UPPER(RTRIM({value}))"),
+        Some(_) => format!("RTRIM({value})"),
+        None => value.to_owned(),
     }
 }
 

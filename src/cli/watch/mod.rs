@@ -1,8 +1,9 @@
 //! `watch`: puts the changes of a table on a queue, through objects that run inside the database.
 //!
 //! `definition` defines a watch, `catalog` reads it and its table, `stored` follows renamed columns, `shape` decides
-//! which columns it captures, and `script` writes its T-SQL, which `change` runs. The other files are the commands. The
-//! objects that all watches share are in `sql/15-pump.sql` and `sql/17-watches.sql`.
+//! which columns it captures, and `script` writes its T-SQL, which `change` runs. `dropped` names what a
+//! command drops, and `missed` reports the queues that have missed events. The other files are the commands. The objects
+//! that all watches share are in `sql/15-pump.sql` and `sql/17-watches.sql`.
 
 mod add;
 mod backfill;
@@ -10,9 +11,11 @@ mod catalog;
 mod change;
 mod column_text;
 mod definition;
+mod dropped;
 mod expressions;
 mod filter;
 mod list;
+mod missed;
 mod refresh;
 mod remove;
 mod row_json;
@@ -23,6 +26,7 @@ mod stored;
 mod subscribers;
 mod target;
 
+pub(super) use missed::{queues_with_dead_letters, reload_command};
 pub(super) use refresh::upgrade;
 #[cfg(feature = "console")]
 pub(super) use {
@@ -38,7 +42,8 @@ use super::server::ServerArguments;
 pub(super) enum Command {
     /// Start putting the changes of a table on a queue, as one JSON message for each row
     #[command(
-        after_help = "On a watch that exists, an option that you leave out stays as it is.\n\nExamples:\n  \
+        after_help = "On a watch that exists, an option that you leave out stays as it is. Another --capture or --key \
+        reloads it.\n\nExamples:\n  \
         ssbroker watch add dbo.Orders --capture trigger --backfill --yes\n  \
         ssbroker watch add dbo.Orders --capture trigger --as Large --where 'total >= 100' --yes\n  \
         ssbroker watch add dbo.Orders --capture tracking --as Totals --columns total > totals.sql"

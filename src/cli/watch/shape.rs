@@ -67,6 +67,12 @@ impl Column {
     pub(super) fn is_among(&self, columns: &[&Column]) -> bool {
         columns.iter().any(|each| each.name == self.name)
     }
+
+    /// Whether SQL Server treats some values as equal that differ in an event.
+    pub(super) fn has_spellings(&self) -> bool {
+        self.collation.is_some()
+            || ["varbinary", "datetimeoffset", "sql_variant"].contains(&self.type_name.as_str())
+    }
 }
 
 impl Shape {
@@ -131,7 +137,7 @@ impl Shape {
     }
 
     /// The primary key. A trigger can also use a unique index without nullable columns.
-    fn key(&self, capture: Capture) -> Result<Vec<(&Column, bool)>, String> {
+    pub(super) fn key(&self, capture: Capture) -> Result<Vec<(&Column, bool)>, String> {
         for key in self.keys.iter().filter(|key| key.is_primary || capture == Capture::Trigger) {
             let parts =
                 key.parts.iter().map(|(name, is_descending)| Ok((self.column(name)?, *is_descending)));
@@ -156,7 +162,8 @@ fn check_options(watch: &Watch) -> Result<(), String> {
     };
     if watch.capture == Capture::Tracking {
         return Err(format!(
-            "{option} needs the old values of a row, which change tracking does not keep; use --capture trigger"
+            "{option} needs the old values of a row, which change tracking does not keep; use --capture trigger, or \
+             remove it with {option} \"\""
         ));
     }
     if !watch.changed.is_empty() && !watch.operations.contains(&Operation::Update) {

@@ -2,11 +2,11 @@
 
 use super::definition::{Names, Subscriber, Watch, check_name};
 use super::target::{Removal, Target};
-use super::{Common, script};
+use super::{Common, dropped, missed, script};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
-use crate::printable::shell_word;
+use crate::printable::shell_command;
 
 #[derive(Debug, clap::Args)]
 pub(in crate::cli) struct Arguments {
@@ -31,12 +31,17 @@ pub(super) async fn subscribe(
     }
     let has_run = target.install_or_print(&script::subscribe(&watch.name, &subscriber)?).await?;
     target.finish().await;
+    let is_stale = has_run && missed::report(&target.broker, &watch.name).await?;
     if has_run && existing.is_none() {
-        let name = shell_word(&watch.name);
-        terminal::remark(format_args!(
-            "the subscriber gets the events from now on; `ssbroker watch refresh {name} --backfill --yes` sends the existing \
-             rows to every queue of the watch"
-        ));
+        if is_stale {
+            terminal::remark(dropped::GRANT_AGAIN);
+        } else {
+            terminal::remark(format_args!(
+                "the subscriber gets the events from now on; `{}` sends the existing rows to every queue of the watch. If its \
+                 consumer has an older copy, use `watch reload` instead",
+                shell_command("watch refresh", &[&watch.name], "--backfill --yes")
+            ));
+        }
         if watch.has_queue {
             terminal::remark(
                 "the watch's own queue still gets every event; if nothing reads it, run `ssbroker watch add` again with \
@@ -69,6 +74,10 @@ pub(super) async fn unsubscribe(
         name: &subscriber.name,
         queue_name: &subscriber.queue_name,
         queues: existing.map(|it| vec![Names::of(&it.queue_name, "")]),
+        objects: match existing {
+            Some(it) => dropped::with_subscriber(&target.broker, &Names::of(&it.queue_name, "")).await?,
+            None => Vec::new(),
+        },
     };
     target.remove(&removal, &script::unsubscribe(&arguments.name, subscriber)?).await?;
     Ok(ExitStatus::Done)

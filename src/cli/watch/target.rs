@@ -1,10 +1,10 @@
 //! The database that a `watch` command changes, and the steps that the commands share.
 
-use super::Common;
 use super::catalog::{self, Database};
 use super::definition::{Names, typed};
 use super::shape::Shape;
 use super::stored::Stored;
+use super::{Common, dropped};
 use crate::cli::environment::Environment;
 use crate::cli::exit::CliError;
 use crate::cli::script::WaitReport;
@@ -92,9 +92,9 @@ impl<'a> Target<'a> {
         Ok(self.options.yes)
     }
 
-    /// Runs or prints a script that removes a watch or a subscriber, and says how many events that deletes.
+    /// Runs or prints a script that removes a watch or a subscriber, and says what that deletes.
     pub(super) async fn remove(&mut self, removal: &Removal<'_>, script: &str) -> Result<(), CliError> {
-        let Removal { what, name, queue_name, queues } = removal;
+        let Removal { what, name, queue_name, queues, objects } = removal;
         let Some(queues) = queues else {
             let absent = format!("there is no {what} {name} in this database, so nothing is removed");
             if self.options.yes {
@@ -111,11 +111,13 @@ impl<'a> Target<'a> {
             unread += catalog::unread_events(&self.broker, queue).await?;
         }
         let events = counted(unread, "unread event");
-        if self.run_or_print(script).await? {
+        let has_run = self.run_or_print(script).await?;
+        if has_run {
             self.report(name, Some(queue_name), &format!("removed the {what} {name} and deleted {events}"));
         } else {
             terminal::remark(format_args!("removing the {what} {name} would delete {events}"));
         }
+        dropped::report(objects, has_run);
         self.finish().await;
         Ok(())
     }
@@ -149,6 +151,8 @@ pub(super) struct Removal<'a> {
     pub(super) queue_name: &'a str,
     /// The queues that go with it, or `None` if it does not exist.
     pub(super) queues: Option<Vec<Names>>,
+    /// Everything that goes with it, in words.
+    pub(super) objects: Vec<String>,
 }
 
 pub(super) fn no_watch(name: &str) -> CliError {

@@ -103,8 +103,7 @@ async fn what_cannot_be_watched_is_rejected_with_the_reason() {
         ("dbo.V --capture trigger", "a view or a synonym cannot be watched"),
         ("master.dbo.Orders --capture trigger", "write TABLE or SCHEMA.TABLE"),
         ("dbo.Orders --capture trigger --columns nn", "its columns are id, n"),
-        ("dbo.Orders --capture tracking", "already exists, on dbo.Orders with --capture trigger"),
-        ("dbo.Old --capture trigger --as Orders", "already exists"),
+        ("dbo.Old --capture trigger --as Orders", "already exists, on dbo.Orders"),
         ("ssbroker_internal.outgoing --capture trigger", "ssbroker's own tables"),
         (&long, "1 to 100 characters"),
     ] {

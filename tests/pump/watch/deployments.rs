@@ -9,7 +9,7 @@ use crate::support::run_script;
 const ROWS: &str = "INSERT INTO dbo.Orders VALUES (1, 0), (2, 5);";
 
 /// Runs a command that must succeed, and returns its standard output and its remarks.
-async fn command(stage: &Stage, line: &str) -> (String, String) {
+pub(super) async fn command(stage: &Stage, line: &str) -> (String, String) {
     let output = stage.run_with(&line.split(' ').collect::<Vec<_>>(), "").await;
     let [printed, said] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
     assert!(output.status.success(), "{line}: {said}");

@@ -1,6 +1,7 @@
 //! `ssbroker watch`, from the command to the events.
 
 mod commands;
+mod copies;
 mod deployments;
 mod events;
 mod findings;

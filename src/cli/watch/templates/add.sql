@@ -63,6 +63,18 @@ BEGIN TRY
     DEALLOCATE queues;
     ALTER ROLE [ssbroker_capture] ADD MEMBER {{ names.user|name }};
     GRANT SELECT{% if is_tracking %}, VIEW CHANGE TRACKING{% endif %} ON {{ table|sql }} TO {{ names.user|name }};
+{% if is_tracking %}
+    IF @old_capture = N'trigger'
+    BEGIN
+{{ nested(promote_trigger("@id"), 2) }}
+    END;
+{% else %}
+    IF @old_capture = N'tracking'
+    BEGIN
+        REVOKE VIEW CHANGE TRACKING ON {{ table|sql }} FROM {{ names.user|name }};
+        DROP TABLE IF EXISTS {{ names.changes|sql }};
+    END;
+{% endif %}
     -- The last key that the backfill has read. A running backfill continues there, unless the key may be another one.
     IF @level = 2 OR NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WHERE name = @name AND backfill_step IS NOT NULL)
         OR EXISTS (SELECT name, max_length FROM @before WHERE is_key = 1
@@ -94,7 +106,8 @@ BEGIN TRY
 {% endfor %}
     IF @was_disabled = 1 EXEC ({{ (("DISABLE" if is_upgrade else "ENABLE") ~ " TRIGGER " ~ names.trigger ~ " ON " ~ table)|text }});
 {% endif %}
-    EXEC [ssbroker_internal].[finish_change] @name, @id, @level, @reason, {{ repair|text }}, {{ backfill|text }};
+    DECLARE @has_missed bit = CASE WHEN @missed IS NULL THEN 0 ELSE 1 END;
+    EXEC [ssbroker_internal].[finish_change] @name, @id, @level, @reason, {{ repair|text }}, {{ backfill|text }}, @has_missed;
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WHERE name = @name AND last_repair > 0) EXEC ({{ ("DELETE FROM " ~ names.position ~ ";")|text }});
     EXEC [ssbroker].[wake_pump];
     COMMIT;
@@ -107,5 +120,8 @@ BEGIN CATCH
 {% endif %}
     THROW;
 END CATCH;
+{% if not is_tracking %}
+{{ release_database("@owned_database") }}
+{% endif %}
 {{ end_settings() }}
 GO

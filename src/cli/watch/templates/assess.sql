@@ -2,7 +2,7 @@
    the columns, which it has just read. #}
 {% macro assess(checks_columns) %}
 DECLARE @name nvarchar(100) = {{ name|text }}, @id int = OBJECT_ID({{ table|text }}, N'U'), @filter nvarchar(max) = {{ stored_filter|sql }},
-    @level tinyint, @column_level tinyint, @reason nvarchar(2048), @is_intact bit = 0;
+    @level tinyint, @column_level tinyint, @reason nvarchar(2048), @missed nvarchar(2048), @is_intact bit = 0;
 IF @id IS NULL THROW 50000, N'The table of the watch does not exist.', 1;
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID({{ names.reader|text }})
     AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 004')
@@ -41,14 +41,33 @@ SELECT @column_level = ISNULL(MAX(found), 0) FROM (
         ELSE 0 END AS found
     FROM @before AS b FULL JOIN @columns AS c ON c.name = b.name
 ) AS compared WHERE EXISTS (SELECT 1 FROM @before);
+-- Another capture mode or --key puts the events of a row on another conversation, and needs a reload too. The ids of the columns
+-- tell a new --key from a renamed one.
+DECLARE @old_capture nvarchar(8), @old_key sysname, @owned_database bit;
+SELECT @old_capture = capture, @old_key = key_column, @owned_database = owns_database_tracking
+FROM [ssbroker_internal].[watches] WITH (NOLOCK) WHERE name = @name;
+IF @old_capture <> {{ capture|text }} OR @old_capture IS NOT NULL AND ISNULL(@old_key, N'') <> ISNULL({{ key_column|sql }}, N'') AND EXISTS (
+    SELECT 1 FROM (SELECT column_id FROM [ssbroker_internal].[watched_columns] WITH (NOLOCK) WHERE watch_name = @name AND is_order = 1) AS b
+    FULL JOIN (SELECT COLUMNPROPERTY(@id, name, 'ColumnId') AS column_id FROM @columns WHERE is_order = 1) AS c ON c.column_id = b.column_id
+    WHERE b.column_id IS NULL OR c.column_id IS NULL)
+    SET @column_level = 2;
 EXEC [ssbroker_internal].[assess_change] @name, @id, {{ operations|text }}, {{ has_all_columns }}, @filter, @level OUTPUT, @reason OUTPUT;
 {{ with_column_level() }}
-IF @level = 0 AND {{ repair_of() }} = 0
+-- Why a queue needs a reload. One that this script brings back gets it now only if the script sends rows anyway.
+SELECT @missed = MIN(reason) FROM [ssbroker_internal].[watch_problems] WHERE watch_name = @name AND kind = 'queue';
+{% if has_queue %}
+IF @missed IS NULL{% if backfill == "never" %} AND @level > 0{% endif %} AND @name IN (SELECT name FROM [ssbroker_internal].[queueless_watches] WITH (NOLOCK)
+    UNION ALL SELECT name FROM [ssbroker_internal].[removed_watches] WITH (NOLOCK))
+    SET @missed = N'its queue has missed events while it was dropped';
+{% endif %}
+IF @level = 0 AND @missed IS NULL AND {{ repair_of() }} = 0
     EXEC [ssbroker_internal].[check_intact] @name, @id, {{ names.user|text }}, {{ fingerprint|text }}, {{ has_queue }}, @is_intact OUTPUT;
 {%- endmacro %}
 {% macro with_column_level() -%}
-IF @column_level > @level SELECT @level = @column_level, @reason = N'its key, its columns or --changed have changed';
+IF @column_level > @level SELECT @level = @column_level, @reason = CASE WHEN @old_capture <> {{ capture|text }}
+    THEN N'its capture mode has changed' ELSE N'its key, its columns or --changed have changed' END;
 {%- endmacro %}
 {% macro repair_of() -%}
-[ssbroker_internal].[repair_of](@name, {{ capture|text }}, {{ operations|text }}, @level, {{ repair|text }}, {{ backfill|text }})
+[ssbroker_internal].[repair_of](@name, {{ capture|text }}, {{ operations|text }}, CASE WHEN @missed IS NULL THEN @level ELSE 2 END,
+    {{ repair|text }}, {{ backfill|text }})
 {%- endmacro %}

@@ -34,6 +34,41 @@ JOIN sys.database_principals AS p ON p.principal_id = USER_ID(LEFT(N'ssbroker_wa
 WHERE p.type = 'S' AND p.authentication_type = 0;
 EXEC (@drop);
 {%- endmacro %}
+{# The queues in @queues miss events from now on. #}
+{% macro remember_queues() %}
+-- A watch that gets one of these queues back is stale until it reloads.
+IF OBJECT_ID(N'ssbroker_internal.removed_watches') IS NOT NULL
+    INSERT INTO [ssbroker_internal].[removed_watches] (name)
+    SELECT name FROM @queues EXCEPT SELECT name FROM [ssbroker_internal].[removed_watches] WITH (UPDLOCK, HOLDLOCK);
+{%- endmacro %}
+{# Follows the DROP TRIGGER of a watch. `table_id` is the variable with the id of its table. #}
+{% macro promote_trigger(table_id) %}
+-- Another watch of the table takes its place as the first trigger.
+DECLARE @next int, @next_name nvarchar(600), @statement nvarchar(60), @modified datetime;
+WHILE 1 = 1
+BEGIN
+    SELECT TOP (1) @next = t.object_id, @statement = e.type_desc, @modified = t.modify_date
+    FROM sys.triggers AS t JOIN sys.trigger_events AS e ON e.object_id = t.object_id
+    WHERE t.parent_id = {{ table_id|word }} AND t.name LIKE N'ssbroker[_]watch[_]%' AND e.is_last = 0 AND NOT EXISTS (
+        SELECT 1 FROM sys.triggers AS f JOIN sys.trigger_events AS o ON o.object_id = f.object_id
+        WHERE f.parent_id = {{ table_id|word }} AND o.type = e.type AND o.is_first = 1);
+    IF @@ROWCOUNT = 0 BREAK;
+    SET @next_name = QUOTENAME(OBJECT_SCHEMA_NAME(@next)) + N'.' + QUOTENAME(OBJECT_NAME(@next));
+    EXEC sp_settriggerorder @next_name, 'First', @statement;
+    IF COL_LENGTH(N'ssbroker_internal.watches', N'trigger_modified') IS NOT NULL
+        EXEC sp_executesql N'UPDATE [ssbroker_internal].[watches]
+            SET trigger_modified = (SELECT modify_date FROM sys.triggers WHERE object_id = @next)
+            WHERE N''ssbroker_watch_'' + name = OBJECT_NAME(@next) COLLATE DATABASE_DEFAULT AND trigger_modified = @modified;',
+            N'@next int, @modified datetime', @next, @modified;
+END;
+{%- endmacro %}
+{# Follows the commit after which a watch reads no change tracking. The variable `owned` says that a watch had enabled it. #}
+{% macro release_database(owned) %}
+-- ALTER DATABASE cannot be part of a transaction.
+IF {{ owned|word }} = 1 AND NOT EXISTS (SELECT 1 FROM sys.change_tracking_tables)
+    AND EXISTS (SELECT 1 FROM sys.change_tracking_databases WHERE database_id = DB_ID())
+    ALTER DATABASE CURRENT SET CHANGE_TRACKING = OFF;
+{%- endmacro %}
 {# Writers queue up behind a statement that waits for their table, and must never be the victim of a deadlock with it. #}
 {% macro begin_settings() %}
 SET NOCOUNT ON;

@@ -16,9 +16,14 @@ BEGIN TRY
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (HOLDLOCK) WHERE name = @queue)
         OR EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @queue AND watch_name <> @watch)
         THROW 50000, N'Another watch uses the queue of this subscriber. Choose another name for the subscriber.', 1;
+    -- A subscriber that has lost its service or its row has missed events, like one that was removed.
+    DECLARE @queues TABLE (name nvarchar(100) NOT NULL);
+    INSERT INTO @queues SELECT @queue WHERE OBJECT_ID({{ names.queue|text }}, N'SQ') IS NOT NULL
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @queue);
     EXEC [ssbroker_internal].[create_queue] @queue;
     -- The pump is not copying events meanwhile.
     EXEC [ssbroker_internal].[lock_pump] 'Exclusive';
+{{ remember_queues()|trim|indent(4, true)|word }}
     IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[subscribers] WHERE queue_name = @queue)
         INSERT INTO [ssbroker_internal].[subscribers] (queue_name, watch_name, name, watch_route, route)
         VALUES (@queue, @watch, {{ subscriber.name|text }},

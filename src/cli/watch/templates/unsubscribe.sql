@@ -9,6 +9,7 @@ DELETE FROM [ssbroker_internal].[subscribers] OUTPUT deleted.queue_name INTO @qu
 WHERE watch_name = {{ name|text }} AND queue_name = {{ subscriber.queue_name|text }};
 {{ drop_queues() }}
 {{ drop_events_and_users() }}
+{{ remember_queues() }}
 COMMIT;
 {{ end_settings() }}
 GO

@@ -52,7 +52,9 @@ impl TableCopy {
     fn apply(&mut self, event: Value) {
         let (before, after, seq) = (row(&event["before"]), row(&event["after"]), seq(&event));
         let (_, columns) = self.keys.range(..=seq).next_back().unwrap();
-        let key = |row: &Row| columns.iter().map(|name| row.get(name).cloned()).collect::<Key>();
+        // As the table compares them, which ignores case and trailing spaces.
+        let folded = |value: &String| value.trim_end().to_lowercase();
+        let key = |row: &Row| columns.iter().map(|name| row.get(name).map(folded)).collect::<Key>();
         let (old_key, new_key) = (key(&before), key(&after));
         self.applied.push(format!("{seq} {} {old_key:?} {new_key:?}", event["op"]));
         // No writer changes a row's tenant, or leaves its key NULL.
@@ -97,12 +99,13 @@ async fn fail(batch: &mut Batch, message: &Message, random: &mut fastrand::Rng) 
     batch.execute(sql, &values).await.unwrap();
 }
 
-/// Applies the retries and the requeued dead letters for ever, as they become due.
-pub(super) async fn retry(broker: Broker, copy: Arc<Mutex<TableCopy>>) {
-    let due = "DELETE FROM ssbroker.retries WITH (READPAST) OUTPUT deleted.message_body WHERE due <= SYSUTCDATETIME();";
+/// Applies the retries and the requeued dead letters of a service for ever, as they become due.
+pub(super) async fn retry(broker: Broker, service: String, copy: Arc<Mutex<TableCopy>>) {
+    let due = "DELETE FROM ssbroker.retries WITH (READPAST) OUTPUT deleted.message_body
+        WHERE service_name = @P1 AND due <= SYSUTCDATETIME();";
     loop {
         tokio::time::sleep(Duration::from_millis(200)).await;
-        for row in broker.execute(due, &[]).await.unwrap().into_rows() {
+        for row in broker.execute(due, &[service.as_str().into()]).await.unwrap().into_rows() {
             copy.lock().unwrap().apply(Body::bytes(row.get::<Vec<u8>>(0).unwrap()).to_json().unwrap());
         }
     }

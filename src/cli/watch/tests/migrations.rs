@@ -1,9 +1,11 @@
 //! The migrations that deployments and administrators apply to a watched table.
 
+use std::time::Duration;
+
 use ssbroker_emulator::{Fault, Trigger};
 
-use super::super::definition::Capture;
-use super::world::{COMMANDS, Schema, World};
+use super::super::definition::{Backfill, Capture};
+use super::world::{COMMANDS, OWN_QUEUE, Schema, World};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Migration {
@@ -28,12 +30,18 @@ pub(super) enum Migration {
     Reload,
     FailedRefresh,
     FailedRemove,
+    DropQueueForAWhile,
+    DropSubscriberForAWhile,
+    ChangeCapture,
+    ChangeOrderKey,
+    PurgeDeadLetters,
+    RespellKeys,
 }
 
 use Migration as M;
 
 impl Migration {
-    pub(super) const ALL: [Self; 21] = [
+    pub(super) const ALL: [Self; 27] = [
         M::AddColumn,
         M::DropColumn,
         M::RenameColumn,
@@ -55,6 +63,12 @@ impl Migration {
         M::Reload,
         M::FailedRefresh,
         M::FailedRemove,
+        M::DropQueueForAWhile,
+        M::DropSubscriberForAWhile,
+        M::ChangeCapture,
+        M::ChangeOrderKey,
+        M::PurgeDeadLetters,
+        M::RespellKeys,
     ];
 
     /// Whether a healthy watch must stay healthy.
@@ -67,11 +81,14 @@ impl Migration {
                 | M::Reload
                 | M::FailedRefresh
                 | M::FailedRemove
+                | M::ChangeCapture
+                | M::ChangeOrderKey
+                | M::RespellKeys
         )
     }
 
     pub(super) async fn apply(self, world: &World, random: &mut fastrand::Rng) {
-        let Schema { table, id, key, values, .. } = world.schema.borrow().clone();
+        let Schema { table, id, key, values, has_text_key, .. } = world.schema.borrow().clone();
         let (new, value) = (world.new_name(), values[0].clone());
         let alter = |change: String| format!("ALTER TABLE dbo.{table} {change};");
         let rename = |from: &str, to: &str| format!("EXEC sp_rename 'dbo.{table}.{from}', '{to}', 'COLUMN';");
@@ -100,7 +117,10 @@ impl Migration {
             M::WidenText => drop(world.sql(&alter("ALTER COLUMN note varchar(90) NULL".to_owned())).await),
             M::AddIndex => drop(world.sql(&format!("CREATE INDEX {new} ON dbo.{table} (tenant);")).await),
             M::ExtendKey => set_key(world, "", vec![id, "tenant".to_owned()]).await,
-            M::WidenKey => set_key(world, &alter(format!("ALTER COLUMN {id} bigint NOT NULL")), key).await,
+            M::WidenKey => {
+                let wider = if has_text_key { "varchar(20)" } else { "bigint" };
+                set_key(world, &alter(format!("ALTER COLUMN {id} {wider} NOT NULL")), key).await;
+            }
             M::DropKey => set_key(world, "", Vec::new()).await,
             M::RenameKey => {
                 world.sql(&rename(&id, &new)).await;
@@ -131,13 +151,71 @@ impl Migration {
                     ))
                     .await;
             }
+            M::RespellKeys => {
+                for spelling in [format!("UPPER(RTRIM({id})) + ' '"), format!("LOWER(RTRIM({id}))")] {
+                    world.sql(&format!("UPDATE dbo.{table} SET {id} = {spelling};")).await;
+                    write_and_wait(world, random).await;
+                }
+            }
+            _ => self.run_commands(world, random).await,
+        }
+    }
+
+    /// The migrations that are commands of ssbroker and leave the table alone.
+    async fn run_commands(self, world: &World, random: &mut fastrand::Rng) {
+        match self {
             M::Reload => {
                 restore_key(world).await;
                 world.refresh(true).await.unwrap();
             }
             M::FailedRefresh | M::FailedRemove => fail_command(world, self == M::FailedRemove, random).await,
+            M::DropQueueForAWhile => drop_queue(world, random).await,
+            M::DropSubscriberForAWhile => {
+                world.unsubscribe().await;
+                write_and_wait(world, random).await;
+                world.subscribe().await;
+            }
+            M::ChangeCapture => {
+                restore_key(world).await;
+                let capture = if world.capture.get() == Capture::Trigger {
+                    Capture::Tracking
+                } else {
+                    Capture::Trigger
+                };
+                world.add(Backfill::Never, |watch| (watch.capture, watch.filter) = (capture, None)).await;
+            }
+            M::ChangeOrderKey => {
+                restore_key(world).await;
+                world
+                    .add(Backfill::Never, |watch| {
+                        watch.key = watch.key.is_none().then(|| "tenant".to_owned())
+                    })
+                    .await;
+            }
+            M::PurgeDeadLetters => {
+                world.settle().await;
+                world.server.dead_letters().purge(None, Duration::ZERO).await.unwrap();
+            }
+            _ => unreachable!("{self:?} changes the table"),
         }
     }
+}
+
+/// Writes, and waits until the pump has dealt with those changes.
+async fn write_and_wait(world: &World, random: &mut fastrand::Rng) {
+    world.write_some(random.fork()).await;
+    tokio::time::sleep(Duration::from_millis(600)).await;
+}
+
+/// `--no-queue`, and later `--with-queue` with or without `--backfill`.
+async fn drop_queue(world: &World, random: &mut fastrand::Rng) {
+    restore_key(world).await;
+    world.stop_consumers(OWN_QUEUE);
+    world.add(Backfill::Never, |watch| watch.has_queue = false).await;
+    write_and_wait(world, random).await;
+    let backfill = if random.bool() { Backfill::Once } else { Backfill::Never };
+    world.add(backfill, |watch| watch.has_queue = true).await;
+    world.start_consumers(OWN_QUEUE);
 }
 
 /// Restores the primary key if the table has lost it.
@@ -191,7 +269,7 @@ async fn move_table(world: &World) {
 async fn replace_table(world: &World, is_swap: bool) {
     move_table(world).await;
     let Schema { table, id, key, .. } = world.schema.borrow().clone();
-    let (new, old) = (world.new_name(), world.new_name());
+    let (new, old, left_out) = (world.new_name(), world.new_name(), world.schema.borrow().id_of(1, 0));
     let add_key = format!(
         "ALTER TABLE dbo.{new} ADD CONSTRAINT {} PRIMARY KEY ({});",
         world.new_name(),
@@ -203,7 +281,7 @@ async fn replace_table(world: &World, is_swap: bool) {
     };
     world
         .sql(&format!(
-            "SET XACT_ABORT ON; BEGIN TRANSACTION; SELECT * INTO dbo.{new} FROM dbo.{table} WITH (TABLOCKX) WHERE {id} <> 1; {}
+            "SET XACT_ABORT ON; BEGIN TRANSACTION; SELECT * INTO dbo.{new} FROM dbo.{table} WITH (TABLOCKX) WHERE {id} <> {left_out}; {}
              {retire} EXEC sp_rename 'dbo.{new}', '{table}'; {clean_up} COMMIT; SET XACT_ABORT OFF;",
             if key.is_empty() { "" } else { &add_key }
         ))
@@ -213,7 +291,7 @@ async fn replace_table(world: &World, is_swap: bool) {
 /// Drops the trigger or disables change tracking permanently, or disables either for a few writes.
 async fn stop_capture(world: &World, is_for_good: bool, random: &mut fastrand::Rng) {
     let Schema { table, key, .. } = world.schema.borrow().clone();
-    let (stop, resume) = match world.capture {
+    let (stop, resume) = match world.capture.get() {
         Capture::Trigger if is_for_good => {
             (format!("DROP TRIGGER IF EXISTS dbo.ssbroker_watch_{};", world.name), None)
         }

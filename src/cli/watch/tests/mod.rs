@@ -1,7 +1,7 @@
 //! A seeded simulation of migrations with concurrent writers and consumers, on virtual time.
 //!
-//! After each migration, the consumers' copy equals the table or the watch says that it is stale or has dead letters. After a
-//! refresh and a requeue, the copy equals the table, however late the failed events arrive. A second refresh does nothing.
+//! After each migration, each copy equals the table or the watch says that it is stale or has dead letters. After a
+//! refresh and a requeue, each copy equals the table, however late the failed events arrive. A second refresh does nothing.
 //! No write ever fails because of the watch.
 //!
 //! `SSBROKER_SIM_SEED` repeats a seed, after the earlier ones of its block. `SSBROKER_SIM_MINUTES` runs seeds for that long,
@@ -26,13 +26,17 @@ const BLOCK: u64 = 20;
 const START: Duration = Duration::from_secs(1_893_456_000);
 
 async fn simulate(world: &mut World, seed: u64) {
-    world.begin(seed).await;
     let mut random = fastrand::Rng::with_seed(seed);
     // The first migration rotates with the seed, so that every kind runs.
     let first = Migration::ALL[usize::try_from(seed / 2).unwrap() % Migration::ALL.len()];
     let max_later = if seed < SEEDS { 1 } else { 3 };
     let later: Vec<Migration> =
         (0..random.usize(..=max_later)).map(|_| random.choice(Migration::ALL).unwrap()).collect();
+    let is_planned = |migration| first == migration || later.contains(&migration);
+    let has_text_key = seed.is_multiple_of(5) || is_planned(Migration::RespellKeys);
+    world
+        .begin(seed, has_text_key, seed.is_multiple_of(11) || is_planned(Migration::DropSubscriberForAWhile))
+        .await;
     let mut was_stale = false;
     for (step, migration) in std::iter::once(first).chain(later.iter().copied()).enumerate() {
         world.note(format!("{migration:?}"));
@@ -96,7 +100,7 @@ fn run_block(capture: Capture, rule: Rule, first: u64, last: u64) {
     });
 }
 
-/// Even seeds use a trigger, and odd ones change tracking.
+/// Even seeds start with a trigger, and odd ones with change tracking.
 fn run(capture: Capture, parity: u64) {
     let setting = |name: &str| std::env::var(name).ok().map(|value| value.parse::<u64>().unwrap());
     if let Some(seed) = setting("SSBROKER_SIM_SEED") {
@@ -129,7 +133,7 @@ fn a_tracking_watch_survives_migrations() {
 
 /// Shows that the simulation detects the damage from a late event.
 #[test]
-#[should_panic(expected = "requeue: healthy, but")]
+#[should_panic(expected = ": healthy, but")]
 fn a_copy_that_ignores_seq_does_not_survive_late_events() {
     run_block(Capture::Trigger, Rule::IgnoresSeq, 0, BLOCK - 1);
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use ssbroker_emulator::{Emulator, IdSource};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::super::definition::{Backfill, Capture, Repair, Watch};
+use super::super::definition::{Backfill, Capture, Names, Repair, Subscriber, Watch};
 use super::super::filter::Filter;
 use super::super::script::{self, Plan};
 use super::super::{catalog, refresh};
@@ -21,6 +21,9 @@ use crate::testing::TestBroker;
 
 /// The application name of the connections that run `watch` commands.
 pub(super) const COMMANDS: &str = "commands";
+/// The positions of the watch's and the subscriber's queue in `World::readers`.
+pub(super) const OWN_QUEUE: usize = 0;
+const SUBSCRIBER: usize = 1;
 /// The errors that a write gets when it loses a race with a migration or another writer.
 const WRITERS_OWN_ERRORS: [u32; 5] = [207, 208, 1205, 2601, 2627];
 
@@ -33,8 +36,30 @@ pub(super) struct Schema {
     pub(super) key: Vec<String>,
     /// The columns that writers change. All are integers.
     pub(super) values: Vec<String>,
+    pub(super) has_text_key: bool,
     /// Counts the names that were given out.
     names: usize,
+}
+
+impl Schema {
+    /// The id of a row as a literal. A text has three spellings that the table treats as equal.
+    pub(super) fn id_of(&self, row: u8, spelling: u8) -> String {
+        match (self.has_text_key, spelling) {
+            (false, _) => row.to_string(),
+            (true, 0) => format!("'k{row}'"),
+            (true, 1) => format!("'K{row}'"),
+            (true, _) => format!("'k{row} '"),
+        }
+    }
+}
+
+/// A queue of the watch, with its consumers and their copy.
+struct Reader {
+    name: String,
+    copy: Arc<Mutex<TableCopy>>,
+    consumers: RefCell<Vec<AbortOnDropHandle<()>>>,
+    /// It also runs while the queue is dropped.
+    _retries: Option<AbortOnDropHandle<()>>,
 }
 
 struct SeededIds(fastrand::Rng);
@@ -48,15 +73,16 @@ impl IdSource for SeededIds {
 pub(super) struct World {
     pub(super) server: TestBroker,
     commands: Broker,
-    pub(super) capture: Capture,
+    first_capture: Capture,
+    pub(super) capture: Cell<Capture>,
     pub(super) name: String,
     pub(super) schema: RefCell<Schema>,
     /// Whether the table was renamed or replaced after the last refresh.
     pub(super) has_moved: Cell<bool>,
-    has_filter: bool,
+    has_filter: Cell<bool>,
     rule: Rule,
-    copy: Arc<Mutex<TableCopy>>,
-    consumers: Vec<AbortOnDropHandle<()>>,
+    seed: u64,
+    readers: Vec<Reader>,
     history: RefCell<Vec<String>>,
 }
 
@@ -72,62 +98,112 @@ impl World {
         Self {
             commands,
             server,
-            capture,
+            first_capture: capture,
+            capture: Cell::new(capture),
             name: String::new(),
             schema: RefCell::default(),
             has_moved: Cell::new(false),
-            has_filter: false,
+            has_filter: Cell::new(false),
             rule,
-            copy: Arc::default(),
-            consumers: Vec::new(),
+            seed,
+            readers: Vec::new(),
             history: RefCell::default(),
         }
     }
 
-    /// Creates a table and its watch, and starts two consumers. In every other pair of seeds, they fail now and then.
-    pub(super) async fn begin(&mut self, seed: u64) {
-        self.name = format!("w{seed}");
+    /// Creates a table and its watch, and starts two consumers for each queue.
+    pub(super) async fn begin(&mut self, seed: u64, has_text_key: bool, has_subscriber: bool) {
+        let capture = self.first_capture;
+        (self.name, self.seed) = (format!("w{seed}"), seed);
         self.has_moved.set(false);
-        self.history = RefCell::new(vec![format!("seed {seed} with {}", self.capture.word())]);
+        self.capture.set(capture);
+        self.history = RefCell::new(vec![format!("seed {seed} with {}", capture.word())]);
         let (table, key) = (self.name.clone(), vec!["id".to_owned()]);
         let values = vec!["a".to_owned(), "b".to_owned()];
-        self.schema = RefCell::new(Schema { table, id: "id".to_owned(), key: key.clone(), values, names: 0 });
+        self.schema =
+            RefCell::new(Schema { table, id: "id".to_owned(), key, values, has_text_key, names: 0 });
+        let (id_type, id) = match has_text_key {
+            true => ("varchar(9) COLLATE Latin1_General_CI_AS", "CONCAT('k', value)"),
+            false => ("int", "value"),
+        };
         self.sql(&format!(
-            "CREATE TABLE dbo.{0} (id int NOT NULL CONSTRAINT pk_{0} PRIMARY KEY, tenant int NOT NULL, note varchar(9) NULL,
+            "CREATE TABLE dbo.{0} (id {id_type} NOT NULL CONSTRAINT pk_{0} PRIMARY KEY, tenant int NOT NULL, note varchar(9) NULL,
                  stamp int NULL, shown int NULL, a int NULL, b int NULL);
-             INSERT INTO dbo.{0} SELECT value, 0, 'x', 0, value % 2, 0, 0 FROM GENERATE_SERIES(0, 2);",
+             INSERT INTO dbo.{0} SELECT {id}, 0, 'x', 0, value % 2, 0, 0 FROM GENERATE_SERIES(0, 2);",
             self.name
         ))
         .await;
-        let (rule, keys, fails) = (self.rule, [(0, key.clone())].into(), seed % 4 >= 2);
-        self.copy = Arc::new(Mutex::new(TableCopy { rule, keys, next_key: key, ..TableCopy::default() }));
-        self.has_filter = self.capture == Capture::Trigger && seed.is_multiple_of(3);
-        let mut watch = Watch::new(self.name.clone(), "dbo".to_owned(), self.name.clone(), self.capture);
-        watch.filter = self.has_filter.then(|| Filter::parse("shown = 1").unwrap());
+        self.has_filter.set(capture == Capture::Trigger && seed % 7 < 2);
+        let mut watch = Watch::new(self.name.clone(), "dbo".to_owned(), self.name.clone(), capture);
+        watch.filter = self.has_filter.get().then(|| Filter::parse("shown = 1").unwrap());
         let shape = catalog::shape(&self.commands, &watch.quoted_table(), &self.name).await.unwrap().unwrap();
-        let plan = Plan { repair: Repair::Auto, backfill: Backfill::Once, has_all_columns: true };
+        let backfill = if has_subscriber { Backfill::Never } else { Backfill::Once };
+        let plan = Plan { repair: Repair::Auto, backfill, has_all_columns: true };
         self.run(&script::add(&watch, &shape.select(&watch).unwrap(), plan).unwrap()).await.unwrap();
+        self.readers = vec![self.reader(self.name.clone())];
+        self.start_consumers(OWN_QUEUE);
+        if has_subscriber {
+            let reader = self.reader(self.subscriber().queue_name);
+            self.readers.push(reader);
+            self.subscribe().await;
+            self.add(Backfill::Once, |_| ()).await;
+        }
+    }
+
+    /// In every other pair of seeds, the consumers fail now and then.
+    fn fails(&self) -> bool {
+        self.seed % 4 >= 2
+    }
+
+    fn reader(&self, name: String) -> Reader {
+        let key = self.schema.borrow().key.clone();
+        let keys = [(0, key.clone())].into();
+        let copy =
+            Arc::new(Mutex::new(TableCopy { rule: self.rule, keys, next_key: key, ..TableCopy::default() }));
+        let retries = self.fails().then(|| {
+            let service = Names::of(&name, "").service;
+            AbortOnDropHandle::new(tokio::spawn(retry(self.server.broker(), service, Arc::clone(&copy))))
+        });
+        Reader { name, copy, consumers: RefCell::default(), _retries: retries }
+    }
+
+    pub(super) fn start_consumers(&self, queue: usize) {
+        let reader = &self.readers[queue];
         let consumer = |number| {
-            let (queue, random) =
-                (format!("ssbroker_watch.{}", self.name), fastrand::Rng::with_seed(seed + number));
+            let random = fastrand::Rng::with_seed(self.seed + number + 2 * u64::try_from(queue).unwrap());
+            let (name, copy) = (format!("ssbroker_watch.{}", reader.name), Arc::clone(&reader.copy));
             AbortOnDropHandle::new(tokio::spawn(consume(
                 self.server.broker(),
-                queue,
-                Arc::clone(&self.copy),
-                fails,
+                name,
+                copy,
+                self.fails(),
                 random,
             )))
         };
-        self.consumers = (0..2).map(consumer).collect();
-        if fails {
-            let retries = tokio::spawn(retry(self.server.broker(), Arc::clone(&self.copy)));
-            self.consumers.push(AbortOnDropHandle::new(retries));
-        }
+        *reader.consumers.borrow_mut() = (0..2).map(consumer).collect();
+    }
+
+    pub(super) fn stop_consumers(&self, queue: usize) {
+        self.readers[queue].consumers.borrow_mut().clear();
+    }
+
+    fn subscriber(&self) -> Subscriber {
+        Subscriber::new(&self.name, "search")
+    }
+
+    pub(super) async fn subscribe(&self) {
+        self.run(&script::subscribe(&self.name, &self.subscriber()).unwrap()).await.unwrap();
+        self.start_consumers(SUBSCRIBER);
+    }
+
+    pub(super) async fn unsubscribe(&self) {
+        self.stop_consumers(SUBSCRIBER);
+        self.run(&script::unsubscribe(&self.name, &self.subscriber()).unwrap()).await.unwrap();
     }
 
     /// Removes the watch and all tables.
     pub(super) async fn end(&mut self) {
-        self.consumers.clear();
+        self.readers.clear();
         self.remove(&self.name).await.unwrap();
         self.sql(
             "DECLARE @drop nvarchar(max) = N''; SELECT @drop += CONCAT(N'DROP TABLE ', name, N';') FROM sys.tables
@@ -170,14 +246,33 @@ impl World {
 
     /// `watch refresh`, or `watch reload`.
     pub(super) async fn refresh(&self, is_reload: bool) -> Result<(), CliError> {
+        self.rewrite(if is_reload { Repair::Force } else { Repair::Auto }, Backfill::Never, |_| ()).await
+    }
+
+    /// `watch add` with other options.
+    pub(super) async fn add(&self, backfill: Backfill, change: impl FnOnce(&mut Watch)) {
+        let outcome = self.rewrite(Repair::Auto, backfill, change).await;
+        outcome.unwrap_or_else(|error| panic!("{}: {error:?}", self.history()));
+    }
+
+    async fn rewrite(
+        &self,
+        repair: Repair,
+        backfill: Backfill,
+        change: impl FnOnce(&mut Watch),
+    ) -> Result<(), CliError> {
         let database = catalog::database(&self.commands).await?;
         let stored = catalog::watch(&self.commands, &database, &self.name).await?.unwrap();
-        let (watch, shape, _) = refresh::continued(&self.commands, &stored).await?;
-        self.copy.lock().unwrap().next_key.clone_from(&self.schema.borrow().key);
-        let repair = if is_reload { Repair::Force } else { Repair::Auto };
-        let plan = Plan { repair, backfill: Backfill::Never, has_all_columns: true };
+        let (mut watch, shape, _) = refresh::continued(&self.commands, &stored).await?;
+        change(&mut watch);
+        for reader in &self.readers {
+            reader.copy.lock().unwrap().next_key.clone_from(&self.schema.borrow().key);
+        }
+        let plan = Plan { repair, backfill, has_all_columns: true };
         self.run(&script::add(&watch, &shape.select(&watch).unwrap(), plan)?).await?;
         self.has_moved.set(false);
+        self.capture.set(watch.capture);
+        self.has_filter.set(watch.filter.is_some());
         Ok(())
     }
 
@@ -208,9 +303,10 @@ impl World {
     }
 
     pub(super) async fn write(&self, random: &mut fastrand::Rng) {
-        let Schema { table, id, values, .. } = self.schema.borrow().clone();
-        let (row, other, number) = (random.u8(..5), random.u8(..5), random.u32(..1000));
-        let (value, tenant) = (random.choice(&values).unwrap(), random.u8(..2));
+        let schema = self.schema.borrow().clone();
+        let Schema { table, id, values, .. } = &schema;
+        let [row, other] = [(); 2].map(|()| schema.id_of(random.u8(..5), random.u8(..3)));
+        let (value, tenant, number) = (random.choice(values).unwrap(), random.u8(..2), random.u32(..1000));
         let change = format!("{value} = {number}, shown = {}", number % 2);
         let insert = format!("({id}, tenant, shown, {value}) VALUES ({row}, {tenant}, 1, {number})");
         let sql = match random.u8(..8) {
@@ -241,17 +337,20 @@ impl World {
     /// Waits until the consumers have every event that the watch is going to send.
     pub(super) async fn settle(&self) {
         let name = &self.name;
-        let has_changes = match self.capture {
+        let has_changes = match self.capture.get() {
             Capture::Trigger => "1 = 0".to_owned(),
             Capture::Tracking => format!(
                 "tracked_version <> CHANGE_TRACKING_CURRENT_VERSION()
                  OR EXISTS (SELECT 1 FROM ssbroker_internal.[changes:{name}] WITH (NOLOCK))"
             ),
         };
+        let queues =
+            self.readers.iter().map(|reader| format!("SELECT 1 FROM ssbroker_watch.{}", reader.name));
+        let queues = queues.collect::<Vec<_>>().join(" UNION ALL ");
         // One statement sees one state, and it waits for a batch that a consumer has not committed.
         let busy = format!(
             "SELECT 1 FROM ssbroker_internal.watches WHERE last_error IS NULL AND (backfill_step IS NOT NULL OR {has_changes})
-             UNION ALL SELECT 1 FROM ssbroker_internal.outgoing UNION ALL SELECT 1 FROM ssbroker_watch.{name}
+             UNION ALL SELECT 1 FROM ssbroker_internal.outgoing UNION ALL {queues}
              UNION ALL SELECT 1 FROM ssbroker.retries;"
         );
         for _ in 0..200 {
@@ -291,13 +390,17 @@ impl World {
         let snapshot = self.server.look_at(&["watches", "services"]).await.unwrap();
         assert_eq!(snapshot.unread, [], "{}", self.history());
         let watch = snapshot.watches.iter().find(|watch| watch.name == self.name).unwrap();
-        findings_of_watch(&snapshot, watch, watch.queue, "").iter().map(|finding| finding.id).collect()
+        let queues = snapshot.watch_queues.iter();
+        queues
+            .flat_map(|queue| findings_of_watch(&snapshot, watch, Some(queue.id), ""))
+            .map(|it| it.id)
+            .collect()
     }
 
-    /// How the table and the copy differ, if they do.
+    /// How the table and a copy differ, if they do.
     pub(super) async fn difference(&self) -> Option<String> {
         let (table, filter) =
-            (self.schema.borrow().table.clone(), if self.has_filter { "shown = 1" } else { "1 = 1" });
+            (self.schema.borrow().table.clone(), if self.has_filter.get() { "shown = 1" } else { "1 = 1" });
         let sql = format!(
             "SELECT (SELECT t.* FOR JSON PATH, WITHOUT_ARRAY_WRAPPER, INCLUDE_NULL_VALUES) FROM dbo.{table} AS t WHERE {filter};"
         );
@@ -306,16 +409,15 @@ impl World {
         };
         let mut rows: Vec<Row> = self.sql(&sql).await.iter().map(parse).collect();
         rows.sort();
-        let copy = self.copy.lock().unwrap();
-        assert_eq!(copy.invented, [] as [Value; 0], "{}", self.history());
-        let copied: Vec<Row> = copy
-            .rows
-            .values()
-            .filter_map(|(_, row)| row.clone())
-            .collect::<BTreeSet<_>>()
-            .into_iter()
-            .collect();
-        (rows != copied)
-            .then(|| format!("the table has {rows:?} and the copy {copied:?}, after {:?}", copy.applied))
+        self.readers.iter().find_map(|Reader { name, copy, .. }| {
+            let copy = copy.lock().unwrap();
+            assert_eq!(copy.invented, [] as [Value; 0], "{}", self.history());
+            let copied = Vec::from_iter(
+                copy.rows.values().filter_map(|(_, row)| row.clone()).collect::<BTreeSet<_>>(),
+            );
+            (rows != copied).then(|| {
+                format!("the table has {rows:?} and the copy of {name} {copied:?}, after {:?}", copy.applied)
+            })
+        })
     }
 }
