@@ -13,9 +13,9 @@ use crate::client::{WATCH_SCHEMA, counted, quote};
 use crate::printable::shell_word;
 
 /// The advice that follows a command that lists the dead letters of a watch.
-pub(super) const REQUEUE_EVENTS: &str = "This shows why each event failed. Fix the handler, then use ssbroker dlq requeue. \
-     The events then arrive late, so a copy must compare their seq. If it does not, or if you delete them, also run ssbroker \
-     watch reload.";
+pub(super) const REQUEUE_EVENTS: &str = "This shows why each event failed. Fix the handler, then use ssbroker dlq requeue, \
+     also for cancelled jobs. The events then arrive late, so a copy must compare their seq. If it does not, or if you delete \
+     them, also run ssbroker watch reload.";
 /// An event counts as unread after this many seconds.
 const UNREAD_SECONDS: i64 = 600;
 /// The shorter limit that applies if the server has notified an activator that has not begun to read.

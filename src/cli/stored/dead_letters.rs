@@ -13,7 +13,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::messages::{BodyArguments, EncodingArgument};
 use crate::cli::server::ServerArguments;
-use crate::cli::{inspect, terminal};
+use crate::cli::{inspect, terminal, watch};
 use crate::client::{Broker, DeadLetter, DeadLetterCause, DeadLetters, Error, QueueName};
 
 #[derive(Debug, clap::Subcommand)]
@@ -236,16 +236,39 @@ async fn requeue_one(broker: &Broker, id: i64, from: Option<&str>) -> Result<boo
 }
 
 async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
-    let letters = arguments.server.connect(environment).await?.dead_letters();
+    let broker = arguments.server.connect(environment).await?;
+    let letters = broker.dead_letters();
     let (queue, age) = (arguments.queue.as_ref(), arguments.older_than);
-    if arguments.yes {
-        let removed = letters.purge(queue, age).await?;
-        terminal::remark(format_args!("{removed} dead letters removed"));
-        return Ok(ExitStatus::Done);
+    let mut watches = Vec::new();
+    for (watch, its_queue) in watch::queues_with_dead_letters(&broker, queue).await? {
+        if !watches.contains(&watch) && count_purged(&letters, Some(&its_queue), age).await? > 0 {
+            watches.push(watch);
+        }
     }
+    if arguments.yes {
+        terminal::remark(format_args!("{} dead letters removed", letters.purge(queue, age).await?));
+    } else {
+        let count = count_purged(&letters, queue, age).await?;
+        terminal::remark(format_args!("would remove {count}; add --yes to confirm"));
+    }
+    for name in watches {
+        terminal::remark(format_args!(
+            "they include events of the watch {name}. A copy lacks those that came after the last reload, until `{}`",
+            watch::reload_command(&name)
+        ));
+    }
+    Ok(ExitStatus::Done)
+}
+
+/// How many dead letters a purge would remove.
+async fn count_purged(
+    letters: &DeadLetters,
+    queue: Option<&QueueName>,
+    age: Duration,
+) -> Result<usize, Error> {
     let is_purged = |letter: &&DeadLetter| {
         let parked = letter.parked.to_system_time();
-        let is_old = parked.and_then(|at| at.elapsed().ok()).is_some_and(|passed| passed >= age);
+        let is_old = parked.is_some_and(|at| at.elapsed().unwrap_or_default() >= age);
         is_old && letter.cause != DeadLetterCause::Requeued
     };
     let (mut after, mut count) = (0, 0);
@@ -255,8 +278,7 @@ async fn purge(arguments: &PurgeArguments, environment: &Environment) -> Result<
         after = last.id;
         count += page.iter().filter(is_purged).count();
     }
-    terminal::remark(format_args!("would remove {count}; add --yes to confirm"));
-    Ok(ExitStatus::Done)
+    Ok(count)
 }
 
 /// Reports what `--yes` would do.

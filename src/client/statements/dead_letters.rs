@@ -37,7 +37,27 @@ pub(crate) fn replace_dead_letter_body(id: i64, body: &Body) -> Statement<'_> {
         .bind("@body", "varbinary(max)", body)
 }
 
-/// Deletes one dead letter.
+/// Deletes one dead letter for good. With `spares_requeued`, a requeued one stays for its consumer.
+pub(crate) fn discard_dead_letter(id: i64, spares_requeued: bool) -> Statement<'static> {
+    let condition = if spares_requeued { " AND cause <> N'requeued'" } else { "" };
+    Statement::new(discard(
+        &format!("@id, {}", u8::from(spares_requeued)),
+        &format!("DELETE FROM [ssbroker].[dead_letters] WHERE id = @id{condition};"),
+    ))
+    .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
+}
+
+/// A watch must become stale when one of its events is deleted. So a procedure of `sql/17-watches.sql` takes the place of
+/// `delete` where it exists, and reports the same row count. A login that may not delete gets the server's own error.
+fn discard(arguments: &str, delete: &str) -> String {
+    format!(
+        "IF HAS_PERMS_BY_NAME(N'ssbroker_internal.delete_dead_letters', N'OBJECT', N'EXECUTE') = 1 AND \
+         HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'DELETE') = 1 BEGIN SET NOCOUNT ON; EXEC \
+         [ssbroker_internal].[delete_dead_letters] {arguments}; END ELSE {delete}"
+    )
+}
+
+/// Deletes one dead letter that has been sent again.
 pub(crate) fn delete_dead_letter(id: i64) -> Statement<'static> {
     Statement::new("DELETE FROM [ssbroker].[dead_letters] WHERE id = @id;").bind(
         "@id",
@@ -70,10 +90,11 @@ pub(super) fn hand_back_where(row: &str, id: i64) -> Statement<'static> {
 
 /// Deletes a bounded number of dead letters that are older than `older_than`. A requeued one waits for its consumer.
 pub(crate) fn purge_dead_letters(queue: Option<&str>, older_than: Duration, limit: u32) -> Statement<'_> {
-    Statement::new(
+    Statement::new(discard(
+        "@queue = @queue, @age = @age, @limit = @limit",
         "DELETE TOP (@limit) FROM [ssbroker].[dead_letters] WHERE parked <= DATEADD(second, -@age, \
          SYSUTCDATETIME()) AND (@queue IS NULL OR queue_name = @queue) AND cause <> N'requeued';",
-    )
+    ))
     .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
     .bind_int("@age", i32::try_from(older_than.as_secs()).unwrap_or(i32::MAX))
     .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))

@@ -57,8 +57,8 @@ pub(crate) use attempts::{
     schedule_retry, uncount_attempt,
 };
 pub(crate) use dead_letters::{
-    delete_dead_letter, get_dead_letter, hand_back_dead_letter, list_dead_letters, purge_dead_letters,
-    replace_dead_letter_body,
+    delete_dead_letter, discard_dead_letter, get_dead_letter, hand_back_dead_letter, list_dead_letters,
+    purge_dead_letters, replace_dead_letter_body,
 };
 pub(crate) use delayed::{Due, DuePage, HAS_PUMP, NEXT_DUE, delay, delete_delayed, due_messages};
 pub(crate) use handled_messages::{forget_handled, note_handled};

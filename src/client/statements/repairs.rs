@@ -75,7 +75,10 @@ pub(crate) fn previews(table: StoredTable, ids: &[i64]) -> Statement<'static> {
 }
 
 pub(crate) fn delete(table: StoredTable, id: i64) -> Statement<'static> {
-    with_id(format!("DELETE FROM {} WHERE {};", table.name(), table.row()), id)
+    match table {
+        StoredTable::DeadLetters => super::discard_dead_letter(id, true),
+        StoredTable::Unsent => with_id(format!("DELETE FROM {} WHERE {};", table.name(), table.row()), id),
+    }
 }
 
 pub(crate) fn requeue(id: i64) -> Statement<'static> {

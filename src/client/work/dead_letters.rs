@@ -163,18 +163,19 @@ impl DeadLetters {
         Ok(results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>() > 0)
     }
 
-    /// Removes one dead letter; returns whether there was one.
+    /// Removes one dead letter; returns whether there was one. If it is an event of a watch, that watch becomes stale.
     ///
     /// # Errors
     /// As [`hand_back`](Self::hand_back). Dropping the future leaves it unknown whether it was removed.
     pub async fn remove(&self, id: i64) -> Result<bool> {
         let mut session = self.sessions.get().await?;
-        let results = session.execute(&statements::delete_dead_letter(id)).await;
+        let results = session.execute(&statements::discard_dead_letter(id, false)).await;
         Ok(results.map_err(Error::into_commit_outcome)?.row_counts().iter().sum::<u64>() > 0)
     }
 
     /// Removes all dead letters that were dead-lettered at least this long ago, for one queue or for all, 1,000 per
-    /// statement. Returns how many were removed. [Requeued](DeadLetterCause::Requeued) letters stay.
+    /// statement. Returns how many were removed. [Requeued](DeadLetterCause::Requeued) letters stay. A watch
+    /// whose event is removed becomes stale.
     ///
     /// # Errors
     /// As [`list`](Self::list); those removed so far stay removed. Cancelling stops between two statements.

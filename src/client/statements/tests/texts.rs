@@ -288,6 +288,7 @@ fn message_table_texts() -> Vec<String> {
         list_dead_letters(None, 0, 100),
         get_dead_letter(1, true),
         delete_dead_letter(1),
+        discard_dead_letter(1, false),
         hand_back_dead_letter(1),
         purge_dead_letters(Some("[dbo].[q]"), second, 1000),
         release_work_item((1, lease), second, "reason", false),

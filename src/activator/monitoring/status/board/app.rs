@@ -218,12 +218,15 @@ impl AppBoard {
     fn has_dead_letters(&self, count: u64) -> Found {
         let on = &self.app.on;
         let letters = if count == 1 { "dead letter" } else { "dead letters" };
+        let is_watch = on.schema.eq_ignore_ascii_case(crate::client::WATCH_SCHEMA);
+        let after_purge =
+            if is_watch { "; after a purge, the watch is stale until `ssbroker watch reload`" } else { "" };
         Found {
             id: "dead-letters",
             text: format!("queue {on} has {count} {letters} in ssbroker.dead_letters"),
             cure: format!(
                 "see why with `ssbroker dlq list` in database {}, then run `ssbroker dlq requeue` or \
-                 `ssbroker dlq purge`",
+                 `ssbroker dlq purge`{after_purge}",
                 on.database
             ),
         }
