@@ -80,9 +80,10 @@ GO
 {% endmacro %}
 
 {% macro other_certificate(certificate, owner) %}
-DECLARE @certificate varbinary(max) = TRY_CONVERT(varbinary(max), LTRIM(RTRIM(N'$(OtherCertificate)')), 1);
-IF ISNULL(DATALENGTH(@certificate), 0) = 0
+DECLARE @text nvarchar(max) = LTRIM(RTRIM(N'$(OtherCertificate)')), @certificate varbinary(max);
+IF @text COLLATE Latin1_General_BIN2 NOT LIKE N'0x_%' OR @text COLLATE Latin1_General_BIN2 LIKE N'0x%[^0-9A-Fa-f]%' OR LEN(@text) % 2 = 1
     {{ fail("OtherCertificate is not a certificate. Set it to the text (0x3082..) that the other side has printed.") }}
+SET @certificate = CONVERT(varbinary(max), @text, 1);
 {{ import_certificate(certificate, owner) }}
 {% endmacro %}
 
@@ -98,7 +99,7 @@ GO
 {# The script's own routes are named after the service, with a number. It removes those that are not wanted, and reports all others. #}
 {% macro route(service, locations) %}
 {% set prefix = service ~ " " %}
-{% set is_own %}name = {{ prefix|text }} + CONVERT(nvarchar(10), TRY_CONVERT(int, SUBSTRING(name, DATALENGTH({{ prefix|text }}) / 2 + 1, 128))){% endset %}
+{% set is_own %}name = {{ prefix|text }} + CONVERT(nvarchar(10), TRY_CAST(SUBSTRING(name, DATALENGTH({{ prefix|text }}) / 2 + 1, 128) AS int)){% endset %}
 DECLARE @drop nvarchar(max) = N'', @report nvarchar(max) = N'';
 SELECT @report += CASE WHEN {{ is_own }}
         THEN N'Removed the route ' + QUOTENAME(name) + N', which the topology no longer has.'
@@ -134,7 +135,7 @@ COMMIT TRANSACTION;
 SELECT @report += CONCAT(N'Open dialogs with a broker that the topology does not have: ', COUNT(*),
     N'. Without a route, their messages wait in sys.transmission_queue; run ssbroker doctor.')
 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE far_service = {{ service|text }} AND state <> 'CD'
-    AND TRY_CONVERT(uniqueidentifier, far_broker_instance) NOT IN ({% for location in locations %}{{ location.broker|text }}{% if not loop.last %}, {% endif %}{% endfor %})
+    AND TRY_CAST(far_broker_instance AS uniqueidentifier) NOT IN ({% for location in locations %}{{ location.broker|text }}{% if not loop.last %}, {% endif %}{% endfor %})
 HAVING COUNT(*) > 0;
 {% endif %}
 IF @report <> N'' PRINT @report;
