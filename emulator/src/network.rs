@@ -103,9 +103,9 @@ impl Network {
                     Err(fault) => first_fault = first_fault.or(Some(fault)),
                 }
             }
-            if let Some(handle) = status_of {
+            if let Some(sender) = status_of {
                 let fault = first_fault.filter(|_| !is_sent);
-                instance.call(|core| core.note_connection(handle, fault.as_ref(), now));
+                instance.call(|core| core.note_connection(sender, fault.as_ref(), now));
             }
         }
     }

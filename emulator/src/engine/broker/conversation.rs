@@ -101,11 +101,16 @@ impl Tx<'_> {
         Ok(())
     }
 
-    /// Why the oldest pending message of a conversation is held. Empty if there is no such message or the handle is
-    /// unknown.
+    /// Why the oldest pending message of a conversation is held, or else why its last acknowledgement could not leave.
+    /// Empty if neither applies or the handle is unknown.
     pub fn transmission_status(&self, handle: Uuid) -> String {
         let mut pending = self.state().transmission.of_handle(handle);
-        pending.find(|row| !row.arrived).map_or_else(String::new, |row| row.status.to_string())
+        let status = pending.find(|row| !row.arrived).map(|row| row.status.to_string());
+        let of_acknowledgement = || {
+            let failed = &self.core.broker.transport.failed_acknowledgements;
+            self.state().endpoints.get(handle).and(failed.get(&handle)).cloned()
+        };
+        status.or_else(of_acknowledgement).unwrap_or_default()
     }
 
     /// Locks the group of a handle and returns its endpoint, provided that this side has not ended.

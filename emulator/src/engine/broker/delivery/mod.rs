@@ -164,6 +164,7 @@ impl Tx<'_> {
         self.clear_messages(queue, handle);
         self.drop_pending(handle);
         self.core.broker.overdue.remove(&handle);
+        self.core.broker.transport.failed_acknowledgements.remove(&handle);
         self.put_endpoint(handle, None);
         self.drop_empty_group(endpoint.group)
     }

@@ -10,6 +10,7 @@ mod outgoing;
 pub(in crate::engine) mod packet;
 mod schedule;
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use uuid::Uuid;
@@ -20,17 +21,19 @@ use crate::engine::state::ids::DatabaseId;
 use crate::value::Timestamp;
 use handshake::ConnectionFault;
 pub(super) use outgoing::Departure;
-use packet::{Outgoing, Packet};
+use packet::{Outgoing, Packet, StatusOf};
 use schedule::Schedule;
 
 const MASTER: DatabaseId = DatabaseId(1);
 
-/// What a server remembers about its traffic. All of it can be rebuilt from the transmission queue.
+/// What a server remembers about its traffic. None of it has to survive a restart.
 #[derive(Debug, Default)]
 pub(crate) struct Transport {
     pub(in crate::engine) schedule: Schedule,
     /// Packets that are ready to leave.
     pub(in crate::engine) outbox: Vec<Outgoing>,
+    /// Why the last acknowledgement of an endpoint could not leave, by its handle.
+    pub(in crate::engine) failed_acknowledgements: BTreeMap<Uuid, String>,
     /// How much longer the fault plan makes each packet take, in both directions.
     pub(crate) delay: Duration,
     /// Whether the fault plan has disconnected the server from the others.
@@ -38,7 +41,7 @@ pub(crate) struct Transport {
 }
 
 impl Transport {
-    fn post(&mut self, hops: NextHops, packet: Packet, status_of: Option<Uuid>) {
+    fn post(&mut self, hops: NextHops, packet: Packet, status_of: Option<StatusOf>) {
         let packet = Packet { to_broker: hops.broker, ..packet };
         self.outbox.push(Outgoing { addresses: hops.addresses, packet, status_of });
     }
@@ -65,8 +68,19 @@ impl Core {
     }
 
     /// Shows the outcome of a connection attempt as the `transmission_status` of a conversation.
-    pub(crate) fn note_connection(&mut self, handle: Uuid, fault: Option<&ConnectionFault>, now: Timestamp) {
+    pub(crate) fn note_connection(&mut self, of: StatusOf, fault: Option<&ConnectionFault>, now: Timestamp) {
         let status = fault.map(ConnectionFault::status).unwrap_or_default();
+        let (StatusOf::Messages(handle) | StatusOf::Acknowledgement(handle)) = of;
+        // Every packet acknowledges.
+        if fault.is_none() {
+            self.broker.transport.failed_acknowledgements.remove(&handle);
+        }
+        if matches!(of, StatusOf::Acknowledgement(_)) {
+            if fault.is_some() && self.state.endpoints.get(handle).is_some() {
+                self.broker.transport.failed_acknowledgements.insert(handle, status);
+            }
+            return;
+        }
         let first = self.state.transmission.of_handle(handle).next();
         // The conversation may have failed since its packet was taken, and then shows that instead.
         let is_sending = self.broker.transport.schedule.attempt(handle).is_some();

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use uuid::Uuid;
 
 use super::MASTER;
-use super::packet::{Content, Messages, Packet};
+use super::packet::{Content, Messages, Packet, StatusOf};
 use crate::engine::broker::delivery::dialog_security::Credentials;
 use crate::engine::broker::delivery::dispatch::{Decision, held, sent_again};
 use crate::engine::broker::delivery::failure_texts::{DeliveryFailure, Held};
@@ -53,8 +53,16 @@ impl Tx<'_> {
 
     /// Sends a packet that is not kept. Without a route from the database, it is lost.
     pub(super) fn post_once(&mut self, database: DatabaseId, packet: Packet) {
-        if let Ok(hops) = self.way_out(packet.destination(database)) {
-            self.core.broker.transport.post(hops, packet, None);
+        let sender =
+            self.state().endpoints.side(packet.conversation, packet.from_initiator).map(|it| it.handle);
+        match (self.way_out(packet.destination(database)), sender) {
+            (Ok(hops), _) => {
+                self.core.broker.transport.post(hops, packet, sender.map(StatusOf::Acknowledgement))
+            }
+            (Err(reason), Some(handle)) => {
+                self.core.broker.transport.failed_acknowledgements.insert(handle, reason.status().to_owned());
+            }
+            (Err(_), None) => {}
         }
     }
 
@@ -102,7 +110,7 @@ impl Tx<'_> {
         let content = Content::Messages(Arc::new(messages));
         let packet = Packet::from_endpoint(&sender, self.broker_of(sender.database), content);
         self.core.broker.transport.schedule.note_sent(handle, last, now);
-        self.core.broker.transport.post(hops, packet, Some(handle));
+        self.core.broker.transport.post(hops, packet, Some(StatusOf::Messages(handle)));
     }
 
     /// Notes that the peer is on another server, and gives a secured dialog its session keys.

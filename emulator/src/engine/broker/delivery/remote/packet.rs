@@ -15,7 +15,16 @@ pub(crate) struct Outgoing {
     pub(crate) addresses: Vec<Arc<str>>,
     pub(crate) packet: Packet,
     /// The conversation whose `transmission_status` shows whether a connection was possible.
-    pub(crate) status_of: Option<Uuid>,
+    pub(crate) status_of: Option<StatusOf>,
+}
+
+/// The handle of the endpoint that sends a packet.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum StatusOf {
+    /// Its rows in the transmission queue show the status.
+    Messages(Uuid),
+    /// An acknowledgement has no row, so only GET_TRANSMISSION_STATUS shows the status.
+    Acknowledgement(Uuid),
 }
 
 /// Something that one side of a conversation sends to the other.
