@@ -53,6 +53,8 @@ mod interpreter;
 mod json;
 mod name_text;
 mod network;
+#[cfg(debug_assertions)]
+mod recording;
 mod relational;
 mod size_limit;
 mod stack;

@@ -213,7 +213,12 @@ const ABSENCES: &[Absence] = &[
     },
     Absence {
         below: &["src", "emulator/src"],
-        except: &["src/main.rs", "src/activator/platform", "src/client/connect/entra/variables.rs"],
+        except: &[
+            "src/main.rs",
+            "src/activator/platform",
+            "src/client/connect/entra/variables.rs",
+            "emulator/src/recording.rs",
+        ],
         words: &["process::exit", "env::var", "env::vars"],
         why: "only main exits the process or reads the environment, which spawn hands on to new processes",
     },

@@ -114,7 +114,11 @@ impl Program {
         let returns = |step: &&Step| matches!(step.action, Action::Run(StatementKind::Return(Some(_))));
         match program.steps.iter().find(returns) {
             Some(step) => Err(errors::return_value_outside_procedure().at_line(step.line)),
-            None => Ok(program),
+            None => {
+                #[cfg(debug_assertions)]
+                crate::recording::record(text);
+                Ok(program)
+            }
         }
     }
 

@@ -49,6 +49,7 @@ fn every_text_passes_microsofts_parser() {
     }
     let script = every_text().join("\nGO\n");
     let mut checker = Command::new(tool)
+        .arg("--sql-2016")
         .stdin(Stdio::piped())
         .stdout(Stdio::piped())
         .stderr(Stdio::piped())
