@@ -89,16 +89,8 @@ async fn no_check_fails_and_microsofts_parser_accepts_every_statement() {
 
 /// The checks that are skipped because the emulator lacks the feature.
 #[cfg(unix)]
-const SKIPPED: [&str; 8] = [
-    "trigger-types-clr",
-    "trigger-types-json",
-    "trigger-types-vector",
-    "tracking-types-clr",
-    "tracking-types-json",
-    "tracking-types-vector",
-    "trigger-writer-rowcount",
-    "trigger-writer-snapshot",
-];
+const SKIPPED: [&str; 4] =
+    ["trigger-types-clr", "tracking-types-clr", "trigger-writer-rowcount", "trigger-writer-snapshot"];
 
 #[tokio::test]
 #[ignore = "slow"]
@@ -255,9 +247,24 @@ async fn the_report_names_the_emulator_and_vouches_only_for_what_has_run() {
 
 #[tokio::test]
 async fn a_run_that_has_checked_nothing_fails() {
-    let run = Verification::run(&Embedded::start().await, &["--only", "trigger-types-json"]).await;
-    assert_eq!((run.ended.code, run.with_result("skipped")), (Some(1), vec!["trigger-types-json"]));
+    let run =
+        Verification::run(&Embedded::start().await, &["--only", "trigger-types-clr,trigger-types-json"])
+            .await;
+    assert_eq!((run.ended.code, run.with_result("skipped")), (Some(1), vec!["trigger-types-clr"]));
     assert_eq!(run.report["verdict"], "not checked");
+}
+
+/// The emulator has neither `json` nor `vector`, like SQL Server before 2025.
+#[tokio::test]
+async fn a_type_that_the_server_does_not_have_is_not_skipped_and_the_report_says_what_it_never_tries() {
+    let only = ["--only", "tracking-changes,tracking-types-json,tracking-types-vector"];
+    let ended = Ended::from(command(&Embedded::start().await, &only).output().await.unwrap());
+    for part in
+        ["absent  tracking-types-json", "Checks: 1 passed, 0 failed, 0 skipped", "  delivery between servers"]
+    {
+        assert!(ended.out.contains(part), "{part}: {ended:?}");
+    }
+    assert!(!ended.out.contains("skipped:"), "{ended:?}");
 }
 
 #[tokio::test]

@@ -18,6 +18,8 @@ pub(super) enum Problem {
     Failed(Failure),
     /// The check could not run, for this reason.
     Skipped(String),
+    /// The server does not have the check's subject, so nothing on it can depend on that.
+    Absent(String),
     /// The connection broke without an error of the server, which says nothing about the product.
     Disconnected(String),
 }
@@ -70,7 +72,7 @@ impl Problem {
     pub(super) fn number(&self) -> Option<u32> {
         match self {
             Self::Failed(failure) => failure.number,
-            Self::Skipped(_) | Self::Disconnected(_) => None,
+            Self::Skipped(_) | Self::Absent(_) | Self::Disconnected(_) => None,
         }
     }
 }

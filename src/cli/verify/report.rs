@@ -11,6 +11,15 @@ const NOT_ASKED: &str = "not asked";
 /// The text shown as the edition of the emulator, which reports itself as Developer Edition.
 pub(super) const EMULATOR: &str = "the ssbroker emulator, not SQL Server";
 
+/// What no check tries. The verdicts say nothing about these.
+const NOT_TRIED: [&str; 5] = [
+    "delivery between servers, with its endpoints, routes and certificates",
+    "the activator's feed-mode handlers, HTTP delivery and active/standby pairs",
+    "failover, restores and restarts of the server",
+    "ssbroker.send on a MARS connection",
+    "the console, the scaler and the .NET package",
+];
+
 #[derive(serde::Serialize)]
 pub(super) struct Server {
     /// Its name and address. They are left out of the reports that users share.
@@ -28,6 +37,7 @@ enum Evidence {
     Passed,
     Failed,
     Skipped,
+    Absent,
     NotSelected,
 }
 
@@ -36,6 +46,7 @@ impl Evidence {
         match outcome {
             Ok(_) => Self::Passed,
             Err(Problem::Skipped(_)) => Self::Skipped,
+            Err(Problem::Absent(_)) => Self::Absent,
             Err(_) => Self::Failed,
         }
     }
@@ -45,6 +56,7 @@ impl Evidence {
             Self::Passed => "passed",
             Self::Failed => "failed",
             Self::Skipped => "skipped",
+            Self::Absent => "absent",
             Self::NotSelected => "not selected",
         }
     }
@@ -97,7 +109,9 @@ impl Answer {
     fn text(&self) -> String {
         match &self.outcome {
             Ok(answer) => answer.clone(),
-            Err(Problem::Skipped(reason) | Problem::Disconnected(reason)) => format!("{NOT_ASKED}: {reason}"),
+            Err(Problem::Skipped(reason) | Problem::Absent(reason) | Problem::Disconnected(reason)) => {
+                format!("{NOT_ASKED}: {reason}")
+            }
             Err(Problem::Failed(it)) => format!("{NOT_ASKED}: expected {}, but got {}", it.expected, it.seen),
         }
     }
@@ -144,12 +158,13 @@ impl Report {
         let evidence = Evidence::of(&outcome);
         let head = format!("{:<8}{}", evidence.word(), check.id);
         let lines = match &outcome {
-            Ok(text) | Err(Problem::Skipped(text) | Problem::Disconnected(text)) => {
+            Ok(text) | Err(Problem::Skipped(text) | Problem::Absent(text) | Problem::Disconnected(text)) => {
                 vec![format!("{head}: {text}")]
             }
             Err(Problem::Failed(it)) => failure_lines(head, &it.expected, &it.seen, it.sql.as_deref()),
         };
         self.note(&check.id, evidence);
+        self.requirements.retain(|it| it.evidence != Evidence::Absent);
         self.checks.push((check.id.clone(), outcome));
         lines
     }
@@ -202,6 +217,8 @@ impl Report {
     pub(super) fn summary(&self) -> Vec<String> {
         let mut lines = vec![String::new()];
         lines.extend(Area::ALL.map(|area| area_line(area, &self.requirements_of(area))));
+        lines.extend([String::new(), "Never tried, so no verdict covers:".to_owned()]);
+        lines.extend(NOT_TRIED.map(|subject| format!("  {subject}")));
         lines.push(String::new());
         for (label, is_check) in [("Checks", true), ("Answers that ssbroker relies on", false)] {
             let totals = [Evidence::Passed, Evidence::Failed, Evidence::Skipped, Evidence::NotSelected].map(
@@ -225,7 +242,8 @@ impl Report {
         let check = |(id, outcome): &(String, Outcome<String>)| {
             let result = Evidence::of(outcome).word();
             match outcome {
-                Ok(seen) | Err(Problem::Skipped(seen) | Problem::Disconnected(seen)) => {
+                Ok(seen)
+                | Err(Problem::Skipped(seen) | Problem::Absent(seen) | Problem::Disconnected(seen)) => {
                     json!({ "id": id, "result": result, "seen": seen })
                 }
                 Err(Problem::Failed(it)) => {
@@ -240,7 +258,7 @@ impl Report {
             .map(|area| json!({ "area": area.title(), "verdict": Verdict::of(&self.requirements_of(area)).words() }));
         json!({
             "server": self.server, "checks": checks, "answers": answers, "contradictions": self.contradictions(),
-            "areas": areas, "verdict": self.verdict().words(),
+            "areas": areas, "not_tried": NOT_TRIED, "verdict": self.verdict().words(),
         })
     }
 
@@ -266,6 +284,7 @@ impl Report {
             let error = number.map(|number| format!(" with error {number}")).unwrap_or_default();
             format!("# {id}\t{}{error}", Evidence::of(outcome).word())
         }));
+        lines.extend(NOT_TRIED.map(|subject| format!("# not tried\t{subject}")));
         lines.extend(self.contradictions().iter().map(|key| format!("# contradiction\t{key}")));
         lines.extend(self.answers.iter().map(|answer| {
             let comment = if answer.is_measurement { "# " } else { "" };

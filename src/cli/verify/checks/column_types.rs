@@ -75,7 +75,13 @@ pub(super) async fn arrive(scratch: &Scratch, mode: &str, samples: &[Sample]) ->
     scratch
         .run(&format!("CREATE TABLE dbo.t_# (id int NOT NULL PRIMARY KEY, {columns}); {}", insert(1)))
         .await
-        .map_err(|problem| problem.skip_on(&[UNKNOWN_TYPE], "the server lacks the type"))?;
+        .map_err(|problem| match samples {
+            [(kind, ..)] if problem.number() == Some(UNKNOWN_TYPE) => {
+                Problem::Absent(format!("the server does not have the type {kind}"))
+            }
+            // The other types of the list are not checked then.
+            _ => problem.skip_on(&[UNKNOWN_TYPE], "the server lacks one of the types"),
+        })?;
     let mut watch = Events::of_new_watch(scratch, &format!("{mode} --backfill")).await?;
     let mut events = watch.take(1).await?;
     scratch.run(&format!("{} INSERT INTO dbo.t_# (id) VALUES (3);", insert(2))).await?;
