@@ -760,6 +760,9 @@ BEGIN
             BEGIN
                 BEGIN TRANSACTION;
                 EXEC [ssbroker_internal].[lock_pump] 'Shared';
+                -- `ssbroker reroute` may have retired or replaced the dialog while it held that lock.
+                SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+                    WHERE route = @route AND lane = @lane AND is_retired = 0);
                 WHILE @next_run = @run
                 BEGIN
                     SELECT @type = message_type_name, @body = ISNULL(message_body, 0x)
