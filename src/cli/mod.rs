@@ -23,6 +23,7 @@ mod messages;
 mod outage;
 mod preview;
 mod progress;
+mod reroute;
 mod routes;
 #[cfg(feature = "scaler")]
 mod scaler;
@@ -108,6 +109,8 @@ enum Command {
     Retries(stored::RetriesArguments),
     /// List stored requests whose reply has not been used yet
     Requests(stored::RequestsArguments),
+    /// Make senders follow a service that has moved, and resend their pending messages
+    Reroute(reroute::Arguments),
     /// Wait until the transmission queue is empty
     Drain(stored::DrainArguments),
     /// List the queues of a database with their status, depth and readers
@@ -240,6 +243,7 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         Command::Top(arguments) => block_on(inspect::top::run(&arguments, environment)),
         #[cfg(feature = "console")]
         Command::Console(arguments) => block_on(console::run(arguments, environment)),
+        Command::Reroute(arguments) => block_on_until_interrupted(reroute::run(&arguments, environment)),
         Command::Routes(command) => block_on_until_interrupted(routes::run(&command, environment)),
         Command::Send(arguments) => block_on(messages::send(&arguments, environment)),
         Command::Request(arguments) => block_on(messages::request(&arguments, environment)),

@@ -58,7 +58,9 @@ pub(crate) use runtime::random_fraction;
 pub(crate) use runtime::system_time;
 pub use send::outbox;
 #[cfg(feature = "cli")]
-pub(crate) use send::{procedure::ProcedureCall, schedule::explain_schedule_error};
+pub(crate) use send::{
+    dialog_pool::DialogOptions, procedure::ProcedureCall, schedule::explain_schedule_error,
+};
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use statements::setup_tables::{
     JOB_CONTROL_SCRIPT, MISSING_JOB_CONTROL, OUTDATED_WORK_ITEMS, ROLES_SCRIPT, WATCHES_SCRIPT,

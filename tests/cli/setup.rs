@@ -90,9 +90,10 @@ async fn every_script_runs_twice_whatever_the_names_are() {
         ("grants", &["--activator-login", "sa-reader"]),
         ("routes", &["--to-address", "TCP://db2:4022", "--from-address", "tcp://db1:4022"]),
         ("transport-security", &["--instance", "We'st]"]),
-        ("forwarding", &["--to-address", "TCP://db2:4022", "--from-address", "tcp://db1:4022"]),
         ("transport-trust", &["--peer", "EAST\\d'b]2$"]),
         ("teardown", &[]),
+        // A server that forwards must not have the services.
+        ("forwarding", &["--to-address", "TCP://db2:4022", "--from-address", "tcp://db1:4022"]),
         ("teardown", &[]),
     ] {
         if topic == "grants" {

@@ -127,11 +127,20 @@ fn cannot_end(app: &Application, ownership: &Ownership) -> Option<(Severity, Fou
 }
 
 /// Changing the owner drops the permissions on a service, so the statements that restore SEND are collected first.
+/// Like the scripts of `setup print`, it stops if dialog security uses a certificate of the present owner.
 fn change_owner(service: &str, user: &str) -> String {
     let text = |text: &str| format!("N'{}'", text.replace('\'', "''"));
     let on_service = format!("ON SERVICE::{} TO ", bracketed(service));
+    let stop_if_secured = format!(
+        " IF EXISTS (SELECT 1 FROM sys.services AS s JOIN sys.certificates AS c ON c.principal_id = s.principal_id WHERE \
+         s.name = {} AND c.pvt_key_encryption_type = 'MK' AND c.expiry_date > GETUTCDATE() AND (EXISTS (SELECT 1 FROM \
+         sys.certificates WHERE pvt_key_encryption_type = 'NA') OR EXISTS (SELECT 1 FROM sys.database_permissions WHERE \
+         class = 17 AND major_id = s.service_id AND grantee_principal_id = 0))) THROW 50000, N'Dialog security uses the \
+         certificate of the present owner. Hand it over first, with ALTER AUTHORIZATION ON CERTIFICATE.', 1;",
+        text(service)
+    );
     format!(
-        " SELECT @senders += CASE p.state WHEN 'D' THEN N'DENY' ELSE N'GRANT' END + {} + \
+        "{stop_if_secured} SELECT @senders += CASE p.state WHEN 'D' THEN N'DENY' ELSE N'GRANT' END + {} + \
          QUOTENAME(USER_NAME(p.grantee_principal_id)) + N';' FROM sys.database_permissions AS p JOIN sys.services \
          AS s ON s.service_id = p.major_id WHERE p.class = 17 AND p.type = 'SN' AND s.name = {} AND \
          p.grantee_principal_id <> USER_ID({}); ALTER AUTHORIZATION {on_service}{};",

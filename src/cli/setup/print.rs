@@ -181,6 +181,8 @@ fn fill(template: &str, values: Value) -> Result<String, Error> {
     environment.set_undefined_behavior(minijinja::UndefinedBehavior::Strict);
     environment.add_template("shared", include_str!("templates/shared.sql"))?;
     environment.add_template("binding", include_str!("templates/binding.sql"))?;
+    environment.add_template("pooled", include_str!("templates/pooled.sql"))?;
+    environment.add_template("retire", include_str!("templates/retire.sql"))?;
     environment.add_template("script", template)?;
     // Blocks of templates leave empty lines behind.
     let text = environment.get_template("script")?.render(values)?;

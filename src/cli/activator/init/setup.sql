@@ -24,12 +24,16 @@ GO
 IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }})
     CREATE SERVICE {{ service|name }} ON QUEUE {{ queue|queue }} ([DEFAULT]);
 GO
--- The service that sends them and gets the replies.
-IF OBJECT_ID({{ client_queue|queue|text }}, N'SQ') IS NULL
-    CREATE QUEUE {{ client_queue|queue }};
-GO
-IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ client|text }})
-    CREATE SERVICE {{ client|name }} ON QUEUE {{ client_queue|queue }};
+-- The service that sends them and gets the replies, unless it is on another server.
+IF EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = {{ client|text }} AND UPPER(address) <> N'LOCAL')
+    PRINT {{ ("A route leads to " ~ client ~ " on another server, so send from there.")|text }};
+ELSE
+BEGIN
+    IF OBJECT_ID({{ client_queue|queue|text }}, N'SQ') IS NULL
+        CREATE QUEUE {{ client_queue|queue }};
+    IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ client|text }})
+        CREATE SERVICE {{ client|name }} ON QUEUE {{ client_queue|queue }};
+END;
 GO
 {% endif %}
 {% if receives %}

@@ -14,7 +14,7 @@ DECLARE @renewed sysname = (
     SELECT TOP (1) CASE WHEN is_active_for_begin_dialog = 0 THEN name END FROM sys.certificates
     WHERE principal_id = USER_ID({{ from.user|text }}) AND pvt_key_encryption_type = 'MK' ORDER BY expiry_date DESC
 );
-IF @renewed = {{ (from.user ~ "Certificate")|text }} + RIGHT(@renewed, 8) AND EXISTS (
+IF @renewed IN ({{ (from.user ~ "Certificate")|text }}, {{ (from.user ~ "Certificate")|text }} + RIGHT(@renewed, 8)) AND EXISTS (
     SELECT 1 FROM sys.certificates WHERE principal_id = USER_ID({{ from.user|text }}) AND is_active_for_begin_dialog = 1
 )
 BEGIN

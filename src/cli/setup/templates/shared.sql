@@ -19,6 +19,20 @@ IF NOT EXISTS (SELECT 1 FROM sys.database_principals WHERE name = {{ name|text }
 {% macro owner(service, user) %}
 IF EXISTS (SELECT 1 FROM sys.services WHERE name = {{ service|text }} AND principal_id <> USER_ID({{ user|text }}))
 BEGIN
+    -- Dialog security uses the certificate of the service's owner. It is in use if a peer is known, or may be anonymous.
+    DECLARE @secured nvarchar(2048) = (
+        SELECT TOP (1) CONCAT(N'The owner of the service ', {{ service|text }}, N' stays ', USER_NAME(s.principal_id),
+            N', because dialog security uses its certificate. Secured messages would no longer arrive with the owner ', {{ user|text }},
+            N'. To hand the certificate over, run ALTER AUTHORIZATION ON CERTIFICATE::', QUOTENAME(c.name), N' TO ', {{ user|name|text }},
+            N'; and then this script again. Name the new user in your topology too.')
+        FROM sys.services AS s JOIN sys.certificates AS c ON c.principal_id = s.principal_id
+        WHERE s.name = {{ service|text }} AND c.pvt_key_encryption_type = 'MK' AND c.expiry_date > GETUTCDATE() AND (
+            EXISTS (SELECT 1 FROM sys.certificates WHERE pvt_key_encryption_type = 'NA')
+            OR EXISTS (SELECT 1 FROM sys.database_permissions WHERE class = 17 AND major_id = s.service_id AND grantee_principal_id = 0))
+        ORDER BY c.expiry_date DESC);
+    -- THROW reads a percent sign as a format specification.
+    SET @secured = REPLACE(@secured, N'%', N'%%');
+    IF @secured IS NOT NULL THROW 50000, @secured, 1;
     -- Changing the owner drops the permissions on the service, so SEND is granted again.
     DECLARE @senders nvarchar(max) = N'';
     SELECT @senders += CASE p.state WHEN 'D' THEN N'DENY' ELSE N'GRANT' END + N' SEND ON SERVICE::' + {{ service|name|text }}
@@ -39,7 +53,7 @@ GO
 {# With `deferred`, a renewed certificate stays inactive while the user has one that works. #}
 {% macro new_certificate(certificate, owner, expires, deferred) %}
 IF NOT EXISTS (SELECT 1 FROM sys.certificates WHERE name = {{ certificate|text }})
-{% if deferred and expires %}
+{% if deferred %}
     AND EXISTS (SELECT 1 FROM sys.certificates WHERE principal_id = USER_ID({{ owner|text }}) AND pvt_key_encryption_type = 'MK'
         AND is_active_for_begin_dialog = 1 AND expiry_date > GETUTCDATE())
 BEGIN
@@ -96,8 +110,43 @@ GO
 
 {% macro is_at(location) %}address = {{ location.address|text }} AND ISNULL(mirror_address, N'') = {{ (location.mirror or "")|text }} AND ISNULL(broker_instance, N'') = {{ (location.broker or "")|text }}{% endmacro %}
 
+{# Makes the senders of this database follow the routes to @service. It needs the variables of the macro `route`. #}
+{% macro retire_idle_dialogs() %}
+-- A dialog stays with the broker that has acknowledged it, so the idle dialogs of senders are retired if that broker may be gone.
+IF ISNULL(IS_MEMBER(N'db_owner'), 0) = 0 AND @report <> N''
+    SET @report += CONCAT(N'Senders keep their open dialogs. If their broker is gone, run as a member of db_owner: ssbroker reroute ',
+        @service, NCHAR(10));
+{% include "pooled" %}
+
+DECLARE @handle uniqueidentifier, @is_stale bit, @retired int = 0, @left int = 0;
+DECLARE pooled_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+    SELECT handle, is_stale FROM (
+        SELECT p.handle, p.lane, CASE WHEN EXISTS (
+            SELECT 1 FROM sys.routes AS r WHERE r.remote_service_name = @service AND (r.broker_instance IS NULL AND @has_new_address = 0
+                OR TRY_CAST(r.broker_instance AS uniqueidentifier) = TRY_CAST(p.broker AS uniqueidentifier))) THEN 0 ELSE 1 END AS is_stale
+        FROM @pooled AS p WHERE p.broker IS NOT NULL AND ISNULL(p.is_retired, 0) = 0 AND ISNULL(p.names_broker, 0) = 0
+    -- New dialogs also give an added server its share of the messages without a key.
+    ) AS d WHERE is_stale = 1 OR lane <= -10 AND @has_new_address = 1;
+OPEN pooled_dialogs;
+WHILE 1 = 1
+BEGIN
+    FETCH NEXT FROM pooled_dialogs INTO @handle, @is_stale;
+    IF @@FETCH_STATUS <> 0 BREAK;
+{% set resends = false %}
+{% include "retire" %}
+
+    IF @outcome = 'retired' SET @retired += 1;
+    ELSE IF @outcome <> 'over' AND @is_stale = 1 SET @left += 1;
+END;
+DEALLOCATE pooled_dialogs;
+IF @retired > 0 SET @report += CONCAT(N'Idle dialogs of senders that were retired: ', @retired, N'.', NCHAR(10));
+IF @left > 0
+    SET @report += CONCAT(N'Dialogs of senders that are still in use: ', @left,
+        N'. If their broker is gone, their messages wait until you run: ssbroker reroute ', @service, NCHAR(10));
+{% endmacro %}
+
 {# The script's own routes are named after the service, with a number. It removes those that are not wanted, and reports all others. #}
-{% macro route(service, locations) %}
+{% macro route(service, locations, has_senders=false) %}
 {% set prefix = service ~ " " %}
 {% set is_own %}name = {{ prefix|text }} + CONVERT(nvarchar(10), TRY_CAST(SUBSTRING(name, DATALENGTH({{ prefix|text }}) / 2 + 1, 128) AS int)){% endset %}
 DECLARE @drop nvarchar(max) = N'', @report nvarchar(max) = N'';
@@ -116,6 +165,12 @@ FROM sys.routes WHERE remote_service_name = {{ service|text }} AND {{ is_own }}
     AND NOT (name = {{ (prefix ~ loop.index)|text }} AND {{ is_at(location) }})
 {% endfor %}
 ;
+{% if has_senders %}
+DECLARE @service nvarchar(256) = {{ service|text }}, @has_new_address bit = 0;
+{% for location in locations %}
+IF NOT EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @service AND address = {{ location.address|text }}) SET @has_new_address = 1;
+{% endfor %}
+{% endif %}
 SET XACT_ABORT ON;
 BEGIN TRANSACTION;
 EXEC (@drop);
@@ -131,11 +186,17 @@ IF NOT EXISTS (SELECT 1 FROM sys.routes WHERE name = {{ (prefix ~ loop.index)|te
         ADDRESS = {{ location.address|text }};
 {% endfor %}
 COMMIT TRANSACTION;
+{% if has_senders %}
+{{ retire_idle_dialogs() }}
+{% endif %}
 {% if not locations|rejectattr("broker")|list %}
 SELECT @report += CONCAT(N'Open dialogs with a broker that the topology does not have: ', COUNT(*),
     N'. Without a route, their messages wait in sys.transmission_queue; run ssbroker doctor.')
 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE far_service = {{ service|text }} AND state <> 'CD'
     AND TRY_CAST(far_broker_instance AS uniqueidentifier) NOT IN ({% for location in locations %}{{ location.broker|text }}{% if not loop.last %}, {% endif %}{% endfor %})
+{% if has_senders %}
+    AND conversation_handle NOT IN (SELECT handle FROM @pooled)
+{% endif %}
 HAVING COUNT(*) > 0;
 {% endif %}
 IF @report <> N'' PRINT @report;

@@ -46,6 +46,45 @@ impl PoolOptions {
     }
 }
 
+/// What a sender has asked of a dialog. Its endpoint shows neither of these.
+#[cfg(feature = "cli")]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct DialogOptions {
+    pub(crate) names_broker: bool,
+    pub(crate) encrypts: bool,
+}
+
+#[cfg(feature = "cli")]
+impl DialogOptions {
+    /// Finds the options that give the hash in a dialog's group. `broker` is the instance that its endpoint shows.
+    /// `None` for a dialog with a lifetime, and for one that belongs to no slot.
+    pub(crate) fn of_group(
+        group: ConversationGroup,
+        (from, to): (&crate::client::values::ServiceName, &crate::client::values::ServiceName),
+        contract: &ContractName,
+        broker: Option<&str>,
+    ) -> Option<Self> {
+        let destination = PoolGroup::of(group)?.destination;
+        let instances = [None, broker, Some("CURRENT DATABASE")].into_iter();
+        instances.flat_map(|instance| [(instance, false), (instance, true)]).find_map(
+            |(instance, encrypts)| {
+                let spec = DialogSpec {
+                    from: from.clone(),
+                    to: to.clone(),
+                    broker_instance: instance.map(str::to_owned),
+                    contract: Some(contract.clone()),
+                    lifetime_seconds: None,
+                    encryption: encrypts,
+                    relation: Relation::None,
+                };
+                let mut groups = slot_groups(&spec).into_iter().chain([owned_groups_of(&spec)]);
+                let options = Self { names_broker: instance.is_some(), encrypts };
+                groups.any(|it| it.destination == destination).then_some(options)
+            },
+        )
+    }
+}
+
 /// The group of slot 0 of these dialogs.
 pub(super) fn slots_of(spec: &DialogSpec) -> PoolGroup {
     slot_groups(spec)[0]

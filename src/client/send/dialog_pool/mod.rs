@@ -63,6 +63,8 @@ pub(crate) use borrowed_place::BorrowedPlace;
 pub(crate) use commit::{SlotMessages, commit_with};
 pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_PLACE_TIMEOUT};
 pub use destination::{Destination, PoolOptions};
+#[cfg(feature = "cli")]
+pub(crate) use groups::DialogOptions;
 pub(crate) use joined::{DialogHold, LockOrder, NotSent, TransactionSession};
 pub(crate) use known_dialogs::MOST_RETIRING;
 pub use known_dialogs::PoolStats;
