@@ -661,6 +661,27 @@ pub const CHECKS: &[Check] = &[
         servers::no_return_route,
     ),
     check(
+        "return-route-broken",
+        Error,
+        "Acknowledgements cannot reach a sender on another server",
+        "C107, get-transmission-status-transact-sql",
+        servers::broken_return_route,
+    ),
+    check(
+        "target-without-master-key",
+        Error,
+        "A secured service lacks a usable master key",
+        "error 28054",
+        servers::target_without_master_key,
+    ),
+    check(
+        "target-without-certificate",
+        Warning,
+        "A secured service's owner has no certificate",
+        "team blog Securing a dialog with certificates, error 28056",
+        servers::target_without_certificate,
+    ),
+    check(
         "sender-not-trusted",
         Warning,
         "A secured service knows no sender's certificate",

@@ -2,11 +2,11 @@
 
 use super::finding::Subject;
 use super::fix;
-use super::routing::{Host, RouteExplanation, Wanted, explain};
+use super::routing::{Host, RouteEnd, RouteExplanation, Wanted, explain};
 use super::watching::Watcher;
 use crate::client::inspect::snapshot::read::services_part;
 use crate::client::inspect::snapshot::{
-    Contents, Conversations, Database, Monitor, Permission, Queue, Route, Service, Snapshot,
+    Contents, Conversations, Database, Monitor, Permission, PumpDialogs, Queue, Route, Service, Snapshot,
 };
 use crate::printable::shell_word;
 
@@ -54,6 +54,8 @@ impl<'a> Facts<'a> {
 
     fn find_pairs(&self, asked: Option<(&'a str, &'a str)>) -> Vec<Pair<'a>> {
         let open = self.seen.conversations.iter().filter(|it| it.is_initiator && it.state != "CD");
+        // Nobody sends on a retired dialog, so it needs no route.
+        let open = open.filter(|it| self.pump_dialogs(it).is_none_or(|pump| pump.retired < it.count));
         let open = open.filter_map(|it| {
             let from = &self.seen.services.iter().find(|service| service.id == it.service)?.name;
             let broker = it.far_broker.as_deref();
@@ -76,6 +78,57 @@ impl<'a> Facts<'a> {
             }
         }
         pairs
+    }
+
+    /// The pump's share of these conversations.
+    fn pump_dialogs(&self, it: &Conversations) -> Option<&'a PumpDialogs> {
+        self.seen.pump_dialogs.iter().filter(|_| it.is_initiator && it.state == "CO").find(|pump| {
+            (pump.service, pump.contract, &pump.far_service, &pump.far_broker)
+                == (it.service, it.contract, &it.far_service, &it.far_broker)
+        })
+    }
+
+    /// Whether the pump or a pool of the library has dialogs to this service and broker instance.
+    pub(super) fn has_pooled_dialogs(&self, service: &str, broker: &str) -> bool {
+        self.conversations("CO").any(|it| {
+            let is_pooled = it.is_initiator && it.in_pools > 0 || self.pump_dialogs(it).is_some();
+            is_pooled && it.far_service == service && it.far_broker.as_deref() == Some(broker)
+        })
+    }
+
+    /// Whether the dialogs of a pair belong to a broker instance that is neither here nor at the end of a route.
+    pub(super) fn is_stranded(&self, pair: &Pair<'a>) -> bool {
+        let all_end = |broker, end| self.way_to(pair.to, broker).choices.iter().all(|it| it.end == end);
+        let has_moved = || all_end(pair.broker, RouteEnd::Waits(9750)) && all_end(None, RouteEnd::Leaves);
+        pair.broker.is_some() && (all_end(pair.broker, RouteEnd::Waits(9795)) || has_moved())
+    }
+
+    /// Whether a dialog takes this route to another server, for its messages or for its acknowledgements.
+    pub(super) fn is_in_use(&self, route: &Route) -> bool {
+        self.seen.conversations.iter().any(|it| {
+            let broker = it.far_broker.as_deref();
+            let way = self.way_to(&it.far_service, broker);
+            // A dialog that has no broker yet may be waiting just because the server has no endpoint.
+            let is_remote =
+                broker.map_or(self.may_have_endpoint(), |broker| self.database_of(broker).is_none());
+            is_remote
+                && way
+                    .choices
+                    .iter()
+                    .any(|it| it.end == RouteEnd::Leaves && it.routes.contains(&route.name.as_str()))
+        })
+    }
+
+    /// Whether messages can leave the server, as far as the login sees.
+    pub(super) fn may_have_endpoint(&self) -> bool {
+        !self.seen.transports.is_empty()
+            || !self.seen.server.sees_server_definitions
+            || self.is_managed_instance()
+    }
+
+    /// Whether a service accepts a contract, so that dialogs can begin with it.
+    pub(super) fn is_target(&self, service: &Service) -> bool {
+        self.seen.offers.iter().any(|offer| offer.service == service.id)
     }
 
     /// Whether the login sees all definitions, so that an object missing from the snapshot does not exist.

@@ -6,6 +6,7 @@
 use super::facts::Facts;
 use crate::client::inspect::snapshot::Database;
 use crate::client::quote;
+use crate::printable::shell_word;
 
 /// A string literal.
 pub(super) fn literal(text: &str) -> String {
@@ -109,6 +110,11 @@ pub(super) fn trust(facts: &Facts<'_>, safer: &str) -> String {
         ),
         &format!("ALTER DATABASE {} SET TRUSTWORTHY ON;", quote(&facts.here.name)),
     )
+}
+
+/// The command that lists the pooled dialogs to a service, and replaces them with `--yes`.
+pub(super) fn reroute(service: &str) -> String {
+    format!("ssbroker reroute {}", shell_word(service))
 }
 
 /// Creates the default route, under another name if its own is taken.

@@ -87,18 +87,23 @@ pub(super) fn peer_off(facts: &Facts<'_>, found: &mut Sightings) {
 
 pub(super) fn peer_gone(facts: &Facts<'_>, found: &mut Sightings) {
     for pair in &facts.pairs {
-        let Some(broker) = pair.broker else { continue };
-        let way = facts.way_to(pair.to, Some(broker));
-        if way.choices.iter().all(|choice| choice.end == RouteEnd::Waits(9795)) {
-            found.add(
-                Subject::pair(pair.from, pair.to),
-                "the dialogs belong to a broker instance that is not on this server, and no route leads to it",
-                format!("far_broker_instance = {broker} matches no sys.databases.service_broker_guid"),
-                with_safe_order!(
-                    "If the target database was given a new broker identifier, begin new dialogs and end these with \
-                     an error"
-                ),
-            );
-        }
+        let Some(broker) = pair.broker.filter(|_| facts.is_stranded(pair)) else { continue };
+        let cure = match facts.has_pooled_dialogs(pair.to, broker) {
+            true => fix::command(
+                &fix::reroute(pair.to),
+                "If the service has moved or got NEW_BROKER, add --yes to resend the pending messages on new dialogs. \
+                 Otherwise create a route to that broker instance.",
+            ),
+            false => with_safe_order!(
+                "If the target database was given a new broker identifier, begin new dialogs and end these with an error"
+            )
+            .to_owned(),
+        };
+        found.add(
+            Subject::pair(pair.from, pair.to),
+            "the dialogs belong to a broker instance that is not on this server, and no route leads to it",
+            format!("far_broker_instance = {broker} matches no sys.databases.service_broker_guid"),
+            cure,
+        );
     }
 }

@@ -89,6 +89,12 @@ fn exact_fix(
         "held-target-off" => {
             target.filter(|it| !it.is_broker_enabled).map(|it| fix::enable_broker(facts, it))
         }
+        "held-no-instance" | "held-no-route"
+            if target.is_none()
+                && it.broker.is_some_and(|broker| facts.has_pooled_dialogs(it.to, broker)) =>
+        {
+            Some(format!("Create a route to the server that has the broker instance. {}", if_moved(it.to)))
+        }
         "held-no-route" => target.map(|_| fix::local_route(facts)),
         "held-queue-off" => {
             let mut queues = [it.to, it.from].into_iter().filter_map(|service| facts.queue_of(service));
@@ -117,6 +123,14 @@ fn exact_fix(
         }
         _ => None,
     }
+}
+
+fn if_moved(service: &str) -> String {
+    format!(
+        "If the service has moved to another database or got NEW_BROKER, its dialogs belong to the old broker \
+         instance, and this resends the messages of pooled dialogs: {}",
+        fix::reroute(service)
+    )
 }
 
 /// Gives a new owner to each database of the dialog that lacks one, or that the status points to by its name or
@@ -177,12 +191,17 @@ pub(super) fn unexplained(facts: &Facts<'_>, found: &mut Sightings) {
 pub(super) fn unacknowledged(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.seen.held.iter().filter(|it| it.status.trim().is_empty() && it.seconds >= UNACKNOWLEDGED)
     {
+        let moved =
+            it.to_broker.as_ref().map(|_| format!(" {}", if_moved(&it.to_service))).unwrap_or_default();
         found.add(
             Subject::pair(&it.from_service, &it.to_service),
             format!("{}: the peer has not acknowledged them", waiting(it)),
             "rows of sys.transmission_queue with an empty transmission_status",
-            "Run ssbroker doctor on the other server. It may lack a return route (ssbroker setup print routes) or this \
-             side's current certificate (dialog-trust --side to), or its queue may be disabled. Do not send the messages again.",
+            format!(
+                "Run ssbroker doctor on the other server. It may lack a return route (ssbroker setup print routes) or \
+                 this side's current certificate (dialog-trust --side to), or its queue may be disabled. In those \
+                 cases, do not send the messages again.{moved}"
+            ),
         );
     }
 }

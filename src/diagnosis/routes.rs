@@ -12,6 +12,24 @@ fn drop_route(facts: &Facts<'_>, name: &str) -> String {
     facts.sql(&format!("DROP ROUTE {};", quote(name)))
 }
 
+fn has_expired(route: &Route) -> bool {
+    route.minutes_left.is_some_and(|left| left <= 0)
+}
+
+/// Whether dialogs with another server would take an expired route, and have no other.
+fn is_missed(facts: &Facts<'_>, route: &Route) -> bool {
+    facts.seen.conversations.iter().any(|it| {
+        let broker = it.far_broker.as_deref();
+        let is_other = route.broker.as_deref().zip(broker).is_some_and(|(a, b)| !a.eq_ignore_ascii_case(b));
+        let waits = facts
+            .way_to(&it.far_service, broker)
+            .choices
+            .iter()
+            .all(|it| matches!(it.end, RouteEnd::Waits(_)));
+        route.service.as_ref().is_none_or(|service| *service == it.far_service) && !is_other && waits
+    })
+}
+
 /// Routes that lead to another server.
 fn leaving<'a>(facts: &Facts<'a>) -> impl Iterator<Item = &'a Route> {
     facts.seen.routes.iter().filter(|route| !is_local(route))
@@ -31,7 +49,7 @@ fn routed_services<'a>(facts: &Facts<'a>) -> Vec<&'a str> {
 }
 
 pub(super) fn missing(facts: &Facts<'_>, found: &mut Sightings) {
-    for pair in &facts.pairs {
+    for pair in facts.pairs.iter().filter(|pair| !facts.is_stranded(pair)) {
         if facts.way_to(pair.to, pair.broker).choices.iter().all(|choice| choice.end == RouteEnd::Waits(9750))
         {
             found.add(
@@ -45,15 +63,22 @@ pub(super) fn missing(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn expired(facts: &Facts<'_>, found: &mut Sightings) {
-    for route in facts.seen.routes.iter().filter(|route| route.minutes_left.is_some_and(|left| left <= 0)) {
+    for route in facts.seen.routes.iter().filter(|route| has_expired(route)) {
+        let cure = match !is_local(route) && is_missed(facts, route) {
+            true => fix::with_note(
+                &facts.sql(&format!("ALTER ROUTE {} WITH LIFETIME = 31536000;", quote(&route.name))),
+                "Dialogs need the route, so this extends it by a year. A route without a LIFETIME never expires.",
+            ),
+            false => fix::after_note(
+                "If the route is still needed, extend it with ALTER ROUTE .. WITH LIFETIME instead.",
+                &drop_route(facts, &route.name),
+            ),
+        };
         found.add(
             of_route(route),
             "the route's lifetime has expired, so the server no longer uses it",
             "sys.routes.lifetime is in the past",
-            fix::after_note(
-                "If the route is still needed, extend it with ALTER ROUTE .. WITH LIFETIME instead.",
-                &drop_route(facts, &route.name),
-            ),
+            cure,
         );
     }
 }
@@ -62,7 +87,7 @@ pub(super) fn case(facts: &Facts<'_>, found: &mut Sightings) {
     for route in &facts.seen.routes {
         let Some(service) = &route.service else { continue };
         let known = || facts.service_names().chain(facts.pairs.iter().map(|pair| pair.to));
-        if known().any(|name| name == service) {
+        if known().any(|name| name == service) || facts.is_in_use(route) {
             continue;
         }
         if let Some(actual) = known().find(|name| name.to_lowercase() == service.to_lowercase()) {
@@ -114,6 +139,21 @@ pub(super) fn shadowed(facts: &Facts<'_>, found: &mut Sightings) {
         let way = facts.way_to(service, None);
         let winner = way.choices.iter().find(|choice| choice.broker.is_none());
         if let (Some(winner), false) = (winner, way.ignored.is_empty()) {
+            let mut routes = facts.seen.routes.iter().filter(|it| winner.routes.contains(&it.name.as_str()));
+            let cure = if routes.any(|route| facts.is_in_use(route)) {
+                format!(
+                    "Dialogs use {}, so keep it. Set its BROKER_INSTANCE to the service_broker_guid of the database \
+                     that it leads to.",
+                    winner.routes.join(", ")
+                )
+            } else {
+                let drops: Vec<_> =
+                    winner.routes.iter().map(|name| format!("DROP ROUTE {};", quote(name))).collect();
+                fix::with_note(
+                    &facts.sql(&drops.join(" ")),
+                    "New dialogs then spread over the broker instances.",
+                )
+            };
             found.add(
                 Subject::service(service),
                 format!(
@@ -122,17 +162,7 @@ pub(super) fn shadowed(facts: &Facts<'_>, found: &mut Sightings) {
                     winner.routes.join(", ")
                 ),
                 "routes for one service with and without sys.routes.broker_instance",
-                fix::with_note(
-                    &facts.sql(
-                        &winner
-                            .routes
-                            .iter()
-                            .map(|name| format!("DROP ROUTE {};", quote(name)))
-                            .collect::<Vec<_>>()
-                            .join(" "),
-                    ),
-                    "New dialogs then spread over the broker instances.",
-                ),
+                cure,
             );
         }
     }
@@ -141,9 +171,16 @@ pub(super) fn shadowed(facts: &Facts<'_>, found: &mut Sightings) {
 pub(super) fn twice(facts: &Facts<'_>, found: &mut Sightings) {
     for (at, route) in facts.seen.routes.iter().enumerate() {
         let is_same = |it: &&Route| {
-            (&it.service, &it.broker, &it.address) == (&route.service, &route.broker, &route.address)
+            (&it.service, &it.broker, &it.address, &it.mirror)
+                == (&route.service, &route.broker, &route.address, &route.mirror)
+                // The other route must not expire.
+                && it.minutes_left.is_none()
         };
         if let Some(first) = facts.seen.routes[..at].iter().find(is_same) {
+            let cure = match facts.is_in_use(route) {
+                true => "Dialogs take both routes, which does no harm.".to_owned(),
+                false => drop_route(facts, &route.name),
+            };
             found.add(
                 of_route(route),
                 format!(
@@ -151,7 +188,7 @@ pub(super) fn twice(facts: &Facts<'_>, found: &mut Sightings) {
                     first.name
                 ),
                 "two rows of sys.routes with the same service, broker and address",
-                drop_route(facts, &route.name),
+                cure,
             );
         }
     }
@@ -195,8 +232,20 @@ pub(super) fn hides_local(facts: &Facts<'_>, found: &mut Sightings) {
         let Some(service) = facts.services().find(|it| Some(&it.name) == route.service.as_ref()) else {
             continue;
         };
+        let can_work = facts.is_in_use(route) || facts.may_have_endpoint();
+        // An unused service that accepts no contract gets no messages, so this is the way back to its namesake.
+        let is_unused = !facts.seen.conversations.iter().any(|it| it.service == service.id);
+        if can_work && is_unused && !facts.is_target(service) {
+            continue;
+        }
         let way = facts.way_to(&service.name, None);
         if way.choices.iter().any(|choice| choice.end == RouteEnd::Leaves) {
+            let cure = match can_work {
+                true => "Keep the route if the messages are meant for the other server. The service in this database then \
+                         gets none. To deliver here instead, set the route's ADDRESS to 'LOCAL' when no dialog uses it."
+                    .to_owned(),
+                false => drop_route(facts, &route.name),
+            };
             found.add(
                 of_route(route),
                 format!(
@@ -204,7 +253,7 @@ pub(super) fn hides_local(facts: &Facts<'_>, found: &mut Sightings) {
                     service.name
                 ),
                 format!("sys.routes.address = {}", route.address),
-                drop_route(facts, &route.name),
+                cure,
             );
         }
     }
@@ -221,6 +270,14 @@ pub(super) fn contradict(facts: &Facts<'_>, found: &mut Sightings) {
         };
         let (near, far) = (plain().find(|it| is_local(it)), plain().find(|it| !is_local(it)));
         if let (Some(near), Some(far)) = (near, far) {
+            let cure = match facts.is_in_use(far) {
+                true => format!(
+                    "Dialogs use route {}, so keep it. Route {} has no effect on them.",
+                    quote(&far.name),
+                    quote(&near.name)
+                ),
+                false => format!("Drop either route {} or route {}.", quote(&near.name), quote(&far.name)),
+            };
             found.add(
                 Subject::service(service),
                 format!(
@@ -228,7 +285,7 @@ pub(super) fn contradict(facts: &Facts<'_>, found: &mut Sightings) {
                     near.name, far.name
                 ),
                 format!("sys.routes.address = {} and {}", near.address, far.address),
-                format!("Drop either route {} or route {}.", quote(&near.name), quote(&far.name)),
+                cure,
             );
         }
     }
@@ -258,10 +315,7 @@ pub(super) fn no_address_in_name(facts: &Facts<'_>, found: &mut Sightings) {
 /// Azure manages the endpoint of a Managed Instance.
 pub(super) fn no_transport(facts: &Facts<'_>, found: &mut Sightings) {
     let Some(route) = leaving(facts).next() else { return };
-    if facts.seen.transports.is_empty()
-        && facts.seen.server.sees_server_definitions
-        && !facts.is_managed_instance()
-    {
+    if !facts.may_have_endpoint() {
         found.add(
             Subject::of_all(format!("server {}", facts.seen.server.name)),
             format!(

@@ -3,6 +3,7 @@
 use super::facts::{DBO, Facts};
 use super::finding::{Sightings, Subject};
 use super::fix;
+use super::routing::RouteEnd;
 use crate::client::inspect::snapshot::{Binding, Certificate};
 use crate::client::quote;
 
@@ -80,7 +81,17 @@ pub(super) fn too_early(facts: &Facts<'_>, found: &mut Sightings) {
 }
 
 pub(super) fn inactive(facts: &Facts<'_>, found: &mut Sightings) {
-    for it in facts.seen.certificates.iter().filter(|it| !it.is_active) {
+    let certificates = &facts.seen.certificates;
+    for it in certificates.iter().filter(|it| !it.is_active) {
+        // A renewed certificate stays inactive until the peer knows it. Activating it earlier would stop new dialogs.
+        let stands_in = |other: &Certificate| {
+            other.is_active
+                && other.hours_left > 0
+                && (other.owner, &other.private_key) == (it.owner, &it.private_key)
+        };
+        if certificates.iter().any(stands_in) {
+            continue;
+        }
         found.add(
             of(it),
             "the certificate is not active for BEGIN DIALOG",
@@ -160,7 +171,9 @@ pub(super) fn owner_without_certificate(facts: &Facts<'_>, found: &mut Sightings
 /// C096: a binding secures even dialogs that were begun without encryption.
 pub(super) fn binding_here(facts: &Facts<'_>, found: &mut Sightings) {
     for it in &facts.seen.bindings {
-        if facts.services().any(|service| service.name == it.service) {
+        let leaves =
+            facts.way_to(&it.service, None).choices.iter().any(|choice| choice.end == RouteEnd::Leaves);
+        if !leaves && facts.services().any(|service| service.name == it.service) {
             found.add(
                 of_binding(it),
                 format!(

@@ -134,6 +134,25 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
         let target = json!({ "service": service, "state": "CO", "far_service": "//x", "far_broker": broker, "count": 1 });
         push(it, "conversations", target);
     }),
+    ("return-route-broken", |it| {
+        network(it);
+        let (broker, status) =
+            ("0F8FAD5B-D9CB-469F-A165-70867728950E", "DNS lookup failed with error: '11001'.");
+        push(
+            it,
+            "failed_returns",
+            json!({ "far_service": "//x", "far_broker": broker, "status": status, "count": 1 }),
+        );
+    }),
+    ("target-without-master-key", |it| {
+        certified_sender(it);
+        certificate(it, &json!({ "owner": 1 }));
+        row(it, "databases", "name", "Shop")["has_master_key"] = json!(false);
+    }),
+    ("target-without-certificate", |it| {
+        certified_sender(it);
+        certificate(it, &json!({}));
+    }),
     ("sender-not-trusted", |it| {
         endpoint(it, "STARTED");
         network(it);
@@ -350,6 +369,13 @@ pub(super) fn certificate(it: &mut Value, changes: &Value) {
     let mut one = json!({ "name": "c", "owner": 7, "private_key": "MK", "is_active": true, "hours_left": 9_999, "hours_to_start": -9 });
     one.as_object_mut().unwrap().extend(changes.as_object().unwrap().clone());
     push(it, "certificates", one);
+}
+
+/// A user who is known by a certificate, and may send to `//orders`.
+fn certified_sender(it: &mut Value) {
+    certificate(it, &json!({ "name": "far", "owner": 8, "private_key": "NA" }));
+    let service = row(it, "services", "name", "//orders")["id"].clone();
+    push(it, "permissions", json!({ "class": 17, "on": service, "to": 8, "name": "SEND", "state": "G" }));
 }
 
 pub(super) fn binding(it: &mut Value, service: &str, user: i32) {

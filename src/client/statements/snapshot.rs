@@ -182,7 +182,8 @@ pub(crate) const CATALOG: &[(&str, &str)] = &[
          example, SUM(CASE WHEN c.send_sequence = 1 THEN 1 ELSE 0 END) AS sent_once, SUM(CASE WHEN \
          c.security_timestamp = '19000101' THEN 1 ELSE 0 END) AS kept_for_good, COUNT(*) - COUNT(DISTINCT CASE \
          WHEN CONVERT(nchar(36), c.conversation_group_id) LIKE N'55B0C0DE-0004-%' THEN c.conversation_group_id ELSE \
-         c.conversation_handle END) AS extra_in_slots, DATEDIFF(day, MIN(CASE WHEN \
+         c.conversation_handle END) AS extra_in_slots, SUM(CASE WHEN CONVERT(nchar(36), \
+         c.conversation_group_id) LIKE N'55B0C0DE-0004-%' THEN 1 ELSE 0 END) AS in_pools, DATEDIFF(day, MIN(CASE WHEN \
          c.lifetime > DATEADD(year, 60, GETUTCDATE()) THEN DATEADD(second, -2147483647, c.lifetime) END), \
          GETUTCDATE()) AS days FROM (SELECT TOP (10000) service_id, service_contract_id, is_initiator, state, \
          far_service, far_broker_instance, conversation_handle, conversation_group_id, send_sequence, security_timestamp, lifetime \
@@ -229,6 +230,21 @@ pub(crate) const INCOMING_ROUTES: &str = "SELECT r.name AS name, r.remote_servic
 pub(crate) const TRANSPORT_CERTIFICATES: &str = "SELECT e.name AS endpoint, c.name AS name, DATEDIFF_BIG(second, \
      GETUTCDATE(), c.expiry_date) AS seconds_left FROM sys.service_broker_endpoints AS e WITH (NOLOCK) LEFT JOIN \
      master.sys.certificates AS c WITH (NOLOCK) ON c.certificate_id = e.certificate_id WHERE e.certificate_id > 0;";
+
+/// The incoming conversations whose last transmission has failed. That includes acknowledgements, which have no row in
+/// the transmission queue.
+pub(crate) const FAILED_RETURNS: &str = "SELECT c.service_id AS service, c.far_service AS far_service, \
+     c.far_broker_instance AS far_broker, c.status AS status, COUNT(*) AS count FROM (SELECT TOP (10000) service_id, \
+     far_service, far_broker_instance, CAST(GET_TRANSMISSION_STATUS(conversation_handle) AS nvarchar(4000)) AS status \
+     FROM sys.conversation_endpoints WITH (NOLOCK) WHERE is_initiator = 0 AND far_broker_instance IS NOT NULL) AS c \
+     WHERE c.status <> N'' GROUP BY c.service_id, c.far_service, c.far_broker_instance, c.status;";
+
+/// The working dialogs of the pump that name no broker instance, in the groups of the part `conversations`.
+pub(crate) const PUMP_DIALOGS: &str = "SELECT e.service_id AS service, e.service_contract_id AS contract, \
+     e.far_service AS far_service, e.far_broker_instance AS far_broker, SUM(CAST(d.is_retired AS int)) AS retired FROM \
+     [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) JOIN sys.conversation_endpoints AS e WITH (NOLOCK) ON \
+     e.conversation_handle = d.conversation_handle WHERE e.state = 'CO' AND d.broker_instance IS NULL GROUP BY \
+     e.service_id, e.service_contract_id, e.far_service, e.far_broker_instance;";
 
 /// The services of another database, one row for each of their contracts. Without a final semicolon, so that
 /// several can be joined by UNION ALL.

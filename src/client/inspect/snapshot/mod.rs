@@ -19,10 +19,10 @@ pub(crate) use crate::client::statements::snapshot::HELD_MESSAGES;
 pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, QUEUED_MESSAGES};
 pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Blocker, Certificate, Contents, Contract, Controller, Conversation,
-    Conversations, Database, Held, HostedService, Installed, Jobs, Kept, MasterKey, Membership, MessageType,
-    Monitor, Notification, Offer, Outgoing, Ownership, Permission, Principal, Priority, Procedure, Pump,
-    Queue, QueueSession, Route, ScheduleDialogs, Server, Service, Session, Stored, Transport,
-    TransportCertificate, TroubledSchedule, Unread, Wait, WatchQueue, WatchState,
+    Conversations, Database, FailedReturn, Held, HostedService, Installed, Jobs, Kept, MasterKey, Membership,
+    MessageType, Monitor, Notification, Offer, Outgoing, Ownership, Permission, Principal, Priority,
+    Procedure, Pump, PumpDialogs, Queue, QueueSession, Route, ScheduleDialogs, Server, Service, Session,
+    Stored, Transport, TransportCertificate, TroubledSchedule, Unread, Wait, WatchQueue, WatchState,
 };
 
 /// The format version of a saved snapshot. Adding a field keeps the version. It increases when a field changes its
@@ -57,6 +57,8 @@ pub struct Snapshot {
     /// The services of other databases of the server.
     pub(crate) elsewhere: Vec<HostedService>,
     pub(crate) conversations: Vec<Conversations>,
+    pub(crate) pump_dialogs: Vec<PumpDialogs>,
+    pub(crate) failed_returns: Vec<FailedReturn>,
     /// The transmission queue.
     pub(crate) held: Vec<Held>,
     pub(crate) kept: Vec<Kept>,

@@ -343,11 +343,19 @@ parts! {
         sent_once: i64,
         /// How many of them share a pool slot with another one of them.
         extra_in_slots: i64,
+        /// How many of them a pool of the library has begun.
+        in_pools: i64,
         /// How many the server keeps until their lifetime ends, because no earlier time for their removal is set.
         kept_for_good: i64,
         /// Age of the oldest, if it was begun without a lifetime of its own.
         days: Option<i64>,
     }
+
+    /// A group of the pump's working dialogs. The retired ones only stay open for replies.
+    PumpDialogs { service: i32, contract: i32, far_service: String, far_broker: Option<String>, retired: i64, }
+
+    /// Incoming conversations whose last acknowledgement or reply could not be transmitted.
+    FailedReturn { service: i32, far_service: String, far_broker: String, status: String, count: i64, }
 
     /// A group of messages in the transmission queue with the same properties.
     Held {

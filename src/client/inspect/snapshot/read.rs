@@ -237,6 +237,16 @@ impl<'a> Taking<'a> {
         if !seen.transports.is_empty() {
             parts.push(("transport_certificates", texts::TRANSPORT_CERTIFICATES));
         }
+        let is_foreign =
+            |broker: &String| !seen.databases.iter().any(|it| it.broker.eq_ignore_ascii_case(broker));
+        let foreign =
+            || seen.conversations.iter().filter(|it| it.far_broker.as_ref().is_some_and(is_foreign));
+        if foreign().any(|it| !it.is_initiator) {
+            parts.push(("failed_returns", texts::FAILED_RETURNS));
+        }
+        if foreign().any(|it| it.is_initiator) && seen.server.has_pump && seen.server.is_owner {
+            parts.push(("pump_dialogs", texts::PUMP_DIALOGS));
+        }
         self.several(&parts).await
     }
 

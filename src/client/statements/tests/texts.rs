@@ -129,6 +129,8 @@ fn snapshot_texts() -> Vec<String> {
         .chain([
             snapshot::SERVER.to_owned(),
             snapshot::INCOMING_ROUTES.to_owned(),
+            snapshot::FAILED_RETURNS.to_owned(),
+            snapshot::PUMP_DIALOGS.to_owned(),
             snapshot::TRANSPORT_CERTIFICATES.to_owned(),
             snapshot::DEAD_LETTERS.to_owned(),
             snapshot::DUE_RETRIES.to_owned(),
