@@ -11,16 +11,18 @@ use ssbroker_emulator::{Clock, Emulator, ManualClock};
 use tempfile::TempDir;
 use tokio::process::Command;
 
-use super::pending;
+use super::{output_of, pending};
 use crate::support::{Embedded, eventually};
 
 const MANUAL: &str = include_str!("../../docs/operations/permissions.md");
 /// 1 January 2030. The manual's renewal is for a set-up of that year.
 const START: Duration = Duration::from_secs(1_893_456_000);
+const DATABASES: [&str; 2] = ["Shop", "Stock"];
+const PASSWORD: &str = "Secret-123";
 pub(super) const WEST: usize = 0;
 pub(super) const EAST: usize = 1;
 
-/// One `setup print` command, and the server that runs its script.
+/// One command and its server. For `run`, the command is what follows `setup print`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct Step {
     pub(super) server: usize,
@@ -38,23 +40,33 @@ impl Step {
     }
 }
 
-/// The commands of the first session under a heading of the manual.
-pub(super) fn steps_under(heading: &str) -> Vec<Step> {
+/// The first code block in this language under a heading of the manual.
+pub(super) fn block_under(heading: &str, language: &str) -> &'static str {
     let section = MANUAL.split_once(&format!("# {heading}\n")).unwrap().1;
-    let session = section.split("```console\n").nth(1).unwrap().split("```").next().unwrap();
+    section.split(&format!("```{language}\n")).nth(1).unwrap().split("```").next().unwrap()
+}
+
+/// The commands of the first session under a heading of the manual, without the program's name.
+pub(super) fn commands_under(heading: &str) -> Vec<Step> {
     let step = |line: &str| {
-        let (command, remark) =
-            line.strip_prefix("$ ssbroker setup print ").unwrap().split_once("# db").unwrap();
+        let (command, remark) = line.strip_prefix("$ ssbroker ").unwrap().split_once("# db").unwrap();
         Step { server: if remark.starts_with('1') { WEST } else { EAST }, command: command.trim().to_owned() }
     };
-    session.lines().map(step).collect()
+    block_under(heading, "console").lines().map(step).collect()
+}
+
+/// Like `commands_under`, for a session in which every command is `setup print`.
+pub(super) fn steps_under(heading: &str) -> Vec<Step> {
+    let step = |it: Step| Step { command: it.command.strip_prefix("setup print ").unwrap().to_owned(), ..it };
+    commands_under(heading).into_iter().map(step).collect()
 }
 
 pub(super) struct Servers {
+    /// The last one is spare, until it replaces the target.
     servers: Vec<Embedded>,
     /// The databases of the two services.
     pub(super) databases: Vec<Broker>,
-    clock: ManualClock,
+    clock: Option<ManualClock>,
     folder: TempDir,
     /// What each server has last printed for each topic.
     pub(super) certificates: BTreeMap<(usize, String), String>,
@@ -64,31 +76,93 @@ impl Servers {
     /// The servers with the services of the manual's `shop.toml`, and nothing that connects them.
     pub(super) async fn start() -> Self {
         let (clock, manual) = Clock::manual(Timestamp::from_unix_ticks(0).plus(START));
-        let emulators = Emulator::builder().clock(clock).start_servers(&["db1", "db2"]).await.unwrap();
+        Self::with(block_under("Describe the services once", "toml"), clock, Some(manual)).await
+    }
+
+    /// The same with other services, on the machine's clock.
+    pub(super) async fn in_real_time(topology: &str) -> Self {
+        Self::with(topology, Clock::real(), None).await
+    }
+
+    async fn with(topology: &str, clock: Clock, manual: Option<ManualClock>) -> Self {
+        let emulators = Emulator::builder().clock(clock).start_servers(&["db1", "db2", "db3"]).await.unwrap();
         let servers: Vec<Embedded> = emulators.into_iter().map(Embedded::of).collect();
         let folder = TempDir::new().unwrap();
-        let topology = MANUAL.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
-        std::fs::write(folder.path().join("shop.toml"), topology).unwrap();
         let mut this =
             Self { servers, databases: Vec::new(), clock: manual, folder, certificates: BTreeMap::new() };
-        for (server, database, login, side) in
-            [(WEST, "Shop", "shopweb", "from"), (EAST, "Stock", "orderdesk", "to")]
-        {
-            let broker = this.servers[server].create_database(database).await;
-            broker.batch(&format!("CREATE LOGIN {login} WITH PASSWORD = 'Secret-123'")).await.unwrap();
-            this.databases.push(broker);
-            this.run(&Step { server, command: format!("objects --topology shop.toml --side {side}") }).await;
-        }
+        this.write("shop.toml", topology);
+        this.add_database(WEST).await;
+        this.add_database(EAST).await;
         this
     }
 
-    /// The same, set up as the manual says.
+    async fn add_database(&mut self, server: usize) {
+        let broker = self.servers[server].create_database(DATABASES[server]).await;
+        for login in ["shopweb", "orderdesk", "ea"] {
+            broker.batch(&format!("CREATE LOGIN {login} WITH PASSWORD = '{PASSWORD}'")).await.unwrap();
+        }
+        self.databases.push(broker);
+        self.set_up(server, &format!("objects --topology shop.toml --side {}", ["from", "to"][server])).await;
+    }
+
+    /// Makes db3 the server `EAST`, with its own database and service.
+    pub(super) async fn replace_target(&mut self) {
+        self.servers.swap(EAST, 2);
+        self.databases.pop();
+        self.add_database(EAST).await;
+    }
+
+    /// The servers of `start`, set up as the manual says.
     pub(super) async fn connected() -> Self {
         let mut servers = Self::start().await;
-        for step in steps_under("Two servers") {
-            servers.run(&step).await;
-        }
+        servers.connect().await;
         servers
+    }
+
+    pub(super) async fn connect(&mut self) {
+        for step in steps_under("Two servers") {
+            self.run(&step).await;
+        }
+    }
+
+    pub(super) fn cut_links(&self, server: usize) {
+        self.servers[server].emulator.faults().cut_server_links();
+    }
+
+    pub(super) fn connection_to(&self, server: usize, database: &str) -> String {
+        self.servers[server].emulator.connection_string(database)
+    }
+
+    /// The connection string of a restricted login, for the database of a server's service.
+    pub(super) fn connection_of(&self, server: usize, login: &str) -> String {
+        format!("{};User ID={login};Password={PASSWORD}", self.connection_to(server, DATABASES[server]))
+    }
+
+    /// The program, connected to the database of a server's service.
+    pub(super) fn command(&self, server: usize, words: &str) -> Command {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+        command.current_dir(self.folder.path()).kill_on_drop(true).args(words.split(' '));
+        command.env("SSBROKER_CONNECTION", self.connection_to(server, DATABASES[server]));
+        command
+    }
+
+    pub(super) async fn attempt(&self, server: usize, words: &str) -> (bool, String) {
+        output_of(self.command(server, words).output().await.unwrap())
+    }
+
+    pub(super) async fn succeed(&self, server: usize, words: &str) -> String {
+        let (is_success, said) = self.attempt(server, words).await;
+        assert!(is_success, "{words}: {said}");
+        said
+    }
+
+    /// Runs the script of `setup print` with these words.
+    pub(super) async fn set_up(&mut self, server: usize, words: &str) -> String {
+        self.run(&Step { server, command: words.to_owned() }).await
+    }
+
+    pub(super) fn read(&self, file: &str) -> String {
+        std::fs::read_to_string(self.folder.path().join(file)).unwrap()
     }
 
     pub(super) fn write(&self, file: &str, text: &str) {
@@ -107,17 +181,9 @@ impl Servers {
     }
 
     pub(super) async fn try_run(&self, step: &Step) -> Output {
-        let program = || {
-            let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
-            command.current_dir(self.folder.path()).kill_on_drop(true).arg("setup");
-            command
-        };
-        let printed = program().arg("print").args(step.command.split(' ')).output().await.unwrap();
-        assert!(printed.status.success(), "{step:?}: {printed:?}");
-        self.write("step.sql", &String::from_utf8(printed.stdout).unwrap());
-        program()
-            .args(["run", "step.sql"])
-            .env("SSBROKER_CONNECTION", self.servers[step.server].emulator.connection_string("master"))
+        let script = self.succeed(step.server, &format!("setup print {}", step.command)).await;
+        self.write("step.sql", &script);
+        self.command(step.server, "setup run step.sql")
             .env("MasterKeyPassword", "Key-pass-123")
             .envs(step.source().map(|source| ("OtherCertificate", &self.certificates[&source])))
             .output()
@@ -135,7 +201,7 @@ impl Servers {
     }
 
     pub(super) fn pass(&self, time: Duration) {
-        self.clock.advance(time);
+        self.clock.as_ref().unwrap().advance(time);
     }
 
     /// Waits until nothing is pending. The clock stands still, so a message that needs a retry fails this.
@@ -157,10 +223,13 @@ impl Servers {
         .await;
     }
 
-    /// The errors and warnings of `doctor` in the database of a server's service.
+    /// The findings of `doctor` in the database of a server's service.
+    pub(super) async fn findings(&self, server: usize) -> Vec<Finding> {
+        judge(&self.databases[server].snapshot(None).await.unwrap(), &Focus::default()).findings
+    }
+
+    /// Its errors and warnings.
     pub(super) async fn problems(&self, server: usize) -> Vec<Finding> {
-        let findings =
-            judge(&self.databases[server].snapshot(None).await.unwrap(), &Focus::default()).findings;
-        findings.into_iter().filter(|finding| finding.severity != Severity::Info).collect()
+        self.findings(server).await.into_iter().filter(|finding| finding.severity != Severity::Info).collect()
     }
 }

@@ -1,10 +1,14 @@
-//! Dialogs between emulated servers: their delivery, the manual's set-up and renewal, and the samples.
+//! Dialogs between emulated servers: their delivery, the manual's set-up, renewal and moves, and the samples.
 
+mod changes;
 mod delivery;
+mod mail;
 mod manual_steps;
+mod moves;
 mod renewal;
 mod samples;
 mod set_up;
+mod texts;
 
 use ssbroker::Broker;
 
@@ -25,4 +29,9 @@ async fn bodies(broker: &Broker, queue: &str) -> Vec<String> {
 /// The status of each pending message.
 async fn pending(broker: &Broker) -> Vec<String> {
     column(broker, "SELECT transmission_status FROM sys.transmission_queue WITH (NOLOCK)").await
+}
+
+/// Whether a command has succeeded, and all that it has printed.
+fn output_of(output: std::process::Output) -> (bool, String) {
+    (output.status.success(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
 }
