@@ -17,6 +17,7 @@ mod exit;
 mod help;
 mod input;
 mod inspect;
+mod jobs;
 mod listing;
 mod manual;
 mod messages;
@@ -99,6 +100,9 @@ enum Command {
     /// Put the changes of a table on a queue
     #[command(subcommand)]
     Watch(watch::Command),
+    /// List, run and cancel jobs, and pause or limit their queues
+    #[command(subcommand)]
+    Jobs(jobs::Command),
     /// List, edit, requeue and delete the messages in the dead-letter queue
     #[command(subcommand)]
     Dlq(stored::DeadLetterCommand),
@@ -225,6 +229,7 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         Command::Verify(arguments) => block_on(verify::run(&arguments, environment)),
         Command::Schedule(command) => block_on_until_interrupted(schedule::run(command, environment)),
         Command::Watch(command) => block_on_until_interrupted(watch::run(command, environment)),
+        Command::Jobs(command) => block_on_until_interrupted(jobs::run(command, environment)),
         Command::Dlq(command) => block_on_until_interrupted(stored::dead_letters(command, environment)),
         Command::Unsent(command) => block_on_until_interrupted(stored::unsent(command, environment)),
         Command::Retries(arguments) => block_on_until_interrupted(stored::retries(&arguments, environment)),

@@ -91,7 +91,7 @@ pub(in crate::cli) struct RequeueArguments {
     /// Ids, as the list shows them
     #[arg(required_unless_present = "all", conflicts_with = "all")]
     ids: Vec<i64>,
-    /// Requeue all dead letters, or all that match --queue and --cause
+    /// Requeue all dead letters except cancelled jobs, or all that match --queue and --cause
     #[arg(long)]
     all: bool,
     /// With --all, select only dead letters of this queue
@@ -128,7 +128,9 @@ pub(in crate::cli) struct PurgeArguments {
 /// Parses a cause from its name in the table.
 fn cause(name: &str) -> Result<DeadLetterCause, &'static str> {
     match DeadLetterCause::read(name) {
-        DeadLetterCause::Other => Err("use attempts, refused, retries, timed_out, expired or interrupted"),
+        DeadLetterCause::Other => {
+            Err("use attempts, refused, retries, timed_out, expired, interrupted or cancelled")
+        }
         known => Ok(known),
     }
 }
@@ -147,7 +149,8 @@ pub(in crate::cli) async fn run(command: Command, environment: &Environment) -> 
 async fn list(arguments: &ListArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let letters = arguments.server.connect(environment).await?.dead_letters();
     let Page { queue, after, max, json } = &arguments.page;
-    let found = filtered(&letters, queue.as_ref(), arguments.cause, *after, to_fetch(*max)).await?;
+    let is_listed = |cause| arguments.cause.is_none_or(|wanted| wanted == cause);
+    let found = filtered(&letters, queue.as_ref(), is_listed, *after, to_fetch(*max)).await?;
     let found = Listing::new(found, *max);
     let rows: Vec<_> = found.items.iter().map(|letter| ShownLetter::of(letter, Decoding::Detect)).collect();
     let status = inspect::show(*json, &rows, ShownLetter::HEADING, ShownLetter::cells, "no dead letter");
@@ -155,27 +158,23 @@ async fn list(arguments: &ListArguments, environment: &Environment) -> Result<Ex
     status
 }
 
-/// The next dead letters with this cause. Reads as many pages as needed to find `max`.
+/// The next dead letters with a selected cause. Reads as many pages as needed to find `max`.
 async fn filtered(
     letters: &DeadLetters,
     queue: Option<&QueueName>,
-    cause: Option<DeadLetterCause>,
+    is_selected: impl Fn(DeadLetterCause) -> bool,
     mut after: i64,
     max: u32,
 ) -> Result<Vec<DeadLetter>, Error> {
-    let mut found = Vec::new();
+    let (mut found, mut size) = (Vec::new(), max);
     while found.len() < max as usize {
-        let page = letters.list(queue, after, if cause.is_some() { PAGE } else { max }).await?;
+        let page = letters.list(queue, after, size).await?;
         let Some(last) = page.last() else { break };
-        after = last.id;
-        found.extend(page.into_iter().filter(|letter| is_of(letter, cause)));
+        (after, size) = (last.id, PAGE);
+        found.extend(page.into_iter().filter(|letter| is_selected(letter.cause)));
     }
     found.truncate(max as usize);
     Ok(found)
-}
-
-fn is_of(letter: &DeadLetter, cause: Option<DeadLetterCause>) -> bool {
-    cause.is_none_or(|cause| cause == letter.cause)
 }
 
 async fn show(arguments: &ShowArguments, environment: &Environment) -> Result<ExitStatus, CliError> {
@@ -213,13 +212,18 @@ async fn requeue(arguments: &RequeueArguments, environment: &Environment) -> Res
         return Ok(ExitStatus::Done);
     }
     let letters = broker.dead_letters();
-    let (queue, cause) = (arguments.queue.as_ref(), arguments.cause);
+    let queue = arguments.queue.as_ref();
+    let is_cancelled = |cause| cause == DeadLetterCause::Cancelled;
+    let is_selected = |cause| arguments.cause.map_or(!is_cancelled(cause), |wanted| wanted == cause);
+    if arguments.cause.is_none() && !filtered(&letters, queue, is_cancelled, 0, 1).await?.is_empty() {
+        terminal::remark("cancelled jobs are skipped; --cause cancelled selects them");
+    }
     if !arguments.yes {
-        let found = filtered(&letters, queue, cause, 0, PAGE).await?;
+        let found = filtered(&letters, queue, is_selected, 0, PAGE).await?;
         return would_do("requeue", found.len());
     }
     let page = async |after| {
-        let found = filtered(&letters, queue, cause, after, PAGE).await?;
+        let found = filtered(&letters, queue, is_selected, after, PAGE).await?;
         Ok(found.iter().map(|letter| letter.id).collect())
     };
     change_many("dead letters requeued", page, |id| requeue_one(&broker, id, arguments.from.as_deref())).await

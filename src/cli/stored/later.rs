@@ -4,9 +4,9 @@ use super::Page;
 use super::shown::{ShownRequest, ShownRetry};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
-use crate::cli::inspect;
 use crate::cli::listing::{Listing, to_fetch};
 use crate::cli::server::ServerArguments;
+use crate::cli::{inspect, terminal};
 use crate::client::ErrorKind;
 
 #[derive(Debug, clap::Args)]
@@ -40,7 +40,9 @@ pub(in crate::cli) async fn retries(
     let jobs = broker.failed_jobs(queue.as_ref(), *after, to_fetch(*max)).await?;
     let retries = match broker.scheduled_retries(queue.as_ref(), *after, to_fetch(*max)).await {
         // Jobs do not need that table.
-        Err(error) if error.kind() == ErrorKind::ObjectMissing && !jobs.is_empty() => Vec::new(),
+        Err(error) if error.kind() == ErrorKind::ObjectMissing && broker.job_table().await.is_ok() => {
+            Vec::new()
+        }
         retries => retries?,
     };
     let mut rows: Vec<_> =
@@ -59,6 +61,9 @@ pub(in crate::cli) async fn retries(
         ShownRetry::cells,
         "no message will be tried again",
     );
+    if !json && !jobs.is_empty() {
+        terminal::remark("`ssbroker jobs` shows the bodies of the jobs, and runs or cancels them");
+    }
     found.note_next_page("retries", |retry| retry.id);
     status
 }

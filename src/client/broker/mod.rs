@@ -9,6 +9,8 @@ mod activator_tables;
 #[cfg(feature = "cli")]
 mod ending;
 mod inspecting;
+#[cfg(feature = "cli")]
+mod job_control;
 #[cfg(feature = "activator")]
 mod notification_queue;
 mod receiving;

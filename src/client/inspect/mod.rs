@@ -7,6 +7,8 @@
 
 pub(super) mod conversations;
 pub(super) mod database;
+#[cfg(feature = "cli")]
+pub(crate) mod jobs;
 pub(super) mod later;
 pub(super) mod messages;
 pub(super) mod queue;

@@ -31,32 +31,37 @@ impl JobsByQueue {
     fn add(&mut self, row: &Row) -> Result<()> {
         let by_queue = self.0.get_or_insert_default();
         if row.columns().len() > 1 {
-            let mut jobs = Jobs {
-                queue: row.get("queue")?,
-                running: row.get("running")?,
-                waiting: row.get("waiting")?,
-                due: row.get("due")?,
-                due_seconds: row.get("due_seconds")?,
-                failing: row.get("failing")?,
-                postponed: row.get("postponed")?,
-                ..Jobs::default()
-            };
-            if row.columns().iter().any(|column| column == "max_running") {
-                jobs.running_seconds = row.get::<Option<i64>>("running_seconds")?.unwrap_or_default();
-                (jobs.paused_seconds, jobs.pause_reason) =
-                    (row.get("paused_seconds")?, row.get("pause_reason")?);
-                (jobs.rate_count, jobs.rate_seconds) = (row.get("rate_count")?, row.get("rate_seconds")?);
-                (jobs.max_running, jobs.keep_seconds) = (row.get("max_running")?, row.get("keep_seconds")?);
-                jobs.consumer_seconds = row.get("consumer_seconds")?;
-            }
+            let jobs = jobs_of(row)?;
             by_queue.insert(jobs.queue.to_lowercase(), jobs);
         }
         Ok(())
     }
 }
 
+/// Reads the counts of one queue. The row has its settings only if it comes from the view.
+pub(crate) fn jobs_of(row: &Row) -> Result<Jobs> {
+    let mut jobs = Jobs {
+        queue: row.get("queue")?,
+        running: row.get("running")?,
+        waiting: row.get("waiting")?,
+        due: row.get("due")?,
+        due_seconds: row.get("due_seconds")?,
+        failing: row.get("failing")?,
+        postponed: row.get("postponed")?,
+        ..Jobs::default()
+    };
+    if row.columns().iter().any(|column| column == "max_running") {
+        jobs.running_seconds = row.get::<Option<i64>>("running_seconds")?.unwrap_or_default();
+        (jobs.paused_seconds, jobs.pause_reason) = (row.get("paused_seconds")?, row.get("pause_reason")?);
+        (jobs.rate_count, jobs.rate_seconds) = (row.get("rate_count")?, row.get("rate_seconds")?);
+        (jobs.max_running, jobs.keep_seconds) = (row.get("max_running")?, row.get("keep_seconds")?);
+        jobs.consumer_seconds = row.get("consumer_seconds")?;
+    }
+    Ok(jobs)
+}
+
 impl StoredMessages {
-    /// The number of dead letters of a queue, without requeued ones. `None` if the table is missing or this
+    /// The number of dead letters of a queue, without requeued and cancelled ones. `None` if the table is missing or this
     /// login may not read it.
     pub(crate) fn dead_letters(&self, queue: &QueueName) -> Option<u64> {
         let count = self.dead_letters.get(&queue.quoted().to_lowercase());

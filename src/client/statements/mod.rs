@@ -10,6 +10,8 @@
 pub(crate) mod activator_checks;
 mod attempts;
 pub(crate) mod consuming;
+#[cfg(feature = "cli")]
+pub(crate) mod containing;
 mod dead_letters;
 mod delayed;
 pub(crate) mod group_locks;
@@ -17,6 +19,8 @@ pub(crate) mod guard;
 mod handled_messages;
 mod handler_runs;
 pub(crate) mod inspect;
+#[cfg(feature = "cli")]
+pub(crate) mod job_control;
 pub(crate) mod jobs;
 pub(crate) mod later;
 mod leases;

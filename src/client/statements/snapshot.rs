@@ -303,11 +303,13 @@ pub(crate) fn blockers(id: i32, queue: &str, limit: u32) -> String {
     )
 }
 
-/// The first dead letters, counted for each queue. Requeued ones are not dead letters.
+/// The first dead letters, counted for each queue. Requeued ones and cancelled jobs are not counted. A table that holds
+/// only those still gives a row, which shows that it was read.
 pub(crate) const DEAD_LETTERS: &str = "SELECT d.queue_name AS queue, SUM(CASE WHEN d.cause = N'requeued' THEN 0 \
      ELSE 1 END) AS count, DATEDIFF(second, MIN(CASE WHEN d.cause <> N'requeued' THEN d.parked END), \
      SYSUTCDATETIME()) AS seconds FROM (SELECT TOP (1000) queue_name, cause, parked FROM \
-     [ssbroker].[dead_letters] WITH (NOLOCK)) AS d GROUP BY d.queue_name;";
+     [ssbroker].[dead_letters] WITH (NOLOCK) WHERE cause <> N'cancelled' UNION ALL SELECT TOP (1) queue_name, \
+     N'requeued', parked FROM [ssbroker].[dead_letters] WITH (NOLOCK)) AS d GROUP BY d.queue_name;";
 
 /// The first retries that are due, counted for each queue. Rows in flight are locked and left out.
 pub(crate) const DUE_RETRIES: &str = "SELECT r.queue_name AS queue, COUNT(*) AS count, DATEDIFF(second, \

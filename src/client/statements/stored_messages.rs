@@ -7,7 +7,7 @@ use crate::client::values::quote;
 /// `kind`, a `queue_name` and a number of `messages`:
 ///
 /// - `readable`: the dead-letter table was read; the other two columns mean nothing.
-/// - `dead`: dead letters of that queue.
+/// - `dead`: dead letters of that queue, without cancelled jobs.
 /// - `due`: requeued dead letters, or retries of which at least one is due.
 /// - `later`: retries of which none is due.
 ///
@@ -21,7 +21,7 @@ pub(crate) fn summary(database: &str) -> Statement<'static> {
         "IF HAS_PERMS_BY_NAME(@dead_letters, N'OBJECT', N'SELECT') = 1 BEGIN SELECT 'readable' AS kind, N'' AS \
          queue_name, CAST(0 AS bigint) AS messages; SELECT CASE WHEN cause = N'requeued' THEN 'due' ELSE \
          'dead' END AS kind, queue_name, COUNT_BIG(*) AS messages FROM {dead_letters} WITH (READPAST, \
-         READCOMMITTEDLOCK) GROUP BY queue_name, cause; END; IF HAS_PERMS_BY_NAME(@retries, N'OBJECT', \
+         READCOMMITTEDLOCK) WHERE cause <> N'cancelled' GROUP BY queue_name, cause; END; IF HAS_PERMS_BY_NAME(@retries, N'OBJECT', \
          N'SELECT') = 1 SELECT CASE WHEN MIN(due) <= SYSUTCDATETIME() THEN 'due' ELSE 'later' END AS kind, \
          queue_name, COUNT_BIG(*) AS messages FROM {retries} WITH (READPAST, READCOMMITTEDLOCK) GROUP BY \
          queue_name; {}{}",

@@ -157,6 +157,8 @@ pub enum DeadLetterCause {
     ConversationEnded,
     /// It was requeued in a database without `ssbroker.retries`, and waits for a consumer of its queue.
     Requeued,
+    /// An operator has cancelled the job, as with `ssbroker jobs cancel`. It has not failed.
+    Cancelled,
 }
 
 impl DeadLetterCause {
@@ -173,6 +175,7 @@ impl DeadLetterCause {
             Self::Other => "other",
             Self::ConversationEnded => "conversation_ended",
             Self::Requeued => "requeued",
+            Self::Cancelled => "cancelled",
         }
     }
 
@@ -187,6 +190,7 @@ impl DeadLetterCause {
             Self::Interrupted,
             Self::ConversationEnded,
             Self::Requeued,
+            Self::Cancelled,
         ];
         known.into_iter().find(|cause| cause.as_str() == text).unwrap_or(Self::Other)
     }

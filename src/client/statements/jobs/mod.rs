@@ -66,7 +66,7 @@ fn millis(span: Duration) -> i32 {
 }
 
 /// The types of the messages that end a conversation, as a list for IN.
-fn last_types() -> String {
+pub(super) fn last_types() -> String {
     format!(
         "N'{}', N'{}', N'{}'",
         MessageTypeName::END_DIALOG,

@@ -1,0 +1,95 @@
+//! Runs or cancels jobs in batches, and says what became of them.
+
+use std::collections::BTreeSet;
+
+use super::Report;
+use crate::cli::exit::CliError;
+use crate::client::inspect::jobs::{JOB_BATCH, JobChange, JobOutcome};
+use crate::client::{Broker, Error, counted};
+
+/// One change to any number of jobs.
+pub(in crate::cli) struct Changing<'a> {
+    broker: &'a Broker,
+    change: JobChange,
+    outcomes: Vec<(i64, JobOutcome)>,
+}
+
+impl<'a> Changing<'a> {
+    pub(in crate::cli) fn new(broker: &'a Broker, change: JobChange) -> Self {
+        Self { broker, change, outcomes: Vec::new() }
+    }
+
+    /// Changes these jobs. An error says how many were changed before it.
+    pub(in crate::cli) async fn apply(&mut self, ids: &[i64]) -> Result<(), CliError> {
+        for batch in ids.chunks(JOB_BATCH as usize) {
+            let outcomes =
+                self.broker.change_jobs(batch, self.change).await.map_err(|error| self.stopped(error))?;
+            self.outcomes.extend(batch.iter().copied().zip(outcomes));
+        }
+        Ok(())
+    }
+
+    pub(super) fn stopped(&self, error: Error) -> CliError {
+        match self.changed() {
+            0 => error.into(),
+            _ => CliError::from(error).after(format_args!("{}, then stopped", self.summary())),
+        }
+    }
+
+    /// The jobs that had this outcome.
+    pub(in crate::cli) fn ids(&self, outcome: JobOutcome) -> impl Iterator<Item = i64> {
+        self.outcomes.iter().filter(move |(_, each)| *each == outcome).map(|(id, _)| *id)
+    }
+
+    pub(in crate::cli) fn changed(&self) -> usize {
+        self.ids(JobOutcome::Changed).count() + self.ids(JobOutcome::Stopped).count()
+    }
+
+    fn summary(&self) -> String {
+        describe(self.change, &counted(self.changed(), "job"))
+    }
+
+    /// Ends the change. `queues` are those of its jobs.
+    pub(in crate::cli) async fn finish(&self, queues: &BTreeSet<String>) -> Result<Report, CliError> {
+        let mut report = Report::of(self.summary() + ".");
+        for (outcome, text) in [
+            (JobOutcome::Stopped, STOPPED),
+            (JobOutcome::Running, "Skipped because already running: #."),
+            (JobOutcome::SystemMessage, "Skipped because only user messages can be cancelled: #."),
+        ] {
+            let count = self.ids(outcome).count();
+            report.notes.extend((count > 0).then(|| text.replace('#', &counted(count, "job"))));
+        }
+        let locked = self.ids(JobOutcome::Locked).count();
+        report.failures.extend((locked > 0).then(|| {
+            CliError::not_well(format!("another session has locked {}; try again", counted(locked, "job")))
+        }));
+        if self.changed() == 0 {
+            return Ok(report);
+        }
+        if self.change == JobChange::Run {
+            let all = self.broker.job_queues().await.map_err(|error| self.stopped(error))?;
+            let paused = all.iter().filter(|it| it.paused_seconds.is_some() && queues.contains(&it.queue));
+            report.notes.extend(
+                paused.map(|it| format!("{} is paused, so its jobs start when it is resumed.", it.queue)),
+            );
+            return Ok(report);
+        }
+        for queue in queues {
+            self.broker.release_conversation_ends(queue).await.map_err(|error| self.stopped(error))?;
+        }
+        Ok(report)
+    }
+}
+
+const STOPPED: &str = "Of these, # had been running and may have finished. A handler that is still running is stopped \
+                       within ten seconds.";
+
+/// Turns "3 jobs" into "Cancelled 3 jobs".
+pub(in crate::cli) fn describe(change: JobChange, jobs: &str) -> String {
+    match change {
+        JobChange::Run => format!("Made {jobs} due now"),
+        JobChange::Cancel => format!("Cancelled {jobs}"),
+        JobChange::DeadLetter => format!("Moved {jobs} to the dead letters"),
+    }
+}

@@ -1,0 +1,246 @@
+//! `jobs list` and `jobs show`.
+
+use std::time::Duration;
+
+use serde::Serialize;
+
+use super::FilterArguments;
+use crate::activator::{BodyFields, Content, Decoding, rfc3339};
+use crate::cli::environment::Environment;
+use crate::cli::exit::{CliError, ExitStatus};
+use crate::cli::listing::{Listing, to_fetch};
+use crate::cli::preview::{hex_lines, preview};
+use crate::cli::server::ServerArguments;
+use crate::cli::table::table;
+use crate::cli::{inspect, terminal};
+use crate::client::inspect::jobs::{BodyPart, Job, JobState, JobTable};
+use crate::client::{Body, Broker, Error, ErrorKind, detect};
+use crate::diagnosis::age;
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct ListArguments {
+    #[command(flatten)]
+    filter: FilterArguments,
+    /// List only jobs that are running, due, waiting or finished [default: all but finished]
+    #[arg(long, value_parser = parse_state)]
+    state: Option<JobState>,
+    /// Maximum number of rows
+    #[arg(long, value_name = "NUMBER", default_value_t = 100)]
+    max: u32,
+    /// Print one JSON object per line
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    server: ServerArguments,
+}
+
+#[derive(Debug, clap::Args)]
+pub(in crate::cli) struct ShowArguments {
+    /// Id of the job
+    id: i64,
+    /// Print one JSON object
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    server: ServerArguments,
+}
+
+fn parse_state(word: &str) -> Result<JobState, &'static str> {
+    JobState::from_word(word).ok_or("use running, due, waiting or finished")
+}
+
+pub(super) async fn list(
+    arguments: &ListArguments,
+    environment: &Environment,
+) -> Result<ExitStatus, CliError> {
+    let is_history = arguments.state == Some(JobState::Finished);
+    if is_history && arguments.filter.error.is_some() {
+        return Err(CliError::usage(
+            "--error cannot be used with --state finished, because the history keeps no errors",
+        ));
+    }
+    let broker = arguments.server.connect(environment).await?;
+    let table = if is_history { JobTable::Finished } else { broker.job_table().await? };
+    let mut filter = arguments.filter.resolve(&broker).await?;
+    filter.state = arguments.state;
+    let body = if arguments.json { BodyPart::Whole } else { BodyPart::Start };
+    let jobs = broker.list_jobs((table, &filter), None, to_fetch(arguments.max), body).await?;
+    let found = Listing::new(jobs, arguments.max);
+    let nothing = match is_history {
+        true => "no finished job; a queue has a history only after `ssbroker jobs set QUEUE --keep 1d`",
+        false => {
+            "no job; `ssbroker find` and `ssbroker peek` show the messages that are still in their queue"
+        }
+    };
+    let status = print(&found.items, arguments.json, nothing);
+    found.note_more("jobs", "a larger --max");
+    status
+}
+
+pub(super) fn print(jobs: &[Job], is_json: bool, nothing: &str) -> Result<ExitStatus, CliError> {
+    let rows: Vec<ShownJob<'_>> = jobs.iter().map(ShownJob::of).collect();
+    let heading = ["id", "state", "when", "queue", "attempts", "body", "error"];
+    inspect::show(is_json, &rows, heading, ShownJob::cells, nothing)
+}
+
+pub(super) async fn show(
+    arguments: &ShowArguments,
+    environment: &Environment,
+) -> Result<ExitStatus, CliError> {
+    let (broker, id) = (arguments.server.connect(environment).await?, arguments.id);
+    let job = find(&broker, id).await?.ok_or_else(|| {
+        CliError::not_well(format!("there is no job {id}; it may have finished or become a dead letter"))
+    })?;
+    if arguments.json {
+        return print(&[job], true, "");
+    }
+    let first =
+        [("Id", job.id.to_string()), ("State", job.state.word().to_owned()), ("Queue", job.queue.clone())];
+    let rows: Vec<_> =
+        first.into_iter().chain(details(&job)).map(|(label, value)| [label.to_owned(), value]).collect();
+    terminal::say(table(&rows).trim_end());
+    let content = content(&job);
+    let bytes = content.after_headers();
+    let text = detect::read(bytes).map_or_else(|| hex_lines(bytes), |text| text.text.into_owned());
+    let body = (if job.is_cut() { "Start of the body" } else { "Body" }, text.as_str());
+    for (label, text) in errors(&job).into_iter().chain([body]) {
+        terminal::say(format_args!("\n{label}:\n{text}"));
+    }
+    Ok(ExitStatus::Done)
+}
+
+/// A job with its body, from the table or else from the history.
+pub(in crate::cli) async fn find(broker: &Broker, id: i64) -> Result<Option<Job>, Error> {
+    if let Some(job) = broker.job(broker.job_table().await?, id).await? {
+        return Ok(Some(job));
+    }
+    match broker.job(JobTable::Finished, id).await {
+        Err(error) if error.kind() == ErrorKind::ObjectMissing => Ok(None),
+        other => other,
+    }
+}
+
+/// The last error, and the first one if it differs.
+pub(in crate::cli) fn errors(job: &Job) -> Vec<(&'static str, &str)> {
+    let first = job.first_error.as_deref().filter(|_| job.first_error != job.error);
+    let errors = [("Last error", job.error.as_deref()), ("First error", first)];
+    errors.into_iter().filter_map(|(label, text)| Some((label, text?))).collect()
+}
+
+/// The facts that a job has, each with its label, apart from its id, state, queue, errors and body.
+pub(in crate::cli) fn details(job: &Job) -> Vec<(&'static str, String)> {
+    let count = |count: Option<i64>| count.filter(|count| *count > 0).map(|count| count.to_string());
+    let attempts = if job.state == JobState::Finished { "Attempts" } else { "Failed attempts" };
+    let facts = [
+        ("Type", Some(job.message_type.clone())),
+        (attempts, Some(job.attempts.to_string())),
+        ("Postponements", count(job.postponements)),
+        ("Lost leases", count(job.lost_leases)),
+        ("Arrived", job.sent.or(job.stored).map(rfc3339)),
+        ("Due", job.due.map(rfc3339)),
+        ("Started", job.started.map(rfc3339)),
+        ("Finished", job.finished.map(rfc3339)),
+        ("Running time", job.running_time.map(running_time)),
+        ("Host", job.host.clone()),
+        ("Process", job.process.map(|process| process.to_string())),
+        ("Service", Some(job.service.clone())),
+        ("Conversation", Some(job.conversation.as_uuid().to_string())),
+        ("Sequence number", Some(job.sequence.to_string())),
+    ];
+    facts.into_iter().filter_map(|(label, value)| Some((label, value?))).collect()
+}
+
+pub(in crate::cli) fn running_time(time: Duration) -> String {
+    match time.as_secs() {
+        0 => format!("{} ms", time.as_millis()),
+        seconds => age(i64::try_from(seconds).unwrap_or(i64::MAX)),
+    }
+}
+
+/// The body of a job. One that is cut loses its envelope and an incomplete last character, so that it is still text.
+pub(in crate::cli) fn content(job: &Job) -> Body {
+    if !job.is_cut() {
+        return job.body.clone();
+    }
+    let bytes = job.body.after_headers();
+    let whole = match str::from_utf8(bytes) {
+        Err(error) if error.error_len().is_none() => Some(&bytes[..error.valid_up_to()]),
+        // An odd number of bytes would not be UTF-16.
+        _ => [0, 2]
+            .into_iter()
+            .map(|cut| &bytes[..(bytes.len() & !1).saturating_sub(cut)])
+            .find(|start| detect::read(start).is_some()),
+    };
+    Body::bytes(whole.unwrap_or(bytes))
+}
+
+#[derive(Serialize)]
+struct ShownJob<'a> {
+    #[serde(skip)]
+    job: &'a Job,
+    id: i64,
+    queue: &'a str,
+    state: &'static str,
+    attempts: i64,
+    postponements: i64,
+    error: Option<&'a str>,
+    first_error: Option<&'a str>,
+    due: Option<String>,
+    started: Option<String>,
+    finished: Option<String>,
+    running_seconds: Option<f64>,
+    host: Option<&'a str>,
+    process: Option<i64>,
+    service: &'a str,
+    #[serde(rename = "type")]
+    message_type: &'a str,
+    conversation: String,
+    sequence: i64,
+    length: u64,
+    /// Whether `body` is only the start, as in the history.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    truncated: bool,
+    #[serde(flatten)]
+    body: BodyFields,
+}
+
+impl<'a> ShownJob<'a> {
+    fn of(job: &'a Job) -> Self {
+        Self {
+            job,
+            id: job.id,
+            queue: &job.queue,
+            state: job.state.word(),
+            attempts: job.attempts,
+            postponements: job.postponements.unwrap_or(0),
+            error: job.error.as_deref(),
+            first_error: job.first_error.as_deref(),
+            due: job.due.map(rfc3339),
+            started: job.started.map(rfc3339),
+            finished: job.finished.map(rfc3339),
+            running_seconds: job.running_time.map(|time| time.as_secs_f64()),
+            host: job.host.as_deref(),
+            process: job.process,
+            service: &job.service,
+            message_type: &job.message_type,
+            conversation: job.conversation.as_uuid().to_string(),
+            sequence: job.sequence,
+            length: job.length,
+            truncated: job.is_cut(),
+            body: Content::of(&content(job), Decoding::Detect).into_fields(),
+        }
+    }
+
+    fn cells(&self) -> [String; 7] {
+        let running = self.job.running_time.map(|time| format!("for {}", running_time(time)));
+        [
+            self.id.to_string(),
+            self.state.to_owned(),
+            self.finished.clone().or_else(|| self.due.clone()).or(running).unwrap_or_else(|| "-".to_owned()),
+            self.queue.to_owned(),
+            self.attempts.to_string(),
+            preview(&content(self.job)),
+            self.error.and_then(|error| error.lines().next()).unwrap_or_default().to_owned(),
+        ]
+    }
+}

@@ -1,0 +1,186 @@
+//! `jobs`: lists, runs and cancels jobs, and pauses or limits their queues.
+//!
+//! `change`, `backlog` and `settings` also do the work of the console's buttons.
+
+pub(super) mod backlog;
+pub(super) mod change;
+pub(super) mod list;
+mod select;
+pub(super) mod settings;
+
+use super::environment::Environment;
+use super::exit::{CliError, ExitStatus};
+use super::server::ServerArguments;
+use super::terminal;
+use crate::client::inspect::jobs::{JobChange, JobFilter, JobSettings, MAX_SEARCHED_BYTES, QueueAccess};
+use crate::client::{Broker, QueueName};
+
+#[derive(Debug, clap::Subcommand)]
+pub(super) enum Command {
+    /// List the jobs that are running or wait for an attempt, or those that have finished
+    #[command(after_help = "Examples:\n  \
+        ssbroker jobs list --containing ann@example.com\n  \
+        ssbroker jobs list --queue dbo.OrderQueue --state finished --json")]
+    List(list::ListArguments),
+    /// Show a job with its body, errors, host and running time
+    #[command(after_help = "Example:\n  ssbroker jobs show 1")]
+    Show(list::ShowArguments),
+    /// Run jobs now that wait for their next attempt
+    #[command(after_help = "Examples:\n  ssbroker jobs run 1\n  ssbroker jobs run --error timeout --yes")]
+    Run(select::Arguments),
+    /// Cancel jobs, which makes them dead letters with the cause `cancelled`
+    #[command(after_help = CANCEL_EXAMPLES)]
+    Cancel(select::Arguments),
+    /// Stop starting the jobs of a queue in all replicas; running jobs finish
+    #[command(after_help = "Example:\n  ssbroker jobs pause dbo.OrderQueue --reason migration")]
+    Pause(PauseArguments),
+    /// Start the jobs of a paused queue again
+    #[command(after_help = "Example:\n  ssbroker jobs resume dbo.OrderQueue")]
+    Resume(QueueArguments),
+    /// Set the limits and the history of a queue's jobs, or print its settings
+    #[command(after_help = "Examples:\n  \
+        ssbroker jobs set dbo.OrderQueue --max-running 10 --rate 100/m --keep 1d\n  \
+        ssbroker jobs set dbo.OrderQueue")]
+    Set(SetArguments),
+}
+
+const CANCEL_EXAMPLES: &str = "Examples:
+  ssbroker jobs cancel 1
+  ssbroker jobs cancel --containing newsletter
+
+A running job stops within ten seconds, and may finish before that. To cancel messages that are
+still in their queue, run `ssbroker jobs pause` first.";
+
+#[derive(Debug, clap::Args)]
+pub(super) struct QueueArguments {
+    /// The queue, such as dbo.OrderQueue
+    queue: QueueName,
+    #[command(flatten)]
+    server: ServerArguments,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct PauseArguments {
+    /// Why it is paused, for `doctor` and the console
+    #[arg(long, value_name = "TEXT", value_parser = settings::parse_reason)]
+    reason: Option<String>,
+    #[command(flatten)]
+    target: QueueArguments,
+}
+
+#[derive(Debug, clap::Args)]
+pub(super) struct SetArguments {
+    /// The most jobs that run at once in all replicas together, or `none`
+    #[arg(long, value_name = "NUMBER", value_parser = settings::parse_max_running)]
+    max_running: Option<i32>,
+    /// The most starts in all replicas together, such as 100/m (s, m, h or d), or `none`
+    #[arg(long, value_name = "RATE", value_parser = settings::parse_rate)]
+    rate: Option<String>,
+    /// How long finished jobs are kept, such as 1d, or `none`
+    #[arg(long, value_name = "TIME", value_parser = settings::parse_keep)]
+    keep: Option<i32>,
+    #[command(flatten)]
+    target: QueueArguments,
+}
+
+/// The options that select jobs.
+#[derive(Debug, clap::Args)]
+struct FilterArguments {
+    /// Select only jobs of this queue
+    #[arg(long, value_name = "QUEUE")]
+    queue: Option<QueueName>,
+    /// Select jobs whose body contains exactly this text, in UTF-8 or UTF-16
+    #[arg(long, value_name = "TEXT", value_parser = parse_searched)]
+    containing: Option<String>,
+    /// Select jobs whose last error contains this text, in upper or lower case
+    #[arg(long, value_name = "TEXT", value_parser = parse_searched)]
+    error: Option<String>,
+}
+
+/// An empty text is rejected, because an unset variable in a script must not select every job.
+pub(super) fn parse_searched(text: &str) -> Result<String, String> {
+    match text.len() {
+        1..=MAX_SEARCHED_BYTES => Ok(text.to_owned()),
+        _ => Err(format!("the text to search for must have 1 to {MAX_SEARCHED_BYTES} bytes")),
+    }
+}
+
+impl FilterArguments {
+    /// The filter, with its queue spelled as the tables have it.
+    async fn resolve(&self, broker: &Broker) -> Result<JobFilter, CliError> {
+        let queue = match &self.queue {
+            Some(queue) => Some(broker.queue_access(queue).await?),
+            None => None,
+        };
+        if let Some(queue) = queue.as_ref().filter(|queue| queue.hides_jobs) {
+            return Err(lacks_receive(queue));
+        }
+        let name = queue.as_ref().map(|queue| queue.name.clone());
+        if let Some(missing) = queue.as_ref().filter(|queue| queue.is_missing()) {
+            // The jobs of a queue that was dropped or renamed can still be listed and cancelled.
+            let known = broker.job_queues().await?;
+            if !known.iter().any(|it| it.queue.eq_ignore_ascii_case(&missing.name)) {
+                return Err(lacks_receive(missing));
+            }
+        }
+        let (containing, error) = (self.containing.clone(), self.error.clone());
+        Ok(JobFilter { queue: name, containing, error, ..JobFilter::default() })
+    }
+}
+
+/// The error for a queue from which this login cannot receive.
+fn lacks_receive(queue: &QueueAccess) -> CliError {
+    let name = &queue.name;
+    if queue.is_missing() {
+        CliError::not_well(format!("the queue {name} does not exist; `ssbroker queues` lists the queues"))
+    } else if queue.is_visible {
+        CliError::refused(format!("this login lacks the RECEIVE permission on the queue {name}"))
+    } else {
+        CliError::refused(format!(
+            "the queue {name} does not exist, or this login lacks the RECEIVE permission on it"
+        ))
+    }
+}
+
+/// What a change has done, in sentences.
+#[derive(Debug, Default)]
+pub(super) struct Report {
+    pub(super) summary: String,
+    pub(super) notes: Vec<String>,
+    /// What the change was asked for and has not achieved.
+    pub(super) failures: Vec<CliError>,
+}
+
+impl Report {
+    fn of(summary: String) -> Self {
+        Self { summary, ..Self::default() }
+    }
+
+    /// Prints the report. The last failure gives the exit code.
+    fn print(mut self) -> Result<ExitStatus, CliError> {
+        terminal::say(&self.summary);
+        self.notes.iter().for_each(terminal::remark);
+        let last = self.failures.pop();
+        self.failures.iter().for_each(|failure| terminal::complain(failure));
+        last.map_or(Ok(ExitStatus::Done), Err)
+    }
+}
+
+pub(super) async fn run(command: Command, environment: &Environment) -> Result<ExitStatus, CliError> {
+    let unchanged = JobSettings::default();
+    let (target, change) = match command {
+        Command::List(arguments) => return list::list(&arguments, environment).await,
+        Command::Show(arguments) => return list::show(&arguments, environment).await,
+        Command::Run(arguments) => return select::run(&arguments, JobChange::Run, environment).await,
+        Command::Cancel(arguments) => return select::run(&arguments, JobChange::Cancel, environment).await,
+        Command::Pause(PauseArguments { reason, target }) => {
+            (target, JobSettings { paused: Some(true), reason, ..unchanged })
+        }
+        Command::Resume(target) => (target, JobSettings { paused: Some(false), ..unchanged }),
+        Command::Set(SetArguments { max_running, rate, keep, target }) => {
+            (target, JobSettings { max_running, rate, keep_seconds: keep, ..unchanged })
+        }
+    };
+    let broker = target.server.connect(environment).await?;
+    settings::apply(&broker, &target.queue, &change).await?.print()
+}

@@ -1,0 +1,118 @@
+//! The statements with which `ssbroker jobs` and the console read and steer jobs.
+//!
+//! Reads take no locks. A change seeks each row by its id, and skips a row that another session has locked. The statements
+//! are in the folder `sql`, and the Rust files fill their placeholders and bind their parameters.
+
+#![cfg_attr(not(feature = "console"), allow(dead_code))]
+
+pub(crate) mod backlog;
+pub(crate) mod changes;
+pub(crate) mod lists;
+
+use super::template::template;
+use super::{Argument, Statement};
+use crate::client::values::{END_OF_STREAM, MessageTypeName, SqlValue};
+
+/// The most rows that one request changes.
+pub(crate) const JOB_BATCH: u32 = 1_000;
+
+/// A change to the settings of a queue. `None` keeps a setting, and 0 or an empty text removes it.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct JobSettings {
+    pub(crate) paused: Option<bool>,
+    pub(crate) reason: Option<String>,
+    pub(crate) max_running: Option<i32>,
+    pub(crate) rate: Option<String>,
+    pub(crate) keep_seconds: Option<i32>,
+}
+
+impl Statement<'_> {
+    /// Adds a parameter that may be NULL.
+    fn bind_value(
+        self,
+        name: &'static str,
+        declaration: &'static str,
+        value: Option<impl Into<SqlValue>>,
+    ) -> Self {
+        self.bind(name, declaration, Argument::Value(value.map_or(SqlValue::Null, Into::into)))
+    }
+
+    /// Adds `@queue`, a quoted name.
+    fn bind_queue_name(self, queue: &str) -> Self {
+        self.bind_value("@queue", "nvarchar(300)", Some(queue))
+    }
+}
+
+/// A condition that holds unless the server or a sender's `end_of_stream` has made the message.
+fn is_user_message() -> String {
+    format!(
+        "message_type_name NOT IN (N'{}', N'{}', N'{}', N'{END_OF_STREAM}')",
+        MessageTypeName::END_DIALOG,
+        MessageTypeName::ERROR,
+        MessageTypeName::DIALOG_TIMER
+    )
+}
+
+/// One row: `jobs` and `holder`, each NULL if the table lacks the columns of schema version 3 or 4.
+pub(crate) fn job_columns() -> Statement<'static> {
+    Statement::look(template!("sql/job_columns.sql").text())
+}
+
+/// One row: `name`, `may_receive`, `sees_definitions` and `is_consumer`.
+pub(crate) fn queue_access(queue: &str) -> Statement<'static> {
+    Statement::look(template!("sql/queue_access.sql").text()).bind_queue_name(queue)
+}
+
+/// Fails if the database has no settings for jobs, or if this login may not read them.
+pub(crate) fn check_settings() -> Statement<'static> {
+    Statement::look("SELECT TOP (0) queue FROM [ssbroker].[job_counts] WITH (NOLOCK);")
+}
+
+pub(crate) fn set_jobs(queue: &str, settings: &JobSettings) -> Statement<'static> {
+    Statement::new(
+        "SET LOCK_TIMEOUT 5000; EXEC [ssbroker].[set_jobs] @queue = @queue, @paused = @paused, @max_running = \
+         @max_running, @rate = @rate, @keep_seconds = @keep_seconds, @reason = @reason;",
+    )
+    .bind_queue_name(queue)
+    .bind_value("@paused", "int", settings.paused.map(i32::from))
+    .bind_value("@max_running", "int", settings.max_running)
+    .bind_value("@rate", "nvarchar(4000)", settings.rate.as_deref())
+    .bind_value("@keep_seconds", "int", settings.keep_seconds)
+    .bind_value("@reason", "nvarchar(4000)", settings.reason.as_deref())
+}
+
+#[cfg(test)]
+pub(super) fn examples() -> Vec<Statement<'static>> {
+    use lists::{BodyPart, JobFilter, JobState, JobTable};
+
+    let (queue, text) = ("[dbo].[a ]]queue]", || Some("text".to_owned()));
+    let filter = JobFilter {
+        id: Some(1),
+        queue: Some(queue.to_owned()),
+        state: Some(JobState::Due),
+        containing: text(),
+        error: text(),
+        either: text(),
+    };
+    let mut all = vec![
+        job_columns(),
+        queue_access(queue),
+        check_settings(),
+        set_jobs(queue, &JobSettings::default()),
+        changes::change_jobs(&[1], changes::JobChange::Run),
+        changes::change_jobs(&[1], changes::JobChange::Cancel),
+        changes::waiting_ends(queue),
+        backlog::count(queue, Some("text"), 9),
+        backlog::groups(queue, 9),
+        backlog::move_groups(queue, &[]),
+        backlog::sample_activity(queue),
+    ];
+    all.extend(backlog::INCOMING.map(|place| backlog::count_incoming(place, queue, None)));
+    for table in
+        [JobTable::Jobs { has_holder: true }, JobTable::Finished, JobTable::Retries, JobTable::Requeued]
+    {
+        all.push(lists::list(table, &filter, Some(1), 50, BodyPart::Start));
+        all.push(lists::group(table, &JobFilter::default(), true, 50));
+    }
+    all
+}

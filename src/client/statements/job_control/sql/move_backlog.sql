@@ -1,0 +1,33 @@
+-- Turns up to @take messages of the groups in @handles into due jobs, in one transaction. That gives up their order, so it
+-- does nothing unless @queue is still paused and has the mark of a consumer of jobs.
+SET NOCOUNT ON;
+SET LOCK_TIMEOUT 5000;
+$(received_table)
+DECLARE @position int, @handle uniqueidentifier, @has_messages int;
+IF EXISTS (
+    SELECT 1 FROM [ssbroker].[job_queues] WITH (NOLOCK)
+    WHERE queue_name = @queue AND paused IS NOT NULL AND consumer_seen IS NOT NULL
+)
+BEGIN
+    BEGIN TRANSACTION;
+    SAVE TRANSACTION ssb_before_move;
+    BEGIN TRY
+        -- receive_groups.sql of the consumer
+        $(receive)
+        -- Copies @received to ssbroker.work_items.
+        $(insert_received);
+    END TRY
+    BEGIN CATCH
+        -- A rollback to a savepoint does not count towards the five that disable a queue.
+        IF XACT_STATE() = 1
+        BEGIN
+            ROLLBACK TRANSACTION ssb_before_move;
+            COMMIT TRANSACTION;
+        END
+        ELSE IF @@TRANCOUNT > 0
+            ROLLBACK TRANSACTION;
+        THROW;
+    END CATCH;
+    COMMIT TRANSACTION;
+END;
+SELECT COUNT(*) AS moved FROM @received;
