@@ -8,13 +8,15 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::{Child, Command};
 
 use super::at_server::{AtServer, Ended, without_server};
+use super::jobs::{add_jobs, start_with_jobs};
 use super::messages::SHOP;
-use super::stored::start_with_tables;
 
 const SENDS: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; GRANT SEND ON SERVICE::[//shop/orders] TO u; \
                      GRANT REFERENCES ON CONTRACT::[//shop/order] TO u;";
 
 const SCHEDULES: &str = "GRANT RECEIVE ON dbo.WebQueue TO u; ALTER ROLE ssbroker_sender ADD MEMBER u;";
+
+const STEERS: &str = "GRANT RECEIVE ON dbo.OrderQueue TO u; ALTER ROLE ssbroker_consumer ADD MEMBER u;";
 
 /// What a login needs, besides CONNECT, to run the examples of a command.
 const COMMANDS: &[(&str, &[&str])] = &[
@@ -39,6 +41,13 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("dlq purge", &["GRANT SELECT, DELETE ON SCHEMA::ssbroker TO u;"]),
     ("unsent list", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
     ("unsent resend", &[SENDS, "GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO u;"]),
+    ("jobs list", &[STEERS]),
+    ("jobs show", &[STEERS]),
+    ("jobs run", &[STEERS]),
+    ("jobs cancel", &[STEERS]),
+    ("jobs pause", &[STEERS]),
+    ("jobs resume", &[STEERS]),
+    ("jobs set", &[STEERS]),
     ("retries", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
     ("requests", &["GRANT SELECT ON SCHEMA::ssbroker TO u;"]),
     ("schedule add", &[SCHEDULES]),
@@ -115,8 +124,9 @@ const KEPT: &str = "INSERT INTO ssbroker.dead_letters (parked, queue_name, servi
 #[tokio::test]
 #[ignore = "slow"]
 async fn every_example_runs_with_the_rights_of_its_role() {
-    let server = start_with_tables().await;
+    let server = start_with_jobs().await;
     server.batch(KEPT).await;
+    add_jobs(&server, "VALUES (N'mail', N'timeout')").await;
     server
         .owner
         .ensure_tables(&[ssbroker::client::Table::SendProcedure])

@@ -23,6 +23,7 @@ mod emulator_control;
 mod examples;
 mod incomplete_answers;
 mod inspect;
+mod jobs;
 mod lost_servers;
 mod manual;
 mod messages;

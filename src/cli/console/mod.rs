@@ -11,6 +11,7 @@ mod body;
 mod databases;
 mod depths;
 mod ids;
+mod job_list;
 mod observation;
 mod pages;
 mod poll;

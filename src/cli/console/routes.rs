@@ -13,7 +13,8 @@ use axum::routing::{get, post};
 
 use super::access::Decision;
 use super::pages::{
-    applications, map, overview, queue, retries, schedules, stored_list, stored_message, watches,
+    applications, job, job_queues, map, overview, queue, retries, retries_confirm, schedules, stored_list,
+    stored_message, watches,
 };
 use super::visit::{Fields, without_token};
 use super::{Console, actions, body, pages};
@@ -41,7 +42,10 @@ pub(super) fn router(console: &Arc<Console>) -> Router {
         .route("/queue/enable", post(actions::queue::enable))
         .route("/queue/free", get(queue::confirm_freeing).post(actions::queue::free))
         .route("/retries", get(retries::page))
-        .route("/retries/confirm", get(retries::confirm))
+        .route("/retries/confirm", get(retries_confirm::page))
+        .route("/retries/job", get(job::page))
+        .route("/retries/body", get(job::download))
+        .route("/retries/settings", get(job_queues::page).post(actions::retries::steer))
         .route("/retries/change", post(actions::retries::change))
         .route("/schedules", get(schedules::page))
         .route("/schedules/confirm", get(schedules::confirm))

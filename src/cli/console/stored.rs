@@ -155,6 +155,8 @@ pub(super) struct Stored {
     pub(super) summary: String,
     /// Whether it has been requeued and waits for a consumer. Lists and actions leave such messages out.
     pub(super) is_requeued: bool,
+    /// Whether it is a cancelled job, which is requeued only on its own or by its cause.
+    pub(super) is_cancelled: bool,
     /// The other fields, each with its label.
     pub(super) details: Vec<(&'static str, String)>,
     /// `None` in a list.
@@ -172,9 +174,21 @@ impl From<DeadLetter> for Stored {
             ("Sequence number", letter.sequence_number.to_string()),
         ];
         let is_requeued = letter.cause == DeadLetterCause::Requeued;
+        let is_cancelled = letter.cause == DeadLetterCause::Cancelled;
         let DeadLetter { id, parked, queue, message_type, reason, body, .. } = letter;
         let summary = reasons::summary(&reason);
-        Self { id, at: parked, destination: queue, message_type, reason, summary, is_requeued, details, body }
+        Self {
+            id,
+            at: parked,
+            destination: queue,
+            message_type,
+            reason,
+            summary,
+            is_requeued,
+            is_cancelled,
+            details,
+            body,
+        }
     }
 }
 
@@ -194,6 +208,7 @@ impl From<UnsentMessage> for Stored {
             reason,
             summary,
             is_requeued: false,
+            is_cancelled: false,
             details,
             body,
         }
@@ -209,10 +224,10 @@ pub(super) struct Group<'a> {
 
 /// Groups messages, with the group of the newest message first. `messages` must be sorted newest first.
 pub(super) fn groups(messages: &[Stored]) -> Vec<Group<'_>> {
-    let mut groups: HashMap<(&str, String), Group<'_>> = HashMap::new();
+    let mut groups: HashMap<(&str, bool, String), Group<'_>> = HashMap::new();
     for message in messages {
         let pattern = reasons::pattern(&message.summary);
-        let key = (message.destination.as_str(), pattern.clone());
+        let key = (message.destination.as_str(), message.is_cancelled, pattern.clone());
         groups.entry(key).or_insert(Group { pattern, newest: message, count: 0 }).count += 1;
     }
     let mut groups: Vec<_> = groups.into_values().collect();
@@ -228,6 +243,8 @@ pub(super) struct Filter {
     pub(super) pattern: Option<String>,
     /// A text, in lower case, that any field except the body contains.
     pub(super) search: Option<String>,
+    /// Whether it selects only cancelled jobs.
+    pub(super) only_cancelled: bool,
 }
 
 impl Filter {
@@ -239,13 +256,15 @@ impl Filter {
             destination: fields.get("to").map(str::to_owned),
             pattern: fields.get("reason").map(str::to_owned),
             search: Some(fields.text("q").trim().to_lowercase()).filter(|text| !text.is_empty()),
+            only_cancelled: fields.get("cause") == Some(DeadLetterCause::Cancelled.as_str()),
         }
     }
 
     /// The filter as form fields, without the ids.
     pub(super) fn to_fields(&self) -> Vec<(&'static str, String)> {
         let Self { destination, pattern, search, .. } = self.clone();
-        let fields = [("to", destination), ("reason", pattern), ("q", search)];
+        let cause = self.only_cancelled.then(|| DeadLetterCause::Cancelled.as_str().to_owned());
+        let fields = [("to", destination), ("reason", pattern), ("q", search), ("cause", cause)];
         fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
 
@@ -256,6 +275,7 @@ impl Filter {
             fields.any(|field| field.to_lowercase().contains(text))
         };
         !message.is_requeued
+            && (message.is_cancelled || !self.only_cancelled)
             && self.ids.as_ref().is_none_or(|ids| ids.contains(message.id))
             && self.destination.as_ref().is_none_or(|destination| *destination == message.destination)
             && self.pattern.as_ref().is_none_or(|pattern| *pattern == reasons::pattern(&message.summary))

@@ -4,11 +4,11 @@
 
 use super::Broker;
 use crate::client::error::{Error, Result};
-use crate::client::inspect::{ScheduledRetry, later};
+use crate::client::inspect::jobs::JobChange;
 use crate::client::send::UnsentMessage;
 pub(crate) use crate::client::statements::repairs::StoredTable;
 use crate::client::statements::{Statement, jobs, repairs as texts};
-use crate::client::values::{Body, QueueName, Row};
+use crate::client::values::{Body, Row};
 use crate::client::work::DeadLetter;
 
 /// The messages of one queue that wait in a table for another attempt.
@@ -58,29 +58,6 @@ impl Broker {
         self.rows_of(&jobs::overview::count_failed(), retry_count).await
     }
 
-    /// Lists the jobs as [`scheduled_retries`](Self::scheduled_retries) lists the retries, each with whether it is running.
-    pub(crate) async fn stored_jobs(
-        &self,
-        queue: Option<&QueueName>,
-        after: i64,
-        limit: u32,
-    ) -> Result<Vec<(ScheduledRetry, bool)>> {
-        let queue = queue.map(QueueName::quoted);
-        let job = |row: Row| Ok((later::retry(&row)?, row.get::<i32>("is_running")? == 1));
-        self.rows_of(&jobs::overview::all(queue.as_deref(), after, limit), job).await
-    }
-
-    /// Lists the requeued letters as [`scheduled_retries`](Self::scheduled_retries) lists the retries.
-    pub(crate) async fn requeued_letters(
-        &self,
-        queue: Option<&QueueName>,
-        after: i64,
-        limit: u32,
-    ) -> Result<Vec<ScheduledRetry>> {
-        let queue = queue.map(QueueName::quoted);
-        self.rows_of(&texts::requeued(queue.as_deref(), after, limit), |row| later::retry(&row)).await
-    }
-
     /// Requeues a dead letter as `dlq requeue` does, unless it is requeued already.
     pub(crate) async fn requeue_dead_letter(&self, id: i64) -> Result<bool> {
         self.change_row(&texts::requeue(id)).await
@@ -102,28 +79,12 @@ impl Broker {
         self.change_row(&texts::replace_body(table, id, old, new)).await
     }
 
-    pub(crate) async fn run_retry_now(&self, id: i64) -> Result<bool> {
-        self.change_row(&texts::run_retry_now(id)).await
+    pub(crate) async fn change_retry(&self, id: i64, change: JobChange) -> Result<bool> {
+        self.change_row(&texts::change_retry(id, change)).await
     }
 
-    pub(crate) async fn run_requeued_now(&self, id: i64) -> Result<bool> {
-        self.change_row(&texts::run_requeued_now(id)).await
-    }
-
-    pub(crate) async fn dead_letter_retry(&self, id: i64) -> Result<bool> {
-        self.change_row(&texts::dead_letter_retry(id)).await
-    }
-
-    pub(crate) async fn dead_letter_requeued(&self, id: i64) -> Result<bool> {
-        self.change_row(&texts::dead_letter_requeued(id)).await
-    }
-
-    pub(crate) async fn run_job_now(&self, id: i64) -> Result<bool> {
-        self.change_row(&texts::run_job_now(id)).await
-    }
-
-    pub(crate) async fn dead_letter_job(&self, id: i64) -> Result<bool> {
-        self.change_row(&texts::dead_letter_job(id)).await
+    pub(crate) async fn change_requeued(&self, id: i64, change: JobChange) -> Result<bool> {
+        self.change_row(&texts::change_requeued(id, change)).await
     }
 
     async fn rows_of<T>(&self, statement: &Statement<'_>, read: fn(Row) -> Result<T>) -> Result<Vec<T>> {

@@ -1,6 +1,6 @@
 //! Jobs and their queues as `ssbroker jobs` and the console see them.
 
-#![cfg_attr(not(feature = "console"), allow(dead_code))]
+#![cfg_attr(not(feature = "console"), allow(dead_code, reason = "only the console uses some of it"))]
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,8 +1,9 @@
-//! The texts with which the console reads and changes dead letters, unsent messages, retries and jobs.
+//! The texts with which the console reads and changes dead letters, unsent messages and retries.
 //!
 //! An operator acts on a page that may be minutes old. So each change includes the state that the row had then, and
 //! changes nothing if another session has requeued or edited the row since.
 
+use super::job_control::changes::JobChange;
 use super::{Argument, Statement};
 use crate::client::values::{Body, SqlValue};
 
@@ -118,74 +119,40 @@ pub(crate) fn count_requeued() -> Statement<'static> {
     )
 }
 
-/// A page of those letters, with the columns of [`retries`](super::later::retries).
-pub(crate) fn requeued(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
-    Statement::look(
-        "SELECT TOP (@limit) id, queue_name, parked AS due, attempts, 0 AS retries, reason AS last_reason, \
-         service_name, message_type_name, conversation_handle, message_sequence_number, DATALENGTH(message_body) AS \
-         body_length FROM [ssbroker].[dead_letters] WITH (READPAST, READCOMMITTEDLOCK) WHERE cause = N'requeued' AND \
-         id > @after AND (@queue IS NULL OR queue_name = @queue) ORDER BY id;",
-    )
-    .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
-    .bind("@after", "bigint", bigint(after))
-    .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
-}
-
-/// Makes a retry due, unless a consumer is trying it. A retry that is already due keeps its position.
-pub(crate) fn run_retry_now(id: i64) -> Statement<'static> {
-    let text = "UPDATE [ssbroker].[retries] WITH (READPAST, READCOMMITTEDLOCK) SET due = CASE WHEN due < \
-                SYSUTCDATETIME() THEN due ELSE SYSUTCDATETIME() END WHERE id = @id;";
-    with_id(text.to_owned(), id)
-}
-
-/// Like `run_retry_now`, for a requeued letter. Its column `parked` holds the time at which it is due.
-pub(crate) fn run_requeued_now(id: i64) -> Statement<'static> {
-    let text = "UPDATE [ssbroker].[dead_letters] WITH (READPAST, READCOMMITTEDLOCK) SET parked = CASE WHEN parked < \
-                SYSUTCDATETIME() THEN parked ELSE SYSUTCDATETIME() END WHERE id = @id AND cause = N'requeued';";
-    with_id(text.to_owned(), id)
-}
-
-/// Moves a retry to the dead letters, unless a consumer is trying it.
-pub(crate) fn dead_letter_retry(id: i64) -> Statement<'static> {
-    with_id(move_to_dead_letters("retries", "deleted.attempts + deleted.retries", "id = @id"), id)
-}
-
-/// Makes a requeued letter that waits in the dead-letter table a dead letter again, unless a consumer is trying it.
-pub(crate) fn dead_letter_requeued(id: i64) -> Statement<'static> {
-    let text = "UPDATE [ssbroker].[dead_letters] WITH (READPAST, READCOMMITTEDLOCK) SET cause = N'refused', parked = \
-                SYSUTCDATETIME() WHERE id = @id AND cause = N'requeued';";
-    with_id(text.to_owned(), id)
-}
-
-/// The job `@id`, unless it is running.
-const IDLE_JOB: &str =
-    "id = @id AND lost_leases IS NOT NULL AND (lease IS NULL OR leased_until <= SYSUTCDATETIME())";
-
-/// Makes a job due, unless it is running. A job that is already due keeps its position.
-pub(crate) fn run_job_now(id: i64) -> Statement<'static> {
+/// Makes a retry due or moves it to the dead letters, unless a consumer is trying it. A retry that is already due keeps
+/// its position.
+pub(crate) fn change_retry(id: i64, change: JobChange) -> Statement<'static> {
+    if change == JobChange::Run {
+        let text = "UPDATE [ssbroker].[retries] WITH (READPAST, READCOMMITTEDLOCK) SET due = CASE WHEN due < \
+                    SYSUTCDATETIME() THEN due ELSE SYSUTCDATETIME() END WHERE id = @id;";
+        return with_id(text.to_owned(), id);
+    }
+    let (cause, reason) = change.cause_and_reason();
     let text = format!(
-        "UPDATE w SET due = CASE WHEN due < SYSUTCDATETIME() THEN due ELSE SYSUTCDATETIME() END FROM \
-         [ssbroker].[work_items] AS w WITH (READPAST, READCOMMITTEDLOCK, FORCESEEK) WHERE {IDLE_JOB};"
+        "DELETE w OUTPUT SYSUTCDATETIME(), deleted.queue_name, deleted.service_name, deleted.service_contract_name, \
+         deleted.message_type_name, deleted.conversation_handle, deleted.conversation_group_id, \
+         deleted.message_sequence_number, deleted.attempts + deleted.retries, N'{cause}', LEFT(N'{reason}' + ISNULL(N'; \
+         its last error: ' + deleted.last_reason, N''), 2000), deleted.message_body INTO [ssbroker].[dead_letters] \
+         (parked, queue_name, service_name, service_contract_name, message_type_name, conversation_handle, \
+         conversation_group_id, message_sequence_number, attempts, cause, reason, message_body) FROM \
+         [ssbroker].[retries] AS w WITH (READPAST, READCOMMITTEDLOCK, FORCESEEK) WHERE id = @id;"
     );
     with_id(text, id)
 }
 
-/// Moves a job to the dead letters, unless it is running.
-pub(crate) fn dead_letter_job(id: i64) -> Statement<'static> {
-    with_id(move_to_dead_letters("work_items", "deleted.attempts", IDLE_JOB), id)
-}
-
-fn move_to_dead_letters(table: &str, attempts: &str, row: &str) -> String {
-    format!(
-        "DELETE w OUTPUT SYSUTCDATETIME(), \
-         deleted.queue_name, deleted.service_name, deleted.service_contract_name, deleted.message_type_name, \
-         deleted.conversation_handle, deleted.conversation_group_id, deleted.message_sequence_number, {attempts}, \
-         N'refused', LEFT(N'an operator has moved it to the dead letters' + ISNULL(N'; its last error: ' + \
-         deleted.last_reason, N''), 2000), deleted.message_body INTO [ssbroker].[dead_letters] (parked, queue_name, \
-         service_name, service_contract_name, message_type_name, conversation_handle, conversation_group_id, \
-         message_sequence_number, attempts, cause, reason, message_body) FROM [ssbroker].[{table}] AS w WITH (READPAST, \
-         READCOMMITTEDLOCK, FORCESEEK) WHERE {row};"
-    )
+/// Like `change_retry`, for a requeued letter. Its column `parked` holds the time at which it is due.
+pub(crate) fn change_requeued(id: i64, change: JobChange) -> Statement<'static> {
+    let assignments = match change {
+        JobChange::Run => {
+            "parked = CASE WHEN parked < SYSUTCDATETIME() THEN parked ELSE SYSUTCDATETIME() END".to_owned()
+        }
+        _ => format!("cause = N'{}', parked = SYSUTCDATETIME()", change.cause_and_reason().0),
+    };
+    let text = format!(
+        "UPDATE [ssbroker].[dead_letters] WITH (READPAST, READCOMMITTEDLOCK) SET {assignments} WHERE id = @id AND \
+         cause = N'requeued';"
+    );
+    with_id(text, id)
 }
 
 #[cfg(test)]
@@ -201,16 +168,12 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
     };
     let others = [
         requeue(1),
-        requeued(None, 0, 50),
         count_retries(),
         count_requeued(),
-        run_retry_now(1),
-        run_requeued_now(1),
-        dead_letter_retry(1),
-        dead_letter_requeued(1),
-        run_job_now(1),
-        dead_letter_job(1),
-        super::jobs::overview::all(None, 0, 50),
+        change_retry(1, JobChange::Run),
+        change_retry(1, JobChange::Cancel),
+        change_requeued(1, JobChange::Run),
+        change_requeued(1, JobChange::Cancel),
         super::jobs::overview::count_failed(),
     ];
     [StoredTable::DeadLetters, StoredTable::Unsent].into_iter().flat_map(of_table).chain(others).collect()

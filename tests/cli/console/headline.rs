@@ -1,6 +1,6 @@
 //! What the overview counts, and when it is green.
 
-use super::{Console, LETTERS, add_letters, field, number, send, start_with_tables};
+use super::{Console, LETTERS, add_letters, field, number, send, start_with_tables, tab};
 use ssbroker::client::Body;
 
 const GREEN: &str = "Everything is flowing";
@@ -36,7 +36,7 @@ async fn requeued_letters_count_as_retries_and_can_be_moved_back() {
                 .await,
             2
         );
-        console.shows("/retries", &["1 waiting", "spam"]).await;
+        console.shows("/retries", &[&tab("Due", 1), "spam"]).await;
     }
 }
 
@@ -47,7 +47,7 @@ async fn a_delayed_retry_is_run_now() {
     assert_eq!(server.run(&["dlq", "requeue", "1", "2"]).await.code, Some(0));
     server.batch("UPDATE ssbroker.retries SET due = DATEADD(hour, 1, due);").await;
     let console = Console::start(&server).await;
-    console.shows("/retries", &["0 waiting, 2 delayed"]).await;
+    console.shows("/retries", &[&tab("Due", 0), &tab("Waiting", 2)]).await;
     let question =
         console.shows("/retries/confirm?ticked=1&retries=2&action=run", &["Run 1 message now?"]).await;
     let fields = ["retries", "action"].map(|name| (name, field(&question, name)));
@@ -57,7 +57,7 @@ async fn a_delayed_retry_is_run_now() {
             .await,
         2
     );
-    console.shows("/retries", &["1 waiting, 1 delayed"]).await;
+    console.shows("/retries", &[&tab("Due", 1), &tab("Waiting", 1)]).await;
 }
 
 #[tokio::test]

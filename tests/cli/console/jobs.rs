@@ -4,19 +4,18 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use ssbroker::client::setup::Table;
 use ssbroker::client::{Body, PoisonPolicy};
 use ssbroker::{Delivery, HandlerResult};
 use tokio::sync::{Semaphore, oneshot};
 
-use super::{Console, LETTERS, field, number, send, start_with_tables};
+use super::{Console, LETTERS, field, number, send, tab};
+use crate::cli::jobs::{add_jobs, start_with_jobs};
 
 const JOBS: &str = "SELECT COUNT(*) FROM ssbroker.work_items";
 
 #[tokio::test]
 async fn failed_jobs_are_run_now_or_dead_lettered_and_a_running_one_is_left_alone() {
-    let server = start_with_tables().await;
-    server.owner.ensure_tables(&[Table::WorkItems]).await.unwrap().into_result().unwrap();
+    let server = start_with_jobs().await;
     for body in ["slow", "mail", "mail", "spam"] {
         send(&server, Body::utf8(body)).await;
     }
@@ -41,13 +40,15 @@ async fn failed_jobs_are_run_now_or_dead_lettered_and_a_running_one_is_left_alon
     let console = Console::start(&server).await;
     let texts = ["Something needs attention", "another attempt is pending for 3 failed messages", "451"];
     console.shows("/", &texts).await;
-    console.shows("/retries", &["1 running, 0 waiting, 3 delayed"]).await;
+    console.shows("/retries", &[&tab("Running", 1), &tab("Due", 0), &tab("Waiting", 3)]).await;
     let id = |body: &str| {
         format!(
             "SELECT CAST(id AS int) FROM ssbroker.work_items WHERE message_body = CAST('{body}' AS varbinary(9))"
         )
     };
     let (slow, spam) = (number(&server, &id("slow")).await, number(&server, &id("spam")).await);
+
+    console.shows(&format!("/retries/job?id=jobs-{slow}"), &["Running time", "Host", ">slow<"]).await;
 
     // The form also names the running job, as that of a page from before its retry would.
     let fields = [("jobs", &*format!("{slow} {spam}")), ("action", "dead-letter")];
@@ -59,10 +60,70 @@ async fn failed_jobs_are_run_now_or_dead_lettered_and_a_running_one_is_left_alon
     let question = console.shows("/retries/confirm?action=run", &["Run 2 messages now?"]).await;
     let fields = ["jobs", "action"].map(|name| (name, field(&question, name)));
     console.submit("/retries/change", &fields, "Made 2 messages due now.").await;
-    console.shows("/retries", &["1 running, 0 waiting, 0 delayed"]).await;
+    console.shows("/retries", &[&tab("Running", 1), &tab("Unfinished", 1)]).await;
     may_finish.add_permits(1);
     console.shows("/retries", &["No job is running"]).await;
     drop(stop);
     worker.await.unwrap().unwrap();
     assert_eq!((number(&server, JOBS).await, number(&server, LETTERS).await), (0, 1));
+}
+
+/// The address of the first link with this attribute or label.
+fn link(page: &str, mark: &str) -> String {
+    let (before, _) = page.split_once(mark).unwrap_or_else(|| panic!("{mark} in {page}"));
+    before.rsplit("href=\"").next().unwrap().split('"').next().unwrap().replace("&amp;", "&")
+}
+
+#[tokio::test]
+async fn every_cause_is_shown_and_a_cancelled_one_is_not_requeued_with_the_others() {
+    let server = start_with_jobs().await;
+    let busy = "SELECT TOP (1100) N'mail', CONCAT(N'mailbox ', ROW_NUMBER() OVER (ORDER BY a.name), N' is busy') FROM \
+                sys.objects AS a, sys.types AS b, sys.types AS c";
+    add_jobs(&server, busy).await;
+    add_jobs(&server, "VALUES (N'to <ann>', N'KeyError: 7'), (N'to bob', N'KeyError: address')").await;
+    let console = Console::start(&server).await;
+    let page = console
+        .shows("/retries", &["mailbox # is busy", "KeyError: address", &tab("Waiting", "1,102")])
+        .await;
+    let second = console.get(&link(&page, "rel=\"next\"")).await.text();
+    assert!(second.contains("mailbox 51 is") && !second.contains("mailbox 50 is"), "{second}");
+
+    let found = console.shows("/retries?q=%3Cann", &[&tab("Unfinished", 1), "to &lt;ann&gt;"]).await;
+    console.shows(&link(&found, ">1101<"), &["Last error", "KeyError: 7", "to &lt;ann&gt;"]).await;
+
+    let group = console.shows(&link(&page, ">KeyError: address<"), &[&tab("Unfinished", 1), "to bob"]).await;
+    let question = console.shows(&link(&group, ">Cancel all…"), &["Cancel 1 message?"]).await;
+    let fields = ["jobs", "queue", "action"].map(|name| (name, field(&question, name)));
+    console.submit("/retries/change", &fields, "Cancelled 1 message.").await;
+    assert_eq!(number(&server, &format!("{LETTERS} WHERE cause = N'cancelled'")).await, 1);
+    console
+        .shows("/dead-letters/confirm?action=requeue", &["leaves out 1 cancelled job", "Nothing to do"])
+        .await;
+    console.shows("/dead-letters/confirm?action=requeue&cause=cancelled", &["Requeue 1 dead letter?"]).await;
+}
+
+#[tokio::test]
+async fn a_queue_is_limited_and_resumed_and_its_backlog_is_moved_only_during_a_pause() {
+    let server = start_with_jobs().await;
+    server.batch("EXEC ssbroker.set_jobs N'dbo.OrderQueue', @paused = 1, @max_running = 3, @reason = N'migration';").await;
+    send(&server, Body::utf8("newsletter")).await;
+    let console = Console::start(&server).await;
+    let submit = async |fields: &[(&str, &str)], outcome: &str| {
+        console
+            .submit("/retries/settings", &[&[("queue", "[dbo].[OrderQueue]")][..], fields].concat(), outcome)
+            .await;
+    };
+    console.shows("/retries?q=newsletter", &["migration", "does not cover the 1 message"]).await;
+    submit(&[("action", "move")], "Turned 0 messages into jobs, and left 1").await;
+    server.batch("UPDATE ssbroker.job_queues SET consumer_seen = SYSUTCDATETIME();").await;
+    submit(&[("action", "move")], "Turned 1 message into jobs.").await;
+    console.shows("/retries?q=newsletter", &[&tab("Due", 1)]).await;
+
+    // The form was opened before max running was set.
+    let form =
+        |rate| [("action", "set"), ("max-running", "none"), ("old-max-running", "none"), ("rate", rate)];
+    submit(&form("fast"), "a rate is a number").await;
+    submit(&form("5/s"), "max running 3, rate 5/s").await;
+    submit(&[("action", "resume")], "Resumed").await;
+    assert_eq!(number(&server, "SELECT COUNT(paused) FROM ssbroker.job_queues").await, 0);
 }

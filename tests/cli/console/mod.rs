@@ -31,11 +31,12 @@ const PAGES: [&str; 10] = [
     "/watches",
     "/applications",
 ];
-const ACTIONS: [&str; 10] = [
+const ACTIONS: [&str; 11] = [
     "/dead-letters/change",
     "/dead-letters/message?id=1",
     "/unsent/change",
     "/retries/change",
+    "/retries/settings",
     "/schedules/change",
     "/queue/dead-letter",
     "/queue/enable",
@@ -43,9 +44,10 @@ const ACTIONS: [&str; 10] = [
     "/application/pause",
     "/application/resume",
 ];
-const CONFIRMATIONS: [&str; 4] = [
+const CONFIRMATIONS: [&str; 5] = [
     "/dead-letters/confirm?id=1&action=delete",
     "/retries/confirm?action=run",
+    "/retries/settings?queue=%5Bdbo%5D.%5BOrderQueue%5D",
     "/schedules/confirm?target=id%3Dlib-1",
     "/queue/free?name=%5Bdbo%5D.%5BOrderQueue%5D",
 ];
@@ -153,6 +155,11 @@ impl Console {
 fn field<'a>(page: &'a str, name: &str) -> &'a str {
     let (_, rest) = page.split_once(&format!("name=\"{name}\" value=\"")).unwrap_or_else(|| panic!("{page}"));
     rest.split('"').next().unwrap()
+}
+
+/// The markup of a tab on the page of jobs.
+fn tab(label: &str, count: impl std::fmt::Display) -> String {
+    format!("{label} <span class=\"count\">{count}</span>")
 }
 
 async fn number(server: &AtServer, sql: &str) -> i32 {
@@ -372,7 +379,7 @@ async fn a_group_is_counted_first_and_later_messages_are_left_alone() {
             "Requeued 2 dead letters.",
         )
         .await;
-    console.shows("/retries", &["2 waiting", "Out of STOCK"]).await;
+    console.shows("/retries", &[&tab("Due", 2), "Out of STOCK"]).await;
     assert_eq!(number(&server, LETTERS).await, 1);
 }
 

@@ -84,6 +84,14 @@ impl Task {
         terminal::remark(printable::line(&line));
     }
 
+    /// Logs which rows were changed, unless all were.
+    fn log_changed(&self, ids: &Ids, changed: &Ids) {
+        if changed.len() < ids.len() {
+            let changed = if changed.is_empty() { "none".to_owned() } else { changed.to_string() };
+            self.log(format_args!("Of the ids {ids}, it changed {changed}."));
+        }
+    }
+
     fn report(&self, done: usize, total: usize) {
         self.progress.send_replace(Progress::Running { done, total });
     }
@@ -120,11 +128,7 @@ impl Tally {
                 changed.push(id);
             }
         }
-        if changed.len() < ids.len() {
-            let changed =
-                if changed.is_empty() { "none".to_owned() } else { Ids::from_iter(changed).to_string() };
-            task.log(format_args!("Of the ids {ids}, it changed {changed}."));
-        }
+        task.log_changed(ids, &Ids::from_iter(changed));
     }
 
     fn has_lost_server(&self) -> bool {

@@ -99,6 +99,6 @@ async fn move_failing(task: &Task, queue: &QueueName) -> Outcome {
     }
 }
 
-pub(super) fn moved(messages: String) -> String {
+fn moved(messages: String) -> String {
     format!("Moved {messages} to the dead letters")
 }

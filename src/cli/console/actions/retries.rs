@@ -1,14 +1,32 @@
-//! Makes messages that wait for another attempt due, or moves them to the dead letters.
+//! Runs, cancels and dead-letters jobs and retries, and changes the settings of a queue's jobs.
+
+use std::collections::BTreeSet;
 
 use axum::body::Bytes;
 use axum::response::Redirect;
 
-use super::{Tally, incomplete, queue, start};
+use super::{Outcome, Tally, Task, incomplete, start};
 use crate::cli::console::ids::Ids;
 use crate::cli::console::visit::{Fields, Visit};
 use crate::cli::console::waiting::Source;
+use crate::cli::exit::CliError;
+use crate::cli::jobs::change::{Changing, describe};
+use crate::cli::jobs::{Report, backlog, settings};
+use crate::cli::terminal;
+use crate::client::inspect::jobs::{JOB_BATCH, JobChange, JobOutcome, JobSettings};
+use crate::client::{QueueName, counted};
 
 const WHY_LEFT: &str = "a consumer has taken them, or another session was faster";
+
+/// The change that a form's `action` names.
+pub(in crate::cli::console) fn change_of(action: &str) -> Option<JobChange> {
+    match action {
+        "run" => Some(JobChange::Run),
+        "cancel" => Some(JobChange::Cancel),
+        "dead-letter" => Some(JobChange::DeadLetter),
+        _ => None,
+    }
+}
 
 /// Changes the messages that the confirmation counted.
 pub(in crate::cli::console) async fn change(visit: Visit, form: Bytes) -> Redirect {
@@ -18,25 +36,107 @@ pub(in crate::cli::console) async fn change(visit: Visit, form: Bytes) -> Redire
         named().map(|it| Some((it, form.parsed(it.field())?))).collect();
     let ids: Vec<String> =
         named().map(|source| format!("{} {}", source.field(), form.text(source.field()))).collect();
-    let verb = if form.text("action") == "run" { "Run now" } else { "Move to the dead letters" };
+    let change = change_of(form.text("action"));
+    let verb = match change {
+        Some(JobChange::Run) => "Run now",
+        Some(JobChange::Cancel) => "Cancel",
+        _ => "Move to the dead letters",
+    };
+    let queues: BTreeSet<String> = form.all("queue").map(str::to_owned).collect();
     start(&visit, ("/retries", Vec::new()), format!("{verb}: {}.", ids.join(", ")), |task| async move {
-        let selected = selected.filter(|all| !all.is_empty()).ok_or_else(incomplete)?;
+        let (selected, change) = selected.filter(|all| !all.is_empty()).zip(change).ok_or_else(incomplete)?;
         let (broker, mut tally) = (task.broker(), Tally::of(selected.iter().map(|(_, ids)| ids.len()).sum()));
-        match form.text("action") {
-            "run" => {
-                for (source, ids) in &selected {
-                    tally.change_each(&task, ids, |id| source.run_now(broker, id)).await;
+        let mut report = Report::default();
+        for (source, ids) in &selected {
+            match source {
+                Source::Retries => tally.change_each(&task, ids, |id| broker.change_retry(id, change)).await,
+                Source::Requeued => {
+                    tally.change_each(&task, ids, |id| broker.change_requeued(id, change)).await
                 }
-                tally.outcome("message", |messages| format!("Made {messages} due now"), WHY_LEFT)
+                Source::Jobs => report = change_jobs(&task, &mut tally, (ids, &queues), change).await?,
             }
-            "dead-letter" => {
-                for (source, ids) in &selected {
-                    tally.change_each(&task, ids, |id| source.dead_letter(broker, id)).await;
-                }
-                tally.outcome("message", queue::moved, WHY_LEFT)
-            }
-            _ => Err(incomplete()),
+        }
+        report.summary = tally.outcome("message", |messages| describe(change, &messages), WHY_LEFT)?;
+        outcome(report)
+    })
+    .await
+}
+
+async fn change_jobs(
+    task: &Task,
+    tally: &mut Tally,
+    (ids, queues): (&Ids, &BTreeSet<String>),
+    change: JobChange,
+) -> Result<Report, CliError> {
+    let mut changing = Changing::new(task.broker(), change);
+    for batch in ids.as_slice().chunks(JOB_BATCH as usize) {
+        task.report(tally.changed + changing.changed(), tally.total);
+        changing.apply(batch).await?;
+    }
+    tally.changed += changing.changed();
+    tally.left += ids.len() - changing.changed();
+    let changed = changing.ids(JobOutcome::Changed).chain(changing.ids(JobOutcome::Stopped));
+    task.log_changed(ids, &changed.collect());
+    changing.finish(queues).await
+}
+
+fn outcome(Report { summary, notes, failures }: Report) -> Outcome {
+    let text = [vec![summary], notes].concat().join(" ");
+    let failures: Vec<String> = failures.iter().map(|failure| terminal::chain(failure)).collect();
+    if failures.is_empty() {
+        Ok(text)
+    } else {
+        Err(CliError::not_well(format!("{text} But {}.", failures.join("; "))))
+    }
+}
+
+/// Pauses, resumes or limits the jobs of a queue, or turns its messages into jobs.
+pub(in crate::cli::console) async fn steer(visit: Visit, form: Bytes) -> Redirect {
+    let form = Fields::parse(&form);
+    let name = form.text("queue").to_owned();
+    let request = format!("Request to {} the jobs of queue {name}.", form.text("action"));
+    start(&visit, ("/retries", vec![("queue", name)]), request, |task| async move {
+        let (broker, queue) = (task.broker(), QueueName::new(form.text("queue"))?);
+        if form.text("action") != "move" {
+            let change = settings_of(&form)?;
+            return outcome(settings::apply(broker, &queue, &change).await?);
+        }
+        let on_moved = |moved| task.report(usize::try_from(moved).unwrap_or(usize::MAX), 0);
+        let (moved, left) = backlog::move_all(broker, &queue.quoted(), on_moved).await?;
+        let summary = format!("Turned {} into jobs", counted(moved, "message"));
+        match left {
+            0 => Ok(summary + "."),
+            _ => Err(CliError::not_well(format!(
+                "{summary}, and left {left}: another session has locked them, or this is not a paused queue of jobs"
+            ))),
         }
     })
     .await
+}
+
+fn settings_of(form: &Fields) -> Result<JobSettings, CliError> {
+    // A field that the operator has not edited keeps what another session may have set since the form was opened.
+    fn edited<T>(
+        form: &Fields,
+        name: &str,
+        parse: fn(&str) -> Result<T, String>,
+    ) -> Result<Option<T>, CliError> {
+        let text =
+            form.get(name).map(str::trim).filter(|text| form.get(&format!("old-{name}")) != Some(*text));
+        text.map(parse).transpose().map_err(CliError::usage)
+    }
+    let mut change = JobSettings::default();
+    match form.text("action") {
+        "pause" => {
+            (change.paused, change.reason) = (Some(true), edited(form, "reason", settings::parse_reason)?)
+        }
+        "resume" => change.paused = Some(false),
+        "set" => {
+            change.max_running = edited(form, "max-running", settings::parse_max_running)?;
+            change.rate = edited(form, "rate", settings::parse_rate)?;
+            change.keep_seconds = edited(form, "keep", settings::parse_keep)?;
+        }
+        _ => return Err(incomplete()),
+    }
+    Ok(change)
 }

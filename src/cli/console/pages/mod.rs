@@ -5,6 +5,8 @@
 
 pub(super) mod applications;
 mod chart;
+pub(super) mod job;
+pub(super) mod job_queues;
 pub(super) mod map;
 pub(super) mod overview;
 mod parts;
@@ -12,6 +14,7 @@ mod problem;
 pub(super) mod queue;
 mod queue_table;
 pub(super) mod retries;
+pub(super) mod retries_confirm;
 pub(super) mod schedules;
 pub(super) mod stored_list;
 pub(super) mod stored_message;

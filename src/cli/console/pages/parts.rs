@@ -236,7 +236,7 @@ pub(super) fn confirming<T>(counted: &Loaded<T>, ask: impl FnOnce(&T) -> Option<
     }
 }
 
-/// The confirmation form. It posts to the first address, and "Cancel" links to the second.
+/// The confirmation form. It posts to the first address, and "Go back" links to the second.
 pub(super) fn confirmation(
     request: &str,
     details: &Markup,
@@ -247,7 +247,7 @@ pub(super) fn confirmation(
         form.card.confirm method="post" action=(action) {
             h1 { (request) "?" }
             (details)
-            div.actions { a.button href=(back) { "Cancel" } (buttons) }
+            div.actions { a.button href=(back) { "Go back" } (buttons) }
         }
     }
 }

@@ -1,116 +1,220 @@
-//! The page of jobs, retries and delayed messages, and the page that confirms a change to them.
+//! The page of jobs, retries and delayed messages.
 
 use axum::response::Response;
 use maud::{Markup, html};
 
+use super::job::{self, state_badge, state_label};
 use super::parts::{
-    self, SAMPLE, badge, confirmation, empty, hidden_fields, loaded, moment, number, paged_table, properties,
-    reason, table, tick,
+    self, empty, loaded, moment, number, paged, properties, reason, search_form, table, tick,
 };
-use super::{frame, missing, problem, queue};
-use crate::cli::console::ids::Ids;
+use super::{frame, job_queues, problem, queue};
+use crate::cli::console::job_list::{self, Cause, RowKey, Selection, Summary};
 use crate::cli::console::problems::{Health, Page};
 use crate::cli::console::reasons;
 use crate::cli::console::visit::{Loaded, Visit};
-use crate::cli::console::waiting::{self, Source, State, Waiting};
+use crate::cli::console::waiting::Source;
+use crate::cli::exit::CliError;
+use crate::cli::jobs::list::{content, running_time};
+use crate::cli::preview::preview;
 use crate::client::counted;
 use crate::client::inspect::DelayedMessage;
+use crate::client::inspect::jobs::{BodyPart, Job, JobFilter, JobState, JobTable};
 
 pub(super) const TITLE: &str = "Jobs and retries";
-/// How many messages of each table the page reads.
-const LISTED: usize = 1_000;
-/// The maximum number of rows per table that an action changes. The ids of all tables must fit into one form.
-const MAX_CHANGED: usize = 30_000;
+/// The groups on one page.
+pub(super) const GROUPS: usize = 10;
 /// How many delayed messages are shown.
 pub(super) const DELAYED: u32 = 20;
+
+/// What the page has read.
+struct Found {
+    selection: Selection,
+    summary: Summary,
+    rows: Vec<Job>,
+    has_more: bool,
+}
 
 pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let name = visit.query.get("queue");
     // No queue has the id 0.
     let id = name.map(|name| visit.seen().queue(name).map_or(0, |queue| queue.id));
     let (found, delayed) = tokio::join!(
-        visit.read(waiting::list(visit.broker(), &visit.seen().snapshot, name, LISTED)),
+        visit.read(read(&visit)),
         visit.read(visit.broker().delayed_messages_for(id, DELAYED + 1)),
     );
     let problems = visit.seen().problems.iter().filter(|it| {
         it.health == Health::Stuck
             && matches!(&it.page, Some(Page::Retries(queue)) if name.is_none() || queue.as_deref() == name)
     });
+    let given =
+        |field: &'static str| Some((field, visit.query.get(field).filter(|it| !it.is_empty())?.to_owned()));
+    let kept: Vec<_> = ["queue", "state", "reason"].into_iter().filter_map(given).collect();
+    let conditions = [("Queue", "queue"), ("Last error", "reason"), ("Contains", "q")];
+    let conditions: Vec<_> = conditions
+        .into_iter()
+        .filter_map(|(label, field)| Some((label, html! { (given(field)?.1) })))
+        .collect();
     let content = html! {
         header.page {
             h1 { (TITLE) }
-            a.button.end href=(visit.link_with(&[])) { "Reload" }
+            (search_form(&visit, "Body or error…", &kept))
+            a.button href=(visit.link_with(&[])) { "Reload" }
             p { "Messages that have left their queue: jobs that are running, and whatever waits for its next attempt." }
         }
-        @if let Some(name) = name {
-            div.card.filter { (properties([("Queue", html! { (name) })])) a.button href=(visit.to("/retries")) { "Show all" } }
+        @if !conditions.is_empty() {
+            div.card.filter { (properties(conditions)) a.button href=(visit.to("/retries")) { "Show all" } }
         }
         div #problems data-live { @for each in problems.take(parts::PAGE) { (problem::card(&visit, each)) } }
-        (loaded(&found, |(messages, has_more)| list(&visit, messages, *has_more)))
+        @if given("q").is_some() { (job_queues::backlog_notices(&visit, name)) }
+        div #queues data-live { (job_queues::list(&visit, name)) }
+        (loaded(&found, |found| html! { (tabs(&visit, found)) (results(&visit, found)) }))
         (delayed_list(&delayed))
     };
     frame(&visit, "/retries", TITLE, &content)
 }
 
-fn list(visit: &Visit, messages: &[Waiting], has_more: bool) -> Markup {
-    if messages.is_empty() {
-        return empty(
-            "No job is running, and nothing waits for another attempt",
-            &html! { "Jobs, scheduled retries and requeued dead letters appear here." },
-        );
+async fn read(visit: &Visit) -> Result<Found, CliError> {
+    let (broker, selection) = (visit.broker(), Selection::from_fields(&visit.query)?);
+    let mut tables = job_list::tables(visit).await?;
+    let summary = job_list::summary(broker, &tables, &selection).await?;
+    if selection.filter.state == Some(JobState::Finished) {
+        tables = vec![JobTable::Finished];
     }
-    let all = |action: &str| {
-        let queue = visit.query.get("queue").map(|name| ("queue", name));
-        visit.link("/retries/confirm", &queue.into_iter().chain([("action", action)]).collect::<Vec<_>>())
-    };
-    let count = |state| number(messages.iter().filter(|it| it.state == state).count());
-    let row = |message: &Waiting| {
-        html! {
-            @if message.state != State::Running { (tick(visit, message.source.field(), message.id)) }
-            @else if visit.can_change() { td.tick {} }
-            (cells(visit, message))
-        }
-    };
-    let headings: Vec<&str> = visit.can_change().then_some(parts::TICK).into_iter().chain(HEADINGS).collect();
+    let start = visit.query.parsed("after");
+    let (rows, has_more) =
+        job_list::rows(broker, (&tables, &selection), start, parts::PAGE, BodyPart::Start).await?;
+    Ok(Found { selection, summary, rows, has_more })
+}
+
+fn tabs(visit: &Visit, Found { selection, summary, .. }: &Found) -> Markup {
+    // The history has no errors.
+    let has_history = selection.pattern.is_none() && !visit.seen().snapshot.jobs.is_empty();
+    let states = JobState::ALL.into_iter().filter(|state| has_history || *state != JobState::Finished);
     html! {
-        @if has_more {
-            p.notice { "This page lists and counts only the first " (number(LISTED)) " messages of a table. An action on all of them covers the others too." }
-        }
-        header.section {
-            h2 { (count(State::Running)) " running, " (count(State::Waiting)) " waiting, " (count(State::Delayed)) " delayed" }
-            @if visit.can_change() {
-                div.actions {
-                    a.button href=(all("run")) { "Run all now…" }
-                    a.button.danger href=(all("dead-letter")) { "Move all to the dead letters…" }
+        nav.tabs aria-label="States" {
+            @for state in [None].into_iter().chain(states.map(Some)) {
+                a href=(visit.link("/retries", &selection.in_state(state).to_fields()))
+                    aria-current=[(state == selection.filter.state).then_some("true")] {
+                    (state.map_or("Unfinished", state_label))
+                    @if state != Some(JobState::Finished) { " " span.count { (number(summary.count(state))) } }
                 }
             }
         }
-        (parts::ticking(
-            visit,
-            "/retries/confirm",
-            &paged_table(visit, "page", &headings, messages, row),
-            [("run", "Run now…"), ("dead-letter", "Move to the dead letters…")],
-        ))
     }
 }
 
-const HEADINGS: [&str; 6] = ["Last error", "State", "Queue", "Type", "#Attempts", "Due (UTC)"];
-
-fn cells(visit: &Visit, message: &Waiting) -> Markup {
-    let (health, state) = match message.state {
-        State::Running => (Health::Good, "Running"),
-        State::Waiting => (Health::Warning, "Waiting"),
-        State::Delayed => (Health::Unknown, "Delayed"),
+fn results(visit: &Visit, Found { selection, summary, rows, has_more }: &Found) -> Markup {
+    let is_history = selection.filter.state == Some(JobState::Finished);
+    if rows.is_empty() {
+        return nothing(visit, selection);
+    }
+    let (causes, cause_pager) = paged(visit, "groups", &summary.causes, GROUPS);
+    let has_ticks = visit.can_change() && !is_history;
+    let headings = match is_history {
+        true => ["Number", "Body", "State", "Queue", "#Attempts", "Finished (UTC)"],
+        false => ["Number", "Last error and body", "State", "Queue", "#Failures", "Due or started (UTC)"],
     };
-    html! {
-        th.wide scope="row" title=(message.reason) {
-            @if message.reason.is_empty() { span.muted { "none" } } @else { (reason(&reasons::summary(&message.reason))) }
+    let headings: Vec<&str> = has_ticks.then_some(parts::TICK).into_iter().chain(headings).collect();
+    let next = rows.last().filter(|_| *has_more).map(|last| RowKey::of(last).to_string());
+    let list = html! {
+        (table(&headings, rows.iter().map(|job| row(visit, job, has_ticks))))
+        div.pager {
+            @if visit.query.get("after").is_some() { a.button href=(visit.link_with(&[("after", None)])) { "First page" } }
+            @if next.is_some() { a.button href=(visit.link_with(&[("after", next.clone())])) rel="next" { "Next" } }
         }
-        td { (badge(health, state)) }
-        td.name { (queue::link_or_name(visit, &message.queue)) }
-        td.name data-label="Type" { (message.message_type) }
-        td.number data-label="Attempts" { (message.attempts) }
-        td data-label="Due" { (moment(message.due)) }
+    };
+    if is_history {
+        return list;
+    }
+    let actions = [("run", "Run now…"), ("cancel", "Cancel…")];
+    html! {
+        @if summary.is_sample {
+            p.notice { "There are too many different errors to count them all, so the groups count a sample. An action on a group covers all of it." }
+        }
+        header.section {
+            h2 { @if causes.is_empty() { "Oldest first" } @else { "By last error" } }
+            div.actions { (change_links(visit, selection, true)) }
+        }
+        @if !causes.is_empty() {
+            (table(&["Last error", "Queue", "#Count", parts::ACTIONS], causes.iter().map(|it| cause_row(visit, selection, it))))
+            (cause_pager)
+            h2 { "Oldest first" }
+        }
+        (parts::ticking(visit, "/retries/confirm", &list, actions))
+    }
+}
+
+fn nothing(visit: &Visit, selection: &Selection) -> Markup {
+    let (title, hint) = if visit.query.get("after").is_some() {
+        ("The list has no further rows", "Choose a tab to see its first page.")
+    } else if selection.filter.either.is_some() || selection.pattern.is_some() {
+        ("Nothing matches", "A search covers the body, with its exact case, and the last error.")
+    } else if selection.filter.state == Some(JobState::Finished) {
+        ("No finished jobs", "A queue keeps its finished jobs only with the setting Keep.")
+    } else if selection.filter.state.is_some() {
+        (
+            "Nothing is in this state",
+            "A job is due when it waits for a consumer, and waiting when its next attempt is later.",
+        )
+    } else {
+        (
+            "No job is running, and nothing waits for another attempt",
+            "Jobs, scheduled retries and requeued dead letters appear here.",
+        )
+    };
+    empty(title, &html! { (hint) })
+}
+
+fn change_links(visit: &Visit, selection: &Selection, is_for_all: bool) -> Markup {
+    let confirmation = |action: &str| {
+        visit.link("/retries/confirm", &[selection.to_fields(), vec![("action", action.to_owned())]].concat())
+    };
+    let (all, are_idle) =
+        (if is_for_all { " all" } else { "" }, selection.filter.state != Some(JobState::Running));
+    html! {
+        @if visit.can_change() {
+            @if are_idle { a.button href=(confirmation("run")) { "Run" (all) " now…" } }
+            @if are_idle && is_for_all { a.button href=(confirmation("dead-letter")) { "Move all to the dead letters…" } }
+            a.button.danger href=(confirmation("cancel")) { "Cancel" (all) "…" }
+        }
+    }
+}
+
+fn cause_row(visit: &Visit, selection: &Selection, cause: &Cause) -> Markup {
+    let filter = JobFilter { queue: Some(cause.queue.clone()), ..selection.filter.clone() };
+    let selection = Selection { filter, pattern: Some(cause.pattern.clone()) };
+    html! {
+        th.wide scope="row" { a href=(visit.link("/retries", &selection.to_fields())) { (reason(&cause.pattern)) } }
+        td.name { (queue::link_or_name(visit, &cause.queue)) }
+        td.number data-label="Count" { (number(cause.count)) }
+        td.actions { (change_links(visit, &selection, false)) }
+    }
+}
+
+fn row(visit: &Visit, job: &Job, has_tick: bool) -> Markup {
+    html! {
+        @if has_tick { (tick(visit, Source::of(job.table).field(), job.id)) }
+        (cells(visit, job))
+        td.number data-label=(if job.finished.is_some() { "Attempts" } else { "Failures" }) { (job.attempts) }
+        td { @if let Some(at) = job.finished.or(job.due).or(job.started) { (moment(at)) } }
+    }
+}
+
+/// The cells that identify a row: its number, its last error with its body, its state and its queue.
+pub(super) fn cells(visit: &Visit, job: &Job) -> Markup {
+    html! {
+        th.name scope="row" {
+            a href=(job::address(visit, "/retries/job", job)) { @if Source::of(job.table) != Source::Jobs { "Retry " } (job.id) }
+        }
+        td.wide {
+            @if let Some(error) = &job.error { (reason(&reasons::summary(error))) }
+            code.preview { @if job.length == 0 { (job.message_type) } @else { (preview(&content(job))) } }
+        }
+        td.name {
+            (state_badge(job.state))
+            @if let Some(time) = job.running_time { " " span.muted { (running_time(time)) } }
+        }
+        td.name { (queue::link_or_name(visit, &job.queue)) }
     }
 }
 
@@ -128,46 +232,4 @@ pub(super) fn delayed_list(delayed: &Loaded<Vec<DelayedMessage>>) -> Markup {
             }))
         }
     }
-}
-
-/// Counts the messages that a change would affect, and asks for confirmation. The form carries their ids, so no other
-/// message is affected.
-pub(in crate::cli::console) async fn confirm(visit: Visit) -> Response {
-    let action = visit.query.text("action");
-    let (verb, place, consequence) = match action {
-        "run" if visit.can_change() => {
-            ("Run", "now", "They become due, and the consumer of their queue takes them.")
-        }
-        "dead-letter" if visit.can_change() => {
-            ("Move", "to the dead letters", "They are not tried again until you requeue them.")
-        }
-        _ => return missing(&visit, "/retries", "No such page"),
-    };
-    let ticked = Source::ALL
-        .map(|it| (it, visit.query.all(it.field()).filter_map(|id| id.parse().ok()).collect::<Ids>()));
-    let is_selected = |message: &&Waiting| {
-        visit.query.get("ticked").is_none()
-            || ticked.iter().any(|(source, ids)| *source == message.source && ids.contains(message.id))
-    };
-    let listing =
-        waiting::list(visit.broker(), &visit.seen().snapshot, visit.query.get("queue"), MAX_CHANGED);
-    let content = parts::confirming(&visit.read(listing).await, |(messages, has_more)| {
-        let messages: Vec<&Waiting> =
-            messages.iter().filter(|it| it.state != State::Running).filter(is_selected).collect();
-        let ids = |source: Source| {
-            messages.iter().filter(|it| it.source == source).map(|it| it.id).collect::<Ids>()
-        };
-        let request = format!("{verb} {} {place}", counted(number(messages.len()), "message"));
-        let details = html! {
-            p { (consequence) @if *has_more { " There are more, which need another round." } }
-            (table(&HEADINGS, messages.iter().take(SAMPLE).map(|message| cells(&visit, message))))
-            (parts::and_more(messages.len(), SAMPLE))
-            (hidden_fields(&Source::ALL.map(|source| (source.field(), ids(source).to_string()))))
-        };
-        let button =
-            html! { button.primary.danger[action != "run"] name="action" value=(action) { (request) } };
-        let addresses = (visit.to("/retries/change"), visit.to("/retries"));
-        (!messages.is_empty()).then(|| confirmation(&request, &details, &button, addresses))
-    });
-    frame(&visit, "/retries", TITLE, &content)
 }

@@ -39,7 +39,7 @@ pub(in crate::cli::console) async fn page(visit: Visit, store: Store) -> Respons
             h1 { (store.title()) }
             (search_form(&visit, "Reason, type, service…", &group))
             p { (store.either(
-                "Messages that a handler rejected, or that failed too often.",
+                "Messages that a handler rejected or that failed too often, and cancelled jobs.",
                 "Messages whose dialog failed before they were delivered.",
             )) }
         }
@@ -101,7 +101,8 @@ fn results(visit: &Visit, store: Store, filter: &Filter, found: &Found, previews
 
 fn group_row(visit: &Visit, store: Store, filter: &Filter, group: &Group<'_>) -> Markup {
     let (to, pattern) = (Some(group.newest.destination.clone()), Some(group.pattern.clone()));
-    let filter = Filter { destination: to, pattern, ..filter.clone() };
+    let filter =
+        Filter { destination: to, pattern, only_cancelled: group.newest.is_cancelled, ..filter.clone() };
     html! {
         th.wide scope="row" { a href=(visit.link(store.path(), &filter.to_fields())) { (reason(&group.pattern)) } }
         td.name { (queue::link_or_name(visit, &group.newest.destination)) }
@@ -144,6 +145,7 @@ fn describe(store: Store, filter: &Filter) -> Markup {
         (store.either("Queue", "To"), filter.destination.clone()),
         ("Reason", filter.pattern.as_deref().map(reason)),
         ("Contains", filter.search.clone()),
+        ("Cause", filter.only_cancelled.then(|| "cancelled".to_owned())),
     ];
     properties(conditions.into_iter().filter_map(|(label, value)| Some((label, html! { (value?) }))))
 }
@@ -154,6 +156,8 @@ struct Counted {
     previews: Previews,
     /// The dead letters that are left out, because no consumer could take them.
     without_queue: usize,
+    /// The cancelled jobs that are left out, because they were not selected by their ids or their cause.
+    cancelled: usize,
 }
 
 /// Counts the messages that a change would affect, and asks for confirmation. The form carries their ids, so no other
@@ -170,7 +174,7 @@ pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Resp
     };
     let counted_now =
         visit.read(count(&visit, store, action == "requeue" && store == Store::DeadLetters)).await;
-    let content = parts::confirming(&counted_now, |Counted { found, previews, without_queue }| {
+    let question = parts::confirming(&counted_now, |Counted { found, previews, without_queue, .. }| {
         let request = format!("{verb} {}", counted(number(found.messages.len()), store.noun()));
         let ids: Ids = found.messages.iter().map(|message| message.id).collect();
         let details = html! {
@@ -187,14 +191,28 @@ pub(in crate::cli::console) async fn confirm(visit: Visit, store: Store) -> Resp
         let addresses = (visit.to(&format!("{}/change", store.path())), visit.to(store.path()));
         (!ids.is_empty()).then(|| parts::confirmation(&request, &details, &button, addresses))
     });
+    let content = html! {
+        @if let Some(count) = counted_now.as_ref().ok().map(|it| it.cancelled).filter(|count| *count > 0) {
+            p.notice {
+                "This leaves out " (counted(number(count), "cancelled job")) ", which you can "
+                a href=(visit.link(store.path(), &[("cause", "cancelled")])) { "list by their cause" } "."
+            }
+        }
+        (question)
+    };
     frame(&visit, store.path(), store.title(), &content)
 }
 
-async fn count(visit: &Visit, store: Store, needs_queue: bool) -> Result<Counted, CliError> {
-    let mut found = store.all(visit.broker(), &Filter::from_fields(&visit.query)).await?;
+async fn count(visit: &Visit, store: Store, is_requeue: bool) -> Result<Counted, CliError> {
+    let filter = Filter::from_fields(&visit.query);
+    let mut found = store.all(visit.broker(), &filter).await?;
+    let all = found.messages.len();
+    if is_requeue && filter.ids.is_none() && !filter.only_cancelled {
+        found.messages.retain(|message| !message.is_cancelled);
+    }
     let (matches, mut is_missing) = (found.messages.len(), HashMap::new());
     found.messages.retain(|Stored { destination, .. }| {
-        !needs_queue
+        !is_requeue
             || !*is_missing
                 .entry(destination.clone())
                 .or_insert_with(|| visit.seen().lacks_queue(destination))
@@ -206,7 +224,7 @@ async fn count(visit: &Visit, store: Store, needs_queue: bool) -> Result<Counted
     }
     let previews =
         store.previews(visit.broker(), &found.messages[..found.messages.len().min(SAMPLE)]).await?;
-    Ok(Counted { without_queue: matches - found.messages.len(), found, previews })
+    Ok(Counted { without_queue: matches - found.messages.len(), cancelled: all - matches, found, previews })
 }
 
 /// Summarizes the messages: their reasons, grouped, and the newest few.

@@ -3,7 +3,7 @@
 //! Reads take no locks. A change seeks each row by its id, and skips a row that another session has locked. The statements
 //! are in the folder `sql`, and the Rust files fill their placeholders and bind their parameters.
 
-#![cfg_attr(not(feature = "console"), allow(dead_code))]
+#![cfg_attr(not(feature = "console"), allow(dead_code, reason = "only the console uses some of it"))]
 
 pub(crate) mod backlog;
 pub(crate) mod changes;
@@ -95,6 +95,7 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         either: text(),
     };
     let mut all = vec![
+        super::jobs::overview::failed(None, 0, 50),
         job_columns(),
         queue_access(queue),
         check_settings(),

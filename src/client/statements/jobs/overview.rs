@@ -65,13 +65,15 @@ fn count_in_table(table: &str) -> String {
 /// A page of the jobs that have failed, with the columns of [`retries`](super::super::later::retries).
 #[cfg(feature = "cli")]
 pub(crate) fn failed(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
-    page(queue, after, limit, "AND last_reason IS NOT NULL")
-}
-
-/// Like `failed`, for all jobs, with the column `is_running`.
-#[cfg(feature = "console")]
-pub(crate) fn all(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
-    page(queue, after, limit, "")
+    let parameters = ", N'@limit int, @after bigint, @queue nvarchar(300)', @limit, @after, @queue";
+    Statement::look(if_jobs_exist(
+        "[ssbroker].[work_items]",
+        template!("sql/list_jobs.sql").text(),
+        parameters,
+    ))
+    .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
+    .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
+    .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
 }
 
 /// For each queue, the `count` of its jobs that have failed and the greatest of their last errors as an example `reason`.
@@ -80,14 +82,4 @@ pub(crate) fn count_failed() -> Statement<'static> {
     let query = "SELECT queue_name, COUNT_BIG(*) AS count, MAX(last_reason) AS reason FROM [ssbroker].[work_items] WITH \
                  (NOLOCK) WHERE lost_leases IS NOT NULL AND last_reason IS NOT NULL GROUP BY queue_name;";
     Statement::look(if_jobs_exist("[ssbroker].[work_items]", query, ""))
-}
-
-#[cfg(feature = "cli")]
-fn page<'a>(queue: Option<&'a str>, after: i64, limit: u32, filter: &str) -> Statement<'a> {
-    let query = template!("sql/list_jobs.sql").fill(&[("filter", filter)]);
-    let parameters = ", N'@limit int, @after bigint, @queue nvarchar(300)', @limit, @after, @queue";
-    Statement::look(if_jobs_exist("[ssbroker].[work_items]", &query, parameters))
-        .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
-        .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
-        .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
 }

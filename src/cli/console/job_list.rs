@@ -1,0 +1,196 @@
+//! Reads, searches and groups the jobs, the retries and the requeued dead letters as one list.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::str::FromStr;
+
+use super::observation::rows_in;
+use super::reasons;
+use super::visit::{Fields, Visit};
+use super::waiting::Source;
+use crate::cli::exit::CliError;
+use crate::cli::jobs::parse_searched;
+use crate::client::inspect::jobs::{BodyPart, JOB_BATCH, Job, JobFilter, JobState, JobTable};
+use crate::client::{Broker, Error, ErrorKind, QueueName};
+
+/// How many different errors of one table are grouped.
+const MAX_ERRORS: u32 = 20_000;
+
+/// The rows that a list shows or an action changes.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Selection {
+    pub(super) filter: JobFilter,
+    /// The pattern of the last error.
+    pub(super) pattern: Option<String>,
+}
+
+impl Selection {
+    /// An invalid field is an error, so that it never selects more than was meant.
+    pub(super) fn from_fields(fields: &Fields) -> Result<Self, CliError> {
+        let state =
+            |word: &str| JobState::from_word(word).ok_or_else(|| CliError::usage("there is no such state"));
+        let search = Some(fields.text("q").trim()).filter(|text| !text.is_empty());
+        let filter = JobFilter {
+            queue: fields.get("queue").map(QueueName::new).transpose()?.map(|queue| queue.quoted()),
+            state: fields.get("state").map(state).transpose()?,
+            either: search.map(parse_searched).transpose().map_err(CliError::usage)?,
+            ..JobFilter::default()
+        };
+        Ok(Self { filter, pattern: fields.get("reason").map(str::to_owned) })
+    }
+
+    pub(super) fn to_fields(&self) -> Vec<(&'static str, String)> {
+        let Self { filter: JobFilter { queue, state, either, .. }, pattern } = self.clone();
+        let state = state.map(|state| state.word().to_owned());
+        let fields = [("queue", queue), ("state", state), ("reason", pattern), ("q", either)];
+        fields.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
+    }
+
+    pub(super) fn in_state(&self, state: Option<JobState>) -> Self {
+        Self { filter: JobFilter { state, ..self.filter.clone() }, ..self.clone() }
+    }
+
+    fn has_error(&self, error: Option<&str>) -> bool {
+        self.pattern.is_none() || self.pattern == error.map(pattern_of)
+    }
+}
+
+pub(super) fn pattern_of(error: &str) -> String {
+    reasons::pattern(&reasons::summary(error))
+}
+
+/// One row of the list, written as `jobs-12`.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct RowKey(pub(super) Source, pub(super) i64);
+
+impl RowKey {
+    pub(super) fn of(job: &Job) -> Self {
+        Self(Source::of(job.table), job.id)
+    }
+}
+
+impl fmt::Display for RowKey {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}-{}", self.0.field(), self.1)
+    }
+}
+
+impl FromStr for RowKey {
+    type Err = ();
+
+    fn from_str(text: &str) -> Result<Self, ()> {
+        let (field, id) = text.split_once('-').ok_or(())?;
+        let source = Source::ALL.into_iter().find(|source| source.field() == field);
+        source.zip(id.parse().ok()).map(|(source, id)| Self(source, id)).ok_or(())
+    }
+}
+
+/// The tables with unfinished rows, in the order of the list.
+pub(super) async fn tables(visit: &Visit) -> Result<Vec<JobTable>, Error> {
+    let snapshot = &visit.seen().snapshot;
+    let mut tables = Vec::new();
+    for (source, table) in [(Source::Retries, JobTable::Retries), (Source::Requeued, JobTable::Requeued)] {
+        tables.extend(source.may_have_rows(snapshot).then_some(table));
+    }
+    // A login that sees no table of jobs may only lack the permission, which the error then names.
+    if rows_in(snapshot, "work_items").is_some() || !snapshot.server.sees_definitions {
+        match visit.broker().job_table().await {
+            Ok(table) => tables.push(table),
+            Err(error) if error.kind() == ErrorKind::ObjectMissing => {}
+            Err(error) if error.kind() == ErrorKind::PermissionDenied && !tables.is_empty() => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(tables)
+}
+
+/// The first `limit` selected rows after a row, and whether there are more.
+pub(super) async fn rows(
+    broker: &Broker,
+    (tables, selection): (&[JobTable], &Selection),
+    start: Option<RowKey>,
+    limit: usize,
+    body: BodyPart,
+) -> Result<(Vec<Job>, bool), Error> {
+    let mut found = Vec::new();
+    for &table in tables.iter().filter(|table| start.is_none_or(|start| Source::of(**table) >= start.0)) {
+        let mut after = start.filter(|start| start.0 == Source::of(table)).map(|start| start.1);
+        while found.len() <= limit {
+            let missing = u32::try_from(limit + 1 - found.len()).unwrap_or(JOB_BATCH);
+            let size = if selection.pattern.is_some() { JOB_BATCH } else { missing.min(JOB_BATCH) };
+            let page = broker.list_jobs((table, &selection.filter), after, size, body).await?;
+            let is_last = page.len() < size as usize;
+            after = page.last().map(|job| job.id);
+            found.extend(page.into_iter().filter(|job| selection.has_error(job.error.as_deref())));
+            if is_last {
+                break;
+            }
+        }
+    }
+    let has_more = found.len() > limit;
+    found.truncate(limit);
+    Ok((found, has_more))
+}
+
+/// The rows of one queue whose last errors have the same pattern.
+pub(super) struct Cause {
+    pub(super) queue: String,
+    pub(super) pattern: String,
+    pub(super) count: u64,
+}
+
+/// Groups queues, errors and their counts, the largest group first.
+pub(super) fn causes<'a>(errors: impl Iterator<Item = (&'a str, &'a str, u64)>) -> Vec<Cause> {
+    let mut counts: BTreeMap<(&str, String), u64> = BTreeMap::new();
+    for (queue, error, count) in errors {
+        *counts.entry((queue, pattern_of(error))).or_default() += count;
+    }
+    let mut causes: Vec<Cause> = counts
+        .into_iter()
+        .map(|((queue, pattern), count)| Cause { queue: queue.to_owned(), pattern, count })
+        .collect();
+    causes.sort_by_key(|cause| Reverse(cause.count));
+    causes
+}
+
+pub(super) struct Summary {
+    /// The selected rows in each state, whichever state is selected. The index is a `JobState`.
+    counts: [u64; 4],
+    pub(super) causes: Vec<Cause>,
+    /// Whether the causes were counted in a sample only.
+    pub(super) is_sample: bool,
+}
+
+impl Summary {
+    /// The rows in one state, or in all.
+    pub(super) fn count(&self, state: Option<JobState>) -> u64 {
+        state.map_or_else(|| self.counts.iter().sum(), |state| self.counts[state as usize])
+    }
+}
+
+pub(super) async fn summary(
+    broker: &Broker,
+    tables: &[JobTable],
+    selection: &Selection,
+) -> Result<Summary, Error> {
+    let filter = selection.in_state(None).filter;
+    let (mut counts, mut groups, mut is_sample) = ([0; 4], Vec::new(), false);
+    for &table in tables {
+        let mut found = broker.group_jobs((table, &filter), true, MAX_ERRORS).await?;
+        let is_cut = found.len() == MAX_ERRORS as usize;
+        found.retain(|group| selection.has_error(group.error.as_deref()));
+        let totals = match is_cut && selection.pattern.is_none() {
+            true => Some(broker.group_jobs((table, &filter), false, MAX_ERRORS).await?),
+            false => None,
+        };
+        for group in totals.as_ref().unwrap_or(&found) {
+            counts[group.state as usize] += group.count;
+        }
+        is_sample |= is_cut;
+        groups.extend(found);
+    }
+    let shown = groups.iter().filter(|group| selection.filter.state.is_none_or(|state| state == group.state));
+    let causes = causes(shown.filter_map(|it| Some((it.queue.as_str(), it.error.as_deref()?, it.count))));
+    Ok(Summary { counts, causes, is_sample })
+}

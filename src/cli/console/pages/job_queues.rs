@@ -1,0 +1,139 @@
+//! The queues of jobs with their settings, and the page that changes them.
+
+use axum::response::Response;
+use maud::{Markup, html};
+
+use super::parts::{self, badge, hidden_fields, known, number, paged, post_button, table};
+use super::{frame, missing, queue};
+use crate::cli::console::problems::Health;
+use crate::cli::console::visit::Visit;
+use crate::cli::jobs::backlog::{is_for_jobs, is_movable};
+use crate::cli::jobs::settings::values;
+use crate::client::counted;
+use crate::client::inspect::snapshot::Jobs;
+use crate::diagnosis::age;
+
+const PATH: &str = "/retries/settings";
+/// The queues on one page.
+const QUEUES: usize = 10;
+/// The name, the label and the explanation of each setting, in the order of [`values`].
+const SETTINGS: [(&str, &str, &str); 3] = [
+    ("max-running", "Max running", "The most jobs at once, in all replicas together, or none."),
+    ("rate", "Rate", "The most starts, such as 100/m (s, m, h or d), or none."),
+    ("keep", "Keep", "How long finished jobs are kept, such as 1d, or none."),
+];
+
+/// The queues of jobs, or only the one with this quoted name.
+fn queues<'a>(visit: &'a Visit, name: Option<&'a str>) -> impl Iterator<Item = &'a Jobs> {
+    let is_named = move |jobs: &&Jobs| name.is_none_or(|name| name.eq_ignore_ascii_case(&jobs.queue));
+    visit.seen().snapshot.jobs.iter().filter(|jobs| is_for_jobs(jobs)).filter(is_named)
+}
+
+/// The messages that have not left the queue yet.
+fn depth(visit: &Visit, jobs: &Jobs) -> Option<i64> {
+    visit.seen().queue(&jobs.queue)?.row.messages
+}
+
+fn address(visit: &Visit, jobs: &Jobs) -> String {
+    visit.link(PATH, &[("queue", &jobs.queue)])
+}
+
+fn button(visit: &Visit, jobs: &Jobs, action: &str, label: &str) -> Markup {
+    post_button(visit, PATH, &[("queue", jobs.queue.clone()), ("action", action.to_owned())], label, false)
+}
+
+/// The table of the queues. Nothing if there is none.
+pub(super) fn list(visit: &Visit, name: Option<&str>) -> Markup {
+    let all: Vec<&Jobs> = queues(visit, name).collect();
+    let (shown, pager) = paged(visit, "queues", &all, QUEUES);
+    let row = |jobs: &&Jobs| {
+        html! {
+            th.wide scope="row" {
+                (queue::link_or_name(visit, &jobs.queue))
+                @if let Some(seconds) = jobs.paused_seconds {
+                    " " (badge(Health::Warning, &format!("Paused for {}", age(seconds))))
+                    @if let Some(reason) = &jobs.pause_reason { span.preview { (parts::reason(reason)) } }
+                }
+            }
+            td.number data-label="In the queue" { (known(depth(visit, jobs))) }
+            @for ((_, label, _), value) in SETTINGS.iter().zip(values(jobs)) { td.number data-label=(label) { (value) } }
+            td.number data-label="Consumer seen" {
+                @match jobs.consumer_seconds { Some(seconds) => { (age(seconds)) " ago" }, None => "no", }
+            }
+            td.actions {
+                @if jobs.paused_seconds.is_some() { (button(visit, jobs, "resume", "Resume")) }
+                @else { (button(visit, jobs, "pause", "Pause")) }
+                @if visit.can_change() { a.button href=(address(visit, jobs)) { "Settings…" } }
+            }
+        }
+    };
+    let headings =
+        ["Queue", "#In the queue", "#Max running", "#Rate", "#Keep", "#Consumer seen", parts::ACTIONS];
+    html! { @if !all.is_empty() { (table(&headings, shown.iter().map(row))) (pager) } }
+}
+
+/// Says which messages a search or a cancellation does not reach, because they are still in their queue.
+pub(super) fn backlog_notices(visit: &Visit, name: Option<&str>) -> Markup {
+    let backlogs =
+        queues(visit, name).filter_map(|jobs| Some((jobs, depth(visit, jobs).filter(|it| *it > 0)?)));
+    html! {
+        @for (jobs, depth) in backlogs.take(QUEUES) {
+            p.notice.warning {
+                "This does not cover the " (counted(number(depth), "message")) " still in " (queue::link_or_name(visit, &jobs.queue)) "."
+                @if visit.can_change() {
+                    " To reach them, " a href=(address(visit, jobs)) { "pause the queue and turn them into jobs" } "."
+                }
+            }
+        }
+    }
+}
+
+pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
+    let Some(queue) = visit.seen().queue(visit.query.text("queue")).filter(|_| visit.can_change()) else {
+        return missing(&visit, "/retries", "No such page");
+    };
+    let known = visit.seen().snapshot.jobs_of(&queue.row.queue).unwrap_or_default();
+    let jobs = Jobs { queue: queue.row.queue.clone(), ..known };
+    let (title, name) = (format!("Jobs of {}", queue.label), [("queue", jobs.queue.clone())]);
+    let content = html! {
+        header.page {
+            h1 { (title) }
+            a.button.end href=(visit.link("/retries", &name)) { "Show the jobs" }
+            p { "These settings hold for all replicas. Ordered consumers, launched handlers and version 0.2.0 ignore them." }
+        }
+        h2 { "Limits and history" }
+        form.card.settings method="post" action=(visit.to(PATH)) {
+            (hidden_fields(&name))
+            @for ((field, label, hint), value) in SETTINGS.into_iter().zip(values(&jobs)) {
+                label for=(field) { (label) }
+                input id=(field) name=(field) value=(value) required;
+                span.muted { (hint) input type="hidden" name={ "old-" (field) } value=(value); }
+            }
+            div { button.primary name="action" value="set" { "Save" } }
+        }
+        h2 { "Pause" }
+        @if let Some(seconds) = jobs.paused_seconds {
+            div.card.filter {
+                p { "Paused for " (age(seconds)) @if let Some(reason) = &jobs.pause_reason { ": " (parts::reason(reason)) } }
+                (button(&visit, &jobs, "resume", "Resume"))
+            }
+        } @else {
+            form.card.settings method="post" action=(visit.to(PATH)) {
+                (hidden_fields(&name))
+                label for="reason" { "Reason" }
+                input #reason name="reason" maxlength="400";
+                span.muted { "No job starts during a pause, and running jobs finish." }
+                div { button name="action" value="pause" { "Pause" } }
+            }
+        }
+        h2 { "Messages in the queue" }
+        div.card.filter {
+            p {
+                "A message can be cancelled only once it is a job. Turning the queue's messages into jobs gives up their order, "
+                "so it needs a paused queue on which a consumer of jobs has been seen."
+            }
+            @if is_movable(&jobs) { (button(&visit, &jobs, "move", "Turn into jobs")) }
+        }
+    };
+    frame(&visit, "/retries", &title, &content)
+}
