@@ -9,14 +9,15 @@
 //!    those it is handled within [`PROMPTLY`].
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use fastrand::Rng;
 use ssbroker::client::{Table, WorkerHandle};
 use ssbroker::{Broker, Delivery, HandlerError, HandlerResult, with_state};
 use tokio::sync::Notify;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::runtime::on_virtual_time;
@@ -25,13 +26,13 @@ use crate::support::{Embedded, Link, poll};
 
 const PROMPTLY: Duration = Duration::from_secs(4);
 /// Time for a few leases to run out.
-const EVENTUALLY: Duration = Duration::from_secs(300);
-const REPLICAS: usize = 3;
+pub(super) const EVENTUALLY: Duration = Duration::from_secs(300);
+pub(super) const REPLICAS: usize = 3;
 const HANDLERS: usize = 6;
 const HAZARDS: [Hazard; 4] = [Hazard::Trouble, Hazard::Deployments, Hazard::Faults, Hazard::Killer];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Hazard {
+pub(super) enum Hazard {
     /// Runs of jobs that fail, wait or hang.
     Trouble,
     /// Graceful restarts, and a rolling change to an ordered worker and back.
@@ -41,7 +42,33 @@ enum Hazard {
     Killer,
 }
 
-async fn handle(delivery: Delivery, crash: Arc<Notify>) -> HandlerResult {
+/// When the handlers of all replicas have started, and how many have run at once.
+#[derive(Default)]
+pub(super) struct Tally {
+    starts: Mutex<Vec<Instant>>,
+    /// Each running handler holds a clone.
+    running: Arc<()>,
+    most_running: AtomicUsize,
+}
+
+impl Tally {
+    fn start(&self) -> Arc<()> {
+        self.starts.lock().unwrap().push(Instant::now());
+        self.most_running.fetch_max(Arc::strong_count(&self.running), Ordering::Relaxed);
+        Arc::clone(&self.running)
+    }
+
+    pub(super) fn starts(&self) -> Vec<Instant> {
+        self.starts.lock().unwrap().clone()
+    }
+
+    pub(super) fn most_running(&self) -> usize {
+        self.most_running.load(Ordering::Relaxed)
+    }
+}
+
+async fn handle(delivery: Delivery, (crash, tally): (Arc<Notify>, Arc<Tally>)) -> HandlerResult {
+    let _running = tally.start();
     let body = delivery.message().body.to_text()?;
     delivery.reply("DEFAULT", &*body).await?;
     delivery.execute("INSERT INTO dbo.Done VALUES (@P1)", &[body.as_str().into()]).await?;
@@ -49,6 +76,10 @@ async fn handle(delivery: Delivery, crash: Arc<Notify>) -> HandlerResult {
         Some("bad") => Err("it is bad".into()),
         Some("waits") => Err(HandlerError::retry_after(Duration::from_secs(3_600), "later")),
         Some("slow") => std::future::pending().await,
+        Some("lingers") => {
+            sleep(Duration::from_secs(5)).await;
+            Ok(())
+        }
         Some("killer") => {
             crash.notify_one();
             std::future::pending().await
@@ -61,28 +92,29 @@ async fn handle(delivery: Delivery, crash: Arc<Notify>) -> HandlerResult {
 }
 
 /// A process that a service manager starts again whenever it has ended.
-struct Replica {
+pub(super) struct Replica {
     link: Link,
     crash: Arc<Notify>,
     /// The running worker, and whether the next one runs jobs.
-    state: Arc<std::sync::Mutex<(Option<WorkerHandle>, bool)>>,
+    state: Arc<Mutex<(Option<WorkerHandle>, bool)>>,
     _task: AbortOnDropHandle<()>,
 }
 
 impl Replica {
-    async fn start(server: &Embedded, seed: u64) -> Self {
+    pub(super) async fn start(server: &Embedded, seed: u64, tally: &Arc<Tally>) -> Self {
         let link = Link::to(&server.emulator).await;
         link.delay(1..=3, seed);
         let connection = link.route(&server.emulator.connection_string("Shop")) + ";Encrypt=danger_plaintext";
-        let (crash, state) = (Arc::new(Notify::new()), Arc::new(std::sync::Mutex::new((None, true))));
+        let (crash, state) = (Arc::new(Notify::new()), Arc::new(Mutex::new((None, true))));
         let task = tokio::spawn({
             let (link, crash, state) = (link.clone(), Arc::clone(&crash), Arc::clone(&state));
+            let tally = Arc::clone(tally);
             async move {
                 loop {
                     let process = async {
                         let worker = Broker::connect(&connection)
                             .await?
-                            .worker("Jobs", with_state(Arc::clone(&crash), handle));
+                            .worker("Jobs", with_state((Arc::clone(&crash), Arc::clone(&tally)), handle));
                         let worker =
                             if state.lock().unwrap().1 { worker.jobs(HANDLERS) } else { worker.readers(2) };
                         state.lock().unwrap().0 = Some(worker.handle());
@@ -109,10 +141,18 @@ impl Replica {
         state.0.iter().for_each(WorkerHandle::stop);
     }
 
-    async fn disturb(&self, hazard: Hazard, random: &mut Rng) {
+    pub(super) fn crash(&self) {
+        self.crash.notify_one();
+    }
+
+    pub(super) fn restore(&self) {
+        self.link.restore();
+    }
+
+    pub(super) async fn disturb(&self, hazard: Hazard, random: &mut Rng) {
         match (hazard, random.u8(..3)) {
             (Hazard::Deployments, mode) => self.restart(mode > 0),
-            (Hazard::Faults, 0) => self.crash.notify_one(),
+            (Hazard::Faults, 0) => self.crash(),
             (Hazard::Faults, 1) if !self.link.is_down() => self.link.hold_after(random.usize(1..30)),
             (Hazard::Faults, _) => {
                 self.link.cut();
@@ -125,7 +165,7 @@ impl Replica {
 }
 
 /// The good jobs that have not taken effect once, and anything else that has.
-async fn audit(admin: &Broker, good: &[String]) -> Result<(), Vec<String>> {
+pub(super) async fn audit(admin: &Broker, good: &[String]) -> Result<(), Vec<String>> {
     let mut violations = Vec::new();
     for (what, sql) in [
         ("rows", "SELECT body FROM dbo.Done WITH (READPAST)"),
@@ -144,23 +184,28 @@ async fn audit(admin: &Broker, good: &[String]) -> Result<(), Vec<String>> {
     if violations.is_empty() { Ok(()) } else { Err(violations) }
 }
 
-async fn send(admin: &Broker, body: &str, random: &mut Rng) {
+pub(super) async fn send(admin: &Broker, body: &str, random: &mut Rng) {
     match random.bool() {
         true => admin.sender("web", "jobs").send("DEFAULT", body).await.unwrap(),
         false => _ = admin.execute("EXEC ssbroker.send N'web', N'jobs', @P1", &[body.into()]).await.unwrap(),
     }
 }
 
-async fn play(seed: u64, hazard: Hazard, server: Embedded) -> Vec<String> {
-    let (mut random, admin) = (Rng::with_seed(seed), server.create_database("Shop").await);
+pub(super) async fn create_shop(server: &Embedded) -> Broker {
+    let admin = server.create_database("Shop").await;
     let objects = "CREATE QUEUE Web; CREATE SERVICE web ON QUEUE Web; CREATE TABLE dbo.Done (body nvarchar(50));
         CREATE QUEUE Jobs WITH POISON_MESSAGE_HANDLING (STATUS = OFF); CREATE SERVICE jobs ON QUEUE Jobs ([DEFAULT]);";
     admin.batch(objects).await.unwrap();
     let tables = [Table::WorkItems, Table::DeadLetters, Table::SendProcedure];
     admin.ensure_tables(&tables).await.unwrap().into_result().unwrap();
+    admin
+}
+
+async fn play(seed: u64, hazard: Hazard, server: Embedded) -> Vec<String> {
+    let (mut random, admin) = (Rng::with_seed(seed), create_shop(&server).await);
     let mut replicas = Vec::new();
     for index in 0..REPLICAS {
-        replicas.push(Replica::start(&server, seed + index as u64).await);
+        replicas.push(Replica::start(&server, seed + index as u64, &Arc::default()).await);
     }
     let (mut good, mut violations) = (Vec::new(), Vec::new());
     for wave in 0..4 {
@@ -184,7 +229,7 @@ async fn play(seed: u64, hazard: Hazard, server: Embedded) -> Vec<String> {
         let limit =
             if matches!(hazard, Hazard::Trouble | Hazard::Deployments) { PROMPTLY } else { EVENTUALLY };
         violations.extend(poll(limit, || audit(&admin, &good)).await.err().unwrap_or_default());
-        replicas.iter().for_each(|replica| replica.link.restore());
+        replicas.iter().for_each(Replica::restore);
     }
     // Whatever a frozen replica has sent arrives now, and a killer has time to use up its leases.
     sleep(if hazard == Hazard::Killer { EVENTUALLY } else { PROMPTLY }).await;

@@ -30,6 +30,7 @@ mod consumers;
 mod examples;
 mod faults;
 mod isolation;
+mod job_control;
 mod jobs;
 mod leases;
 mod ledger;

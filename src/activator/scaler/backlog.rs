@@ -3,6 +3,7 @@
 //! Messages in flight count, so that their handler is not scaled away. Retained messages do not count, and neither
 //! do the messages of a disabled queue, because no handler could receive them.
 
+use crate::client::inspect::snapshot::Jobs;
 use crate::client::inspect::stored_messages::JobsByQueue;
 use crate::client::{self, Broker, QueueLocation, QueueName, QueueState, Visible};
 use std::collections::HashMap;
@@ -16,19 +17,25 @@ const JOBS_VALID_FOR: Duration = Duration::from_secs(5);
 pub(super) struct JobCounts(HashMap<String, (Instant, JobsByQueue)>);
 
 impl JobCounts {
-    /// The jobs of a queue that run or are due. One that waits for a retry needs no handler yet.
-    pub(super) async fn needing_handlers(
+    /// The jobs of a queue. It has none if this login cannot count them.
+    pub(super) async fn of(
         &mut self,
         broker: &Broker,
         (database, queue): &(String, QueueName),
-    ) -> client::Result<u64> {
+    ) -> client::Result<Jobs> {
         self.0.retain(|_, (counted, _)| counted.elapsed() < JOBS_VALID_FOR);
         if !self.0.contains_key(database) {
             self.0.insert(database.clone(), (Instant::now(), broker.jobs_in(database).await?));
         }
-        let jobs = self.0.get(database).and_then(|(_, jobs)| jobs.of(queue));
-        Ok(jobs.map_or(0, |jobs| (jobs.running + jobs.due).unsigned_abs()))
+        Ok(self.0.get(database).and_then(|(_, jobs)| jobs.of(queue)).unwrap_or_default())
     }
+}
+
+/// The messages of a queue, and its jobs that run or are due, as far as its settings allow them to run. A job that waits
+/// for a retry needs no handler yet.
+pub(super) fn needing_handlers(messages: u64, jobs: &Jobs) -> u64 {
+    let all = messages + (jobs.running + jobs.due).unsigned_abs();
+    jobs.most_running().map_or(all, |most| most.min(all))
 }
 
 /// Whether messages can be received from the queue.
@@ -51,5 +58,28 @@ pub(super) async fn count(broker: &Broker, queue: &QueueLocation, state: &QueueS
             _ => broker.count_ready(queue).await,
         },
         None => broker.count_ready(queue).await,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_the_jobs_that_may_run_need_a_handler() {
+        let jobs = Jobs { running: 3, due: 10, waiting: 50, ..Jobs::default() };
+        let rate =
+            |count, seconds| Jobs { rate_count: Some(count), rate_seconds: Some(seconds), ..jobs.clone() };
+        for (jobs, expected) in [
+            (jobs.clone(), 113),
+            (Jobs { paused_seconds: Some(0), ..jobs.clone() }, 3),
+            (Jobs { max_running: Some(5), ..jobs.clone() }, 5),
+            (Jobs { max_running: Some(1), ..jobs.clone() }, 3),
+            (Jobs { max_running: Some(500), ..jobs.clone() }, 113),
+            (rate(20, 1), 23),
+            (rate(1, 3_600), 4),
+        ] {
+            assert_eq!(needing_handlers(100, &jobs), expected, "{jobs:?}");
+        }
     }
 }

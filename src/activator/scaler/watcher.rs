@@ -7,6 +7,7 @@ use super::backlog;
 use crate::activator::connections::Health;
 use crate::activator::notification::{Notice, QueueEvent};
 use crate::activator::text::errors;
+use crate::client::inspect::snapshot::Jobs;
 use crate::client::{
     self, Broker, BrokerOptions, Error, ErrorKind, Message, MessageKind, QueueLocation, QueueName,
     QueueState, ServiceName, Visible,
@@ -71,6 +72,8 @@ struct Watched {
     in_catalog: (String, QueueName),
     messages: watch::Sender<u64>,
     is_enabled: bool,
+    /// Whether its jobs are paused.
+    is_paused: bool,
     /// The highest activation threshold of the ScaledObjects that have asked.
     threshold: u64,
     asked_at: Instant,
@@ -211,12 +214,11 @@ impl Watcher {
         let details = state.details.as_ref().known().and_then(Option::as_ref);
         let name = details.map_or(queue.queue(), |details| &details.name);
         let in_catalog = (state.database.database.clone(), name.clone());
-        let jobs = if backlog::is_enabled(&state) {
-            self.jobs.needing_handlers(broker, &in_catalog).await?
-        } else {
-            0
+        let jobs = match backlog::is_enabled(&state) {
+            true => self.jobs.of(broker, &in_catalog).await?,
+            false => Jobs::default(),
         };
-        let messages = backlog::count(broker, queue, &state).await? + jobs;
+        let messages = backlog::needing_handlers(backlog::count(broker, queue, &state).await?, &jobs);
         let (now, names) = (Instant::now(), names(&state));
         let watched = self.queues.entry(key).or_insert_with(|| Watched {
             queue: queue.clone(),
@@ -224,11 +226,12 @@ impl Watcher {
             in_catalog,
             messages: watch::Sender::new(messages),
             is_enabled: true,
+            is_paused: false,
             threshold,
             asked_at: now,
             looked_at: now,
         });
-        (watched.asked_at, watched.looked_at) = (now, now);
+        (watched.asked_at, watched.looked_at, watched.is_paused) = (now, now, jobs.paused_seconds.is_some());
         (watched.is_enabled, watched.threshold) =
             (backlog::is_enabled(&state), watched.threshold.max(threshold));
         watched.messages.send_if_modified(|before| std::mem::replace(before, messages) != messages);
@@ -247,10 +250,11 @@ impl Watcher {
             Err(_) => return self.look_again(broker, queues).await,
         };
         let mut due = Vec::new();
-        for (watched, is_ready) in self.queues.values().zip(ready) {
+        for (watched, is_ready) in self.queues.values_mut().zip(ready) {
             // An error of the database is ignored here, because counting the queue reports it.
-            let is_ready = is_ready
-                || self.jobs.needing_handlers(broker, &watched.in_catalog).await.is_ok_and(|jobs| jobs > 0);
+            let jobs = self.jobs.of(broker, &watched.in_catalog).await.unwrap_or_default();
+            watched.is_paused = jobs.paused_seconds.is_some();
+            let is_ready = backlog::needing_handlers(is_ready.into(), &jobs) > 0;
             if is_ready {
                 watched.has_a_message();
             }
@@ -286,7 +290,7 @@ impl Watcher {
 impl Watched {
     /// Reports the first message at once, without counting.
     fn has_a_message(&self) {
-        if self.is_enabled && *self.messages.borrow() == 0 {
+        if self.is_enabled && !self.is_paused && *self.messages.borrow() == 0 {
             self.messages.send_replace(1);
         }
     }

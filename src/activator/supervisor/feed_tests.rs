@@ -139,3 +139,22 @@ fn a_lower_max_and_disabling_stop_the_surplus_feeds_including_one_that_is_starti
     assert_eq!(stopped(&bench.handle(reload("max = 2\nenabled = false"))), 2);
     assert_eq!(bench.supervisor.wake_at(), None);
 }
+
+#[test]
+fn the_settings_of_a_queue_limit_its_launches_and_a_pause_stops_its_feeds() {
+    let mut bench = Bench::new(&[&format!("{FEED}\njobs = true")]);
+    let app = bench.supervisor.counts().next().unwrap().app.to_owned();
+    let limit = |bench: &mut Bench, limit| bench.feed_event(FeedEvent::JobLimit { app: app.clone(), limit });
+    let launch = bench.notify_and_run("q0")[0];
+    limit(&mut bench, Some(1));
+    assert_eq!(bench.backlog(6), 0);
+
+    assert_eq!(stopped(&limit(&mut bench, Some(0))), 1);
+    assert!(orders(&bench.handle(Event::Exited { launch, outcome: Outcome::Code(0) })).is_empty());
+    assert!(bench.notify_and_run("q0").is_empty());
+
+    assert_eq!(orders(&limit(&mut bench, Some(3))).len(), 1);
+    assert_eq!(bench.backlog(6), 2);
+    limit(&mut bench, None);
+    assert_eq!(bench.backlog(6), 3);
+}

@@ -20,6 +20,8 @@ pub(crate) enum FeedEvent {
     Finished { launch: LaunchId, needs_successor: bool },
     /// Messages wait although all handlers are busy, and there should be `wanted` handlers.
     Backlog { listener: usize, target: Target, wanted: u32 },
+    /// The settings of a queue of jobs can keep at most this many feeds busy. `Some(0)` means that it is paused.
+    JobLimit { app: String, limit: Option<u32> },
     /// `activator restart`.
     Restart { app: String },
     /// `activator restart` has found a handler that hangs, and so will not finish its message.
@@ -65,6 +67,7 @@ impl Supervisor {
             FeedEvent::Backlog { listener, target, wanted } => {
                 self.grow(Source { listener, target }, wanted, now, &mut actions);
             }
+            FeedEvent::JobLimit { app, limit } => self.limit_jobs(&app, limit, now, &mut actions),
             FeedEvent::Restart { app } => self.restart(&app, now, &mut actions),
             FeedEvent::RestartHanging { launch } => {
                 self.unfit(launch, "it hangs, and a restart was requested".to_owned(), now, &mut actions);
@@ -92,6 +95,25 @@ impl Supervisor {
         self.journal_pending(index, out);
     }
 
+    /// A pause stops the feeds after their jobs. Another limit only restricts launches, because it may rise again soon.
+    fn limit_jobs(&mut self, app: &str, limit: Option<u32>, now: Instant, out: &mut Vec<Action>) {
+        let Some(index) = self.named(app) else { return };
+        self.apps[index].limit_jobs(limit);
+        if limit == Some(0) {
+            self.stop_feeds(index, out);
+        }
+        self.act_on_pending(index, now, out);
+    }
+
+    /// Lets each feed of an application finish its message, and take no more.
+    pub(super) fn stop_feeds(&mut self, index: usize, out: &mut Vec<Action>) {
+        for id in self.ids_of_launches() {
+            if self.launches[&id].app == index {
+                self.stop_feed(id, out);
+            }
+        }
+    }
+
     /// The failures of the old code say nothing about the new code, so they are forgotten.
     fn restart(&mut self, app: &str, now: Instant, out: &mut Vec<Action>) {
         let Some(index) = self.named(app) else { return };
@@ -117,7 +139,7 @@ impl Supervisor {
     /// Stops the feeds above `max`, or all feeds of a disabled application. A busy feed would never exit by itself.
     pub(super) fn stop_surplus_feeds(&mut self, index: usize, out: &mut Vec<Action>) {
         let state = &self.apps[index];
-        let allowed = if state.app.enabled { state.slots.max() } else { 0 };
+        let allowed = if state.app.enabled { state.app.max } else { 0 };
         let takes_messages = |launch: &Launch| {
             launch.is_fed && launch.ending.is_none() && matches!(launch.phase, Phase::Running { .. })
         };

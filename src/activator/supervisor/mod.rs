@@ -198,7 +198,7 @@ impl Supervisor {
         }
         state.last = Some(source.clone());
         let Source { listener, target } = source;
-        if self.stage != Stage::Running || state.paused {
+        if self.stage != Stage::Running || state.is_held() {
             state.slots.remember();
             out.push(Action::Log(Record::Postponed { app: app.clone(), target: target.clone() }));
             out.push(Action::Remember { app, listener, target });
@@ -299,7 +299,7 @@ impl Supervisor {
             self.terminate(id, now, out);
         } else if self.is_retired(id) {
             self.end_retired(id, now, out);
-        } else if self.apps[index].paused
+        } else if self.apps[index].is_held()
             || self.launches[&id].has_old_connection
             || self.launches[&id].needs_successor
         {

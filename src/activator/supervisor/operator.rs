@@ -113,11 +113,7 @@ impl Supervisor {
         let Some(index) = self.named(app) else { return };
         if !std::mem::replace(&mut self.apps[index].paused, true) {
             out.push(Action::Log(Record::Operator(OperatorRecord::Paused { app: app.to_owned() })));
-            for id in self.ids_of_launches() {
-                if self.launches[&id].app == index {
-                    self.stop_feed(id, out);
-                }
-            }
+            self.stop_feeds(index, out);
         }
     }
 

@@ -22,6 +22,8 @@ pub(super) struct AppState {
     pub(super) last_failure: Option<(String, Option<ImageStamp>)>,
     /// Whether an operator has paused the application.
     pub(super) paused: bool,
+    /// The most feeds that the settings of its queue of jobs can keep busy. 0 while that queue is paused.
+    job_limit: Option<u32>,
     /// Whether it was removed from the configuration. Its remaining processes are being stopped.
     pub(super) is_retired: bool,
     /// Mismatched server names that have already been logged.
@@ -80,6 +82,7 @@ impl AppState {
             last: None,
             last_failure: None,
             paused: false,
+            job_limit: None,
             is_retired: false,
             strange_servers: HashSet::new(),
         }
@@ -96,9 +99,19 @@ impl AppState {
         name.to_lowercase() == self.app.on.to_string().to_lowercase()
     }
 
+    /// Whether an operator has paused the application, or the jobs of its queue.
+    pub(super) fn is_held(&self) -> bool {
+        self.paused || self.job_limit == Some(0)
+    }
+
+    pub(super) fn limit_jobs(&mut self, limit: Option<u32>) {
+        self.job_limit = limit;
+        self.slots.resize(self.app.min, self.app.max.min(limit.unwrap_or(u32::MAX)));
+    }
+
     /// Whether its messages are to be handled.
     pub(super) fn is_active(&self) -> bool {
-        self.app.enabled && !self.is_retired && !self.paused
+        self.app.enabled && !self.is_retired && !self.is_held()
     }
 
     /// Whether processes may be launched for it at all.
@@ -108,9 +121,11 @@ impl AppState {
 
     /// Switches to the configuration `app`, starting with a clean record.
     pub(super) fn reconfigure(&mut self, app: Arc<Application>) {
-        self.slots.resize(app.min, app.max);
+        let job_limit =
+            self.job_limit.filter(|_| app.on == self.app.on && app.kind.launches_feeds_for_jobs());
         self.policy.renew(app.backoff.clone(), app.rate);
         self.app = app;
+        self.limit_jobs(job_limit);
         self.last_failure = None;
         self.strange_servers.clear();
     }

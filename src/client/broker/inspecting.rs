@@ -217,6 +217,13 @@ impl Broker {
         stored_messages::read(self.sessions(), database).await
     }
 
+    /// Records that these queues of jobs have a consumer, which starts when a job is waiting.
+    #[cfg(feature = "activator")]
+    pub(crate) async fn note_idle_consumers(&self, database: &str, queues: &[QueueName]) -> Result<()> {
+        let statement = crate::client::statements::jobs::note_idle_consumers(database, queues);
+        self.sessions().get().await?.execute(&statement).await.map(drop)
+    }
+
     /// Counts the jobs of a database.
     #[cfg(feature = "scaler")]
     pub(crate) async fn jobs_in(&self, database: &str) -> Result<stored_messages::JobsByQueue> {

@@ -18,19 +18,41 @@ pub(crate) struct StoredMessages {
     jobs: JobsByQueue,
 }
 
-/// The jobs of the queues of one database. `None` if this login cannot read their table.
+/// The jobs of the queues of one database.
 #[derive(Debug, Default)]
-pub(crate) struct JobsByQueue(Option<HashMap<String, Jobs>>);
+pub(crate) struct JobsByQueue {
+    /// `None` if this login cannot count them.
+    counts: Option<HashMap<String, Jobs>>,
+    /// Whether the counts include the settings of each queue.
+    has_settings: bool,
+}
+
+impl Jobs {
+    /// The most jobs that the queue's settings allow to be running a second from now. `None` if it has no limit.
+    pub(crate) fn most_running(&self) -> Option<u64> {
+        let running = self.running.unsigned_abs();
+        if self.paused_seconds.is_some() {
+            return Some(running);
+        }
+        let burst =
+            |(count, seconds): (i32, i32)| count.unsigned_abs().div_ceil(seconds.unsigned_abs().max(1));
+        let by_rate = self.rate_count.zip(self.rate_seconds).map(|rate| running + u64::from(burst(rate)));
+        let by_count = self.max_running.map(|most| running.max(most.unsigned_abs().into()));
+        by_rate.into_iter().chain(by_count).min()
+    }
+}
 
 impl JobsByQueue {
     pub(crate) fn of(&self, queue: &QueueName) -> Option<Jobs> {
-        Some(self.0.as_ref()?.get(&queue.quoted().to_lowercase()).cloned().unwrap_or_default())
+        Some(self.counts.as_ref()?.get(&queue.quoted().to_lowercase()).cloned().unwrap_or_default())
     }
 
     /// Adds a row from `counts_if_permitted`.
     fn add(&mut self, row: &Row) -> Result<()> {
-        let by_queue = self.0.get_or_insert_default();
-        if row.columns().len() > 1 {
+        let by_queue = self.counts.get_or_insert_default();
+        if row.columns().len() == 1 {
+            self.has_settings = row.get::<i32>("has_settings")? == 1;
+        } else {
             let jobs = jobs_of(row)?;
             by_queue.insert(jobs.queue.to_lowercase(), jobs);
         }
@@ -77,6 +99,12 @@ impl StoredMessages {
 
     pub(crate) fn jobs(&self, queue: &QueueName) -> Option<Jobs> {
         self.jobs.of(queue)
+    }
+
+    /// Whether a consumer of this queue's jobs should record now that it lives.
+    pub(crate) fn misses_consumer(&self, queue: &QueueName) -> bool {
+        let is_recent = |jobs: Jobs| jobs.consumer_seconds.is_some_and(|seconds| (0..10).contains(&seconds));
+        self.jobs.has_settings && !self.jobs(queue).is_some_and(is_recent)
     }
 
     /// Whether a retry, a requeued dead letter or a job waits for a handler of this queue.

@@ -141,3 +141,29 @@ async fn a_lower_max_and_disabling_stop_busy_feeds_after_their_message() {
     assert_eq!(fed(&stage).len(), 7);
     daemon.stop().await;
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_paused_queue_stops_its_feeds_and_the_activator_stands_in_for_them() {
+    const SEEN: &str = "SELECT COUNT(consumer_seen) AS n FROM ssbroker.job_queues";
+    let (stage, keys) = (stage_with(&["one"]).await, "jobs = true\nmax = 1\nfeed.idle = \"1h\"");
+    let (daemon, state) = (stage.python(&handler("pass"), keys), stage.file("state"));
+    let run = async |sql: &str| drop(stage.objects.broker.batch(sql).await.unwrap());
+    let set = "DECLARE @queue nvarchar(300) = (SELECT queue_name FROM ssbroker.job_queues); EXEC ssbroker.set_jobs @queue,";
+    stage.replies(1).await;
+    stage.until(SEEN, 1).await;
+
+    run(&format!("{set} @paused = 1")).await;
+    assert!(warning(&state, "fed", "jobs-paused").await.cure.contains("ssbroker jobs resume"));
+    assert_eq!(daemon.outcomes(1).await, [Outcome::Code(0)]);
+    stage.send("two").await;
+    // Two polls of the activator pass.
+    for _ in 0..2 {
+        run("UPDATE ssbroker.job_queues SET consumer_seen = NULL").await;
+        stage.until(SEEN, 1).await;
+    }
+    assert_eq!(until(&state, "fed", |app| Some(app.launches)).await, 1);
+
+    run(&format!("{set} @paused = 0")).await;
+    assert_eq!(stage.replies(1).await[0].1, "two");
+    daemon.stop().await;
+}

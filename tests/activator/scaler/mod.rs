@@ -117,6 +117,29 @@ async fn the_length_of_a_queue_is_the_metric_and_bad_metadata_is_told_what_to_wr
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn the_metric_has_only_the_jobs_that_their_queue_allows_to_run() {
+    let site = Site::new(&["Paused", "Limited"]).await;
+    let broker = ssbroker::Broker::connect(&site.embedded.emulator.connection_string("Sales")).await.unwrap();
+    broker.ensure_tables(&[ssbroker::client::Table::WorkItems]).await.unwrap().into_result().unwrap();
+    site.run(
+        "EXEC ssbroker.set_jobs N'Paused', @paused = 1; EXEC ssbroker.set_jobs N'Limited', @max_running = 2;",
+    )
+    .await;
+    let mut client = scaler(&site).await;
+    for (queue, expected) in [("Paused", 0), ("Limited", 2)] {
+        site.send(queue, 7).await;
+        let object = object(&[("queue", &format!("dbo.{queue}"))]);
+        assert_eq!(client.is_active(object.clone()).await.unwrap().into_inner().result, expected > 0);
+        let request =
+            GetMetricsRequest { scaled_object_ref: Some(object), metric_name: "messages".to_owned() };
+        assert_eq!(
+            client.get_metrics(request).await.unwrap().into_inner().metric_values[0].metric_value,
+            expected
+        );
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn the_scaler_leaves_application_messages_on_its_queue_and_takes_the_notifications_behind_them() {
     let site = Site::new(&["Orders"]).await;
     shared_queue::share(&site).await;

@@ -2,6 +2,7 @@
 
 mod concurrency;
 mod connections;
+mod control;
 mod conversations;
 mod cost;
 mod failures;

@@ -52,6 +52,11 @@ impl Kind {
         self.feed().is_some_and(|feed| feed.jobs.is_some())
     }
 
+    /// Whether it runs jobs in feed-mode handlers, rather than over HTTP.
+    pub(crate) fn launches_feeds_for_jobs(&self) -> bool {
+        self.runs_jobs() && self.has_feed_handlers()
+    }
+
     /// The feed settings for kinds `feed` and `http`, where the activator receives the messages.
     #[must_use]
     pub fn feed(&self) -> Option<&FeedSettings> {

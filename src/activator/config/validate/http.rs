@@ -81,7 +81,10 @@ impl Judge<'_> {
             ("limits", line(&limits.memory).or(line(&limits.cpu)).or(line(&limits.files))),
         ];
         for (key, line) in keys.into_iter().filter_map(|(key, line)| Some((key, line?))) {
-            let text = format!("'{key}' cannot be used with kind = \"http\", which starts no process");
+            let limits_jobs = key == "rate" && process.jobs.as_ref().is_some_and(|jobs| jobs.value);
+            let advice = if limits_jobs { "; limit jobs with `ssbroker jobs set QUEUE --rate`" } else { "" };
+            let text =
+                format!("'{key}' cannot be used with kind = \"http\", which starts no process{advice}");
             self.report.fault(line, text);
         }
         if let Some(line) = line(&process.timeout) {

@@ -66,6 +66,10 @@ impl Judge<'_> {
         if let Some(batch) = written.and_then(|it| it.batch.as_ref()) {
             self.report.warn(batch.line, "'batch' has no effect with jobs = true");
         }
+        if let Some(rate) = raw.rate.as_ref().filter(|_| kind == RawKind::Feed) {
+            let text = "'rate' limits the launches of processes, not jobs; limit jobs with `ssbroker jobs set QUEUE --rate`";
+            self.report.warn(rate.line, text);
+        }
         Some(JobSettings {
             has_attempts: written.is_some_and(|it| it.attempts.is_some() || !it.retry_schedule.is_empty()),
             has_retry: written.is_some_and(|it| it.retry.is_some()),

@@ -70,10 +70,23 @@ impl Watched {
         Self { app: Arc::clone(app), ..self }
     }
 
-    /// Whether a handler may be missing: it is on this server and none runs.
+    /// Whether a handler may be missing: it is on this server, none runs, and its jobs are not paused.
     pub(super) fn is_idle(&self, board: &Board) -> bool {
         let has_processes = self.app.kind.http().is_none();
-        has_processes && self.target.is_some() && MissingHandler::is_idle(board.handlers(&self.app.name))
+        let is_paused = board.job_limit(&self.app.name) == Some(0);
+        has_processes
+            && self.target.is_some()
+            && !is_paused
+            && MissingHandler::is_idle(board.handlers(&self.app.name))
+    }
+
+    /// The name of its queue of jobs as the catalog spells it, if no feed runs and one would be launched for a job. A
+    /// launch that is pending outside a pause of the queue waits for a backoff.
+    pub(super) fn ready_for_jobs(&self, board: &Board) -> Option<QueueName> {
+        let target = self.target.as_ref().filter(|_| self.app.kind.launches_feeds_for_jobs())?;
+        let mut handlers = board.handlers(&self.app.name);
+        handlers.pending &= board.job_limit(&self.app.name) != Some(0);
+        QueueName::in_schema(&target.schema, &target.queue).ok().filter(|_| MissingHandler::is_idle(handlers))
     }
 
     /// Whether the login may SELECT from the queue.
@@ -129,6 +142,8 @@ impl Watched {
         let snapshot = broker.snapshot_of_queue(&state, sessions).await?;
         let mut found = findings::of_queue(&self.app.on, &state, &snapshot, &watcher);
         found.retain(|found| findings::concerns(&self.app, found));
+        // A queue that holds its jobs back stays notified, because nobody receives.
+        found.retain(|found| found.id != "stuck-notified" || parts.board.job_limit(&self.app.name).is_none());
         found.extend(findings::of_handlers(&self.app.on, &self.missing_handler, self.monitor.is_some()));
         if self.missing_handler.is_lost() && self.missing_handler.futile() == 0 {
             found.extend(findings::lost(&self.app.on, &snapshot, &watcher, &found));

@@ -143,6 +143,7 @@ impl Plan<'_> {
             notifications => self.notifications(),
             is_added => self.existing_service.is_some(),
             name => self.name,
+            runs_jobs => self.runs_jobs,
             is_launched => matches!(self.handler, Handler::Program { .. }),
             receives => !matches!(self.handler, Handler::Program { is_feed: false, .. }),
         };

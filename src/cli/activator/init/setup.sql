@@ -41,6 +41,12 @@ GO
 ALTER QUEUE {{ queue|queue }} WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
 GO
 {% endif %}
+{% if runs_jobs %}
+-- Finished jobs are kept for a day, unless the queue has run jobs before. `ssbroker jobs set` changes that.
+IF NOT EXISTS (SELECT 1 FROM [ssbroker].[job_queues] WHERE OBJECT_ID(queue_name) = OBJECT_ID({{ queue|queue|text }}))
+    EXEC [ssbroker].[set_jobs] @queue = {{ queue|queue|text }}, @keep_seconds = 86400;
+GO
+{% endif %}
 {% if not is_added %}
 -- The service on which the activator listens for events of the queue.
 IF OBJECT_ID({{ notification_queue|queue|text }}, N'SQ') IS NULL

@@ -4,6 +4,7 @@ pub(super) mod activator;
 mod column_types;
 mod contention;
 mod installation;
+mod job_limits;
 mod pump;
 mod receiving;
 mod roles;
@@ -152,6 +153,7 @@ pub(super) fn all() -> Vec<Check> {
         of_areas("jobs-contention-row-versions", &[Receiving, Roles], &ROW_VERSIONS, |it| {
             Box::pin(contention::jobs(it))
         }),
+        of_areas("jobs-limits", &[Receiving, Roles], &ROW_VERSIONS, |it| Box::pin(job_limits::hold(it))),
         of_areas("pump-open-writer", Area::PUMP, &Setup::OWN, |it| Box::pin(pump::beside_open_writer(it))),
         of_areas("pump-error-log", Area::PUMP, &Setup::OWN, |it| Box::pin(pump::writes_no_error_log(it))),
         of_areas("two-databases", Area::LIBRARY, &TWO_DATABASES, |it| {

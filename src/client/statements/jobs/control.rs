@@ -43,13 +43,20 @@ pub(crate) fn note_consumer(queue: &QueueName, schema: JobSchema) -> Statement<'
     Statement::look(format_args!("{note} {remove}")).bind_queue(queue).bind_int("@most", MAX_REMOVED)
 }
 
-/// Like `note_consumer`, for a queue in any database. It does nothing without the table or the permissions on it.
+/// Like `note_consumer`, for queues of any database. It does nothing without the table or the permissions on it.
 #[cfg(feature = "activator")]
-pub(crate) fn note_idle_consumer(database: &str, queue: &QueueName) -> Statement<'static> {
+pub(crate) fn note_idle_consumers(database: &str, queues: &[QueueName]) -> Statement<'static> {
     let table = format!("{}.{JOB_QUEUES}", crate::client::values::quote(database));
     let note = template!("sql/note_consumer.sql").fill(&[("job_queues", &table)]);
-    let is_permitted = has_permissions(&table, &["SELECT", "INSERT", "UPDATE"]);
-    Statement::look(format_args!("IF {is_permitted} BEGIN {note} END;")).bind_queue(queue)
+    let call = |queue: &QueueName| {
+        format!("EXEC sp_executesql @note, N'@queue nvarchar(300)', {};", quoted_text(&queue.quoted()))
+    };
+    Statement::look(format_args!(
+        "DECLARE @note nvarchar(max) = {}; IF {} BEGIN {} END;",
+        quoted_text(&note),
+        has_permissions(&table, &["SELECT", "INSERT", "UPDATE"]),
+        queues.iter().map(call).collect::<Vec<_>>().join(" ")
+    ))
 }
 
 /// Records that a queue has an ordered consumer. It does nothing without the table or the permissions on it.

@@ -24,7 +24,7 @@ use crate::client::values::{MessageTypeName, QueueName, SqlValue};
 pub(crate) use completion::{Completion, DIALOG_IS_SHARED, LEASE_IS_LOST};
 pub(super) use control::clear_consumer;
 #[cfg(feature = "activator")]
-pub(crate) use control::note_idle_consumer;
+pub(crate) use control::note_idle_consumers;
 pub(crate) use control::{JobSchema, MAX_REMOVED, note_consumer};
 pub(crate) use exchange::{
     Change, Claim, ItemOrder, MAX_TAKEN_BYTES, Release, Rows, SUSPECT_AFTER, Take, exchange, missed_changes,

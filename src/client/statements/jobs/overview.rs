@@ -36,14 +36,14 @@ pub(crate) fn counts() -> String {
 }
 
 /// Like `counts` without `finished_last_minute`, for any database and a login that may lack SELECT permission. If it has
-/// the permission, a row with the single column `is_readable` follows.
+/// the permission, a row with the single column `has_settings` follows, which is 1 if the view was read.
 #[cfg(feature = "activator")]
 pub(crate) fn counts_if_permitted(database: &str) -> String {
     let [view, table] = ["job_counts", "work_items"]
         .map(|name| format!("{}.[ssbroker].[{name}]", crate::client::values::quote(database)));
     format!(
-        "IF {} BEGIN SELECT {COUNTS} FROM {view} WITH (NOLOCK); SELECT 1 AS is_readable; END ELSE IF {} BEGIN {} SELECT 1 AS \
-         is_readable; END;",
+        "IF {} BEGIN SELECT {COUNTS} FROM {view} WITH (NOLOCK); SELECT 1 AS has_settings; END ELSE IF {} BEGIN {} SELECT 0 AS \
+         has_settings; END;",
         may_read(&view),
         may_read(&table),
         count_in_table(&table)

@@ -494,7 +494,7 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
     vec![
         slots::committing::send_and_commit((&[], false), None, Some(&recorded)),
         jobs::note_consumer(&queue, JobSchema::History),
-        jobs::note_idle_consumer("it's] db", &queue),
+        jobs::note_idle_consumers("it's] db", std::slice::from_ref(&queue)),
         Statement::new(jobs::overview::counts()),
         exchange(Rows::Jobs(JobSchema::History), None),
         exchange(Rows::Jobs(JobSchema::History), Some(&takes[0])),

@@ -12,6 +12,7 @@ use crate::activator::supervisor::AppCount;
 use crate::activator::text::moments::rfc3339;
 use crate::client::counted;
 use crate::client::inspect::snapshot::Jobs;
+use crate::printable::shell_word;
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
@@ -197,7 +198,17 @@ impl AppBoard {
                 on.database
             ),
         });
-        let found = found.chain(postponed).collect();
+        let is_paused = |jobs: &&Jobs| jobs.paused_seconds.is_some() && self.app.kind.runs_jobs();
+        let paused = jobs.iter().filter(is_paused).map(|jobs| Found {
+            id: "jobs-paused",
+            text: format!("the jobs of queue {on} are paused"),
+            cure: format!(
+                "run `ssbroker jobs resume {}` in database {}",
+                shell_word(&jobs.queue),
+                on.database
+            ),
+        });
+        let found = found.chain(postponed).chain(paused).collect();
         let Some(place) = self.places.get_mut(&listener) else { return Changes::default() };
         place.jobs = jobs;
         place.job_warning.replace(found, now)
@@ -208,6 +219,15 @@ impl AppBoard {
         let runs_jobs = self.app.kind.runs_jobs();
         let known = self.places.values().filter_map(|place| place.jobs.as_ref());
         known.filter(|jobs| runs_jobs || !jobs.queue.is_empty()).map(|jobs| count(jobs).unsigned_abs()).max()
+    }
+
+    /// The most feeds that the settings of its queue can keep busy, on the server that allows most. 0 during a pause.
+    pub(super) fn job_limit(&self) -> Option<u32> {
+        let limit = |jobs: &Jobs| if jobs.paused_seconds.is_some() { Some(0) } else { jobs.most_running() };
+        let places = self.places.values().filter(|place| place.target.is_some());
+        let limits: Option<Vec<u64>> = places.map(|place| place.jobs.as_ref().and_then(limit)).collect();
+        let most = limits?.into_iter().max().filter(|_| self.app.kind.launches_feeds_for_jobs())?;
+        Some(u32::try_from(most).unwrap_or(u32::MAX))
     }
 
     /// The highest count of any listener: two of them may see the same table.

@@ -255,6 +255,11 @@ impl Board {
         self.lock().app(app).is_some_and(|board| board.jobs(|jobs| jobs.due).is_some_and(|due| due > 0))
     }
 
+    /// The most feeds that the settings of an application's queue of jobs can keep busy. 0 during a pause.
+    pub(crate) fn job_limit(&self, app: &str) -> Option<u32> {
+        self.lock().app(app).and_then(|board| board.job_limit())
+    }
+
     /// Wakes the running readers of an application, so that they take a retry or a requeued dead letter that is due.
     pub(crate) fn wake_readers(&self, app: &str) {
         self.lock().with(app, |board| {
