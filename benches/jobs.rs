@@ -1,4 +1,4 @@
-//! What a large table or queue costs a consumer of jobs, on the emulator: `cargo bench --bench jobs`.
+//! What a large table, a large queue or a history costs a consumer of jobs, on the emulator: `cargo bench --bench jobs`.
 //!
 //! The emulator and the worker are processes of their own, so the memory is the worker's alone.
 #![allow(
@@ -46,31 +46,39 @@ async fn main() -> Outcome {
         return work(&connection).await;
     }
     println!(
-        "| backlog | jobs that wait for a retry | empty jobs a second | peak memory, MiB | connections |\n|---:|---:|---:|---:|---:|"
+        "| backlog | jobs that wait for a retry | history, s | empty jobs a second | peak memory, MiB | connections |\n|---:|---:|---:|---:|---:|---:|"
     );
-    for (backlog, waiting) in [(100_000, 0), (100_000, 100_000), (1_000_000, 0)] {
+    for (backlog, waiting, keep) in
+        [(100_000, 0, 0), (100_000, 0, 86_400), (100_000, 100_000, 0), (1_000_000, 0, 0)]
+    {
         let mut rounds = Vec::new();
         for round in 1..=ROUNDS {
             eprintln!("round {round} of {ROUNDS}");
-            rounds.push(run(backlog, waiting).await?);
+            rounds.push(run(backlog, waiting, keep).await?);
         }
         let median = |column: usize| {
             let mut numbers: Vec<f64> = rounds.iter().map(|round| round[column]).collect();
             numbers.sort_by(f64::total_cmp);
             numbers[ROUNDS / 2]
         };
-        println!("| {backlog} | {waiting} | {:.0} | {:.1} | {:.0} |", median(0), median(1), median(2));
+        println!(
+            "| {backlog} | {waiting} | {keep} | {:.0} | {:.1} | {:.0} |",
+            median(0),
+            median(1),
+            median(2)
+        );
     }
     Ok(())
 }
 
 /// Fills a new emulator, and returns the numbers that a worker prints, followed by the peak of its connections.
-async fn run(backlog: u32, waiting: i32) -> Outcome<Vec<f64>> {
+async fn run(backlog: u32, waiting: i32, keep: i32) -> Outcome<Vec<f64>> {
     let server = Server::emulator()?;
     let broker = connect_uncounted(&server.address).await?;
     broker.batch(OBJECTS).await?;
     broker.ensure_tables(&[Table::WorkItems, Table::DeadLetters]).await?.into_result()?;
     broker.execute(ADD_WAITING, &[waiting.into()]).await?;
+    broker.execute("EXEC ssbroker.set_jobs N'bt', @keep_seconds = @P1", &[keep.into()]).await?;
     let sender = broker.sender("//b/i", "//b/t");
     for _ in 0..backlog / 100 {
         let outcomes = sender.send_all([("DEFAULT", &BODY); 100]).await?;
