@@ -37,7 +37,9 @@ pub(super) fn overdue(facts: &Facts<'_>, found: &mut Sightings) {
             subject(schedule),
             format!("it has been due for {}, and nothing has sent it", age(schedule.seconds)),
             "ssbroker.schedules.due",
-            format!("End any open transaction that has changed this schedule. {FIX_OTHERS_FIRST}"),
+            format!(
+                "Commit or roll back any open transaction that has changed this schedule. {FIX_OTHERS_FIRST}"
+            ),
         );
     }
 }
