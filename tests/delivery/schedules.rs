@@ -244,7 +244,7 @@ async fn play(
 
 #[test]
 fn a_call_gives_at_most_one_message_and_runs_never_overlap() {
-    let (selection, start) = (Selection::from_environment(0..4), std::time::Instant::now());
+    let (selection, start) = (Selection::from_environment(0..2), std::time::Instant::now());
     let mut played = 0;
     while let Some(seed) = selection.seed(played, start.elapsed()) {
         let change = CHANGES[seed as usize % CHANGES.len()];

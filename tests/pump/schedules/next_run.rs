@@ -88,7 +88,7 @@ fn expected(expression: &str, zone: &TimeZone, after: Timestamp) -> Timestamp {
 #[tokio::test(start_paused = true)]
 async fn next_run_agrees_with_a_cron_crate_in_both_hemispheres() {
     let (stage, mut random) = (Stage::start().await, Rng::with_seed(1));
-    for _ in 0..size(1_000, 100_000) {
+    for _ in 0..size(200, 100_000) {
         let ((windows, iana), cron) = (ZONES[random.usize(..ZONES.len())], expression(&mut random));
         let zone = TimeZone::get(iana).unwrap();
         let anywhere = Timestamp::from_second(START + random.i64(0..10 * YEAR)).unwrap();

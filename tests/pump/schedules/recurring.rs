@@ -44,6 +44,8 @@ async fn missed_runs_give_one_run_and_a_pause_gives_none() {
     seconds(300).await;
     let overdue = stage.finding("schedule-overdue").await.unwrap();
     assert_eq!(overdue["subject"], "schedule missed of web");
+    // `doctor` takes real time, and no run may become due in the next 30 seconds.
+    stage.next_minute().await;
     // A program registers its schedules at every start.
     stage
         .sql(
