@@ -8,8 +8,9 @@ use super::facts::Facts;
 use super::finding::Severity::{self, Error, Info, Warning};
 use super::finding::{Finding, Sighting, Sightings};
 use super::{
-    activation, availability, conversations, database, installation, neighbours, notifications, outbox, pump,
-    queues, routes, schedules, security, servers, services, sessions, stored, table_changes, waits,
+    activation, availability, conversations, database, installation, jobs, neighbours, notifications, outbox,
+    pump, queues, routes, schedules, security, servers, services, sessions, stored, stranded, table_changes,
+    waits,
 };
 
 /// One problem that `doctor` looks for.
@@ -210,41 +211,59 @@ pub const CHECKS: &[Check] = &[
         "sql/05-dead-letters.sql",
         stored::dead_letters,
     ),
-    check(
-        "jobs-busy",
-        Warning,
-        "Jobs wait behind slow or hanging jobs",
-        "sql/11-work-items.sql",
-        queues::jobs_busy,
-    ),
+    check("jobs-busy", Warning, "Jobs wait behind slow or hanging jobs", "sql/11-work-items.sql", jobs::busy),
     check(
         "jobs-failing",
         Warning,
         "Jobs have been failing for an hour",
         "sql/11-work-items.sql",
-        stored::jobs_failing,
+        jobs::failing,
     ),
     check(
         "jobs-postponed",
         Warning,
         "Jobs keep postponing themselves",
         "sql/11-work-items.sql",
-        stored::jobs_postponed,
+        jobs::postponed,
     ),
     check(
         "jobs-overdue",
         Warning,
         "No handler takes the jobs that are due",
         "sql/11-work-items.sql",
-        stored::jobs_overdue,
+        jobs::overdue,
     ),
     check(
-        "jobs-stored",
-        Info,
-        "Jobs are running or wait for a retry",
-        "sql/11-work-items.sql",
-        stored::jobs_stored,
+        "jobs-slowed",
+        Warning,
+        "Jobs wait although their consumer lives",
+        "sql/12-job-control.sql",
+        jobs::slowed,
     ),
+    check("jobs-paused", Warning, "A queue of jobs is paused", "sql/12-job-control.sql", jobs::paused),
+    check("jobs-limited", Info, "Jobs wait behind a limit", "sql/12-job-control.sql", jobs::limited),
+    check(
+        "jobs-running-long",
+        Warning,
+        "A job has been running for ten minutes",
+        "sql/11-work-items.sql",
+        jobs::running_long,
+    ),
+    check(
+        "messages-stranded",
+        Warning,
+        "Jobs or retries belong to a renamed or dropped queue",
+        "sql/11-work-items.sql",
+        stranded::messages,
+    ),
+    check(
+        "rows-stranded",
+        Warning,
+        "Dead letters, settings or history belong to a renamed or dropped queue",
+        "sql/12-job-control.sql",
+        stranded::other_rows,
+    ),
+    check("jobs-stored", Info, "Jobs are running or wait for a retry", "sql/11-work-items.sql", jobs::stored),
     check(
         "retries-overdue",
         Warning,

@@ -6,15 +6,14 @@ use super::routing::{Host, RouteEnd, RouteExplanation, Wanted, explain};
 use super::watching::Watcher;
 use crate::client::inspect::snapshot::read::services_part;
 use crate::client::inspect::snapshot::{
-    Contents, Conversations, Database, Monitor, Permission, PumpDialogs, Queue, Route, Service, Snapshot,
+    Contents, Conversations, Database, FIRST_USER_ID, Monitor, Permission, PumpDialogs, Queue, Route,
+    Service, Snapshot,
 };
 use crate::printable::shell_word;
 
 /// The contract of event notifications.
 pub(super) const EVENT_CONTRACT: &str =
     "http://schemas.microsoft.com/SQL/Notifications/PostEventNotification";
-/// Objects that users have created have ids from this value on.
-const FIRST_USER_ID: i32 = 65_536;
 /// `execute_as_principal_id` of EXECUTE AS OWNER.
 pub(super) const OWNER: i32 = -2;
 /// `SERVERPROPERTY('EngineEdition')` of Azure SQL Managed Instance.
@@ -395,14 +394,35 @@ impl<'a> Facts<'a> {
         let label = format!("queue {}.{}", queue.schema, queue.name);
         Subject { label, queues: vec![queue.id], services: Vec::new() }
     }
+
+    /// The queue with this quoted name.
+    pub(super) fn queue_named(&self, name: &str) -> Option<&'a Queue> {
+        self.queues().find(|queue| queue.quoted().to_lowercase() == name.to_lowercase())
+    }
+
+    /// Like `queue`, for a quoted name whose queue may be hidden or gone.
+    pub(super) fn queue_by_name(&self, name: &str) -> Subject {
+        self.queue_named(name)
+            .map_or_else(|| Subject::of_all(format!("queue {name}")), |queue| self.queue(queue))
+    }
+
+    /// The rows in one of ssbroker's tables, as the server counts them.
+    pub(super) fn rows_in(&self, table: &str) -> i64 {
+        self.seen.kept.iter().find(|it| it.name == table).map_or(0, |it| it.rows)
+    }
 }
 
 /// The name of a queue as a shell argument.
 pub(super) fn typed(queue: &Queue) -> String {
+    typed_name(&queue.quoted())
+}
+
+/// Like `typed`, for a quoted name.
+pub(super) fn typed_name(quoted: &str) -> String {
     let is_plain = |name: &str| name.chars().all(|c| c.is_alphanumeric() || c == '_');
-    match is_plain(&queue.schema) && is_plain(&queue.name) {
-        true => format!("{}.{}", queue.schema, queue.name),
-        false => shell_word(queue.quoted()),
+    match quoted.strip_prefix('[').and_then(|rest| rest.strip_suffix(']')?.split_once("].[")) {
+        Some((schema, name)) if is_plain(schema) && is_plain(name) => format!("{schema}.{name}"),
+        _ => shell_word(quoted),
     }
 }
 

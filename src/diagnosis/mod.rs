@@ -27,6 +27,7 @@ mod focus;
 mod held_reasons;
 mod hidden;
 mod installation;
+mod jobs;
 mod neighbours;
 mod notifications;
 mod outbox;
@@ -40,6 +41,8 @@ mod servers;
 mod services;
 mod sessions;
 mod stored;
+mod stranded;
+mod summary;
 mod table_changes;
 mod waits;
 mod watch_queues;
@@ -52,21 +55,28 @@ use facts::Facts;
 pub use finding::{Diagnosis, Finding, NotVisible, Severity};
 pub use focus::Focus;
 pub use routing::{RouteChoice, RouteEnd, RouteExplanation, RouteRule, explain_route};
+pub(crate) use summary::summary;
 pub use waits::{WAIT_TYPES, WaitType};
 
 #[cfg(feature = "cli")]
-pub(crate) use {facts::age, held_reasons::held_reason, waits::is_trouble};
+pub(crate) use {facts::age, held_reasons::held_reason, jobs::Progress, waits::is_trouble};
 
 #[cfg(all(feature = "cli", feature = "emulator"))]
 pub(crate) use table_changes::STALE_WATCH;
 
 #[cfg(feature = "console")]
-pub(crate) use hidden::not_visible;
+pub(crate) use {hidden::not_visible, jobs::raise_limit};
 
 /// The warnings which mean that messages of a queue are not being handled.
 #[cfg(feature = "console")]
-pub(crate) const STUCK_QUEUE: [&str; 5] =
-    ["queue-unread", "conversation-blocked", "reader-blocked", "retries-overdue", "jobs-overdue"];
+pub(crate) const STUCK_QUEUE: [&str; 6] = [
+    "queue-unread",
+    "conversation-blocked",
+    "reader-blocked",
+    "retries-overdue",
+    "jobs-overdue",
+    "messages-stranded",
+];
 
 /// The findings about a watch, one of its queues and the pump, and the errors of the whole database.
 #[cfg(all(feature = "cli", feature = "emulator"))]

@@ -3,6 +3,7 @@
 use super::conversations::unread_in;
 use super::facts::{Facts, age, typed};
 use super::finding::Sightings;
+use super::jobs::explains_backlog;
 use super::sessions::is_stalled;
 use super::{fix, watch_queues};
 use crate::client::counted;
@@ -72,14 +73,11 @@ fn slow_to_read<'a>(facts: &Facts<'a>) -> Vec<(&'a Queue, i64)> {
     facts.queues().filter_map(waited).collect()
 }
 
-fn running_jobs(facts: &Facts<'_>, queue: &Queue) -> i64 {
-    let name = queue.quoted().to_lowercase();
-    facts.seen.jobs.iter().filter(|it| it.queue.to_lowercase() == name).map(|it| it.running).sum()
-}
-
 /// A job leaves its queue before it runs, so it cannot be rolled back into it.
 pub(super) fn poison_suspected(facts: &Facts<'_>, found: &mut Sightings) {
-    for (queue, seconds) in slow_to_read(facts).into_iter().filter(|(it, _)| running_jobs(facts, it) == 0) {
+    for (queue, seconds) in
+        slow_to_read(facts).into_iter().filter(|(it, _)| !explains_backlog(facts, &it.quoted()))
+    {
         found.add(
             facts.queue(queue),
             format!("the queue has readers, but its oldest message has waited for {}", age(seconds)),
@@ -88,22 +86,6 @@ pub(super) fn poison_suspected(facts: &Facts<'_>, found: &mut Sightings) {
                 &format!("ssbroker peek {}", typed(queue)),
                 "Check whether the readers keep rolling back the first message.",
             ),
-        );
-    }
-}
-
-pub(super) fn jobs_busy(facts: &Facts<'_>, found: &mut Sightings) {
-    for (queue, seconds) in slow_to_read(facts).into_iter().filter(|(it, _)| running_jobs(facts, it) > 0) {
-        found.add(
-            facts.queue(queue),
-            format!("a job has waited for {} behind running jobs, which are slow or hang", age(seconds)),
-            format!(
-                "{} under a lease in ssbroker.work_items, {} ready",
-                counted(running_jobs(facts, queue), "job"),
-                counted(facts.contents(queue).ready, "message")
-            ),
-            "If the jobs hang, restart their handlers and set a time limit (`timeout` in the activator, \
-             `handler_timeout` in Rust). Otherwise run more jobs at once.",
         );
     }
 }
@@ -132,7 +114,8 @@ pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
     {
         let contents = facts.contents(queue);
         let Some(seconds) = contents.seconds.filter(|seconds| *seconds >= STUCK_SECONDS) else { continue };
-        if contents.ready > 0 && facts.monitor(queue).is_none() && !is_stalled(facts, queue) {
+        let is_explained = is_stalled(facts, queue) || explains_backlog(facts, &queue.quoted());
+        if contents.ready > 0 && facts.monitor(queue).is_none() && !is_explained {
             found.add(
                 facts.queue(queue),
                 format!("a message has waited for {}, and the queue has no activation", age(seconds)),

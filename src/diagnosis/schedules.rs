@@ -3,8 +3,9 @@
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
 use super::fix;
+use super::jobs::{self, Progress};
 use super::pump::{FIX_OTHERS_FIRST, LATE_SECONDS};
-use crate::client::inspect::snapshot::TroubledSchedule;
+use crate::client::inspect::snapshot::{Queue, TroubledSchedule};
 use crate::printable::shell_word;
 
 /// One slow run can skip a few others, so fewer are no problem.
@@ -46,15 +47,17 @@ pub(super) fn overdue(facts: &Facts<'_>, found: &mut Sightings) {
 
 pub(super) fn skipped(facts: &Facts<'_>, found: &mut Sightings) {
     for schedule in facts.seen.schedules.iter().filter(|it| it.skipped >= SKIPPED_RUNS) {
+        let queue = facts.queue_of(&schedule.service).map(Queue::quoted);
+        let paused = queue.filter(|queue| jobs::progress(facts, queue) == Progress::Paused);
         found.add(
             subject(schedule),
             format!("its last {} runs were skipped, because an earlier run has not finished", schedule.skipped),
             "ssbroker.schedules.skipped",
-            format!(
+            paused.map(|queue| jobs::resume(&queue)).unwrap_or_else(|| format!(
                 "Check that a consumer handles the messages to {}, and look for the earlier run with `ssbroker \
                  retries` and `ssbroker outbox`. If a run needs this long, schedule it less often.",
                 schedule.service
-            ),
+            )),
         );
     }
 }

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 use super::facts::{Facts, age};
 use super::finding::Sightings;
 use super::fix;
+use super::jobs::{Progress, progress};
 use crate::client::inspect::snapshot::{Queue, Session};
 
 /// A lock wait is reported after this many seconds.
@@ -148,6 +149,7 @@ pub(super) fn session_blocked(facts: &Facts<'_>, found: &mut Sightings) {
             && is_old
             && queue.is_receive_enabled
             && !queue.is_activation_enabled
+            && !matches!(progress(facts, &queue.quoted()), Progress::Paused | Progress::Limited)
             && !is_stalled(facts, queue)
     };
     let waiting: Vec<&Queue> = facts.queues().filter(is_waiting).collect();

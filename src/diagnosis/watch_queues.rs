@@ -7,6 +7,7 @@
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
 use super::fix;
+use super::jobs::explains_backlog;
 use super::sessions::is_stalled;
 use crate::client::inspect::snapshot::WatchQueue;
 use crate::client::{WATCH_SCHEMA, counted, quote};
@@ -31,16 +32,21 @@ fn subject(queue: &WatchQueue) -> Subject {
     Subject { label, queues: vec![queue.id], services: Vec::new() }
 }
 
+fn full_name(queue: &WatchQueue) -> String {
+    format!("{}.{}", quote(WATCH_SCHEMA), quote(&queue.name))
+}
+
 fn quoted(queue: &WatchQueue) -> String {
-    shell_word(format!("{}.{}", quote(WATCH_SCHEMA), quote(&queue.name)))
+    shell_word(full_name(queue))
 }
 
 /// Unlike other queues, a watch's queue fills by itself. So old events are reported regardless of how it is read.
 pub(super) fn unread(facts: &Facts<'_>, found: &mut Sightings) {
     for it in unreported(facts, found) {
         let queue = facts.queues().find(|queue| queue.id == it.id);
-        let has_other_cause =
-            queue.is_some_and(|queue| !queue.is_receive_enabled || is_stalled(facts, queue));
+        let has_other_cause = queue.is_some_and(|queue| {
+            !queue.is_receive_enabled || is_stalled(facts, queue) || explains_backlog(facts, &queue.quoted())
+        });
         let is_notified = facts.seen.monitor(it.id).is_some_and(|monitor| monitor.state == "NOTIFIED");
         let limit = if is_notified { NOTIFIED_SECONDS } else { UNREAD_SECONDS };
         let Some(seconds) = it.seconds.filter(|seconds| *seconds >= limit && !has_other_cause) else {
@@ -84,7 +90,10 @@ pub(super) fn dead_letters(facts: &Facts<'_>, found: &mut Sightings) {
 
 pub(super) fn retries_overdue(facts: &Facts<'_>, found: &mut Sightings, limit: i64) {
     // Jobs have a check of their own for a login that sees them.
-    let has_jobs = |it: &WatchQueue| facts.seen.jobs.iter().any(|jobs| shell_word(&jobs.queue) == quoted(it));
+    let has_jobs = |it: &WatchQueue| {
+        let name = full_name(it);
+        explains_backlog(facts, &name) || facts.seen.jobs_of(&name).is_some_and(|jobs| jobs.stored() > 0)
+    };
     for it in unreported(facts, found).into_iter().filter(|it| it.overdue_seconds >= limit && !has_jobs(it)) {
         found.add(
             subject(it),

@@ -257,6 +257,23 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
     ("jobs-overdue", |it| {
         push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "due": 2, "due_seconds": 600 }))
     }),
+    ("jobs-paused", |it| push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "paused_seconds": 0 }))),
+    ("jobs-slowed", |it| {
+        push(
+            it,
+            "jobs",
+            json!({ "queue": "[dbo].[Orders]", "due": 2, "due_seconds": 60, "consumer_seconds": 5 }),
+        )
+    }),
+    ("jobs-limited", |it| {
+        let jobs = json!({ "queue": "[dbo].[Orders]", "due": 2, "due_seconds": 60, "consumer_seconds": 5, "max_running": 1 });
+        push(it, "jobs", jobs);
+    }),
+    ("jobs-running-long", |it| {
+        push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "running": 1, "running_seconds": 600 }))
+    }),
+    ("messages-stranded", |it| push(it, "jobs", json!({ "queue": "[dbo].[Gone]", "waiting": 2 }))),
+    ("rows-stranded", |it| push(it, "jobs", json!({ "queue": "[dbo].[Gone]", "keep_seconds": 60 }))),
     ("jobs-stored", |it| push(it, "jobs", json!({ "queue": "[dbo].[Orders]", "running": 1, "waiting": 2 }))),
     ("conversations-old", |it| {
         let many = json!({ "service": 65537, "contract": 65536, "state": "CO", "far_service": "//web", "count": 200, "days": 90 });

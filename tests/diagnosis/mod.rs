@@ -7,6 +7,7 @@ mod altered;
 mod blocking;
 mod fixes;
 mod healthy;
+mod jobs;
 mod leftovers;
 mod made;
 mod rights;

@@ -12,7 +12,7 @@ use crate::cli::terminal;
 use crate::cli::watch::{ShownWatch, shown_watches};
 use crate::client::RetryCount;
 use crate::client::inspect::Snapshot;
-use crate::client::inspect::snapshot::HELD_MESSAGES;
+use crate::client::inspect::snapshot::{HELD_MESSAGES, Jobs};
 use crate::diagnosis::{NotVisible, not_visible};
 
 /// The pump's schema. Its queues and services are not part of the user's application.
@@ -48,6 +48,24 @@ pub(super) struct QueueView {
     pub(super) is_internal: bool,
     /// Whether it belongs to SQL Server.
     pub(super) is_shipped: bool,
+}
+
+impl QueueView {
+    /// Its jobs, if it is a queue of jobs.
+    pub(super) fn jobs(&self) -> Option<&Jobs> {
+        let is_in_use =
+            |it: &&Jobs| it.consumer_seconds.is_some() || it.paused_seconds.is_some() || it.stored() > 0;
+        self.row.job_counts.as_ref().filter(is_in_use)
+    }
+
+    pub(super) fn is_paused(&self) -> bool {
+        self.jobs().is_some_and(|jobs| jobs.paused_seconds.is_some())
+    }
+
+    /// Its messages, and the jobs that have left it but have not finished.
+    pub(super) fn unfinished(&self) -> Option<i64> {
+        Some(self.row.messages? + self.jobs().map_or(0, Jobs::stored))
+    }
 }
 
 /// A number of messages, as far as the login sees them.
@@ -118,11 +136,7 @@ impl Observation {
 
     /// Whether the queue with this quoted name is known not to exist.
     pub(super) fn lacks_queue(&self, quoted: &str) -> bool {
-        let Snapshot { server, queues, .. } = &self.snapshot;
-        let name = quoted.to_lowercase();
-        server.sees_definitions
-            && !queues.is_empty()
-            && queues.iter().all(|it| it.quoted().to_lowercase() != name)
+        self.snapshot.lacks_queue(quoted)
     }
 
     /// The queue that an activator's status calls `database.schema.queue`, if it is in this database.
@@ -163,8 +177,28 @@ impl Observation {
         let is_unread = |wanted| self.waiting.unread.iter().any(|(source, _)| *source == wanted);
         let rows = self.rows("retries");
         let retries = if is_unread(Source::Retries) { rows.count } else { sum(&self.waiting.retries) };
-        let is_complete = rows.is_complete && !is_unread(Source::Requeued) && !is_unread(Source::Jobs);
+        let is_complete = rows.is_complete && !is_unread(Source::Requeued) && self.are_jobs_read();
         Total { count: retries + sum(&self.waiting.requeued) + sum(&self.waiting.jobs), is_complete }
+    }
+
+    /// The jobs that are running, due or waiting for a retry.
+    pub(super) fn jobs(&self) -> Total {
+        let count = self.snapshot.jobs.iter().map(Jobs::stored).sum();
+        Total { count, is_complete: self.rows("work_items").is_complete && self.are_jobs_read() }
+    }
+
+    /// The jobs that have finished in the last minute. `None` if no queue keeps a history.
+    pub(super) fn finished_jobs(&self) -> Option<Total> {
+        let present = self.snapshot.jobs.iter().filter(|it| !self.lacks_queue(&it.queue));
+        let of_jobs = present
+            .filter(|it| it.consumer_seconds.is_some() || it.stored() > 0 || it.keep_seconds.is_some());
+        let counts: Vec<Option<i64>> = of_jobs.map(|it| it.finished_last_minute).collect();
+        let count = counts.iter().flatten().copied().reduce(i64::saturating_add)?;
+        Some(Total { count, is_complete: counts.iter().all(Option::is_some) })
+    }
+
+    fn are_jobs_read(&self) -> bool {
+        self.snapshot.unread.iter().all(|it| it.part != "jobs")
     }
 
     fn rows(&self, table: &str) -> Total {

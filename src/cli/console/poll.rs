@@ -70,6 +70,8 @@ pub(super) struct History {
     pub(super) depths: Depths,
     /// By queue id.
     pub(super) depth_rates: Rates<i32>,
+    /// The same with each queue's unfinished jobs, which only a full snapshot has.
+    pub(super) unfinished_rates: Rates<i32>,
     /// Keyed by the activator's start time and the application's name, because a restart resets the counters.
     pub(super) handled: Rates<(String, String)>,
     pub(super) failed: Rates<(String, String)>,
@@ -104,6 +106,7 @@ impl Poll {
             started,
         };
         poll.record_depths(&first.observation.snapshot);
+        poll.record_unfinished(&first.observation);
         poll.record_counters(first.activator.as_ref());
         Ok(poll)
     }
@@ -183,6 +186,9 @@ impl Poll {
         };
         let (observation, has_succeeded) =
             (Arc::new(Observation::new(reading, activator.as_ref())), failure.is_none());
+        if has_succeeded {
+            self.record_unfinished(&observation);
+        }
         self.latest.send_replace(Polled { observation, observed, failure, activator, started });
         has_succeeded
     }
@@ -192,6 +198,11 @@ impl Poll {
         let (mut history, now) = (self.history(), self.started.elapsed());
         history.depths.record(now, depths.clone());
         history.depth_rates.record(now, depths);
+    }
+
+    fn record_unfinished(&self, seen: &Observation) {
+        let counts = seen.queues.iter().filter_map(|queue| Some((queue.id, queue.unfinished()?)));
+        self.history().unfinished_rates.record(self.started.elapsed(), counts);
     }
 
     fn record_counters(&self, activator: Option<&Loaded<Arc<Status>>>) {

@@ -2,6 +2,8 @@
 
 use axum::http::StatusCode;
 
+pub(super) use crate::diagnosis::summary;
+
 /// A number after one of these words is an error code rather than, say, an order or customer id.
 const CODE_WORDS: [&str; 15] = [
     "answered",
@@ -22,27 +24,6 @@ const CODE_WORDS: [&str; 15] = [
 ];
 /// Words that may appear between a code word and its number.
 const FILLERS: [&str; 4] = ["is", "number", "was", "with"];
-
-/// The line that says what went wrong: the first one, and the exception if a later line names one.
-pub(super) fn summary(reason: &str) -> String {
-    let mut lines = reason.trim().lines();
-    let first = lines.next().unwrap_or_default().trim();
-    // The frames of a stack trace are indented.
-    let mut later = lines.filter(|line| line.starts_with(|first: char| !first.is_whitespace()));
-    if let Some((before, _)) = first.split_once("Traceback (most recent call last)") {
-        let exception = later.clone().rfind(|line| names_exception(line)).or_else(|| later.next_back());
-        return exception.map_or_else(|| first.to_owned(), |line| format!("{before}{}", line.trim_end()));
-    }
-    match later.rfind(|line| names_exception(line)) {
-        Some(exception) => format!("{first} … {}", exception.trim_end()),
-        None => first.to_owned(),
-    }
-}
-
-fn names_exception(line: &str) -> bool {
-    let name = line.trim_start_matches("Caused by: ").split([':', ' ']).next().unwrap_or_default();
-    name.ends_with("Error") || name.ends_with("Exception")
-}
 
 /// The summary with `#` for each number and hexadecimal id, except for error codes. So "order 17 has no address" and
 /// "order 18 has no address" have one pattern, and "code 4001" and "code 5003" have two.

@@ -4,6 +4,7 @@ use super::observation::rows_in;
 use crate::cli::terminal;
 use crate::client::inspect::Snapshot;
 use crate::client::inspect::jobs::JobTable;
+use crate::client::inspect::snapshot::Jobs;
 use crate::client::{Broker, Error, RetryCount};
 
 /// No index covers requeued dead letters, and new ones are only marked as requeued while there is no retry table. So if
@@ -65,12 +66,12 @@ pub(super) struct Counts {
 
 /// Counts the waiting messages. A table that this login cannot read is recorded in `unread` and is not an error.
 pub(super) async fn count(broker: &Broker, snapshot: &Snapshot) -> Result<Counts, Error> {
-    let mut counts = Counts::default();
+    let mut counts = Counts { jobs: failed_jobs(snapshot), ..Counts::default() };
     for source in Source::ALL.into_iter().filter(|source| source.may_have_rows(snapshot)) {
         let counted = match source {
             Source::Retries => broker.count_retries().await.map(|found| counts.retries = found),
             Source::Requeued => broker.count_requeued().await.map(|found| counts.requeued = found),
-            Source::Jobs => broker.count_failed_jobs().await.map(|found| counts.jobs = found),
+            Source::Jobs => Ok(()),
         };
         match counted {
             Err(error) if !error.is_unreachable() => counts.unread.push((source, terminal::chain(&error))),
@@ -78,4 +79,16 @@ pub(super) async fn count(broker: &Broker, snapshot: &Snapshot) -> Result<Counts
         }
     }
     Ok(counts)
+}
+
+/// A login that may only count the jobs gets those that wait for a retry, without their error.
+fn failed_jobs(snapshot: &Snapshot) -> Vec<RetryCount> {
+    let count = |jobs: &Jobs| {
+        let failures =
+            snapshot.job_failures.iter().find(|it| it.queue.to_lowercase() == jobs.queue.to_lowercase());
+        let (count, reason) =
+            failures.map_or((jobs.waiting, String::new()), |it| (it.count, it.reason.clone()));
+        (count > 0).then(|| RetryCount { queue: jobs.queue.clone(), count, reason })
+    };
+    snapshot.jobs.iter().filter_map(count).collect()
 }

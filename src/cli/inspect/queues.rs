@@ -1,13 +1,15 @@
 //! `queues`: the queues of a database at a glance.
 
-use super::view::{QueueRow, queues};
+use super::view::{QueueRow, queues, stranded_jobs};
 use super::{Arguments, remark_hidden, show};
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
+use crate::cli::terminal;
 use crate::diagnosis::age;
 
 /// The snapshot parts that this command needs.
-pub(super) const PARTS: &[&str] = &["queues", "notifications", "monitors", "contents", "kept", "jobs"];
+pub(super) const PARTS: &[&str] =
+    &["queues", "services", "notifications", "monitors", "contents", "kept", "jobs"];
 
 pub(in crate::cli) async fn run(
     arguments: &Arguments,
@@ -16,7 +18,12 @@ pub(in crate::cli) async fn run(
     let seen = arguments.look(environment, PARTS).await?;
     remark_hidden(!seen.server.sees_server_state, "readers", "VIEW SERVER STATE");
     let (rows, nothing) = (queues(&seen), "no queue is visible to this login");
-    remark_hidden(rows.iter().any(|row| row.jobs_running.is_none()), "jobs", "SELECT on ssbroker.work_items");
+    remark_hidden(
+        rows.iter().any(|row| row.jobs_running.is_none()),
+        "jobs",
+        "SELECT on ssbroker.job_counts or ssbroker.work_items",
+    );
+    stranded_jobs(&seen).for_each(terminal::remark);
     if rows.iter().all(|row| row.jobs().is_none()) {
         return show(arguments.json, &rows, HEADING, cells, nothing);
     }
@@ -41,7 +48,7 @@ pub(super) fn cells(row: &QueueRow) -> [String; 6] {
     let started = row.started_by();
     [
         row.queue.clone(),
-        if row.receive { "on" } else { "OFF" }.to_owned(),
+        row.receive.map_or("?", |is_on| if is_on { "on" } else { "OFF" }).to_owned(),
         row.messages.map_or_else(unknown, |messages| messages.to_string()),
         row.oldest_seconds.map_or_else(|| "-".to_owned(), age),
         row.readers().map_or_else(unknown, |readers| readers.to_string()),

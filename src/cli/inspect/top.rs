@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use serde::Serialize;
 
-use super::view::{DialogRow, OutboxRow, QueueRow, dialogs, kept, outbox, queues};
+use super::view::{DialogRow, OutboxRow, QueueRow, dialogs, kept, outbox, queues, stranded_jobs};
 use super::{in_columns, outbox as outbox_look, queues as queues_look, waits};
 use crate::activator::config::parse_duration;
 use crate::cli::environment::Environment;
@@ -63,7 +63,7 @@ pub(in crate::cli) async fn run(
         };
         if arguments.look.json {
             terminal::say(json(&seen)?);
-            shortened(&seen).for_each(terminal::remark);
+            notes(&seen).for_each(terminal::remark);
         } else {
             if screen.is_term() {
                 // A screen that cannot be cleared still shows the page.
@@ -83,9 +83,12 @@ pub(in crate::cli) async fn run(
     }
 }
 
-/// The notes for counts that the snapshot has cut short.
-fn shortened(seen: &Snapshot) -> impl Iterator<Item = String> {
-    super::dialogs::shortened(&dialogs(seen)).into_iter().chain(outbox_look::shortened(&outbox(seen)))
+/// The notes for counts that the snapshot has cut short, and for jobs that no row shows.
+fn notes(seen: &Snapshot) -> impl Iterator<Item = String> {
+    super::dialogs::shortened(&dialogs(seen))
+        .into_iter()
+        .chain(outbox_look::shortened(&outbox(seen)))
+        .chain(stranded_jobs(seen))
 }
 
 /// Keeps the first [`ROWS`] rows, and returns the line that says which command shows the others.
@@ -145,7 +148,7 @@ fn page(seen: &Snapshot, before: Option<&Snapshot>, every: Duration) -> String {
             text.push_str(&more_waiting);
         }
     }
-    text.extend(shortened(seen).map(|note| note + "\n"));
+    text.extend(notes(seen).map(|note| note + "\n"));
     let kept: Vec<String> =
         kept(seen).iter().map(|(command, rows)| format!("{rows} by ssbroker {command}")).collect();
     if !kept.is_empty() {

@@ -1,20 +1,23 @@
 //! The rows that the inspection commands show, computed from a snapshot. Pure.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use serde::Serialize;
 
-use crate::client::inspect::snapshot::{Conversations, Monitor, Outgoing, Queue, Snapshot};
-use crate::client::quote;
-use crate::diagnosis::held_reason;
+use crate::client::counted;
+use crate::client::inspect::snapshot::{Conversations, Jobs, Monitor, Outgoing, Queue, Snapshot};
+use crate::diagnosis::{Progress, age, held_reason};
+
+/// A consumer of jobs reports at least every 20 seconds, and is shown as absent after this many.
+const ABSENT_SECONDS: i64 = 30;
 
 /// One queue. `None` means that the login cannot see the value.
-#[derive(Debug, PartialEq, Serialize)]
+#[derive(Debug, Default, PartialEq, Serialize)]
 pub(in crate::cli) struct QueueRow {
     pub(in crate::cli) queue: String,
     /// Whether messages can be received.
-    pub(in crate::cli) receive: bool,
+    pub(in crate::cli) receive: Option<bool>,
     /// The number of messages, from the count that the server maintains.
     pub(in crate::cli) messages: Option<i64>,
     /// Age of the oldest among the first messages that are ready.
@@ -31,6 +34,15 @@ pub(in crate::cli) struct QueueRow {
     /// Its running jobs, and those waiting for a retry or a handler. Jobs have already left the queue.
     pub(in crate::cli) jobs_running: Option<i64>,
     pub(in crate::cli) jobs_waiting: Option<i64>,
+    /// How long it has been paused.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    jobs_paused_seconds: Option<i64>,
+    /// The jobs that have finished in the last minute, if it keeps a history.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    jobs_finished_last_minute: Option<i64>,
+    /// All that is known of its jobs.
+    #[serde(skip)]
+    pub(in crate::cli) job_counts: Option<Jobs>,
 }
 
 impl QueueRow {
@@ -38,13 +50,40 @@ impl QueueRow {
         self.waiting.zip(self.running).map(|(waiting, running)| waiting.max(running))
     }
 
-    /// Its jobs in words, unless it is known to have none.
-    pub(in crate::cli) fn jobs(&self) -> Option<String> {
-        match self.jobs_running.zip(self.jobs_waiting) {
-            Some((0, 0)) => None,
-            Some((running, waiting)) => Some(format!("{running} running, {waiting} waiting")),
-            None => Some("?".to_owned()),
+    /// A row with nothing but the jobs of a queue.
+    fn of_jobs(seen: &Snapshot, queue: String) -> Self {
+        let jobs = seen.jobs_of(&queue);
+        Self {
+            queue,
+            jobs_running: jobs.as_ref().map(|jobs| jobs.running),
+            jobs_waiting: jobs.as_ref().map(|jobs| jobs.waiting + jobs.due),
+            jobs_paused_seconds: jobs.as_ref().and_then(|jobs| jobs.paused_seconds),
+            jobs_finished_last_minute: jobs.as_ref().and_then(|jobs| jobs.finished_last_minute),
+            job_counts: jobs,
+            ..Self::default()
         }
+    }
+
+    /// Its jobs in words, unless there is nothing to say.
+    pub(in crate::cli) fn jobs(&self) -> Option<String> {
+        let Some(jobs) = &self.job_counts else { return Some("?".to_owned()) };
+        let has_work = jobs.due > 0 || self.messages.is_some_and(|messages| messages > 0);
+        let state = match Progress::of(jobs, ABSENT_SECONDS) {
+            Progress::Paused => Some("PAUSED".to_owned()),
+            Progress::Absent(seconds) if has_work => Some(format!("no consumer for {}", age(seconds))),
+            _ => None,
+        };
+        let facts = [
+            state,
+            (jobs.stored() > 0)
+                .then(|| format!("{} running, {} waiting", jobs.running, jobs.waiting + jobs.due)),
+            (jobs.running_seconds >= 60).then(|| format!("one has run for {}", age(jobs.running_seconds))),
+            jobs.finished_last_minute
+                .filter(|count| *count > 0)
+                .map(|count| format!("{count} finished a minute")),
+            jobs.limits().map(|limits| format!("at most {limits}")),
+        ];
+        facts.into_iter().flatten().reduce(|text, fact| format!("{text}, {fact}"))
     }
 
     /// The activation procedure and event notifications that start its readers.
@@ -70,6 +109,15 @@ pub(in crate::cli) fn queues(seen: &Snapshot) -> Vec<QueueRow> {
         )
     };
     let mut rows: Vec<QueueRow> = own.map(row).collect();
+    // A member of ssbroker_monitor can count the jobs of queues that it does not see.
+    let listed: HashSet<String> = rows.iter().map(|row| row.queue.to_lowercase()).collect();
+    let hidden = seen
+        .jobs
+        .iter()
+        .filter(|it| !listed.contains(&it.queue.to_lowercase()) && !seen.lacks_queue(&it.queue));
+    rows.extend(
+        hidden.map(|it| QueueRow::of_jobs(seen, it.queue.clone())).filter(|row| row.jobs().is_some()),
+    );
     rows.sort_by(|one, other| one.queue.cmp(&other.queue));
     rows
 }
@@ -77,13 +125,8 @@ pub(in crate::cli) fn queues(seen: &Snapshot) -> Vec<QueueRow> {
 fn queue_row(seen: &Snapshot, queue: &Queue, monitor: Option<&Monitor>, notifies: Vec<String>) -> QueueRow {
     let of_monitor =
         |number: fn(&Monitor) -> i32| seen.server.sees_server_state.then(|| monitor.map_or(0, number));
-    let name = format!("{}.{}", quote(&queue.schema), quote(&queue.name));
-    let jobs = seen.jobs_of(&name);
     QueueRow {
-        queue: name,
-        jobs_running: jobs.as_ref().map(|jobs| jobs.running),
-        jobs_waiting: jobs.map(|jobs| jobs.waiting + jobs.due),
-        receive: queue.is_receive_enabled,
+        receive: Some(queue.is_receive_enabled),
         messages: queue.depth,
         oldest_seconds: seen.contents.iter().find(|it| it.queue == queue.id).and_then(|it| it.seconds),
         activation: queue.procedure.clone().filter(|_| queue.is_activation_enabled),
@@ -91,7 +134,15 @@ fn queue_row(seen: &Snapshot, queue: &Queue, monitor: Option<&Monitor>, notifies
         monitor: monitor.map(|it| it.state.clone()),
         waiting: of_monitor(|monitor| monitor.waiting),
         running: of_monitor(|monitor| monitor.tasks),
+        ..QueueRow::of_jobs(seen, queue.quoted())
     }
+}
+
+/// A note for each queue that has jobs but no longer exists.
+pub(in crate::cli) fn stranded_jobs(seen: &Snapshot) -> impl Iterator<Item = String> {
+    seen.jobs.iter().filter(|it| it.stored() > 0 && seen.lacks_queue(&it.queue)).map(|it| {
+        format!("{} does not exist, but has {}; see ssbroker doctor", it.queue, counted(it.stored(), "job"))
+    })
 }
 
 /// Conversations between two services in one state.

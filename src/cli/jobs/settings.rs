@@ -12,7 +12,7 @@ use crate::diagnosis::age;
 
 /// The value that removes a setting.
 const NONE: &str = "none";
-const RATE_PERIODS: [(&str, i32); 4] = [("s", 1), ("m", 60), ("h", 3_600), ("d", 86_400)];
+const RATE_PERIODS: [&str; 4] = ["s", "m", "h", "d"];
 /// A take that began before the pause has ended after this time.
 const LAST_TAKE: Duration = Duration::from_secs(1);
 /// How long a paused queue is then watched. A replica holds a prefetched job for at most one second.
@@ -29,7 +29,7 @@ pub(in crate::cli) fn parse_max_running(text: &str) -> Result<i32, String> {
 }
 
 pub(in crate::cli) fn parse_rate(text: &str) -> Result<String, String> {
-    let parts = text.split_once('/').filter(|(_, unit)| RATE_PERIODS.iter().any(|(known, _)| known == unit));
+    let parts = text.split_once('/').filter(|(_, unit)| RATE_PERIODS.contains(unit));
     match parts.map(|(count, unit)| (count.parse::<u32>(), unit)) {
         Some((Ok(count @ 1..=1_000_000), unit)) => Ok(format!("{count}/{unit}")),
         _ if text == NONE => Ok(String::new()),
@@ -60,15 +60,9 @@ pub(in crate::cli) fn parse_reason(text: &str) -> Result<String, String> {
 
 /// The most running jobs, the rate and the length of the history, as `jobs set` takes them.
 pub(in crate::cli) fn values(jobs: &Jobs) -> [String; 3] {
-    let rate = jobs.rate_count.zip(jobs.rate_seconds).map(|(count, seconds)| {
-        match RATE_PERIODS.iter().find(|(_, known)| *known == seconds) {
-            Some((unit, _)) => format!("{count}/{unit}"),
-            None => format!("{count}/{seconds}s"),
-        }
-    });
     let keep =
         jobs.keep_seconds.map(|seconds| write_duration(Duration::from_secs(seconds.unsigned_abs().into())));
-    [jobs.max_running.map(|most| most.to_string()), rate, keep]
+    [jobs.max_running.map(|most| most.to_string()), jobs.rate(), keep]
         .map(|it| it.unwrap_or_else(|| NONE.to_owned()))
 }
 

@@ -7,7 +7,7 @@ use crate::client::error::{Error, Result};
 use crate::client::inspect::jobs::JobChange;
 use crate::client::send::UnsentMessage;
 pub(crate) use crate::client::statements::repairs::StoredTable;
-use crate::client::statements::{Statement, jobs, repairs as texts};
+use crate::client::statements::{Statement, repairs as texts};
 use crate::client::values::{Body, Row};
 use crate::client::work::DeadLetter;
 
@@ -17,7 +17,7 @@ pub(crate) struct RetryCount {
     /// Quoted as in T-SQL.
     pub(crate) queue: String,
     pub(crate) count: i64,
-    /// The last error of one of them.
+    /// Their most common error. Empty if it is not known.
     pub(crate) reason: String,
 }
 
@@ -51,11 +51,6 @@ impl Broker {
     /// Counts the requeued letters in `ssbroker.dead_letters` for each queue. This reads the whole table.
     pub(crate) async fn count_requeued(&self) -> Result<Vec<RetryCount>> {
         self.rows_of(&texts::count_requeued(), retry_count).await
-    }
-
-    /// Counts the jobs that have failed for each queue, including those that are running again.
-    pub(crate) async fn count_failed_jobs(&self) -> Result<Vec<RetryCount>> {
-        self.rows_of(&jobs::overview::count_failed(), retry_count).await
     }
 
     /// Requeues a dead letter as `dlq requeue` does, unless it is requeued already.
@@ -99,5 +94,5 @@ impl Broker {
 
 fn retry_count(row: Row) -> Result<RetryCount> {
     let reason = row.get::<Option<String>>("reason")?.unwrap_or_default();
-    Ok(RetryCount { queue: row.get("queue_name")?, count: row.get("count")?, reason })
+    Ok(RetryCount { queue: row.get("queue")?, count: row.get("count")?, reason })
 }

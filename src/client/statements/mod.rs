@@ -14,6 +14,8 @@ pub(crate) mod consuming;
 pub(crate) mod containing;
 mod dead_letters;
 mod delayed;
+#[cfg(feature = "json")]
+pub(crate) mod failures;
 pub(crate) mod group_locks;
 pub(crate) mod guard;
 mod handled_messages;
@@ -48,6 +50,8 @@ pub(crate) mod slots;
 pub(crate) mod snapshot;
 #[cfg(feature = "activator")]
 pub(crate) mod stored_messages;
+#[cfg(feature = "json")]
+pub(crate) mod stranded;
 mod template;
 mod unsent;
 pub(crate) mod watches;

@@ -103,20 +103,14 @@ pub(crate) fn replace_body<'a>(table: StoredTable, id: i64, old: &'a Body, new: 
     )
 }
 
-/// For each queue, the `count` of its retries and the greatest of their last errors as an example `reason`.
+/// For each queue, the `count` of its retries and their most common error as `reason`.
 pub(crate) fn count_retries() -> Statement<'static> {
-    Statement::look(
-        "SELECT queue_name, COUNT_BIG(*) AS count, MAX(last_reason) AS reason FROM [ssbroker].[retries] WITH \
-         (READPAST, READCOMMITTEDLOCK) GROUP BY queue_name;",
-    )
+    Statement::look(super::failures::of_retries())
 }
 
 /// Like `count_retries`, for the requeued letters that wait in the dead-letter table.
 pub(crate) fn count_requeued() -> Statement<'static> {
-    Statement::look(
-        "SELECT queue_name, COUNT_BIG(*) AS count, MAX(reason) AS reason FROM [ssbroker].[dead_letters] WITH \
-         (READPAST, READCOMMITTEDLOCK) WHERE cause = N'requeued' GROUP BY queue_name;",
-    )
+    Statement::look(super::failures::of_requeued())
 }
 
 /// Makes a retry due or moves it to the dead letters, unless a consumer is trying it. A retry that is already due keeps
@@ -174,7 +168,6 @@ pub(super) fn examples() -> Vec<Statement<'static>> {
         change_retry(1, JobChange::Cancel),
         change_requeued(1, JobChange::Run),
         change_requeued(1, JobChange::Cancel),
-        super::jobs::overview::count_failed(),
     ];
     [StoredTable::DeadLetters, StoredTable::Unsent].into_iter().flat_map(of_table).chain(others).collect()
 }

@@ -87,9 +87,16 @@ fn verdict(visit: &Visit, all: &[Problem]) -> Markup {
 fn totals(visit: &Visit) -> Markup {
     let seen = visit.seen();
     let linked = |path, count| html! { a href=(visit.to(path)) { (total(count)) } };
+    let jobs = html! {
+        (linked("/retries", seen.jobs()))
+        @if let Some(finished) = seen.finished_jobs() {
+            " " small { (parts::number(finished.count)) @if !finished.is_complete { "+" } " finished a minute" }
+        }
+    };
     tiles([
         ("In queues", total(seen.queued())),
         ("Waiting to be sent", total(seen.waiting_to_be_sent())),
+        ("Jobs", jobs),
         ("Retries", linked("/retries", seen.retries())),
         (Store::DeadLetters.title(), linked(Store::DeadLetters.path(), seen.dead_letters())),
         (Store::Unsent.title(), linked(Store::Unsent.path(), seen.unsent())),

@@ -58,6 +58,13 @@ fn remedy(visit: &Visit, remedy: &Remedy) -> Markup {
     match remedy {
         Remedy::EnableQueue(queue) => post("/queue/enable", queue, "Enable the queue"),
         Remedy::ResumeApplication(name) => post("/application/resume", name, "Resume"),
+        Remedy::ResumeJobs(queue) => post_button(
+            visit,
+            "/retries/settings",
+            &[("queue", queue.clone()), ("action", "resume".to_owned())],
+            "Resume",
+            true,
+        ),
         Remedy::FreeQueue(queue) => ask(visit.link("/queue/free", &[("name", queue)]), "Free the queue…"),
         Remedy::RunRetries(queue) => {
             ask(visit.link("/retries/confirm", &[("queue", queue.as_str()), ("action", "run")]), "Run now…")

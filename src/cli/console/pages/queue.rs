@@ -37,9 +37,22 @@ pub(super) fn link_or_name(visit: &Visit, name: &str) -> Markup {
     }
 }
 
-/// The change in the queue's depth per minute.
+/// The change in the queue's unfinished messages per minute. A job that fails has left the queue, but is not finished.
 pub(super) fn rate(visit: &Visit, queue: &QueueView) -> Option<i64> {
-    visit.poll.history().depth_rates.per_minute(&queue.id)
+    let history = visit.poll.history();
+    let rates = if queue.jobs().is_some() { &history.unfinished_rates } else { &history.depth_rates };
+    rates.per_minute(&queue.id)
+}
+
+/// The jobs that have finished in the last minute.
+pub(super) fn finished(queue: &QueueView) -> Markup {
+    html! {
+        @match queue.jobs().map(|jobs| jobs.finished_last_minute) {
+            Some(Some(count)) => (number(count)),
+            Some(None) => span.muted title="Set --keep with ssbroker jobs set" { "no history" },
+            None => "–",
+        }
+    }
 }
 
 pub(super) fn change(rate: Option<i64>) -> Markup {
@@ -54,7 +67,8 @@ pub(super) fn change(rate: Option<i64>) -> Markup {
 
 pub(super) fn empty_in(queue: &QueueView, rate: Option<i64>) -> Markup {
     html! {
-        @match queue.row.messages.filter(|depth| *depth > 0).zip(rate) {
+        @match queue.unfinished().filter(|depth| *depth > 0).zip(rate) {
+            Some(_) if queue.is_paused() => span.muted { "paused" },
             Some((depth, rate)) => @match seconds_until_empty(depth, rate) {
                 Some(seconds) => (age(seconds)),
                 None => span.muted { "not draining" },
@@ -66,8 +80,9 @@ pub(super) fn empty_in(queue: &QueueView, rate: Option<i64>) -> Markup {
 
 pub(super) fn state(queue: &QueueView) -> &'static str {
     match queue.health {
-        _ if !queue.row.receive => "Disabled",
+        _ if queue.row.receive == Some(false) => "Disabled",
         Health::Stuck => "Stuck",
+        _ if queue.is_paused() => "Paused",
         Health::Warning => "Warning",
         Health::Unknown => "Unknown",
         Health::Good => "Healthy",
@@ -133,9 +148,12 @@ fn summary(visit: &Visit, queue: &QueueView) -> Markup {
         row.notifies.iter().map(|service| format!("an event notification to the service {service}"));
     let activation: Vec<String> = row.activation.iter().cloned().chain(notified).collect();
     let mut facts = vec![("Services", or_none(&queue.services)), ("Activation", or_none(&activation))];
-    if let Some(jobs) = visit.seen().snapshot.jobs_of(&row.queue).filter(|jobs| jobs.running > 0) {
-        let address = visit.link("/retries", &[("queue", &row.queue)]);
-        facts.push(("Running jobs", html! { a href=(address) { (number(jobs.running)) } }));
+    if let Some(jobs) = queue.jobs() {
+        let counts = format!("{} running, {} waiting", number(jobs.running), number(jobs.waiting + jobs.due));
+        facts
+            .push(("Jobs", html! { a href=(visit.link("/retries", &[("queue", &row.queue)])) { (counts) } }));
+        facts.push(("Finished per minute", finished(queue)));
+        facts.extend(jobs.limits().map(|limits| ("Limit", html! { (limits) })));
     }
     for (title, path, parameter, total) in [
         ("Retries", "/retries", "queue", visit.seen().retries()),

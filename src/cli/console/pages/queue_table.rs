@@ -9,23 +9,29 @@ use super::{chart, queue};
 use crate::cli::console::observation::QueueView;
 use crate::cli::console::rates::seconds_until_empty;
 use crate::cli::console::visit::Visit;
+use crate::client::inspect::snapshot::Jobs;
 
-/// A queue and the change in its depth per minute.
+/// A queue and the change in its unfinished messages per minute.
 type Row<'a> = (&'a QueueView, Option<i64>);
 
 /// A column's name in the URL, its heading, and the function that returns its numeric value. The first two columns hold
 /// text.
 type Column = (&'static str, &'static str, Option<fn(&Row<'_>) -> Option<i64>>);
 
-const COLUMNS: [Column; 7] = [
+const COLUMNS: [Column; 9] = [
     ("name", "Queue", None),
     ("state", "State", None),
     ("messages", "Messages", Some(|(queue, _)| queue.row.messages)),
     ("oldest", "Oldest", Some(|(queue, _)| queue.row.oldest_seconds)),
-    ("change", "Per minute", Some(|(_, rate)| *rate)),
-    ("empty", "Empty in", Some(|(queue, rate)| seconds_until_empty(queue.row.messages?, (*rate)?))),
+    ("jobs", "Jobs", Some(|(queue, _)| queue.jobs().map(Jobs::stored))),
+    ("finished", "Finished/min", Some(|(queue, _)| queue.jobs()?.finished_last_minute)),
+    ("change", "Change/min", Some(|(_, rate)| *rate)),
+    ("empty", "Empty in", Some(|(queue, rate)| seconds_until_empty(queue.unfinished()?, (*rate)?))),
     ("readers", "Readers", Some(|(queue, _)| queue.row.readers().map(i64::from))),
 ];
+
+/// The columns that appear only if the database has a queue of jobs.
+const JOB_COLUMNS: [&str; 2] = ["jobs", "finished"];
 
 pub(super) fn table(visit: &Visit) -> Markup {
     let (seen, search) = (visit.seen(), visit.query.text("q").trim().to_lowercase());
@@ -35,6 +41,8 @@ pub(super) fn table(visit: &Visit) -> Markup {
     let is_reversed = visit.query.get("reverse").is_some();
     sort(&mut rows, column, is_reversed);
     let (shown, pager) = paged(visit, "page", &rows, parts::PAGE);
+    let has_jobs = seen.queues.iter().any(|queue| queue.jobs().is_some());
+    let columns = COLUMNS.iter().filter(|(name, ..)| has_jobs || !JOB_COLUMNS.contains(name));
     html! {
         @if seen.queues.is_empty() {
             (empty("No queues", &html! {
@@ -46,10 +54,10 @@ pub(super) fn table(visit: &Visit) -> Markup {
             div.table.queues tabindex="0" {
                 table {
                     thead { tr {
-                        @for each in &COLUMNS { (heading(visit, each, (each.0 == column.0).then_some(is_reversed))) }
+                        @for each in columns { (heading(visit, each, (each.0 == column.0).then_some(is_reversed))) }
                         th.spark scope="col" { "Depth" }
                     } }
-                    tbody { @for each in shown { tr { (row(visit, each)) } } }
+                    tbody { @for each in shown { tr { (row(visit, each, has_jobs)) } } }
                 }
             }
             (pager)
@@ -83,12 +91,16 @@ fn heading(visit: &Visit, (name, label, number): &Column, is_reversed: Option<bo
     html! { th.number[number.is_some()] scope="col" aria-sort=[order] { a href=(address) { (label) } } }
 }
 
-fn row(visit: &Visit, (queue, rate): &Row<'_>) -> Markup {
+fn row(visit: &Visit, (queue, rate): &Row<'_>, has_jobs: bool) -> Markup {
     html! {
         th scope="row" { a href=(queue::address(visit, queue)) { (queue.label) } }
         td { (badge(queue.health, queue::state(queue))) }
         td.number { (known(queue.row.messages)) }
         td.number { (age_or_dash(queue.row.oldest_seconds)) }
+        @if has_jobs {
+            td.number { (queue.jobs().map_or_else(|| "–".to_owned(), |jobs| parts::number(jobs.stored()))) }
+            td.number { (queue::finished(queue)) }
+        }
         td.number { (queue::change(*rate)) }
         td.number { (queue::empty_in(queue, *rate)) }
         td.number { (queue::readers(queue)) }

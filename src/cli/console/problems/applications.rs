@@ -12,8 +12,14 @@ use crate::printable::shell_command;
 /// The warnings that describe the same outage, most informative first.
 const OUTAGE: [&str; 3] = ["endpoint-gone", "consumer-paused", "endpoint-unreachable"];
 /// The findings about a queue that only follow from an outage or a pause of its application.
-const CONSEQUENCES: [&str; 5] =
-    ["conversation-blocked", "jobs-overdue", "poison-suspected", "queue-unread", "retries-overdue"];
+const CONSEQUENCES: [&str; 6] = [
+    "conversation-blocked",
+    "jobs-overdue",
+    "jobs-slowed",
+    "poison-suspected",
+    "queue-unread",
+    "retries-overdue",
+];
 /// The other warnings which mean that no message is handled.
 const STUCK: [&str; 11] = [
     "broker-disabled",

@@ -1,4 +1,4 @@
-//! Messages that wait in a queue or for another attempt, although nothing is known to be stuck.
+//! Messages that wait in a queue, for another attempt or to be sent, although nothing is known to be stuck.
 //!
 //! `doctor` reports them only after minutes, and some only to a login with VIEW SERVER STATE. The console must not
 //! call them flowing in the meantime.
@@ -8,93 +8,168 @@ use std::collections::BTreeMap;
 use super::{Health, Page, Problem, Remedy};
 use crate::cli::console::observation::{Observation, QueueView};
 use crate::cli::console::reasons;
+use crate::cli::inspect::view::{OutboxRow, TRANSMISSION_QUEUE};
+use crate::client::inspect::snapshot::Jobs;
 use crate::client::{RetryCount, counted};
-use crate::diagnosis::age;
+use crate::diagnosis::{Progress, age, raise_limit};
 
-/// A queue whose oldest message has waited this many seconds has a backlog.
+/// Work that has waited this many seconds is a backlog, and a consumer of jobs that was last seen this long ago is absent.
 const BACKLOG_SECONDS: i64 = 30;
+/// The warnings that say why nothing moves in a queue.
+const CAUSES: [&str; 2] = ["paused", "poison-suspected"];
+/// The warnings that say why jobs wait to start.
+const CAUSES_FOR_JOBS: [&str; 3] = ["jobs-paused", "jobs-slowed", "jobs-busy"];
 
 pub(super) fn add(problems: &mut Vec<Problem>, seen: &Observation) {
-    let is_explained = |queue: &i32| {
-        let explains =
-            |it: &Problem| it.health == Health::Stuck || ["paused", "poison-suspected"].contains(&&*it.id);
-        problems.iter().any(|problem| problem.queues.contains(queue) && explains(problem))
+    // The problems of a queue that the login cannot see have only their subject in common.
+    let is_explained = |waiting: &Problem, more_causes: &[&str]| {
+        let is_of_queue = |it: &&Problem| {
+            it.subject == waiting.subject || waiting.queues.iter().any(|queue| it.queues.contains(queue))
+        };
+        let explains = |it: &Problem| {
+            let is_stuck = it.health == Health::Stuck && it.id != "messages-stranded";
+            is_stuck || CAUSES.contains(&&*it.id) || more_causes.contains(&&*it.id)
+        };
+        problems.iter().filter(is_of_queue).any(explains)
     };
-    let backlogs = seen.queues.iter().filter(|queue| !queue.is_shipped).filter_map(backlog);
     let repeats_finding = |retries: &Problem| {
-        problems
-            .iter()
-            .any(|it| matches!(&*it.id, "jobs-failing" | "jobs-postponed") && it.page == retries.page)
+        problems.iter().any(|it| {
+            matches!(&*it.id, "jobs-failing" | "jobs-postponed" | "jobs-slowed")
+                && it.subject == retries.subject
+        })
     };
-    let retries = retries(seen).filter(|it| !repeats_finding(it));
-    let found: Vec<Problem> =
-        retries.chain(backlogs).filter(|it| !it.queues.iter().any(is_explained)).collect();
+    let is_reported = |row: &OutboxRow| {
+        let explains = |it: &Problem| match row.place {
+            TRANSMISSION_QUEUE => it.services.contains(&row.to),
+            _ => it.id == "delayed-overdue" || it.id.starts_with("pump-"),
+        };
+        problems.iter().any(|it| it.health.is_problem() && explains(it))
+    };
+    let retries = retries(seen).filter(|it| !repeats_finding(it) && !is_explained(it, &[]));
+    let queues = seen.queues.iter().filter(|queue| !queue.is_shipped);
+    let visible = queues.filter_map(|queue| backlog(&queue.row.queue, Some(queue), queue.jobs()));
+    let hidden = seen
+        .snapshot
+        .jobs
+        .iter()
+        .filter(|it| seen.queue(&it.queue).is_none() && !seen.lacks_queue(&it.queue));
+    let hidden = hidden.filter_map(|jobs| backlog(&jobs.queue, None, Some(jobs)));
+    let backlogs = visible.chain(hidden).filter(|it| !is_explained(it, &CAUSES_FOR_JOBS));
+    let unsent = seen.outbox.iter().filter(|row| row.oldest_seconds >= BACKLOG_SECONDS && !is_reported(row));
+    let found: Vec<Problem> = retries.chain(backlogs).chain(unsent.map(waiting_to_be_sent)).collect();
     problems.extend(found);
 }
 
-fn backlog(queue: &QueueView) -> Option<Problem> {
-    let seconds = queue.row.oldest_seconds.filter(|seconds| *seconds >= BACKLOG_SECONDS)?;
-    let messages =
-        queue.row.messages.map_or_else(|| "messages".to_owned(), |depth| counted(depth, "message"));
+/// The old messages and the due jobs of the queue with this quoted name. `queue` is `None` if the login cannot see it.
+fn backlog(name: &str, queue: Option<&QueueView>, jobs: Option<&Jobs>) -> Option<Problem> {
+    let progress = jobs.map_or(Progress::Unknown, |jobs| Progress::of(jobs, BACKLOG_SECONDS));
+    let messages = queue.and_then(|queue| {
+        let seconds = queue.row.oldest_seconds.filter(|seconds| *seconds >= BACKLOG_SECONDS)?;
+        let messages =
+            queue.row.messages.map_or_else(|| "messages".to_owned(), |depth| counted(depth, "message"));
+        Some(format!("the queue has a backlog of {messages}, and the oldest has waited for {}", age(seconds)))
+    });
+    let is_absent = matches!(progress, Progress::Absent(_));
+    let due =
+        jobs.filter(|jobs| jobs.due > 0 && (is_absent || jobs.due_seconds >= BACKLOG_SECONDS)).map(|jobs| {
+            format!(
+                "no handler has taken {}, due for up to {}",
+                counted(jobs.due, "job"),
+                age(jobs.due_seconds)
+            )
+        });
+    let page = match (&messages, &due) {
+        (None, None) => return None,
+        (Some(_), _) => Page::Queue(name.to_owned()),
+        (None, Some(_)) => Page::Retries(Some(name.to_owned())),
+    };
+    let (cause, cure) = match progress {
+        Progress::Limited => {
+            (jobs.and_then(Jobs::limits).map(|limits| format!("its jobs have a limit of {limits}")), raise_limit(name))
+        }
+        Progress::Absent(seconds) => (
+            Some(format!("no consumer of jobs has been seen for {}", age(seconds))),
+            "Start or resume the queue's worker or application.".to_owned(),
+        ),
+        Progress::Paused | Progress::Busy | Progress::Idle => (
+            None,
+            "The queue has a consumer. If its jobs fail, fix their error. If they succeed, run more jobs at once.".to_owned(),
+        ),
+        Progress::Unknown => (
+            None,
+            "Check that the queue's consumer is running. If it is and the queue does not shrink, add readers.".to_owned(),
+        ),
+    };
     Some(Problem {
         health: Health::Warning,
         id: "backlog".to_owned(),
-        subject: format!("queue {}", queue.label),
-        seen: vec![format!(
-            "the queue has a backlog of {messages}, and the oldest has waited for {}",
-            age(seconds)
-        )],
-        evidence: format!("a ready message that is at least {BACKLOG_SECONDS} s old"),
-        cure:
-            "Check that the queue's consumer is running. If it is and the queue does not shrink, add readers."
-                .to_owned(),
-        page: Some(Page::Queue(queue.row.queue.clone())),
-        queues: vec![queue.id],
+        subject: format!("queue {}", queue.map_or(name, |queue| &queue.label)),
+        seen: [messages, due, cause].into_iter().flatten().collect(),
+        evidence: format!(
+            "a ready message or a due job that has waited for {BACKLOG_SECONDS} s, or that has no consumer"
+        ),
+        cure,
+        page: Some(page),
+        queues: queue.iter().map(|queue| queue.id).collect(),
         ..Problem::default()
     })
 }
 
-/// One problem for each queue with retries, requeued letters or failed jobs.
-fn retries(seen: &Observation) -> impl Iterator<Item = Problem> {
-    let mut by_queue: BTreeMap<String, RetryCount> = BTreeMap::new();
-    for it in seen.waiting.retries.iter().chain(&seen.waiting.requeued).chain(&seen.waiting.jobs) {
-        by_queue
-            .entry(it.queue.to_lowercase())
-            .or_insert_with(|| RetryCount { count: 0, ..it.clone() })
-            .count += it.count;
+fn waiting_to_be_sent(row: &OutboxRow) -> Problem {
+    let (messages, oldest) = (counted(row.messages, "message"), age(row.oldest_seconds));
+    let (seen, cure) = match row.place {
+        TRANSMISSION_QUEUE => (
+            format!("the transmission queue holds {messages}, the oldest for {oldest}"),
+            "Check the network, and run `ssbroker doctor` on the target's server. Do not send the messages again.",
+        ),
+        _ => (
+            format!("{messages} should have been sent, the oldest {oldest} ago"),
+            "If this lasts for a minute, `ssbroker doctor` gives the cause.",
+        ),
+    };
+    Problem {
+        health: Health::Warning,
+        id: "sending-backlog".to_owned(),
+        subject: format!("{} to {}", row.from, row.to),
+        seen: [seen].into_iter().chain(row.reason.map(str::to_owned)).collect(),
+        evidence: format!("a message that has waited for {BACKLOG_SECONDS} s to be sent"),
+        cure: cure.to_owned(),
+        services: vec![row.from.clone(), row.to.clone()],
+        ..Problem::default()
     }
-    by_queue.into_values().map(|RetryCount { queue: name, count, reason }| {
-        let queue = seen.queue(&name);
-        let waiting = Problem {
+}
+
+/// One problem for each queue with retries, requeued letters or failed jobs. `doctor` reports those of a queue that is gone.
+fn retries(seen: &Observation) -> impl Iterator<Item = Problem> {
+    let mut by_queue: BTreeMap<String, Vec<&RetryCount>> = BTreeMap::new();
+    for it in seen.waiting.retries.iter().chain(&seen.waiting.requeued).chain(&seen.waiting.jobs) {
+        by_queue.entry(it.queue.to_lowercase()).or_default().push(it);
+    }
+    by_queue.into_values().filter_map(|counts| {
+        let RetryCount { queue: name, reason, .. } = *counts.iter().max_by_key(|it| it.count)?;
+        let messages = counted(counts.iter().map(|it| it.count).sum::<i64>(), "failed message");
+        let error = match reasons::summary(reason) {
+            error if error.is_empty() => error,
+            error => format!("; the most common error: {error}"),
+        };
+        let queue = seen.queue(name);
+        let is_paused = seen.snapshot.jobs_of(name).is_some_and(|jobs| jobs.paused_seconds.is_some());
+        let cure = match is_paused {
+            true => "The queue's consumer tries them again after the pause.",
+            false => "The queue's consumer tries them again when they are due.",
+        };
+        (!seen.lacks_queue(name)).then(|| Problem {
             health: Health::Warning,
             id: "retries-waiting".to_owned(),
-            subject: format!("queue {}", queue.map_or(&name, |queue| &queue.label)),
-            seen: vec![format!(
-                "another attempt is pending for {}; one of the errors: {}",
-                counted(count, "failed message"),
-                reasons::summary(&reason)
-            )],
+            subject: format!("queue {}", queue.map_or(name, |queue| &queue.label)),
+            seen: vec![format!("another attempt is pending for {messages}{error}")],
             evidence: "rows of ssbroker.retries and ssbroker.work_items, and requeued dead letters"
                 .to_owned(),
-            cure: "The queue's consumer tries them again when they are due. Check that it is running."
-                .to_owned(),
+            cure: cure.to_owned(),
             page: Some(Page::Retries(Some(name.clone()))),
-            remedy: Some(Remedy::RunRetries(name.clone())),
+            remedy: (!is_paused).then(|| Remedy::RunRetries(name.clone())),
             queues: queue.iter().map(|queue| queue.id).collect(),
             ..Problem::default()
-        };
-        if !seen.lacks_queue(&name) {
-            return waiting;
-        }
-        Problem {
-            health: Health::Stuck,
-            seen: vec![format!(
-                "the queue does not exist, so no consumer retries {}",
-                counted(count, "failed message")
-            )],
-            cure: "Create the queue again, or move the messages to the dead letters.".to_owned(),
-            remedy: None,
-            ..waiting
-        }
+        })
     })
 }

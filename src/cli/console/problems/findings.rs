@@ -72,7 +72,10 @@ fn problem(seen: &Observation, LocatedFinding { finding, queues, services }: Loc
         "jobs-failing" | "jobs-postponed" => {
             (Some(Page::Retries(queue.clone())), queue.map(Remedy::RunRetries))
         }
-        "retries-overdue" | "jobs-overdue" | "jobs-stored" => (Some(Page::Retries(queue)), None),
+        "retries-overdue" | "jobs-overdue" | "jobs-slowed" | "jobs-limited" | "jobs-running-long"
+        | "jobs-stored" => (Some(Page::Retries(queue)), None),
+        "jobs-paused" => (Some(Page::Retries(queue.clone())), queue.map(Remedy::ResumeJobs)),
+        "messages-stranded" => (Some(Page::Retries(None)), None),
         "schedule-failing" | "schedule-overdue" | "schedule-skipped" => (Some(Page::Schedules), None),
         "messages-unsent" => (Some(Page::Unsent), None),
         "dead-letters" => {

@@ -72,6 +72,7 @@ pub(super) enum Remedy {
     EnableQueue(String),
     FreeQueue(String),
     RunRetries(String),
+    ResumeJobs(String),
     ResumeApplication(String),
 }
 

@@ -9,6 +9,8 @@ pub(crate) mod of_queue;
 mod parts;
 pub(crate) mod read;
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
 use super::queue::DROPPED_MONITOR;
@@ -17,17 +19,21 @@ use crate::client::error::{Error, ErrorKind, Result};
 #[cfg(feature = "cli")]
 pub(crate) use crate::client::statements::snapshot::HELD_MESSAGES;
 pub(crate) use crate::client::statements::snapshot::{CONVERSATIONS, QUEUED_MESSAGES};
+pub(crate) use crate::client::statements::stranded::CHECKED_ROWS as STRANDED_ROWS;
 pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Blocker, Certificate, Contents, Contract, Controller, Conversation,
-    Conversations, Database, FailedReturn, Held, HostedService, Installed, Jobs, Kept, MasterKey, Membership,
-    MessageType, Monitor, Notification, Offer, Outgoing, Ownership, Permission, Principal, Priority,
-    Procedure, Pump, PumpDialogs, Queue, QueueSession, Route, ScheduleDialogs, Server, Service, Session,
-    Stored, Transport, TransportCertificate, TroubledSchedule, Unread, Wait, WatchQueue, WatchState,
+    Conversations, Database, FailedReturn, Failures, Held, HostedService, Installed, Jobs, Kept, MasterKey,
+    Membership, MessageType, Monitor, Notification, Offer, Outgoing, Ownership, Permission, Principal,
+    Priority, Procedure, Pump, PumpDialogs, Queue, QueueSession, Route, ScheduleDialogs, Server, Service,
+    Session, Stored, Stranded, Transport, TransportCertificate, TroubledSchedule, Unread, Wait, WatchQueue,
+    WatchState,
 };
 
 /// The format version of a saved snapshot. Adding a field keeps the version. It increases when a field changes its
 /// meaning.
 const FORM: u32 = 1;
+/// Objects that users have created have ids from this value on.
+pub(crate) const FIRST_USER_ID: i32 = 65_536;
 
 /// What a login sees of a database's broker and of the server around it, at one moment.
 ///
@@ -65,6 +71,9 @@ pub struct Snapshot {
     pub(crate) dead_letters: Vec<Stored>,
     pub(crate) due_retries: Vec<Stored>,
     pub(crate) jobs: Vec<Jobs>,
+    /// Empty for a login that may only count the jobs.
+    pub(crate) job_failures: Vec<Failures>,
+    pub(crate) stranded: Vec<Stranded>,
     pub(crate) blockers: Vec<Blocker>,
     /// One entry if the database has the pump.
     pub(crate) pumps: Vec<Pump>,
@@ -98,10 +107,25 @@ pub struct Snapshot {
 
 impl Snapshot {
     /// The jobs of a queue, whose name is quoted. `None` if the login may not count them.
-    #[cfg(feature = "cli")]
     pub(crate) fn jobs_of(&self, queue: &str) -> Option<Jobs> {
         let found = self.jobs.iter().find(|it| it.queue.to_lowercase() == queue.to_lowercase());
         self.unread.iter().all(|it| it.part != "jobs").then(|| found.cloned().unwrap_or_default())
+    }
+
+    /// Whether the login sees all queues. A DENY can hide one despite VIEW DEFINITION, but its services still refer to it.
+    pub(crate) fn sees_all_queues(&self) -> bool {
+        let is_read = self.unread.iter().all(|it| it.part != "queues" && it.part != "services");
+        let ids: BTreeSet<i32> = self.queues.iter().map(|queue| queue.id).collect();
+        let mut of_users = self.services.iter().filter(|it| it.id >= FIRST_USER_ID);
+        self.server.sees_definitions && is_read && of_users.all(|it| ids.contains(&it.queue))
+    }
+
+    /// Whether the queue with this quoted name is known not to exist. Only the server knows whether case matters.
+    pub(crate) fn lacks_queue(&self, quoted: &str) -> bool {
+        let name = quoted.to_lowercase();
+        let is_unseen = self.stranded.iter().any(|it| it.queue == quoted)
+            || self.queues.iter().all(|it| it.quoted().to_lowercase() != name);
+        is_unseen && !self.queues.is_empty() && self.sees_all_queues()
     }
 
     /// The database it was taken in.

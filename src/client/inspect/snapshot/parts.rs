@@ -243,6 +243,20 @@ parts! {
         finished_last_minute: Option<i64>,
     }
 
+    /// The jobs of one queue that have failed, and their most common error.
+    Failures { queue: String, count: i64, reason: String, }
+
+    /// The rows of one service in one of ssbroker's tables, if the login does not see their queue.
+    Stranded {
+        table: String,
+        /// Quoted as in T-SQL.
+        queue: String,
+        service: String,
+        count: i64,
+        /// Whether they wait for a consumer.
+        is_waiting: bool,
+    }
+
     /// A message that has failed and holds up its conversation.
     Blocker {
         queue: i32,
@@ -422,5 +436,30 @@ impl Queue {
     /// Its name as T-SQL writes it: `[dbo].[Orders]`.
     pub(crate) fn quoted(&self) -> String {
         format!("{}.{}", quote(&self.schema), quote(&self.name))
+    }
+}
+
+impl Jobs {
+    /// The jobs that are running, due or waiting for a retry.
+    pub(crate) fn stored(&self) -> i64 {
+        self.running + self.due + self.waiting
+    }
+
+    /// The rate as `ssbroker.set_jobs` takes it, such as `100/m`.
+    pub(crate) fn rate(&self) -> Option<String> {
+        let unit = match self.rate_seconds? {
+            1 => "s".to_owned(),
+            60 => "m".to_owned(),
+            3_600 => "h".to_owned(),
+            86_400 => "d".to_owned(),
+            seconds => format!("{seconds}s"),
+        };
+        Some(format!("{}/{unit}", self.rate_count?))
+    }
+
+    /// The limits in words, such as "10 at once and 100/m".
+    pub(crate) fn limits(&self) -> Option<String> {
+        let at_once = self.max_running.map(|max| format!("{max} at once"));
+        at_once.into_iter().chain(self.rate()).reduce(|at_once, rate| format!("{at_once} and {rate}"))
     }
 }

@@ -9,7 +9,9 @@ use serde_json::{Map, Value};
 use super::{FORM, Snapshot, unreadable};
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::statements::{Statement, jobs, setup_tables, snapshot as texts, watches};
+use crate::client::statements::{
+    Statement, failures, jobs, setup_tables, snapshot as texts, stranded, watches,
+};
 use crate::client::values::{ConversationHandle, ResultSet, Results, SqlValue, quote};
 
 /// The contents of at most this many queues and databases are read.
@@ -28,6 +30,7 @@ pub(crate) async fn snapshot(
     }
     taking.stored_messages(&seen).await?;
     taking.jobs(&seen).await?;
+    taking.failures_and_stranded(&seen).await?;
     taking.pump(&seen).await?;
     taking.watches(&seen).await?;
     taking.installed(&seen.server.database).await?;
@@ -159,6 +162,30 @@ impl<'a> Taking<'a> {
         if seen.kept.iter().any(|it| ["work_items", "job_queues"].contains(&it.name.as_str()) && it.rows > 0)
         {
             self.several(&[("jobs", &jobs::overview::counts())]).await?;
+        }
+        Ok(())
+    }
+
+    /// Reads the errors of the jobs, and the rows whose queue is gone. Both leave out tables that the login may not read.
+    async fn failures_and_stranded(&mut self, seen: &Snapshot) -> Result<()> {
+        let has_rows = |table: &str| seen.kept.iter().any(|it| it.name == table && it.rows > 0);
+        if has_rows("work_items") {
+            self.part("job_failures", "the errors of jobs", &Statement::look(failures::of_jobs())).await?;
+        }
+        let text = stranded::rows(has_rows);
+        if text.is_empty() || !seen.sees_all_queues() {
+            return Ok(());
+        }
+        match self.execute(&Statement::look(text)).await? {
+            Ok(results) => {
+                for set in results.sets() {
+                    self.append("stranded", rows(set)?);
+                }
+            }
+            Err(error) if is_rejection(&error) => {
+                self.note_unread("the rows of renamed or dropped queues", &error)
+            }
+            Err(error) => return Err(error),
         }
         Ok(())
     }

@@ -62,7 +62,7 @@ fn count_in_table(table: &str) -> String {
     )
 }
 
-/// A page of the jobs that have failed, with the columns of [`retries`](super::super::later::retries).
+/// A page of the jobs that have failed or lost their lease, with the columns of [`retries`](super::super::later::retries).
 #[cfg(feature = "cli")]
 pub(crate) fn failed(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
     let parameters = ", N'@limit int, @after bigint, @queue nvarchar(300)', @limit, @after, @queue";
@@ -74,12 +74,4 @@ pub(crate) fn failed(queue: Option<&str>, after: i64, limit: u32) -> Statement<'
     .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
     .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
     .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
-}
-
-/// For each queue, the `count` of its jobs that have failed and the greatest of their last errors as an example `reason`.
-#[cfg(feature = "console")]
-pub(crate) fn count_failed() -> Statement<'static> {
-    let query = "SELECT queue_name, COUNT_BIG(*) AS count, MAX(last_reason) AS reason FROM [ssbroker].[work_items] WITH \
-                 (NOLOCK) WHERE lost_leases IS NOT NULL AND last_reason IS NOT NULL GROUP BY queue_name;";
-    Statement::look(if_jobs_exist("[ssbroker].[work_items]", query, ""))
 }

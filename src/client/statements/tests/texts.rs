@@ -134,6 +134,8 @@ fn snapshot_texts() -> Vec<String> {
             snapshot::TRANSPORT_CERTIFICATES.to_owned(),
             snapshot::DEAD_LETTERS.to_owned(),
             snapshot::DUE_RETRIES.to_owned(),
+            failures::of_jobs(),
+            stranded::rows(|_| true),
             snapshot::services_in(5, "a ]database"),
             snapshot::contents(5, queue),
             snapshot::backlogs(queue),

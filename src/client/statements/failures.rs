@@ -1,0 +1,46 @@
+//! The queries that count failed messages and find their most common error.
+//!
+//! Each returns a row with `queue`, `count` and `reason` for every queue that has such messages.
+
+use super::template::template;
+
+/// The hints that leave out the rows which a consumer is handling.
+#[cfg(feature = "console")]
+const SKIPPING: &str = "READPAST, READCOMMITTEDLOCK";
+
+/// The jobs that have failed or whose lease has run out, including those that are running again. It returns no result
+/// set if the table has no columns for jobs, or if the login may not read it.
+pub(crate) fn of_jobs() -> String {
+    let has_failed =
+        "lost_leases IS NOT NULL AND (last_reason IS NOT NULL OR leased_until <= SYSUTCDATETIME())";
+    format!(
+        "IF HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'SELECT') = 1 AND COL_LENGTH(N'ssbroker.work_items', \
+         N'lost_leases') IS NOT NULL EXEC sp_executesql {};",
+        super::quoted_text(&count("[ssbroker].[work_items]", "NOLOCK", "last_reason", has_failed))
+    )
+}
+
+/// The rows of `ssbroker.retries`.
+#[cfg(feature = "console")]
+pub(super) fn of_retries() -> String {
+    count("[ssbroker].[retries]", SKIPPING, "last_reason", "1 = 1")
+}
+
+/// The requeued letters that wait in the dead-letter table.
+#[cfg(feature = "console")]
+pub(super) fn of_requeued() -> String {
+    count("[ssbroker].[dead_letters]", SKIPPING, "reason", "cause = N'requeued'")
+}
+
+fn count(table: &str, hints: &str, reason: &str, has_failed: &str) -> String {
+    let without_digits = "0123456789abcdef"
+        .chars()
+        .fold("LOWER(s.reason)".to_owned(), |text, digit| format!("REPLACE({text}, N'{digit}', N'')"));
+    template!("sql/count_failures.sql").fill(&[
+        ("table", table),
+        ("hints", hints),
+        ("reason", reason),
+        ("has_failed", has_failed),
+        ("without_digits", &without_digits),
+    ])
+}

@@ -1,0 +1,18 @@
+-- For each queue, the number of its rows that have failed, and their most common error.
+SELECT q.queue_name AS queue, q.count AS count, e.reason AS reason
+FROM (
+    SELECT queue_name, COUNT_BIG(*) AS count FROM $(table) WITH ($(hints)) WHERE $(has_failed) GROUP BY queue_name
+) AS q
+OUTER APPLY (
+    SELECT TOP (1) MIN(s.reason) AS reason
+    FROM (
+        -- A sample from all over the table, because the first rows tend to share one cause.
+        SELECT TOP (1000) $(reason) COLLATE Latin1_General_BIN2 AS reason
+        FROM $(table) WITH ($(hints))
+        WHERE queue_name = q.queue_name AND $(reason) IS NOT NULL AND $(has_failed)
+        ORDER BY id % 65521 * 40503 % 65521
+    ) AS s
+    -- Errors that differ only in numbers and hexadecimal ids count as one.
+    GROUP BY $(without_digits)
+    ORDER BY COUNT(*) DESC, MIN(s.reason)
+) AS e;
