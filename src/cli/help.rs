@@ -9,7 +9,7 @@ const GROUPS: [(&str, &[&str]); 6] = [
     ("Service commands", &["activator", "watch", "scaler"]),
     (
         "Message commands",
-        &["send", "request", "receive", "peek", "tail", "end", "timer", "schedule", "drain"],
+        &["send", "request", "receive", "peek", "tail", "find", "end", "timer", "schedule", "drain"],
     ),
     ("Monitoring commands", &["console", "doctor", "top", "queues", "dialogs", "outbox", "waits", "routes"]),
     ("Recovery commands", &["jobs", "dlq", "retries", "unsent", "requests", "reroute"]),

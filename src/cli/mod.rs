@@ -14,6 +14,7 @@ mod doctor;
 mod emulator;
 mod environment;
 mod exit;
+mod find;
 mod help;
 mod input;
 mod inspect;
@@ -90,6 +91,8 @@ enum Command {
     Peek(messages::PeekArguments),
     /// Show messages as they arrive in a queue, without removing them
     Tail(messages::TailArguments),
+    /// Find the messages whose body contains a text, wherever they are
+    Find(find::Arguments),
     /// End a conversation, or all conversations that match a filter
     End(messages::EndArguments),
     /// Start a conversation timer, which delivers a DialogTimer message after a delay
@@ -255,6 +258,7 @@ fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, Cl
         Command::Receive(arguments) => block_on(messages::receive(&arguments, environment)),
         Command::Peek(arguments) => block_on_until_interrupted(messages::peek(&arguments, environment)),
         Command::Tail(arguments) => block_on_until_interrupted(messages::tail(&arguments, environment)),
+        Command::Find(arguments) => block_on_until_interrupted(find::run(&arguments, environment)),
         Command::End(arguments) => block_on_until_interrupted(messages::end(&arguments, environment)),
         Command::Timer(arguments) => block_on_until_interrupted(messages::timer(&arguments, environment)),
         Command::Bench(command) => block_on(bench::run(command, environment)),

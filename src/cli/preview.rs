@@ -10,19 +10,28 @@ const PREVIEW_CHARACTERS: usize = 100;
 
 /// The start of a body on one line. `start` may end in the middle of a character.
 pub(super) fn preview(start: &Body) -> String {
-    let bytes = start.after_headers();
-    let whole = match str::from_utf8(bytes) {
-        Err(error) if error.error_len().is_none() && bytes.len() > PREVIEW_CHARACTERS => {
-            &bytes[..error.valid_up_to()]
-        }
-        _ => bytes,
-    };
-    let text = detect::read(whole).map_or_else(|| hex_lines(bytes), |text| text.text.into_owned());
+    let whole = readable_start(start);
+    let text = detect::read(whole.as_bytes())
+        .map_or_else(|| hex_lines(whole.as_bytes()), |text| text.text.into_owned());
     let line = text.split_whitespace().collect::<Vec<_>>().join(" ");
     match line.char_indices().nth(PREVIEW_CHARACTERS) {
         Some((end, _)) => format!("{}…", printable::line(&line[..end])),
         None => printable::line(&line).to_string(),
     }
+}
+
+/// The start of a body without the headers of its envelope, and without a character that was cut in two.
+pub(super) fn readable_start(start: &Body) -> Body {
+    let bytes = start.after_headers();
+    Body::bytes(match (str::from_utf8(bytes), bytes) {
+        _ if bytes.len() <= PREVIEW_CHARACTERS => bytes,
+        (Err(error), _) if error.error_len().is_none() && !bytes.contains(&0) => {
+            &bytes[..error.valid_up_to()]
+        }
+        // The first half of a surrogate pair in UTF-16.
+        (Err(_), [whole @ .., _, 0xD8..=0xDB]) if whole.len().is_multiple_of(2) => whole,
+        _ => bytes,
+    })
 }
 
 pub(super) fn hex_lines(bytes: &[u8]) -> String {

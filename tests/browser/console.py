@@ -91,11 +91,11 @@ def an_update_keeps_a_half_filled_form_and_a_selection(page, demo):
     assert selected
     assert page.evaluate("getSelection().toString()") == selected
 
-    page.get_by_role("searchbox").fill("half")
+    page.get_by_role("searchbox", name="Filter by name").fill("half")
     demo.sql("DROP QUEUE dbo.Arrived;")
     expect(page.get_by_role("link", name="dbo.Arrived")).to_be_hidden()
-    expect(page.get_by_role("searchbox")).to_have_value("half")
-    expect(page.get_by_role("searchbox")).to_be_focused()
+    expect(page.get_by_role("searchbox", name="Filter by name")).to_have_value("half")
+    expect(page.get_by_role("searchbox", name="Filter by name")).to_be_focused()
 
 
 def an_application_is_paused_and_resumed(page, _demo):

@@ -21,6 +21,7 @@ PAGES = {
     "overview": "",
     "findings": "findings",
     "map": "map",
+    "find": "find?q=e",
     "queue": f"queue?name={ORDERS}",
     "free": f"queue/free?name={ORDERS}",
     "retries": "retries",

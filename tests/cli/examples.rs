@@ -25,6 +25,7 @@ const COMMANDS: &[(&str, &[&str])] = &[
     ("receive", &["GRANT RECEIVE ON dbo.OrderQueue TO u;"]),
     ("peek", &["GRANT SELECT ON dbo.OrderQueue TO u;"]),
     ("tail", &["GRANT SELECT ON dbo.OrderQueue TO u;"]),
+    ("find", &["GRANT SELECT ON dbo.OrderQueue TO u;"]),
     // The user that began a conversation owns it.
     ("end", &[SENDS]),
     ("timer", &[SENDS, "GRANT SEND ON SERVICE::[//shop/web] TO u;"]),

@@ -21,6 +21,7 @@ mod emulator;
 mod emulator_control;
 #[cfg(unix)]
 mod examples;
+mod find;
 mod incomplete_answers;
 mod inspect;
 mod jobs;

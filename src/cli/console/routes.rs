@@ -13,8 +13,8 @@ use axum::routing::{get, post};
 
 use super::access::Decision;
 use super::pages::{
-    applications, job, job_queues, map, overview, queue, retries, retries_confirm, schedules, stored_list,
-    stored_message, watches,
+    applications, find, job, job_queues, map, overview, queue, retries, retries_confirm, schedules,
+    stored_list, stored_message, watches,
 };
 use super::visit::{Fields, without_token};
 use super::{Console, actions, body, pages};
@@ -35,6 +35,7 @@ pub(super) fn router(console: &Arc<Console>) -> Router {
     Router::new()
         .route("/", get(overview::overview))
         .route("/findings", get(overview::findings))
+        .route("/find", get(find::page))
         .route("/map", get(map::page))
         .route("/queue", get(queue::page))
         .route("/queue/body", get(queue::download))

@@ -266,6 +266,16 @@ impl Broker {
         of_queue::with_sessions(self.sessions(), state, read).await
     }
 
+    /// Finds the messages whose body contains a text, among the first `rows` of each table and queue.
+    #[cfg(feature = "cli")]
+    pub(crate) async fn search(
+        &self,
+        text: &str,
+        rows: i32,
+    ) -> Result<crate::client::inspect::search::Found> {
+        crate::client::inspect::search::search(self.sessions(), text, rows).await
+    }
+
     /// Takes a snapshot of only these parts.
     #[cfg(feature = "cli")]
     pub(crate) async fn look_at(&self, parts: &[&str]) -> Result<Snapshot> {

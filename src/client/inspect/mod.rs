@@ -12,6 +12,8 @@ pub(crate) mod jobs;
 pub(super) mod later;
 pub(super) mod messages;
 pub(super) mod queue;
+#[cfg(feature = "cli")]
+pub(crate) mod search;
 pub(super) mod service;
 #[cfg(feature = "json")]
 pub(crate) mod snapshot;

@@ -39,6 +39,8 @@ pub(crate) mod repairs;
 mod requests;
 pub(crate) mod schedules;
 #[cfg(feature = "cli")]
+pub(crate) mod search;
+#[cfg(feature = "cli")]
 pub(crate) mod send_procedure;
 mod sending;
 mod sending_alike;

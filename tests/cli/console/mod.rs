@@ -1,6 +1,7 @@
 //! `ssbroker console` over HTTP. `tests/browser` covers what needs a browser.
 
 mod headline;
+mod health;
 mod jobs;
 mod schedules;
 mod stale_pages;
@@ -19,8 +20,9 @@ use super::stored::start_with_tables;
 use crate::support::{Link, eventually, within};
 
 const ORDER_QUEUE: &str = "/queue?name=%5Bdbo%5D.%5BOrderQueue%5D";
-const PAGES: [&str; 10] = [
+const PAGES: [&str; 11] = [
     "/",
+    "/find?q=e",
     "/findings",
     "/map",
     ORDER_QUEUE,

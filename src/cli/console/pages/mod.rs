@@ -5,6 +5,7 @@
 
 pub(super) mod applications;
 mod chart;
+pub(super) mod find;
 pub(super) mod job;
 pub(super) mod job_queues;
 pub(super) mod map;
@@ -104,6 +105,7 @@ fn navigation(visit: &Visit, section: &str) -> Markup {
     let entries = [
         ("/", "Overview", 0, Health::Good),
         ("/map", "Map", 0, Health::Good),
+        (find::PATH, find::TITLE, 0, Health::Good),
         ("/retries", retries::TITLE, seen.retries().count, Health::Good),
         ("/schedules", "Schedules", schedules, Health::Warning),
         stored(Store::DeadLetters),

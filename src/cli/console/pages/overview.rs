@@ -4,7 +4,7 @@ use axum::response::Response;
 use maud::{Markup, html};
 
 use super::parts::{self, class, empty, paged, paged_table, tiles, total};
-use super::{frame, problem, queue, queue_table};
+use super::{find, frame, problem, queue, queue_table};
 use crate::cli::console::problems::{Health, Problem};
 use crate::cli::console::stored::Store;
 use crate::cli::console::visit::Visit;
@@ -31,6 +31,7 @@ pub(in crate::cli::console) async fn overview(visit: Visit) -> Response {
                 }
             }
         }
+        (find::form(&visit, ""))
         header.section { h2 { "Queues" } (parts::search_form(&visit, "Filter by name", &[])) }
         div #queues data-live {
             (queue_table::table(&visit))

@@ -172,7 +172,7 @@ pub(super) fn hidden_fields(fields: &[(&str, String)]) -> Markup {
 }
 
 /// A form that is sent with GET replaces the parameters of its address, so it needs the database as a field.
-fn database_field(visit: &Visit) -> Markup {
+pub(super) fn database_field(visit: &Visit) -> Markup {
     html! { @if let Some((name, value)) = visit.database_field() { input type="hidden" name=(name) value=(value); } }
 }
 

@@ -118,6 +118,10 @@ pub(super) fn every_text() -> Vec<String> {
     #[cfg(feature = "activator")]
     texts.extend(activator_texts());
     texts.extend(snapshot_texts());
+    #[cfg(feature = "cli")]
+    for source in search::sources(["[dbo].[a ]]queue]".to_owned()]) {
+        texts.push(search::search(&source, "it's", 1, 1).text().to_owned());
+    }
     texts
 }
 

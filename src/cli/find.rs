@@ -1,0 +1,111 @@
+//! `find`: says where the messages are whose body contains a text.
+
+use serde::Serialize;
+
+use super::environment::Environment;
+use super::exit::{CliError, ExitStatus};
+use super::inspect::show;
+use super::preview::{preview, readable_start};
+use super::server::ServerArguments;
+use super::terminal;
+use crate::activator::{BodyFields, Content, Decoding, rfc3339};
+use crate::client::inspect::search::FoundMessage;
+
+/// The most messages of one table or queue that are searched.
+const SEARCHED_ROWS: i32 = 1_000_000;
+
+/// What no search can see without waiting for another session.
+pub(super) const IN_FLIGHT: &str = "a message is not visible while an ordered consumer handles it, and a handled one is gone \
+     unless it was a job in a queue with a history";
+
+const HELP: &str = "It searches the schedules, delayed and pending messages, unsent messages, queues, retries, jobs, dead \
+letters and finished jobs, and takes no locks. It reads 1,000,000 messages of each table or queue, shows 100 matches of \
+each, and prints the first 64 KiB of a body. Standard error lists what it could not search.
+
+Examples:
+  ssbroker find ann@example.com
+  ssbroker find 'order 4711' --json";
+
+#[derive(Debug, clap::Args)]
+#[command(after_help = HELP)]
+pub(super) struct Arguments {
+    /// Text in the body, as UTF-16 or UTF-8. It is case-sensitive and has no wildcards
+    text: String,
+    /// Print one JSON object per line
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    server: ServerArguments,
+}
+
+/// One match.
+#[derive(Serialize)]
+struct Line<'a> {
+    #[serde(skip)]
+    message: &'a FoundMessage,
+    place: &'static str,
+    queue: Option<&'a str>,
+    service: &'a str,
+    id: Option<i64>,
+    name: Option<&'a str>,
+    state: Option<&'a str>,
+    error: Option<&'a str>,
+    since: Option<String>,
+    due: Option<String>,
+    #[serde(rename = "type")]
+    message_type: &'a str,
+    conversation: Option<String>,
+    sequence: Option<i64>,
+    is_body_cut: bool,
+    #[serde(flatten)]
+    body: BodyFields,
+}
+
+impl<'a> Line<'a> {
+    const HEADING: [&'static str; 6] = ["place", "queue or service", "id", "state", "time (UTC)", "body"];
+
+    fn of(message: &'a FoundMessage) -> Self {
+        let start = message.is_body_cut.then(|| readable_start(&message.body));
+        Self {
+            message,
+            place: message.place(),
+            queue: message.queue.as_deref(),
+            service: &message.service,
+            id: message.id,
+            name: message.name.as_deref(),
+            state: message.state.as_deref(),
+            error: message.error.as_deref(),
+            since: message.since.map(rfc3339),
+            due: message.due.map(rfc3339),
+            message_type: &message.message_type,
+            conversation: message.conversation.map(|handle| handle.as_uuid().to_string()),
+            sequence: message.sequence,
+            is_body_cut: message.is_body_cut,
+            body: Content::of(start.as_ref().unwrap_or(&message.body), Decoding::Detect).into_fields(),
+        }
+    }
+
+    fn cells(&self) -> [String; 6] {
+        let seconds = |time: &String| time.get(..19).unwrap_or(time).replace('T', " ");
+        let due = self.due.as_ref().map(|due| format!("due {}", seconds(due)));
+        [
+            Some(self.place.to_owned()),
+            Some(self.queue.unwrap_or(self.service).to_owned()),
+            self.id.map(|id| id.to_string()).or(self.name.map(str::to_owned)),
+            self.state.map(str::to_owned),
+            due.or(self.since.as_ref().map(seconds)),
+            Some(preview(&self.message.body)),
+        ]
+        .map(|cell| cell.unwrap_or_else(|| "-".to_owned()))
+    }
+}
+
+pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
+    let found = arguments.server.connect(environment).await?.search(&arguments.text, SEARCHED_ROWS).await?;
+    let lines: Vec<Line<'_>> = found.messages.iter().map(Line::of).collect();
+    let searched = if found.gaps.is_empty() { "" } else { " that could be searched" };
+    let nothing = format!("no message{searched} contains this text; {IN_FLIGHT}");
+    let status = show(arguments.json, &lines, Line::HEADING, Line::cells, &nothing);
+    found.gaps.iter().for_each(terminal::remark);
+    status
+}
