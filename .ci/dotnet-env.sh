@@ -9,3 +9,6 @@ export DOTNET_NOLOGO=1 DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_CLI_WORKLOAD_UPDATE_
 export DOTNET_GENERATE_ASPNET_CERTIFICATE=false
 # No build server outlives its build.
 export MSBUILDDISABLENODEREUSE=1 DOTNET_CLI_USE_MSBUILD_SERVER=0 UseSharedCompilation=false
+# The programs are short-lived and share the processor with other checks. So they neither spin while they wait, nor
+# compile their methods a second time.
+export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0 DOTNET_gcServer=0 DOTNET_TC_CallCounting=0 DOTNET_TieredPGO=0
