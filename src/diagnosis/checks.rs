@@ -259,7 +259,7 @@ pub const CHECKS: &[Check] = &[
     check(
         "rows-stranded",
         Warning,
-        "Dead letters, settings or history belong to a renamed or dropped queue",
+        "A missing queue still has dead letters or settings",
         "sql/12-job-control.sql",
         stranded::other_rows,
     ),

@@ -162,7 +162,7 @@ pub(super) fn running_long(facts: &Facts<'_>, found: &mut Sightings) {
             list(
                 it,
                 " --state running",
-                "This shows where it runs. If it hangs, stop it with `ssbroker jobs cancel ID` and set a time limit.",
+                "This shows where it runs. If it hangs, stop it with ssbroker jobs cancel, and set a time limit.",
             ),
         );
     }
@@ -204,7 +204,7 @@ pub(super) fn slowed(facts: &Facts<'_>, found: &mut Sightings) {
                 it,
                 "",
                 "This shows their errors. A consumer slows down while all its jobs fail, and recovers when one succeeds. \
-                 If none has failed, see the consumer's log or `ssbroker activator status`.",
+                 If none has failed, see the consumer's log or ssbroker activator status.",
             ),
         );
     }

@@ -139,7 +139,11 @@ async fn what_was_not_searched_or_shown_is_reported() {
     for (role, gaps) in [
         (
             "monitor",
-            ["the jobs (ssbroker.work_items), which needs SELECT", "the transmission queue", "cannot see"],
+            [
+                "the jobs (ssbroker.work_items), on which this login lacks SELECT",
+                "the transmission queue",
+                "cannot see",
+            ],
         ),
         ("consumer", ["only the rows of its own queues", "the schedules", "cannot see"]),
     ] {

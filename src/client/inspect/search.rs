@@ -121,7 +121,7 @@ pub(crate) async fn search(sessions: &SessionPool, text: &str, rows: i32) -> Res
             Err(error) if error.kind() == ErrorKind::PermissionDenied => {
                 found
                     .gaps
-                    .push(format!("not searched: {}, which needs SELECT permission", described(&source)));
+                    .push(format!("not searched: {}, on which this login lacks SELECT", described(&source)));
             }
             Err(error)
                 if error.kind() == ErrorKind::Timeout

@@ -30,7 +30,7 @@ async fn start_with_a_job() -> AtServer {
 async fn due_jobs_and_a_pause_are_not_flowing() {
     let server = start_with_a_job().await;
     let console = Console::start(&server).await;
-    console.shows("/", &[GREEN, "<dt>Jobs</dt>", "2 finished a minute", "Finished/min"]).await;
+    console.shows("/", &[GREEN, "<dt>Jobs</dt>", "2 finished/min", "Finished/min"]).await;
 
     let wait = "EXEC ssbroker.set_jobs N'dbo.OrderQueue', @rate = N'1/h'; \
                 UPDATE ssbroker.work_items SET due = DATEADD(second, -31, SYSUTCDATETIME())";

@@ -39,7 +39,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let content = html! {
         header.page {
             h1 { (TITLE) }
-            p { "Searches the bodies in every queue and table of this database, as " code { "ssbroker find" } " does." }
+            p { "Searches the bodies wherever a message can be in this database, as " code { "ssbroker find" } " does." }
         }
         (form(&visit, text))
         @match &found {

@@ -91,7 +91,7 @@ fn totals(visit: &Visit) -> Markup {
     let jobs = html! {
         (linked("/retries", seen.jobs()))
         @if let Some(finished) = seen.finished_jobs() {
-            " " small { (parts::number(finished.count)) @if !finished.is_complete { "+" } " finished a minute" }
+            " " small { (parts::number(finished.count)) @if !finished.is_complete { "+" } " finished/min" }
         }
     };
     tiles([
