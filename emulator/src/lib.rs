@@ -53,7 +53,6 @@ mod interpreter;
 mod json;
 mod name_text;
 mod network;
-#[cfg(debug_assertions)]
 mod recording;
 mod relational;
 mod size_limit;

@@ -1,7 +1,7 @@
 //! Records the T-SQL that the emulator runs, so that the project's gate can give it to Microsoft's parser.
 //!
-//! Only a debug build has this module, and it records only if `SSBROKER_TEST_RECORDING` names a folder. Each process
-//! appends to a file `PROGRAM.PID`. A record is a line with the length of a text in bytes, and then that text.
+//! It records only if `SSBROKER_TEST_RECORDING` names a folder. Each process appends to a file `PROGRAM.PID` there. A
+//! record is a line with the length of a text in bytes, and then that text.
 
 use std::collections::HashSet;
 use std::fs::File;

@@ -115,7 +115,6 @@ impl Program {
         match program.steps.iter().find(returns) {
             Some(step) => Err(errors::return_value_outside_procedure().at_line(step.line)),
             None => {
-                #[cfg(debug_assertions)]
                 crate::recording::record(text);
                 Ok(program)
             }
