@@ -29,7 +29,8 @@ async fn a_job_and_its_reply_arrive_after_every_script_and_every_fix() {
     }
     steps.push(Step { server: EAST, command: "activation --topology shop.toml".to_owned() });
     // A renewal passes through states in which a certificate is inactive on purpose.
-    steps.extend(steps_under("Renewing certificates"));
+    let renewal = steps_under("Renewing certificates").into_iter();
+    steps.extend(renewal.map(|it| Step { command: it.command.replace("2032", "2132"), ..it }));
     for step in steps {
         servers.run(&step).await;
         assert_works(&servers, &step.command).await;
@@ -147,6 +148,7 @@ async fn the_manual_runs_jobs_on_a_second_server_with_a_restricted_login() {
     let configuration = servers.read("activator.toml").replace(".py\"]", ".py\", \"DEFAULT\"]");
     servers.write("activator.toml", &configuration);
     let mut activator = servers.command(run.server, &run.command);
+    activator.stderr(std::process::Stdio::null());
     let _activator = activator.env("SSBROKER_CONNECTION", servers.connection_of(EAST, "ea")).spawn().unwrap();
 
     let sender = &servers.databases[WEST];

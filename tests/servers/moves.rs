@@ -5,6 +5,7 @@ use ssbroker::{Body, Broker, Sender};
 use super::mail::{self, CLIENT, SERVICE, await_bodies, await_pending};
 use super::manual_steps::{EAST, Servers, Step, WEST, commands_under, steps_under};
 use super::{bodies, column};
+use crate::support::eventually;
 
 const REROUTE: &str = "reroute //mail/service";
 const CONFIRMED: &str = "reroute //mail/service --yes";
@@ -37,7 +38,12 @@ impl Senders {
             mail::send(&self.owner, &format!("keyed {number}"), "N'key'").await;
             self.library.send("DEFAULT", Body::utf16(&format!("library {number}"))).await.unwrap();
         }
-        servers.attempt(WEST, "schedule run yearly").await;
+        // A run does not wait for a lock that the pump holds at this moment.
+        eventually(|| async {
+            let (is_success, said) = servers.attempt(WEST, "schedule run yearly").await;
+            is_success.then_some(()).ok_or(said)
+        })
+        .await;
     }
 }
 

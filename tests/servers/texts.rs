@@ -67,3 +67,29 @@ fn microsofts_parser_accepts_every_printed_script() {
     }
     crate::cli::scripts::assert_sql_2016(&Vec::from_iter(scripts).join("\nGO\n"));
 }
+
+/// The gate's step: a batch that the emulator has run, and dynamic SQL within it, reach the parser.
+#[cfg(unix)]
+#[test]
+fn the_parser_finds_later_syntax_in_a_recording() {
+    let Some(parser) = std::env::var_os("TSQL_CHECK") else {
+        return println!("skipped: TSQL_CHECK is not set");
+    };
+    let folder = tempfile::tempdir().unwrap();
+    let [script, exceptions, recorded] =
+        ["script.sql", "exceptions", "recorded"].map(|it| folder.path().join(it));
+    std::fs::create_dir(&recorded).unwrap();
+    std::fs::write(&script, "EXEC (N'CREATE LOGIN app FROM ' + N'EXTERNAL PROVIDER');").unwrap();
+    let mut run = std::process::Command::new(env!("CARGO_BIN_EXE_ssbroker"));
+    run.args(["setup", "run", "--embedded"]).arg(&script).env("SSBROKER_TEST_RECORDING", &recorded);
+    let (is_success, said) = output_of(run.output().unwrap());
+    assert!(is_success, "{said}");
+    for (patterns, is_accepted) in [("", false), ("FROM EXTERNAL", true)] {
+        std::fs::write(&exceptions, patterns).unwrap();
+        let files = std::fs::read_dir(&recorded).unwrap().map(|entry| entry.unwrap().path());
+        let mut check = std::process::Command::new(&parser);
+        check.args(["--sql-2016", "--recorded"]).arg(&exceptions).args(files);
+        let (is_success, said) = output_of(check.output().unwrap());
+        assert!(is_success == is_accepted && said.contains("recorded texts"), "{said}");
+    }
+}
