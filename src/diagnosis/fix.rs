@@ -6,7 +6,7 @@
 use super::facts::Facts;
 use crate::client::inspect::snapshot::Database;
 use crate::client::quote;
-use crate::printable::shell_word;
+use crate::printable::shell_command;
 
 /// A string literal.
 pub(super) fn literal(text: &str) -> String {
@@ -114,7 +114,7 @@ pub(super) fn trust(facts: &Facts<'_>, safer: &str) -> String {
 
 /// The command that lists the pooled dialogs to a service, and replaces them with `--yes`.
 pub(super) fn reroute(service: &str) -> String {
-    format!("ssbroker reroute {}", shell_word(service))
+    shell_command("reroute", &[service], "")
 }
 
 /// Creates the default route, under another name if its own is taken.
