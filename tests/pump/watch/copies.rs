@@ -126,7 +126,7 @@ async fn deleting_a_dead_event_makes_the_watch_stale_unless_a_reload_has_replace
 async fn the_mode_and_the_key_change_in_place_and_remove_names_what_it_drops() {
     let stage = database(&format!("{ORDERS} {ROWS}")).await;
     stage.watch("dbo.Orders", "trigger", &[]).await;
-    stage.watch("dbo.Orders", "trigger", &["--as", "other", "--no-queue"]).await;
+    stage.watch("dbo.Orders", "trigger", &["--as", "other"]).await;
     command(&stage, "watch subscribe Orders search --yes").await;
     stage.sql(NOTIFICATION).await;
     for (options, triggers) in

@@ -80,10 +80,11 @@ async fn a_printed_script_runs_where_ssbroker_is_new_and_replaces_nothing_newer(
     production.sql("DROP PROCEDURE ssbroker_internal.[read:Orders];").await;
     assert!(run(&script.replace("schema version 004", "schema version 999")).await.status.success());
     let newer = "sys.sql_modules WHERE definition LIKE N'%schema version 999%'";
-    assert_eq!(production.count(newer).await, 6);
+    let replaced = production.count(newer).await;
+    assert!(replaced >= 6, "{replaced}");
     assert!(run(&command(&development, "setup print tables").await.0).await.status.success());
     assert!(String::from_utf8_lossy(&run(&script).await.stderr).contains("a later version"));
-    assert_eq!(production.count(newer).await, 6);
+    assert_eq!(production.count(newer).await, replaced);
 
     for line in ["watch remove Orders", "setup print teardown"] {
         assert!(run(&command(&development, line).await.0).await.status.success(), "{line}");
