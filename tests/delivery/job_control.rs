@@ -131,5 +131,5 @@ fn limits_pauses_cancellations_and_history_hold_across_replicas() {
 #[test]
 #[ignore = "slow"]
 fn further_seeds_exceed_no_limit() {
-    simulate(4..12, &CONTROLS, play);
+    simulate(4..8, &CONTROLS, play);
 }

@@ -11,6 +11,7 @@ const FINISHED: &str = "ssbroker.finished_jobs WITH (NOLOCK)";
 const SEEN: &str = "ssbroker.job_counts WHERE consumer_seconds <= 21";
 const JOB_GRANTS: &str = "GRANT RECEIVE ON dbo.Orders TO app;
     GRANT SELECT, INSERT, UPDATE, DELETE ON ssbroker.work_items TO app;
+    GRANT SELECT, INSERT, UPDATE, DELETE ON ssbroker.attempts TO app;
     GRANT SELECT, INSERT, UPDATE, DELETE ON ssbroker.dead_letters TO app;";
 
 impl Shop {
@@ -258,7 +259,7 @@ async fn a_setting_stays_until_it_is_removed_and_a_wrong_one_changes_nothing() {
             .batch(&format!("EXEC ssbroker.set_jobs N'Orders', @max_running = 9, {wrong}"))
             .await
             .unwrap_err();
-        assert!(error.to_string().contains(wrong.split(' ').next().unwrap()), "{wrong}: {error}");
+        assert!(format!("{error:?}").contains(wrong.split(' ').next().unwrap()), "{wrong}: {error}");
     }
     assert_eq!(shop.texts(settings).await, ["|||1/86400|"]);
 }
