@@ -85,6 +85,7 @@ const ADMINISTRATION: &[&str] = &[
     "waits",
     "top",
     "routes explain",
+    "reroute",
     "setup print",
     "setup run",
     "completions",

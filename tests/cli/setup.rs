@@ -300,7 +300,7 @@ async fn the_commands_of_the_manual_print_scripts() {
     std::fs::write(folder.path().join("shop.toml"), file).unwrap();
     let mut printed = 0;
     for line in manual.lines().filter_map(|line| line.strip_prefix("$ ssbroker setup print ")) {
-        let line = line.split(['#', '>']).next().unwrap();
+        let line = line.split(['#', '>', '|']).next().unwrap();
         let arguments: Vec<&str> = ["setup", "print"].into_iter().chain(line.split_whitespace()).collect();
         let ended = ended(without_server(&arguments).current_dir(folder.path())).await;
         assert_eq!((ended.code, ended.err.as_str()), (Some(0), ""), "{line}");
