@@ -904,7 +904,8 @@ BEGIN
     DECLARE @received TABLE (type nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL);
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
         @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1;
-    DECLARE @next_sweep datetime2(3) = @started, @next_count datetime2(3) = @started, @stay_until datetime2(3) = @started;
+    DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
+        @next_count datetime2(3) = @started, @stay_until datetime2(3) = @started;
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
     EXEC [ssbroker_internal].[set_timer] 5;
     WHILE 1 = 1
@@ -917,7 +918,12 @@ BEGIN
             IF @now >= @next_sweep
             BEGIN
                 EXEC [ssbroker_internal].[set_timer] 5;
-                EXEC [ssbroker_internal].[sweep_dialogs];
+                -- Each recurring schedule has a dialog, so there can be thousands. The sweep gets at most a tenth of the time.
+                IF @now >= @no_sweep_before
+                BEGIN
+                    EXEC [ssbroker_internal].[sweep_dialogs];
+                    SET @no_sweep_before = DATEADD(millisecond, 10 * DATEDIFF(millisecond, @now, SYSUTCDATETIME()), @now);
+                END;
                 IF OBJECT_ID(N'ssbroker_internal.collect_notes', N'P') IS NOT NULL EXEC [ssbroker_internal].[collect_notes];
                 SET @next_sweep = DATEADD(second, 1, @now);
             END;
