@@ -164,6 +164,22 @@ async fn a_job_is_shown_run_and_cancelled_beside_its_worker() {
 }
 
 #[tokio::test]
+async fn the_history_is_listed_from_the_highest_id_down() {
+    let server = start_with_jobs().await;
+    server.batch(
+        "INSERT INTO ssbroker.finished_jobs (id, queue_name, finished, stored, attempts, service_name, \
+         message_type_name, conversation_handle, message_sequence_number, body_length) SELECT id, CASE WHEN id < 3 THEN \
+         N'[dbo].[WebQueue]' ELSE N'[dbo].[OrderQueue]' END, SYSUTCDATETIME(), SYSUTCDATETIME(), 1, N's', N't', NEWID(), \
+         0, 0 FROM (VALUES (5), (300), (1), (9), (4), (2), (256), (7), (3), (8), (6)) AS jobs (id);",
+    )
+    .await;
+    for (words, expected) in [("", [300, 256]), ("--queue WebQueue", [2, 1])] {
+        let found = listed(&server, &format!("--state finished --max 2 {words}")).await;
+        assert_eq!(found.iter().map(|it| it["id"].as_i64().unwrap()).collect::<Vec<_>>(), expected);
+    }
+}
+
+#[tokio::test]
 async fn cancelled_jobs_raise_no_warning_and_are_requeued_only_by_their_cause() {
     let server = start_with_jobs().await;
     add_jobs(
@@ -187,13 +203,12 @@ async fn the_backlog_is_cancelled_only_in_a_paused_queue_of_jobs() {
     let server = start_with_jobs().await;
     let texts = "CASE WHEN @n % 100 = 0 THEN N'receipt' ELSE N'newsletter' END";
     server.batch(&format!("{} END CONVERSATION @h;", dialog(1_100, texts))).await;
-    server.batch(&dialog(1, "N'newsletter'")).await;
     // The replies to a requester are in a marked conversation group.
-    server.batch(
-        "DECLARE @h uniqueidentifier = (SELECT TOP (1) conversation_handle FROM dbo.OrderQueue ORDER BY queuing_order \
-         DESC); MOVE CONVERSATION @h TO '55B0C0DE-0001-0000-0000-000000000001';",
-    )
-    .await;
+    let reply = "DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE [//shop/orders] TO SERVICE N'//shop/web' ON \
+        CONTRACT [//shop/order] WITH RELATED_CONVERSATION_GROUP = '55B0C0DE-0001-0000-0000-000000000001', ENCRYPTION = \
+        OFF; SEND ON CONVERSATION @h MESSAGE TYPE [//shop/new]; RECEIVE TOP (1) @h = conversation_handle FROM \
+        dbo.WebQueue; SEND ON CONVERSATION @h MESSAGE TYPE [//shop/done] (N'newsletter');";
+    server.batch(reply).await;
     let cancel = "cancel --queue dbo.OrderQueue --containing newsletter --yes";
     server.batch(PAUSED).await;
     for (change, undo) in

@@ -49,9 +49,9 @@ const ACTIONS: [&str; 11] = [
 const CONFIRMATIONS: [&str; 5] = [
     "/dead-letters/confirm?id=1&action=delete",
     "/retries/confirm?action=run",
-    "/retries/settings?queue=%5Bdbo%5D.%5BOrderQueue%5D",
     "/schedules/confirm?target=id%3Dlib-1",
     "/queue/free?name=%5Bdbo%5D.%5BOrderQueue%5D",
+    "/retries/settings?queue=%5Bdbo%5D.%5BOrderQueue%5D",
 ];
 const RETRIES: &str = "Retries";
 const LETTERS: &str = "SELECT COUNT(*) FROM ssbroker.dead_letters";

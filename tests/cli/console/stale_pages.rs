@@ -61,7 +61,7 @@ async fn freeing_a_queue_moves_only_the_listed_messages() {
     server.batch(fail_first).await;
     let console = Console::start(&server).await;
     console.shows("/", &["Free the queue"]).await;
-    let question = console.shows(super::CONFIRMATIONS[2], &["Move 1 failed message", "out of paper"]).await;
+    let question = console.shows(super::CONFIRMATIONS[3], &["Move 1 failed message", "out of paper"]).await;
     let fields = [
         ("name", field(&question, "name")),
         ("messages", field(&question, "messages")),
