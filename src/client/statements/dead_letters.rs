@@ -37,7 +37,7 @@ pub(crate) fn replace_dead_letter_body(id: i64, body: &Body) -> Statement<'_> {
         .bind("@body", "varbinary(max)", body)
 }
 
-/// Deletes one dead letter for good. With `spares_requeued`, a requeued one stays for its consumer.
+/// Deletes one dead letter without sending it again. With `spares_requeued`, a requeued one stays for its consumer.
 pub(crate) fn discard_dead_letter(id: i64, spares_requeued: bool) -> Statement<'static> {
     let condition = if spares_requeued { " AND cause <> N'requeued'" } else { "" };
     Statement::new(discard(
