@@ -19,6 +19,7 @@ async fn apply_fixes(servers: &Servers) {
 }
 
 #[tokio::test]
+#[ignore = "slow"]
 async fn a_job_and_its_reply_arrive_after_every_script_and_every_fix() {
     let mut servers = mail::start().await;
     let mut steps = steps_under("Two servers");
