@@ -35,7 +35,8 @@ const STUCK: [&str; 11] = [
     "queue-missing",
 ];
 /// Warnings that repeat a finding about their queue in other words.
-const REPEATED: [(&str, &str); 6] = [
+const REPEATED: [(&str, &str); 7] = [
+    ("jobs-paused", "jobs-paused"),
     ("jobs-failing", "jobs-failing"),
     ("jobs-postponed", "jobs-postponed"),
     ("dead-letters", "dead-letters"),
