@@ -205,6 +205,14 @@ impl TableData {
         unmoved.nth(position)?.values.get(*key.columns.get(values.len())?)
     }
 
+    /// The last `count` rows of an ordered index that begins with this column, the last one first. `None` without such an
+    /// index, or if an open transaction may have moved one of them.
+    pub(in crate::engine) fn last_in_index(&self, column: usize, count: usize) -> Option<Vec<RowId>> {
+        let (_, index) = self.ordered.iter().find(|(key, _)| key.columns.first() == Some(&column))?;
+        let is_unmoved = |id: &RowId| self.rows.get(id).is_some_and(|row| row.superseded.is_none());
+        index.iter().rev().take(count).map(|(_, id)| Some(*id).filter(is_unmoved)).collect()
+    }
+
     /// An ordered index and the part of it that a seek reads.
     fn entries(
         &self,

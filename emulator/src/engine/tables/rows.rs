@@ -181,6 +181,11 @@ impl Tx<'_> {
         self.state().tables.get(&table)?.value_in_index(index, prefix, limit, position).cloned()
     }
 
+    /// The `count` rows with the greatest values of a column, the greatest first, if an index lists them.
+    pub(crate) fn last_in_index(&self, table: TableKey, column: usize, count: usize) -> Option<Vec<RowId>> {
+        self.state().tables.get(&table)?.last_in_index(column, count)
+    }
+
     /// Reads a row, unless it is gone or has to be skipped. No lock stays on it: the reader decides whether it selects
     /// the row, and [`keep_locked`](Tx::keep_locked) locks only the selected rows.
     ///

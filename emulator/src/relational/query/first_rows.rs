@@ -4,7 +4,7 @@
 
 use super::access::{Seek, is_ordered_in_index, restrictions};
 use super::order::SortColumn;
-use super::rows::{KeyRange, Reading, matching_rows, satisfies, with_row_id};
+use super::rows::{KeyRange, Reading, matching_rows};
 use super::source::Source;
 use crate::engine::{Access, Op, ReadHint};
 use crate::relational::environment::Context;
@@ -19,7 +19,7 @@ const GROWTH: usize = 4;
 /// The first `count` rows in the order of `sorted_by`, a column of the table.
 ///
 /// It applies if the table is stored in that order, no index narrows the rows down, and the reader neither waits for
-/// locks nor takes any.
+/// locks nor takes any. Otherwise such a reader may still find the rows [at the end of an index](at_end_of_index).
 pub(super) fn in_stored_order(
     source: &Source,
     filter: Option<&Predicate>,
@@ -28,32 +28,46 @@ pub(super) fn in_stored_order(
     outer: Option<&Frame<'_>>,
     ctx: &mut Context<'_, '_>,
 ) -> Op<Option<Vec<Vec<Value>>>> {
-    let Source::Table { key, options, table_lock: None, recomputed, policy: None, .. } = source else {
-        return Ok(None);
-    };
+    let Source::Table { key, options, table_lock: None, recomputed, .. } = source else { return Ok(None) };
     let only_looks = matches!(options.hint, ReadHint::NoLock | ReadHint::ReadPast) && options.lock.is_none();
+    if !only_looks || !recomputed.is_empty() {
+        return Ok(None);
+    }
     let has_index =
         ctx.tx.table_def(*key).and_then(|table| Seek::best(table, &restrictions(filter))).is_some();
-    if !only_looks
-        || has_index
-        || !recomputed.is_empty()
-        || !ctx.tx.is_sorted_by(*key, sorted_by.index, *options)?
-    {
-        return Ok(None);
+    if !ctx.tx.is_sorted_by(*key, sorted_by.index, *options)? || has_index {
+        return at_end_of_index(source, filter, sorted_by, count, outer, ctx);
     }
     let (mut taken, mut last) = (Vec::new(), None);
     while taken.len() < count
         && let Some(id) = ctx.tx.row_after(*key, last, sorted_by.descending)
     {
         last = Some(id);
-        ctx.env.note_work()?;
-        let Some(row) = ctx.tx.read_row(*key, id, *options)? else { continue };
-        let row = with_row_id(&row);
-        if satisfies(filter, &row, outer, ctx)? {
-            taken.push(row);
-        }
+        taken.extend(matching_rows(source, vec![id], filter, None, outer, ctx)?);
     }
     Ok(Some(taken))
+}
+
+/// The first `count` rows in descending order, if they are among the last few of an index that begins with that column.
+fn at_end_of_index(
+    source: &Source,
+    filter: Option<&Predicate>,
+    sorted_by: SortColumn,
+    count: usize,
+    outer: Option<&Frame<'_>>,
+    ctx: &mut Context<'_, '_>,
+) -> Op<Option<Vec<Vec<Value>>>> {
+    let Source::Table { key, .. } = source else { return Ok(None) };
+    let ty =
+        ctx.tx.table_def(*key).and_then(|table| table.columns.get(sorted_by.index)).map(|it| it.column.ty);
+    if !sorted_by.descending || !ty.is_some_and(is_ordered_in_index) {
+        return Ok(None);
+    }
+    let Some(ids) = ctx.tx.last_in_index(*key, sorted_by.index, count.saturating_mul(GROWTH)) else {
+        return Ok(None);
+    };
+    let rows = matching_rows(source, ids, filter, Some(count), outer, ctx)?;
+    Ok((rows.len() == count).then_some(rows))
 }
 
 /// At least `count` rows, unsorted, which are all rows up to some value of `sorted_by`, a column of the table. Further
