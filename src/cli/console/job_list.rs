@@ -175,9 +175,11 @@ pub(super) async fn summary(
     selection: &Selection,
 ) -> Result<Summary, Error> {
     let filter = selection.in_state(None).filter;
+    // The page of the history shows no groups.
+    let by_error = selection.filter.state != Some(JobState::Finished);
     let (mut counts, mut groups, mut is_sample) = ([0; 4], Vec::new(), false);
     for &table in tables {
-        let mut found = broker.group_jobs((table, &filter), true, MAX_ERRORS).await?;
+        let mut found = broker.group_jobs((table, &filter), by_error, MAX_ERRORS).await?;
         let is_cut = found.len() == MAX_ERRORS as usize;
         found.retain(|group| selection.has_error(group.error.as_deref()));
         let totals = match is_cut && selection.pattern.is_none() {

@@ -14,7 +14,7 @@ use crate::cli::server::ServerArguments;
 use crate::cli::table::table;
 use crate::cli::{inspect, terminal};
 use crate::client::inspect::jobs::{BodyPart, Job, JobState, JobTable};
-use crate::client::{Body, Broker, Error, ErrorKind, detect};
+use crate::client::{Body, Broker, Error, ErrorKind, SqlDateTime, detect};
 use crate::diagnosis::age;
 
 #[derive(Debug, clap::Args)]
@@ -96,8 +96,11 @@ pub(super) async fn show(
     }
     let first =
         [("Id", job.id.to_string()), ("State", job.state.word().to_owned()), ("Queue", job.queue.clone())];
-    let rows: Vec<_> =
-        first.into_iter().chain(details(&job)).map(|(label, value)| [label.to_owned(), value]).collect();
+    let rows: Vec<_> = first
+        .into_iter()
+        .chain(details(&job, rfc3339, std::convert::identity))
+        .map(|(label, value)| [label.to_owned(), value])
+        .collect();
     terminal::say(table(&rows).trim_end());
     let content = content(&job);
     let bytes = content.after_headers();
@@ -127,25 +130,30 @@ pub(in crate::cli) fn errors(job: &Job) -> Vec<(&'static str, &str)> {
     errors.into_iter().filter_map(|(label, text)| Some((label, text?))).collect()
 }
 
-/// The facts that a job has, each with its label, apart from its id, state, queue, errors and body.
-pub(in crate::cli) fn details(job: &Job) -> Vec<(&'static str, String)> {
-    let count = |count: Option<i64>| count.filter(|count| *count > 0).map(|count| count.to_string());
+/// The facts that a job has, each with its label, apart from its id, state, queue, errors and body. `time` and `text`
+/// format the values.
+pub(in crate::cli) fn details<T>(
+    job: &Job,
+    time: fn(SqlDateTime) -> T,
+    text: fn(String) -> T,
+) -> Vec<(&'static str, T)> {
+    let count = |count: Option<i64>| count.filter(|count| *count > 0).map(|count| text(count.to_string()));
     let attempts = if job.state == JobState::Finished { "Attempts" } else { "Failed attempts" };
     let facts = [
-        ("Type", Some(job.message_type.clone())),
-        (attempts, Some(job.attempts.to_string())),
+        ("Type", Some(text(job.message_type.clone()))),
+        (attempts, Some(text(job.attempts.to_string()))),
         ("Postponements", count(job.postponements)),
         ("Lost leases", count(job.lost_leases)),
-        ("Arrived", job.sent.or(job.stored).map(rfc3339)),
-        ("Due", job.due.map(rfc3339)),
-        ("Started", job.started.map(rfc3339)),
-        ("Finished", job.finished.map(rfc3339)),
-        ("Running time", job.running_time.map(running_time)),
-        ("Host", job.host.clone()),
-        ("Process", job.process.map(|process| process.to_string())),
-        ("Service", Some(job.service.clone())),
-        ("Conversation", Some(job.conversation.as_uuid().to_string())),
-        ("Sequence number", Some(job.sequence.to_string())),
+        ("Arrived (UTC)", job.sent.or(job.stored).map(time)),
+        ("Due (UTC)", job.due.map(time)),
+        ("Started (UTC)", job.started.map(time)),
+        ("Finished (UTC)", job.finished.map(time)),
+        ("Running time", job.running_time.map(running_time).map(text)),
+        ("Host", job.host.clone().map(text)),
+        ("Process", count(job.process)),
+        ("Service", Some(text(job.service.clone()))),
+        ("Conversation", Some(text(job.conversation.as_uuid().to_string()))),
+        ("Sequence number", Some(text(job.sequence.to_string()))),
     ];
     facts.into_iter().filter_map(|(label, value)| Some((label, value?))).collect()
 }

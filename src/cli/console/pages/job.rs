@@ -3,7 +3,7 @@
 use axum::response::Response;
 use maud::{Markup, html};
 
-use super::parts::{attachment, badge, loaded, message_body, properties};
+use super::parts::{attachment, badge, loaded, message_body, moment, properties};
 use super::{frame, missing, queue};
 use crate::cli::console::job_list::RowKey;
 use crate::cli::console::problems::Health;
@@ -87,7 +87,7 @@ fn actions(visit: &Visit, job: &Job) -> Markup {
 }
 
 fn details(visit: &Visit, job: &Job) -> Markup {
-    let facts = list::details(job).into_iter().map(|(label, value)| (label, html! { (value) }));
+    let facts = list::details(job, moment, |text| html! { (text) });
     html! {
         @for (label, error) in list::errors(job) {
             article.finding.warning { h2 { (label) } pre { (printable::lines(error)) } }

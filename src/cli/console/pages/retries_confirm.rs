@@ -53,7 +53,8 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
                 p {
                     (consequence)
                     @if running > 0 { " This includes " (counted(number(running), "running job")) ". A running job is stopped within ten seconds, and may finish before that." }
-                    @if *has_more { " There are more, which need another round." }
+                    @if change == JobChange::Cancel { " Messages that are delayed or waiting to be sent are not included." }
+                @if *has_more { " There are more, which need another round." }
                 }
                 (summary(&visit, rows, sample))
                 (hidden_fields(&fields(rows)))
