@@ -262,7 +262,7 @@ async fn help(command: &str) -> String {
 }
 
 async fn examples(command: &str) -> Vec<String> {
-    let help = help(command).await;
+    let help = help(command).await.replace("\\\n", "");
     let examples = help.lines().skip_while(|line| !line.starts_with("Example"));
     examples.filter(|line| line.starts_with("  ")).map(|line| line.trim().to_owned()).collect()
 }

@@ -13,7 +13,7 @@ use crate::printable::shell_word;
 const PENDING_TRIES: u32 = 10;
 const WHILE_PENDING: Duration = Duration::from_millis(300);
 
-/// Whether a queue's backlog may be moved into the table, which gives up its order.
+/// Whether a queue's backlog may be moved into the table, which loses its order.
 pub(in crate::cli) fn is_movable(jobs: &Jobs) -> bool {
     jobs.paused_seconds.is_some() && jobs.consumer_seconds.is_some()
 }

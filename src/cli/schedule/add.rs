@@ -16,8 +16,10 @@ use crate::client::sending::Schedule;
 use crate::client::{Broker, Error};
 
 const EXAMPLES: &str = r"Examples:
-  ssbroker schedule add report //shop/web //shop/orders sales --cron '0 2 * * *' --time-zone Europe/Berlin --contract //shop/order --type //shop/new
-  ssbroker schedule add 'basket 7' //shop/web //shop/orders 7 --delay 1h --contract //shop/order --type //shop/new
+  ssbroker schedule add report //shop/web //shop/orders sales --cron '0 2 * * *' \
+    --time-zone Europe/Berlin --contract //shop/order --type //shop/new
+  ssbroker schedule add 'basket 7' //shop/web //shop/orders 7 --delay 1h \
+    --contract //shop/order --type //shop/new
 
 The pump in the database sends the message. `ssbroker setup print tables` creates it.";
 

@@ -129,7 +129,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
         h2 { "Messages in the queue" }
         div.card.filter {
             p {
-                "A message can be cancelled only once it is a job. Turning the queue's messages into jobs gives up their order, "
+                "A message can be cancelled only once it is a job. Turning the queue's messages into jobs loses their order, "
                 "so it needs a paused queue on which a consumer of jobs has been seen."
             }
             @if is_movable(&jobs) { (button(&visit, &jobs, "move", "Turn into jobs")) }

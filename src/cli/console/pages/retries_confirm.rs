@@ -54,7 +54,7 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
                     (consequence)
                     @if running > 0 { " This includes " (counted(number(running), "running job")) ". A running job is stopped within ten seconds, and may finish before that." }
                     @if change == JobChange::Cancel { " Messages that are delayed or waiting to be sent are not included." }
-                @if *has_more { " There are more, which need another round." }
+                    @if *has_more { " There are more, which need another round." }
                 }
                 (summary(&visit, rows, sample))
                 (hidden_fields(&fields(rows)))

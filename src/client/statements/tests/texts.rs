@@ -92,17 +92,10 @@ pub(super) fn every_text() -> Vec<String> {
     ];
     for scope in [Scope::Own, Scope::Joined, Scope::Guest] {
         for size in SEND_SIZES {
-            statements.push(send_batch(
-                scope,
-                (Opening::Existing(handle), LockWait::Unlimited),
-                &many[..size],
-            ));
+            let existing = || (Opening::Existing(handle), LockWait::Unlimited);
+            statements.push(send_batch(scope, existing(), &many[..size]));
             statements.push(send_batch(scope, (Opening::Begin(&full), LockWait::Unlimited), &many[..size]));
-            statements.push(send_batch(
-                scope,
-                (Opening::Existing(handle), LockWait::Unlimited),
-                &mixed[..size],
-            ));
+            statements.push(send_batch(scope, existing(), &mixed[..size]));
         }
     }
     let mut texts: Vec<String> = statements.iter().map(|statement| statement.text().to_owned()).collect();
@@ -119,10 +112,14 @@ pub(super) fn every_text() -> Vec<String> {
     texts.extend(activator_texts());
     texts.extend(snapshot_texts());
     #[cfg(feature = "cli")]
-    for source in search::sources(["[dbo].[a ]]queue]".to_owned()]) {
-        texts.push(search::search(&source, "it's", 1, 1).text().to_owned());
-    }
+    texts.extend(search_texts());
     texts
+}
+
+#[cfg(feature = "cli")]
+fn search_texts() -> Vec<String> {
+    let sources = search::sources(["[dbo].[a ]]queue]".to_owned()]);
+    sources.into_iter().map(|source| search::search(&source, "it's", 1, 1).text().to_owned()).collect()
 }
 
 fn snapshot_texts() -> Vec<String> {

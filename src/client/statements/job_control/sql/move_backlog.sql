@@ -1,4 +1,4 @@
--- Turns up to @take messages of the groups in @handles into due jobs, in one transaction. That gives up their order, so it
+-- Turns up to @take messages of the groups in @handles into due jobs, in one transaction. That loses their order, so it
 -- does nothing unless @queue is still paused and has the mark of a consumer of jobs.
 SET NOCOUNT ON;
 SET LOCK_TIMEOUT 5000;
