@@ -82,7 +82,12 @@ async fn no_check_fails_and_microsofts_parser_accepts_every_statement() {
     let batch = |line: &str| {
         format!("{}\nGO\n", serde_json::from_str::<Value>(line).unwrap()["sql"].as_str().unwrap())
     };
-    let script: String = std::fs::read_to_string(transcript).unwrap().lines().map(batch).collect();
+    // `verify` tries these options of later versions, and expects that a server may reject them.
+    let is_probe = |line: &str| {
+        ["SET ACCELERATED_DATABASE_RECOVERY", "SET OPTIMIZED_LOCKING"].iter().any(|it| line.contains(it))
+    };
+    let transcript = std::fs::read_to_string(transcript).unwrap();
+    let script: String = transcript.lines().filter(|line| !is_probe(line)).map(batch).collect();
     assert!(script.contains("MERGE") && script.contains("geography"));
     super::scripts::assert_sql_2016(&script);
 }

@@ -12,7 +12,7 @@ use super::init::Newcomer;
 use super::stage::stop;
 use crate::activator::endpoint::ReservedPort;
 use crate::activator::site::{until, warning};
-use crate::support::until_number;
+use crate::support::{Backend, until_number};
 
 pub(super) fn is_installed(program: &str) -> bool {
     let status = std::process::Command::new(program).arg("--version").stdout(Stdio::null()).status();
@@ -191,6 +191,27 @@ async fn the_login_of_init_raises_no_warning() {
         assert!(warnings.iter().all(|warning| !warning.id.starts_with("right-")), "{options}: {warnings:?}");
         stop(programs.pop().unwrap()).await;
     }
+}
+
+#[tokio::test]
+async fn init_keeps_a_day_of_jobs_at_first_and_check_says_where_their_rate_is_set() {
+    let user = Newcomer::new().await;
+    let kept = async || {
+        user.run("setup run setup.sql").await;
+        let settings = user.owner.execute("SELECT keep_seconds FROM ssbroker.job_queues", &[]).await;
+        settings.unwrap().deserialize::<Option<i32>>().unwrap()
+    };
+    user.run("activator init orders --jobs --language shell").await;
+    assert_eq!(kept().await, [Some(86_400)]);
+    user.run("jobs set dbo.orders_queue --keep none").await;
+    assert_eq!(kept().await, [None]);
+
+    let path = user.folder.path().join("activator.toml");
+    fs::write(&path, fs::read_to_string(&path).unwrap() + "rate = \"2/s\"\n").unwrap();
+    let mut check = super::stage::ssbroker(user.folder.path(), &user.server.connection_string());
+    let checked = check.args(["activator", "check", "activator.toml"]).output().await.unwrap();
+    let printed = [checked.stdout, checked.stderr].concat();
+    assert!(String::from_utf8_lossy(&printed).contains("ssbroker jobs set QUEUE --rate"));
 }
 
 #[tokio::test]
