@@ -55,7 +55,7 @@ pub(super) fn list(visit: &Visit, name: Option<&str>) -> Markup {
                     @if let Some(reason) = &jobs.pause_reason { span.preview { (parts::reason(reason)) } }
                 }
             }
-            td.number data-label="In the queue" { (known(depth(visit, jobs))) }
+            td.number data-label="Queued" { (known(depth(visit, jobs))) }
             @for ((_, label, _), value) in SETTINGS.iter().zip(values(jobs)) { td.number data-label=(label) { (value) } }
             td.number data-label="Consumer seen" {
                 @match jobs.consumer_seconds { Some(seconds) => { (age(seconds)) " ago" }, None => "no", }
@@ -67,8 +67,7 @@ pub(super) fn list(visit: &Visit, name: Option<&str>) -> Markup {
             }
         }
     };
-    let headings =
-        ["Queue", "#In the queue", "#Max running", "#Rate", "#Keep", "#Consumer seen", parts::ACTIONS];
+    let headings = ["Queue", "#Queued", "#Max running", "#Rate", "#Keep", "#Consumer seen", parts::ACTIONS];
     html! { @if !all.is_empty() { (table(&headings, shown.iter().map(row))) (pager) } }
 }
 
