@@ -230,10 +230,11 @@ const PORT: &str = "SSBROKER_TEST_ENDLESS_LOGIN";
 async fn endless_login() {
     let Ok(port) = std::env::var(PORT) else { return };
     let options = unencrypted(port.parse().unwrap()).with_connect_timeout(Duration::from_secs(1));
-    let before = memory("VmRSS");
+    // The program's own code is read in as it first runs, in amounts that depend on the system's file cache.
+    let before = memory("RssAnon");
     let error = ask(options).await.unwrap_err();
     assert_eq!(error.kind(), ErrorKind::Connect, "{error:?}");
-    println!("growth={};", memory("VmHWM") - before);
+    println!("growth={};", memory("VmHWM").saturating_sub(memory("RssFile") + before));
 }
 
 /// Case C128 for a receiver: a malformed response counts as a lost connection, and the next connection delivers the
