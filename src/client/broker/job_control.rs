@@ -7,7 +7,7 @@ use std::time::Duration;
 use uuid::Uuid;
 
 use super::Broker;
-use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::inspect::jobs::{
     Activity, Backlog, BodyPart, Incoming, JOB_BATCH, Job, JobChange, JobFilter, JobGroup, JobOutcome,
     JobSettings, JobTable, QueueAccess,
@@ -23,7 +23,10 @@ const LOCKED_TRIES: u32 = 10;
 const WHILE_LOCKED: Duration = Duration::from_millis(100);
 
 fn needs_upgrade(what: &str) -> Error {
-    let text = format!("this database does not have {what} yet; add that with `ssbroker setup upgrade`");
+    let text = format!(
+        "this database does not have {what} yet; add that with `ssbroker setup upgrade --yes` where \
+         ssbroker.work_items exists, or else with {CREATE_TABLES}"
+    );
     Error::new(ErrorKind::ObjectMissing, text)
 }
 

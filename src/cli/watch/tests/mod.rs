@@ -131,9 +131,16 @@ fn a_tracking_watch_survives_migrations() {
     run(Capture::Tracking, 1);
 }
 
-/// Shows that the simulation detects the damage from a late event.
+/// Shows that the simulation detects the damage from a late event. In some seeds such a copy is wrong before any requeue.
 #[test]
-#[should_panic(expected = ": healthy, but")]
+#[should_panic(expected = "requeue: healthy, but")]
 fn a_copy_that_ignores_seq_does_not_survive_late_events() {
-    run_block(Capture::Trigger, Rule::IgnoresSeq, 0, BLOCK - 1);
+    for seed in (0..SEEDS).step_by(2) {
+        if let Err(panic) =
+            std::panic::catch_unwind(|| run_block(Capture::Trigger, Rule::IgnoresSeq, seed, seed))
+            && panic.downcast_ref::<String>().is_some_and(|text| text.contains("requeue: healthy, but"))
+        {
+            std::panic::resume_unwind(panic);
+        }
+    }
 }
