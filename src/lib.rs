@@ -1,164 +1,107 @@
-//! SQL Server Service Broker from outside the server: send messages, handle them as jobs or in order, and launch
-//! handler programs. ssbroker is tested on its emulator, and has not run on a real SQL Server.
+//! SQL Server has a message queue built in: Service Broker. **A row and its message commit in one transaction, so you
+//! need no second system.** This crate sends and handles those messages, and takes care of dialogs, retries and dead
+//! letters. It is tested on its emulator, and has not run on a real SQL Server.
 //!
-//! Everything starts from a [`Broker`]. Send:
+//! # A row and its job
 //!
-//! ```no_run
-//! use ssbroker::{Broker, Result};
-//!
-//! #[tokio::main]
-//! async fn main() -> Result<()> {
-//!     let broker = Broker::connect("Server=db1;Database=Shop;User ID=shop;Password=secret").await?;
-//!     let orders = broker.sender("//shop/web", "//shop/orders").contract("//shop/order");
-//!     orders.key("customer 7").send("//shop/new-order", b"one teapot").await?;
-//!     orders.flush().await
-//! }
 //! ```
+//! use ssbroker::{Broker, Delivery, HandlerResult, Table};
 //!
-//! Work on a queue:
-//!
-//! ```no_run
-//! use ssbroker::{Broker, Delivery, Result};
+//! async fn ship(delivery: Delivery) -> HandlerResult {
+//!     println!("shipping {}", delivery.message().body.to_text()?);
+//! #   delivery.execute("DELETE FROM Orders", &[]).await?;
+//!     Ok(())
+//! }
 //!
 //! #[tokio::main]
-//! async fn main() -> Result<()> {
-//!     let broker = Broker::connect("Server=db1;Database=Shop;User ID=shop;Password=secret").await?;
-//!     let worker = broker.worker("dbo.OrderQueue", |delivery: Delivery| async move {
-//!         println!("order: {}", delivery.message().body.to_text()?);
-//!         delivery.reply("//shop/confirmed", b"yours").await
-//!     });
-//!     worker.run_until(tokio::signal::ctrl_c()).await?;
+//! async fn main() -> Result<(), Box<dyn std::error::Error>> {
+//!     let emulator = ssbroker_emulator::Emulator::start().await?; // or use "Server=db1;Database=Shop;..."
+//!     let broker = Broker::connect(&emulator.connection_string("msdb")).await?;
+//!     broker.ensure_tables(&[Table::WorkItems, Table::DeadLetters]).await?.into_result()?;
+//!     broker.batch("CREATE TABLE Orders (item nvarchar(100));
+//!                   CREATE QUEUE WebQueue; CREATE SERVICE web ON QUEUE WebQueue;
+//!                   CREATE QUEUE OrderQueue; CREATE SERVICE orders ON QUEUE OrderQueue ([DEFAULT]);").await?;
+//!
+//!     let mut tx = broker.begin().await?; // the row and its job commit together
+//!     tx.execute("INSERT INTO Orders VALUES (@P1)", &["one teapot".into()]).await?;
+//!     tx.send(&broker.sender("web", "orders"), "DEFAULT", "one teapot").await?;
+//!     tx.commit().await?;
+//!
+//!     // A service would use `run_until(tokio::signal::ctrl_c())` instead of stopping when it is idle.
+//!     let worker = broker.worker("OrderQueue", ship).jobs(16);
+//!     worker.drain_then_exit(std::time::Duration::from_millis(100)).run_forever().await?;
+//! #   assert!(broker.batch("SELECT item FROM Orders").await?.first_row().is_none());
 //!     Ok(())
 //! }
 //! ```
 //!
-//! Send a request and wait for the reply:
+//! A [`Sender`] names the sending and the target service, and a [`Transaction`] commits its messages with your rows.
+//! [Jobs](Worker::jobs) run side by side and at least once. A failed job is retried for a day while the others go on,
+//! and then becomes a [dead letter](Broker::dead_letters).
 //!
-//! ```no_run
-//! use ssbroker::{Broker, Result};
+//! # Keeping order
 //!
-//! #[tokio::main]
-//! async fn main() -> Result<()> {
-//!     let broker = Broker::connect("Server=db1;Database=Shop;User ID=shop;Password=secret").await?;
-//!     let request = broker.request("//shop/web", "//shop/orders", "//shop/new-order", b"one teapot");
-//!     let reply = request.contract("//shop/order").await?;
-//!     println!("confirmed: {}", reply.body.to_text()?);
-//!     Ok(())
-//! }
-//! ```
-//!
-//! Create the services and queues with a script, or [declare them in your program](#creating-objects). Without
-//! SQL Server, use the emulator (embedded broker) in the crate `ssbroker-emulator`. The manual in the repository
-//! has a guide to each topic below.
-//!
-//! # Sending
-//!
-//! A [`Sender`] keeps dialogs for many messages; messages with the same [key](Sender::key) stay in order
-//! across restarts and replicas, as long as their dialog lives. It also [delays](Sender::delay) messages and makes
-//! [requests](Sender::request). A [`DialogPool`](client::sending::DialogPool) takes further options, such as the
-//! number of dialogs, and [`Broker::dialog`] begins a single dialog.
-//!
-//! # Transactions
-//!
-//! [`Broker::begin`] returns a [`Transaction`] whose rows and messages commit together. In a handler,
-//! [`Delivery::send_to`] sends in the transaction that received the message. For a connection of your own, see
-//! [`client::outbox`]. A function that takes an [`Executor`] runs its statements in either, or on the broker.
-//!
-//! # Receiving
-//!
-//! A [`Batch`] holds an open transaction. Committing removes its messages from the queue; `give_back` or
-//! dropping it returns them. Dropping the future of [`next`](Receiver::next) is safe at any moment.
-//!
-//! END CONVERSATION deletes unread messages, and an Error message overtakes them. So end conversations with
-//! [`Batch::end_if_finished`], which leaves a conversation open until nothing would be deleted.
+//! Send with a [key](Sender::key), and leave out `jobs`. The [`Worker`] then handles the messages of one key one after
+//! another, whichever replica has sent them.
 //!
 //! ```
-//! # use ssbroker_emulator::Emulator;
-//! # const OBJECTS: &str = "CREATE MESSAGE TYPE [//shop/new-order]; CREATE CONTRACT [//shop/order]
-//! # ([//shop/new-order] SENT BY INITIATOR); CREATE QUEUE WebQueue; CREATE QUEUE OrderQueue;
-//! # CREATE SERVICE [//shop/web] ON QUEUE WebQueue; CREATE SERVICE [//shop/orders] ON QUEUE OrderQueue ([//shop/order]);";
 //! # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! # let emulator = Emulator::start().await?;
+//! # let emulator = ssbroker_emulator::Emulator::start().await?;
 //! # let broker = ssbroker::Broker::connect(&emulator.connection_string("msdb")).await?;
-//! # broker.batch(OBJECTS).await?;
-//! # let orders = broker.sender("//shop/web", "//shop/orders").contract("//shop/order");
-//! # orders.send("//shop/new-order", b"one teapot").await?;
-//! let mut receiver = broker.receive("dbo.OrderQueue").max_messages(100).open().await?;
-//! let mut batch = receiver.next().await?;
-//! for message in batch.take_messages() {
-//!     assert_eq!(message.body.as_bytes(), b"one teapot");
-//!     batch.end_if_finished(message.conversation).await?;
-//! }
-//! batch.commit().await?;
+//! # broker.batch("CREATE QUEUE WebQueue; CREATE SERVICE web ON QUEUE WebQueue;
+//! #     CREATE QUEUE AccountQueue; CREATE SERVICE accounts ON QUEUE AccountQueue ([DEFAULT]);").await?;
+//! # static SEEN: std::sync::Mutex<Vec<String>> = std::sync::Mutex::new(Vec::new());
+//! let account = broker.sender("web", "accounts").key("account 7");
+//! account.send("DEFAULT", "opened").await?;
+//! account.send("DEFAULT", "closed").await?;
+//!
+//! let worker = broker.worker("AccountQueue", |delivery: ssbroker::Delivery| async move {
+//!     let event = delivery.message().body.to_text()?;
+//!     println!("{event}"); // "opened", then "closed"
+//! #   SEEN.lock().unwrap().push(event);
+//!     Ok(())
+//! });
+//! worker.drain_then_exit(std::time::Duration::from_millis(100)).run_forever().await?;
+//! # assert_eq!(*SEEN.lock().unwrap(), ["opened", "closed"]);
 //! # Ok(()) }
 //! ```
-//!
-//! # Workers
-//!
-//! A [`Worker`] hands each message to a closure or a [`Handler`]. It retries failed messages, pauses during an
-//! outage, and ends conversations once they are finished. It keeps the order of each conversation. If the order does
-//! not matter, use [`Worker::jobs`], so that a failing message holds up no other. "Jobs" and "Failure handling" in the
-//! manual have the rules.
-//!
-//! [`with_state`] and [`try_handler`] adapt functions with shared state or another error type.
-//! Messages of one type can have a handler of their own ([`Worker::on`]), and
-//! [`UnknownType`](client::workers::UnknownType) says what happens to the others. A handler that returns
-//! [`HandlerError::retry_after`] gets its message again later. [`HandlerError::refuse`] dead-letters the message
-//! immediately, as does a body that is not in the form that the handler asks for. Delivery is at least once;
-//! [`Worker::skip_repeated`] adds deduplication. For handlers that run too long for an open transaction there
-//! is [`Broker::long_worker`].
-//!
-//! A message that fails all its attempts moves to the dead-letter table, which
-//! `broker.ensure_tables(&[Table::DeadLetters])` creates and [`Broker::dead_letters`] reads and requeues from.
-//! Without the table, the worker ends the message's conversation with an error if it is not shared and has
-//! carried no other message. Otherwise the message stays in the queue and the worker stops with an error.
 //!
 //! # Request and reply
 //!
-//! Each request has a dialog of its own. The callers in one process share a reader that takes only their
-//! replies, so replicas and workers can use the same queue. A [`Requester`](client::requests::Requester) gives
-//! late replies to a handler, and with [`remember_as`](client::requests::RequesterBuilder::remember_as) its
-//! requests survive a restart of the program.
-//!
-//! # Activation
-//!
-//! The activator launches handler processes when messages arrive:
-//! `ssbroker activator run --config activator.toml`, or [`activator::Activator`] inside another program.
-//!
-//! # Creating objects
-//!
-//! The library creates no objects unless you ask it to. [`Broker::ensure_objects`] creates the missing objects of a
-//! [`Topology`](client::setup::Topology), and reports every other difference with the statement that fixes it.
+//! A [`Request`] waits for the reply of the target's handler.
 //!
 //! ```
-//! # use ssbroker_emulator::Emulator;
 //! # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
-//! # let emulator = Emulator::start().await?;
+//! # let emulator = ssbroker_emulator::Emulator::start().await?;
 //! # let broker = ssbroker::Broker::connect(&emulator.connection_string("msdb")).await?;
-//! use ssbroker::client::setup::{QueueSettings, SentBy, Topology, Validation};
+//! # broker.batch("CREATE QUEUE WebQueue; CREATE SERVICE web ON QUEUE WebQueue;
+//! #     CREATE QUEUE PriceQueue; CREATE SERVICE prices ON QUEUE PriceQueue ([DEFAULT]);").await?;
+//! let prices = broker.worker("PriceQueue", |delivery: ssbroker::Delivery| async move {
+//!     delivery.reply("DEFAULT", "12.50").await
+//! });
+//! tokio::spawn(prices.run_forever());
 //!
-//! let topology = Topology::new()
-//!     .message_type("//shop/new-order", Validation::None)
-//!     .contract("//shop/order", [("//shop/new-order", SentBy::Initiator)])
-//!     .queue("dbo.OrderQueue", QueueSettings::default())
-//!     .service("//shop/orders", "dbo.OrderQueue", ["//shop/order"]);
-//! let verification = broker.ensure_objects(&topology).await?;
-//! println!("{verification}");
-//! verification.into_result()?;
+//! let reply = broker.request("web", "prices", "DEFAULT", "teapot").await?;
+//! assert_eq!(reply.body.to_text()?, "12.50");
 //! # Ok(()) }
 //! ```
 //!
-//! # Metrics and tracing
+//! # Where to go next
 //!
-//! The library logs through `tracing`. The SQL driver logs every server error at ERROR, including those that
-//! ssbroker handles; the filter `info,tiberius=off` silences it. With the feature `metrics`, the library records
-//! the metrics in [`client::telemetry`]. "Metrics and tracing" in the manual lists all spans, metrics and labels.
+//! | To | See |
+//! |---|---|
+//! | send later, or on a cron expression | [`Sender::delay`], [`Sender::schedule`] |
+//! | send from a handler, in its transaction | [`Delivery::send_to`] |
+//! | postpone or reject a message | [`HandlerError`] |
+//! | receive without a worker | [`Receiver`] |
+//! | declare queues and services in your program | [`Broker::ensure_objects`] |
+//! | test your handlers | [`testing`] |
+//! | run handlers in other languages | [`activator`] |
+//! | log and measure | [`client::telemetry`] |
+//! | find anything else | [`client`], and the manual in the repository's folder `docs` |
 //!
-//! # Features
-//!
-//! The default features `activator`, `cli`, `console`, `emulator`, `entra`, `metrics` and `scaler` build the whole
-//! program. With `default-features = false` only [`client`] remains, and `json` adds typed JSON bodies to it.
-//! "Cargo features" in the manual describes every feature.
+//! The default features build the whole program. A service needs only `default-features = false`, which leaves
+//! [`client`], and `features = ["json"]` for typed JSON bodies.
 
 // The activator and the client hold helpers that only the command line calls. Builds of the whole program and builds without
 // the activator still report unused code.
@@ -173,7 +116,7 @@ pub use client::{
     Batch, Body, Broker, BrokerOptions, ContractName, ConversationHandle, DeliveryRef, Dialog, Error,
     ErrorKind, Executor, Handler, HandlerContext, HandlerError, HandlerResult, Message, MessageKind,
     MessageTypeName, OutgoingMessage, OwnedDelivery as Delivery, QueueName, Receiver, Reply, Request, Result,
-    Sender, ServiceName, StopReason, Transaction, Worker, try_handler, with_state,
+    Sender, ServiceName, StopReason, Table, Transaction, Worker, try_handler, with_state,
 };
 #[cfg(feature = "json")]
 pub use client::{with_json, with_json_and_state};

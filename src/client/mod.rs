@@ -176,6 +176,7 @@ pub use self::{
     receive::{Batch, Receiver},
     request::{Reply, Request},
     send::{Dialog, Executor, Sender, Transaction},
+    setup::Table,
     values::{
         Body, ContractName, ConversationHandle, Message, MessageKind, MessageTypeName, OutgoingMessage,
         QueueName, ServiceName,
@@ -205,7 +206,7 @@ pub use self::{
         Envelope, PoolOptions, PoolStats, Repair, SendOnce, SendOutcome, TextEncoding, TraceContext,
         UnsentMessage, UnsentMessages,
     },
-    setup::{Finding, QueueSettings, RouteSettings, SentBy, Table, Topology, Validation, Verification},
+    setup::{Finding, QueueSettings, RouteSettings, SentBy, Topology, Validation, Verification},
     sql::{ColumnIndex, FromSqlValue, ResultSet, Results, Row, SqlDateTime, SqlType, SqlValue},
     workers::{
         BatchStream, Connectivity, ConversationGroup, Delivery, Ending, ErrorBody, HandlerFn, HandlerRun,

@@ -1,6 +1,6 @@
-//! The examples of "Getting started" and of the crate page, run together as one application.
+//! The example of "Getting started", and each of its three parts as a program, run together as one application.
 //!
-//! `documented` holds their statements unchanged, and a test compares them with the pages. Three names mean something
+//! `documented` holds its statements unchanged, and a test compares them with the page. Three names mean something
 //! else there: `Broker::connect` returns the application's connection to the emulator, `ctrl_c` is a signal of the
 //! test, and `println!` stores the order in the handler's transaction or counts the reply.
 
@@ -136,18 +136,21 @@ fn examples_of(page: &str) -> Vec<String> {
     let blocks = page.split("```").skip(1).step_by(2).filter_map(|block| block.split_once('\n'));
     let is_frame = |line: &&str| ["use ", "#", "async fn main"].iter().any(|start| line.starts_with(start));
     let statements = |code: &str| {
-        let lines = code.lines().map(|line| line.trim_start_matches("//!").trim());
+        let lines = code.lines().map(str::trim);
         lines.filter(|line| !is_frame(line)).collect::<String>()
     };
     blocks.filter(|(language, _)| language.contains("no_run")).map(|(_, code)| statements(code)).collect()
 }
 
 #[test]
-fn the_examples_here_are_those_of_getting_started_and_the_crate_page() {
+fn the_tour_here_is_that_of_getting_started() {
     let copies: String = include_str!("examples.rs").lines().map(str::trim).collect();
-    let pages = [include_str!("../../docs/getting-started.md"), include_str!("../../src/lib.rs")];
-    let examples: Vec<String> = pages.into_iter().flat_map(examples_of).collect();
-    assert_eq!(examples.len(), 4, "`documented` has four examples; add or remove the one that changed");
+    let examples = examples_of(include_str!("../../docs/getting-started.md"));
+    assert_eq!(
+        examples.len(),
+        1,
+        "`documented` has one example of the page; add or remove the one that changed"
+    );
     for example in examples {
         let whole = |ending: &str| copies.contains(&format!("-> Result<()> {{{example}{ending}"));
         assert!(

@@ -72,7 +72,7 @@ impl Broker {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
-    /// use ssbroker::client::setup::Table;
+    /// use ssbroker::Table;
     ///
     /// broker.ensure_tables(&[Table::DeadLetters, Table::Sending]).await?.into_result()?;
     /// # Ok(()) }

@@ -151,7 +151,34 @@ impl Receive {
 
 /// Receives batches of messages from a queue.
 ///
-/// Dropping it cancels the wait and closes its connection in the background. A batch that is still in flight can
+/// A [`Batch`] holds an open transaction. Committing removes its messages from the queue; `give_back` or
+/// dropping it returns them. Dropping the future of [`next`](Receiver::next) is safe at any moment.
+///
+/// END CONVERSATION deletes unread messages, and an Error message overtakes them. So end conversations with
+/// [`Batch::end_if_finished`], which leaves a conversation open until nothing would be deleted.
+///
+/// ```
+/// # use ssbroker_emulator::Emulator;
+/// # const OBJECTS: &str = "CREATE MESSAGE TYPE [//shop/new-order]; CREATE CONTRACT [//shop/order]
+/// # ([//shop/new-order] SENT BY INITIATOR); CREATE QUEUE WebQueue; CREATE QUEUE OrderQueue;
+/// # CREATE SERVICE [//shop/web] ON QUEUE WebQueue; CREATE SERVICE [//shop/orders] ON QUEUE OrderQueue ([//shop/order]);";
+/// # #[tokio::main] async fn main() -> Result<(), Box<dyn std::error::Error>> {
+/// # let emulator = Emulator::start().await?;
+/// # let broker = ssbroker::Broker::connect(&emulator.connection_string("msdb")).await?;
+/// # broker.batch(OBJECTS).await?;
+/// # let orders = broker.sender("//shop/web", "//shop/orders").contract("//shop/order");
+/// # orders.send("//shop/new-order", b"one teapot").await?;
+/// let mut receiver = broker.receive("dbo.OrderQueue").max_messages(100).open().await?;
+/// let mut batch = receiver.next().await?;
+/// for message in batch.take_messages() {
+///     assert_eq!(message.body.as_bytes(), b"one teapot");
+///     batch.end_if_finished(message.conversation).await?;
+/// }
+/// batch.commit().await?;
+/// # Ok(()) }
+/// ```
+///
+/// Dropping the receiver cancels the wait and closes its connection in the background. A batch that is still in flight can
 /// be committed first. Call [`close`](Receiver::close) before the program exits.
 #[derive(Debug)]
 pub struct Receiver {

@@ -74,8 +74,18 @@ enum Via {
     Plain(SessionPool, PlainRequesters),
 }
 
-/// The builder of a request. Await it, or call [`send`](Request::send) or [`post`](Request::post). Made by
-/// [`Broker::request`](crate::Broker::request) and [`Requester::request`](super::Requester::request).
+/// The builder of a request. Made by [`Broker::request`](crate::Broker::request) and
+/// [`Requester::request`](super::Requester::request).
+///
+/// Awaiting it sends the request and waits for its reply. This takes one round trip plus those of the reader. Concurrent
+/// requests share round trips, unless they are remembered. To wait later, call [`post`](Request::post).
+///
+/// # Errors
+/// Those of [`post`](Request::post) and of [`PendingReply::reply`].
+///
+/// # Cancellation
+/// Dropping the future leaves it unknown whether the request was sent; its reply goes to the recovery
+/// handler, or waits in the table if the request is remembered.
 #[derive(Debug)]
 #[must_use = "nothing is sent before it is awaited, or `post` is called"]
 pub struct Request {
@@ -216,15 +226,8 @@ impl Request {
         self
     }
 
-    /// Sends the request and waits for its reply. This takes one round trip plus those of the reader. Concurrent
-    /// requests share round trips, unless they are remembered.
-    ///
-    /// # Errors
-    /// Those of [`post`](Request::post) and of [`PendingReply::reply`].
-    ///
-    /// # Cancellation
-    /// Dropping the future leaves it unknown whether the request was sent; its reply goes to the recovery
-    /// handler, or waits in the table if the request is remembered.
+    /// The same as awaiting the request.
+    #[doc(hidden)]
     pub async fn send(self) -> Result<Reply> {
         self.post().await?.reply().await
     }
@@ -239,7 +242,7 @@ impl Request {
     /// *target* shows as a time-out.
     ///
     /// # Cancellation
-    /// As [`send`](Request::send).
+    /// As for an awaited [`Request`].
     pub async fn post(self) -> Result<PendingReply> {
         let Self { via, parts, wait, note, propagates_trace } = self;
         let (mut spec, mut message) = parts?;

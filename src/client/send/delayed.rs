@@ -80,8 +80,8 @@ impl DialogPool {
     /// does not hold up the others. Neither does a message whose dialog is locked.
     ///
     /// # Errors
-    /// As [`send`](Self::send); the messages stay in the table. Dropping the future leaves it unknown whether they
-    /// were sent; they are not sent twice.
+    /// As [`Sender::send_all`](crate::Sender::send_all); the messages stay in the table. Dropping the future leaves it
+    /// unknown whether they were sent; they are not sent twice.
     pub async fn send_due(&self) -> Result<DueSent> {
         // This process sends the delayed messages, so the database needs no pump.
         self.begin_pump_check();

@@ -36,7 +36,8 @@ impl DialogPool {
     /// `AlreadySent`.
     ///
     /// # Errors
-    /// As [`send`](DialogPool::send). After [`CommitUnknown`](ErrorKind::CommitUnknown) call again: that is
+    /// As [`Sender::send_all`](crate::Sender::send_all).
+    /// After [`CommitUnknown`](ErrorKind::CommitUnknown) call again: that is
     /// what this is for. `ObjectMissing` when the table is missing. Dropping the future leaves it unknown
     /// whether the messages were sent.
     pub async fn send_once(

@@ -158,9 +158,12 @@ impl Sender {
     /// [`Transaction::send`](crate::Transaction::send), or [`Delivery::send_to`](crate::Delivery::send_to) in a
     /// handler.
     ///
+    /// Concurrent calls with a message of up to 64 KiB share a round trip and a commit, unless the pool is
+    /// [shared](crate::client::sending::PoolOptions::shared). A call that is alone waits for nothing.
+    ///
     /// # Errors
     /// [`ErrorKind::Config`](crate::client::ErrorKind::Config) for an invalid name; why the server rejected
-    /// the message; the errors of [`DialogPool::send`].
+    /// the message; the errors of [`send_all`](Self::send_all).
     ///
     /// Dropping the future leaves it unknown whether the message was sent.
     ///
@@ -180,10 +183,28 @@ impl Sender {
     }
 
     /// Sends many messages, each a type and a body, in order on one dialog and in one transaction. Each has
-    /// its own outcome.
+    /// its own outcome. Up to 100 messages are one round trip.
+    ///
+    /// A dialog that turns out to have ended or failed is replaced. Its pending messages are sent again in order on the
+    /// new one, if the cause is unrelated to the messages: the target ended the dialog, the lifetime ran out, the
+    /// peer's endpoint or its database's conversations are gone, the session key is lost. After an invalid body, only
+    /// that message goes to the table of unsent messages (`sql/07-sending.sql`). After any other error, all of them do.
+    /// The messages of this call are then sent on the new dialog. A message may arrive twice across such a repair when
+    /// the acknowledgement of the first delivery was lost. Messages with an [envelope](crate::client::sending::Envelope)
+    /// keep their id, by which [`Worker::skip_repeated`](crate::Worker::skip_repeated) handles each once. A transaction
+    /// that was rolled back as a deadlock victim is repeated.
+    ///
+    /// A failed dialog with unread replies stays open until they are read, and the messages go on a new dialog.
+    /// They then overtake those that are pending on the old one, unless a reader repairs it within a few short
+    /// pauses.
     ///
     /// # Errors
-    /// An invalid name; errors that affect the whole call, as [`DialogPool::send`] says.
+    /// Errors that affect the whole call: an invalid name, no connection, no such service or contract,
+    /// [`PendingUnknown`](crate::ErrorKind::PendingUnknown) when a dialog has ended or failed and this login may not see
+    /// what is pending on it, `PoolExhausted` when others kept the slot for longer than
+    /// [`place_timeout`](crate::client::sending::PoolOptions::place_timeout), and `CommitUnknown`. The last is never
+    /// repeated: the messages may have been sent. A call that a read-only replica rejects is repeated on a new
+    /// connection, up to three times, and then fails with [`Failover`](crate::ErrorKind::Failover).
     ///
     /// Dropping the future leaves it unknown whether the messages were sent.
     ///

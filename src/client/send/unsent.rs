@@ -126,7 +126,8 @@ impl DialogPool {
     /// with a `width` of 1.
     ///
     /// # Errors
-    /// As [`send`](DialogPool::send); `MessageRefused` and whatever else SEND rejects. The message then stays in the
+    /// As [`Sender::send_all`](crate::Sender::send_all); `MessageRefused` and whatever else SEND rejects.
+    /// The message then stays in the
     /// table. [`CommitUnknown`](ErrorKind::CommitUnknown) when the response was lost: check whether it is still listed.
     /// Dropping the future leaves it unknown whether it happened; it is not sent twice.
     pub async fn send_unsent(&self, id: i64) -> Result<bool> {

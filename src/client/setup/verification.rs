@@ -69,7 +69,7 @@ impl Verification {
     /// # Examples
     /// ```no_run
     /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
-    /// use ssbroker::client::setup::Table;
+    /// use ssbroker::Table;
     ///
     /// broker.ensure_tables(&[Table::DeadLetters]).await?.into_result()?;
     /// # Ok(()) }

@@ -3,6 +3,9 @@
 //! The names below are stable, and "Metrics and tracing" in the manual lists them. Without the feature `metrics`
 //! nothing is recorded. With it, each update costs an atomic addition once a recorder is installed. The labels are
 //! only queue names and outcomes, so their number is bounded.
+//!
+//! The SQL driver logs every server error at ERROR, including those that ssbroker handles. The filter
+//! `info,tiberius=off` silences it.
 
 #[cfg(feature = "opentelemetry")]
 mod propagation;

@@ -10,6 +10,7 @@ impl DeliveryRef<'_> {
     ///
     /// # Errors
     /// An invalid name; otherwise as [`reply`](Self::reply).
+    #[doc(hidden)]
     pub async fn reply_with<M>(&mut self, message_type: M, body: impl Into<Body>) -> Result<()>
     where
         M: TryInto<MessageTypeName>,
@@ -22,6 +23,7 @@ impl DeliveryRef<'_> {
     ///
     /// # Errors
     /// An invalid name; otherwise as [`send`](Self::send).
+    #[doc(hidden)]
     pub async fn send_on<M>(
         &mut self,
         conversation: ConversationHandle,
@@ -42,6 +44,7 @@ impl Batch {
     ///
     /// # Errors
     /// An invalid name; otherwise as [`send`](Self::send).
+    #[doc(hidden)]
     pub async fn send_on<M>(
         &mut self,
         conversation: ConversationHandle,

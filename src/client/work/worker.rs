@@ -21,6 +21,20 @@ use crate::client::values::QueueName;
 
 /// Receives from a queue and calls a handler for each message. Start it with [`run`](Worker::run).
 ///
+/// It retries failed messages, pauses during an outage, and ends conversations once they are finished. It keeps the
+/// order of each conversation. If the order does not matter, use [`jobs`](Self::jobs), so that a failing message holds
+/// up no other. Delivery is at least once, and [`skip_repeated`](Self::skip_repeated) adds deduplication. "Jobs" and
+/// "Failure handling" in the manual have the rules.
+///
+/// The handler is a function, a closure or a [`Handler`]. [`with_state`](crate::with_state) and
+/// [`try_handler`](crate::try_handler) adapt functions with shared state or another error type, and [`on`](Self::on)
+/// gives a message type a handler of its own.
+///
+/// A message that fails all its attempts moves to the dead letters
+/// ([`Table::DeadLetters`](crate::Table::DeadLetters)). Without that table, the worker ends the message's conversation
+/// with an error if it is not shared and has carried no other message. Otherwise the message stays in the queue and the
+/// worker stops with an error.
+///
 /// Everything it holds is bounded: one batch of at most 16 MiB for each reader, 10,000 remembered failures and
 /// the broker's connection pool.
 #[must_use = "a worker does nothing before `run`"]

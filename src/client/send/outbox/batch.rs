@@ -14,8 +14,8 @@ impl Outbox {
     /// when the batch is committed or returned.
     ///
     /// # Errors
-    /// As [`send`](Outbox::send). Cancelling is safe for the batch; the messages may then leave with its
-    /// commit.
+    /// As [`send_checked`](Outbox::send_checked), but a rejected message is only reported in its outcome. Cancelling is
+    /// safe for the batch; the messages may then leave with its commit.
     pub async fn send_in(self, batch: &mut Batch, messages: &[OutgoingMessage]) -> Result<Vec<SendOutcome>> {
         let mut joined = Joined::new(self.place);
         let messages = messages.to_vec();

@@ -41,7 +41,7 @@ use crate::client::values::OutgoingMessage;
 ///
 /// Nothing has been sent yet, so dropping it only returns the dialog to the pool.
 #[derive(Debug)]
-#[must_use = "nothing is sent before `send`"]
+#[must_use = "nothing is sent before `send_checked`"]
 pub struct Outbox {
     place: BorrowedPlace,
 }
@@ -63,7 +63,7 @@ pub struct Joined {
 
 impl DialogPool {
     /// Borrows a dialog for sending in a transaction of yours. Waits for a slot like
-    /// [`send`](DialogPool::send).
+    /// [`Sender::send`](crate::Sender::send).
     ///
     /// Borrow it after the transaction has done its other work, and do not borrow two in one transaction:
     /// others may do so in the other order and wait for each other.
@@ -76,11 +76,20 @@ impl DialogPool {
 }
 
 impl Outbox {
-    /// Like [`send`](Self::send), but a rejected message is an error, so it cannot be overlooked.
+    /// Sends messages in order in the transaction that `client` has open; they leave when it commits. Up to
+    /// 100 messages are one round trip.
+    ///
+    /// The same request first checks whether a transaction is open and whether the dialog is still alive,
+    /// without dooming anything; a dialog that has ended or failed is replaced on a connection of the pool's
+    /// own, and the messages go to the new one.
     ///
     /// # Errors
-    /// As [`send`](Self::send), and the reason for the first rejected message. Roll the transaction back then,
-    /// because it may contain the other messages.
+    /// The reason for the first rejected message. Roll the transaction back then, because it may contain the other
+    /// messages. `Statement` when no transaction is open; then nothing was sent. `TransactionDoomed` when a message
+    /// doomed the transaction, as any of its errors does under `XACT_ABORT`: roll it back. Those of the
+    /// connection otherwise.
+    ///
+    /// Dropping the future leaves the client in the middle of a request: close it.
     pub async fn send_checked<S>(self, client: &mut Client<S>, messages: &[OutgoingMessage]) -> Result<Joined>
     where
         S: AsyncRead + AsyncWrite + Unpin + Send,
@@ -90,22 +99,9 @@ impl Outbox {
         Ok(joined)
     }
 
-    /// Sends messages in order in the transaction that `client` has open; they leave when it commits. Up to
-    /// 100 messages are one round trip, each with an outcome of its own in [`Joined::outcomes`].
-    ///
-    /// **A rejected message is not an error of this call.** Check the outcomes before you commit, or use
-    /// [`send_checked`](Self::send_checked).
-    ///
-    /// The same request first checks whether a transaction is open and whether the dialog is still alive,
-    /// without dooming anything; a dialog that has ended or failed is replaced on a connection of the pool's
-    /// own, and the messages go to the new one.
-    ///
-    /// # Errors
-    /// `Statement` when no transaction is open; then nothing was sent. `TransactionDoomed` when a message
-    /// doomed the transaction, as any of its errors does under `XACT_ABORT`: roll it back. Those of the
-    /// connection otherwise.
-    ///
-    /// Dropping the future leaves the client in the middle of a request: close it.
+    /// Like [`send_checked`](Self::send_checked), but **a rejected message is not an error of this call.** Check
+    /// [`Joined::outcomes`] before you commit.
+    #[doc(hidden)]
     pub async fn send<S>(self, client: &mut Client<S>, messages: &[OutgoingMessage]) -> Result<Joined>
     where
         S: AsyncRead + AsyncWrite + Unpin + Send,
@@ -125,7 +121,8 @@ impl Joined {
     /// before.
     ///
     /// # Errors
-    /// As [`Outbox::send`].
+    /// As [`Outbox::send_checked`], but **a rejected message is not an error of this call.** Check the
+    /// [`outcomes`](Self::outcomes) before you commit.
     ///
     /// Dropping the future leaves the client in the middle of a request: close it.
     pub async fn send<S>(&mut self, client: &mut Client<S>, messages: &[OutgoingMessage]) -> Result<()>

@@ -20,8 +20,9 @@ impl Outbox {
     /// waits for another transaction that is using the same identifier.
     ///
     /// # Errors
-    /// As [`send`](Outbox::send), except that a rejected message never dooms the transaction, even under
-    /// `XACT_ABORT`; `ObjectMissing` when the table is missing, as the error or in each outcome.
+    /// As [`send_checked`](Outbox::send_checked), except that a rejected message is only reported in its outcome, and
+    /// never dooms the transaction, even under `XACT_ABORT`; `ObjectMissing` when the table is missing, as the error or
+    /// in each outcome.
     ///
     /// Dropping the future leaves the client in the middle of a request: close it.
     pub async fn send_once<S>(
