@@ -214,7 +214,7 @@ fn report_usage(error: &clap::Error, words: &Words) -> ExitStatus {
 fn execute(command: Command, environment: &Environment) -> Result<ExitStatus, CliError> {
     match command {
         Command::Demo(arguments) => {
-            log_warnings();
+            crate::logging::start_warnings_except(demo::MUTED_MODULE);
             block_on(demo::run(arguments))
         }
         Command::Emulator(arguments) => {

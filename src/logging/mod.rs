@@ -28,14 +28,21 @@ use background::FlushGuard;
 /// # Errors
 /// When the log file's folder cannot be made or written.
 pub fn start(settings: &LogSettings) -> Result<(), InitError> {
-    install(settings, open(settings)?);
+    install(settings.format, filter(settings.level, None), open(settings)?);
     Ok(())
+}
+
+/// Logs warnings to standard error, except those of one module.
+#[cfg(feature = "emulator")]
+pub(crate) fn start_warnings_except(module: &str) {
+    let format = LogFormat::Text;
+    install(format, filter(LogLevel::Warn, Some(module)), WholeLines::new(io::stderr(), format));
 }
 
 /// Like `start`, but for a service, whose work must not block on the log. Keep the guard until the process exits.
 pub(crate) fn start_in_background(settings: &LogSettings) -> io::Result<FlushGuard> {
     let (queue, guard) = background::spawn(open(settings).map_err(io_error)?)?;
-    install(settings, queue);
+    install(settings.format, filter(settings.level, None), queue);
     Ok(guard)
 }
 
@@ -63,14 +70,14 @@ fn open(settings: &LogSettings) -> Result<WholeLines<Box<dyn Write + Send>>, Ini
 ///
 /// A line that cannot be written is counted, and reported when writing works again. Complaining on a stderr that is
 /// also broken would panic in the task that was logging.
-fn install(settings: &LogSettings, output: impl Write + Send + 'static) {
+fn install(format: LogFormat, filter: EnvFilter, output: impl Write + Send + 'static) {
     let lines = tracing_subscriber::fmt()
-        .with_env_filter(filter(settings.level))
+        .with_env_filter(filter)
         .with_writer(Mutex::new(output))
         .log_internal_errors(false)
         .with_ansi(false)
         .with_target(false);
-    let _ = match settings.format {
+    let _ = match format {
         LogFormat::Text => lines.finish().with(events()).try_init(),
         LogFormat::Json => lines.json().flatten_event(true).finish().with(events()).try_init(),
     };
@@ -116,7 +123,7 @@ impl Write for EventWriter {
 }
 
 /// The driver logs every server error at ERROR, including those that are handled, so its logging is disabled.
-fn filter(level: LogLevel) -> EnvFilter {
+fn filter(level: LogLevel, muted_module: Option<&str>) -> EnvFilter {
     let level = match level {
         LogLevel::Error => "error",
         LogLevel::Warn => "warn",
@@ -124,9 +131,10 @@ fn filter(level: LogLevel) -> EnvFilter {
         LogLevel::Debug => "debug",
         LogLevel::Trace => "trace",
     };
+    let muted = muted_module.map(|module| format!(",{module}=off")).unwrap_or_default();
     // hyper_util logs parts of secret URLs. notify logs each write to a log file next to the configuration, and logging
     // that causes another write.
-    EnvFilter::new(format!("{level},tiberius=off,hyper_util=off,notify=off"))
+    EnvFilter::new(format!("{level},tiberius=off,hyper_util=off,notify=off{muted}"))
 }
 
 fn rotation(rotation: LogRotation) -> Rotation {

@@ -14,7 +14,7 @@ use std::time::Instant;
 use serde_json::Value;
 use tokio::io::{AsyncBufReadExt, BufReader};
 
-use crate::support::{Unprivileged, within};
+use crate::support::{Unprivileged, until_number, within};
 
 struct Demo {
     code: Option<i32>,
@@ -88,7 +88,7 @@ fn an_empty_folder_gets_generated_messages() {
 }
 
 #[tokio::test]
-async fn the_last_line_of_a_demo_that_keeps_running_is_the_address_of_the_console() {
+async fn a_demo_that_keeps_running_has_jobs_in_every_state_and_prints_the_address_of_the_console_last() {
     let tree = tempfile::tempdir().unwrap();
     let mut demo = tokio::process::Command::from(command(&["--keep"]));
     let mut demo = demo.current_dir(tree.path()).kill_on_drop(true).spawn().unwrap();
@@ -108,11 +108,23 @@ async fn the_last_line_of_a_demo_that_keeps_running_is_the_address_of_the_consol
         assert!(demo.try_wait().unwrap().is_none());
         tokio::time::sleep(std::time::Duration::from_millis(100)).await;
     }
+    for rows in [
+        "ssbroker.job_counts WHERE running > 0",
+        "ssbroker.job_counts WHERE waiting > 0",
+        "ssbroker.work_items WITH (NOLOCK) WHERE last_reason LIKE N'%the mailbox is full%'",
+        "ssbroker.dead_letters WHERE reason LIKE N'%no such mailbox%'",
+        "ssbroker.schedules WHERE name = N'nightly sales report' AND due > SYSUTCDATETIME()",
+        "ssbroker.schedules WHERE name = N'basket of ann@example.com'",
+        "ssbroker.finished_jobs",
+    ] {
+        until_number(&broker, &format!("SELECT COUNT(*) FROM {rows}"), |count| count > 0).await;
+    }
     let later_line = tokio::time::timeout(std::time::Duration::from_millis(100), lines.next_line()).await;
     assert!(later_line.is_err(), "{later_line:?}");
     // What the shutdown logs depends on the work that it interrupts.
     assert!(Command::new("kill").arg(demo.id().unwrap().to_string()).status().unwrap().success());
     while within(lines.next_line()).await.unwrap().is_some() {}
+    assert_eq!(within(demo.wait()).await.unwrap().code(), Some(0));
 }
 
 #[test]

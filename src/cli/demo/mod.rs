@@ -3,8 +3,10 @@
 //! Requests are sent over a dialog pool. Event notifications wake the activator, which launches handler processes, and
 //! each reply is verified. The scenario follows the sample activated application on Microsoft's team blog, with SHA-256
 //! in place of MD5. `stage` sets everything up, `source` chooses the data to send, `traffic` sends and collects,
-//! `ledger` verifies, and `report` prints the result. `shop` keeps running afterwards with `--keep`.
+//! `ledger` verifies, and `report` prints the result. `shop` and its `jobs` keep running afterwards with `--keep`.
 
+#[cfg(feature = "console")]
+mod jobs;
 mod ledger;
 mod report;
 #[cfg(feature = "console")]
@@ -35,6 +37,10 @@ const GENERATED: u64 = 200;
 /// Longest time a handler may spend on a message.
 const LONGEST_WORK: Duration = Duration::from_secs(24 * 60 * 60);
 
+/// The module that logs each failed job. The shop's jobs fail on purpose and the console shows their errors, whereas the
+/// log would push the console's address off the screen.
+pub(super) const MUTED_MODULE: &str = "ssbroker::client::engine::jobs::run";
+
 #[derive(Debug, clap::Args)]
 pub(super) struct Arguments {
     /// Send the files in this folder, except `target` and `.git`; a large folder is sent only in part, and
@@ -60,7 +66,7 @@ pub(super) struct Arguments {
     /// Print one JSON object as the last line
     #[arg(long)]
     json: bool,
-    /// Keep the emulator running afterwards, with a small shop and its console, and print how to connect
+    /// Keep the emulator running afterwards, with a small shop, its jobs and its console, and print how to connect
     #[arg(long)]
     keep: bool,
 }

@@ -1,7 +1,8 @@
 //! What `demo --keep` runs afterwards: a small shop with steady traffic, for the console to show.
 //!
 //! A worker stores each order and sends it on to shipping, which the activator handles. A watch follows the table of
-//! orders. The shop starts with an invalid order among its dead letters, for the user to edit and requeue.
+//! orders. The shop starts with an invalid order among its dead letters, for the user to edit and requeue. Its mail
+//! and its reports are in `jobs`.
 
 use std::path::Path;
 use std::process::Stdio;
@@ -10,6 +11,7 @@ use std::time::Duration;
 use serde::Deserialize;
 use serde_json::json;
 
+use super::jobs;
 use super::stage::{Stage, own_program};
 use crate::cli::console::{Server, Settings};
 use crate::cli::exit::CliError;
@@ -18,6 +20,8 @@ use crate::cli::{script, terminal};
 use crate::client::setup::Table;
 use crate::client::{Body, Broker, Error, HandlerError, HandlerResult, Sender};
 use crate::{Delivery, with_state};
+
+const TABLES: [Table; 4] = [Table::DeadLetters, Table::Retries, Table::WorkItems, Table::SendProcedure];
 
 const OBJECTS: &str = "CREATE TABLE dbo.Orders (id int IDENTITY PRIMARY KEY, item nvarchar(100) NOT NULL, quantity int NOT NULL);
     CREATE QUEUE dbo.WebQueue; CREATE SERVICE [//shop/web] ON QUEUE dbo.WebQueue;
@@ -54,8 +58,10 @@ struct Order {
 /// Runs the shop and its console until it is dropped.
 pub(super) async fn run(stage: &Stage) -> Result<(), CliError> {
     let broker = stage.broker();
-    broker.ensure_tables(&[Table::DeadLetters, Table::Sending, Table::Retries]).await?.into_result()?;
+    broker.ensure_tables(&TABLES).await?.into_result()?;
     script::run(broker, "the demo's shop", OBJECTS).await?;
+    script::run(broker, "the demo's jobs", jobs::OBJECTS).await?;
+    jobs::seed(broker).await?;
     broker.batch(DEAD_LETTER).await?;
     add_watch(&own_program()?, &stage.connection_string()).await?;
     stage.start_activator(Some(&application(&own_program()?)))?;
@@ -72,7 +78,8 @@ pub(super) async fn run(stage: &Stage) -> Result<(), CliError> {
         tokio::try_join!(
             orders.max_messages(1).run_forever(),
             changes.max_messages(1).run_forever(),
-            place_orders(broker)
+            place_orders(broker),
+            jobs::run(broker)
         )
     };
     tokio::select! {

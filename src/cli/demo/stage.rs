@@ -132,7 +132,7 @@ impl Stage {
             let _ = stop.send(()).await;
             let _ = task.await;
         }
-        self.watched.handlers().told()
+        self.watched.handlers().report()
     }
 
     /// Conversations that were left open.
@@ -202,10 +202,13 @@ struct Watched {
 struct Watch {
     handlers: Handlers,
     alive: u64,
+    /// Runs are no longer collected after the report, because `--keep` launches handlers without end.
+    is_reported: bool,
 }
 
 impl Watch {
-    fn told(&self) -> Handlers {
+    fn report(&mut self) -> Handlers {
+        self.is_reported = true;
         self.handlers.clone()
     }
 }
@@ -220,7 +223,9 @@ impl Watched {
         match record {
             Record::Notified { .. } | Record::AtMax { .. } => watch.handlers.notifications += 1,
             Record::Launched { pid, .. } => {
-                watch.handlers.runs.push(HandlerRun { pid: *pid, lasted: None });
+                if !watch.is_reported {
+                    watch.handlers.runs.push(HandlerRun { pid: *pid, lasted: None });
+                }
                 watch.alive += 1;
                 watch.handlers.max_alive = watch.handlers.max_alive.max(watch.alive);
             }
