@@ -5,6 +5,7 @@
 use std::path::Path;
 use std::process::{Command, Output, Stdio};
 
+use crate::support::signals::{Signal, heed};
 use crate::support::{DEADLINE, Embedded, Unprivileged};
 use ssbroker::client::Broker;
 use ssbroker_emulator::{Fault, Trigger};
@@ -142,6 +143,7 @@ async fn without_a_daemon_every_question_exits_3() {
 
 /// Starts a command, waits until it has connected to a peer that never answers, and interrupts it.
 async fn interrupted<T>(mut command: Command, connected: impl Future<Output = T>) -> Option<i32> {
+    heed(&mut command, Signal::SIGINT);
     let mut child = command.stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
     let _silent = tokio::time::timeout(DEADLINE, connected).await.expect("it does not connect");
     let pid = child.id().to_string();

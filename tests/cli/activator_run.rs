@@ -8,6 +8,7 @@ use ssbroker::client::Broker;
 use tokio::io::{AsyncBufReadExt, BufReader, Lines};
 use tokio::process::{Child, ChildStderr, Command};
 
+use crate::support::signals::{Signal, heed};
 use crate::support::{Backend, DEADLINE, Embedded};
 
 struct Daemon {
@@ -20,6 +21,7 @@ impl Daemon {
     fn start(config: &Path, variables: &[(&str, &str)]) -> Self {
         let mut command = Command::new(env!("CARGO_BIN_EXE_ssbroker"));
         command.args(["activator", "run", "--config"]).arg(config).envs(variables.iter().copied());
+        heed(command.as_std_mut(), Signal::SIGHUP);
         let mut process = command.stderr(Stdio::piped()).kill_on_drop(true).spawn().unwrap();
         let log = BufReader::new(process.stderr.take().unwrap()).lines();
         Self { process, log, said: Vec::new() }

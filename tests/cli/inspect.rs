@@ -93,8 +93,12 @@ async fn the_route_that_wins_is_explained() {
 #[tokio::test]
 async fn top_goes_on_until_it_is_stopped_and_that_is_no_failure() {
     use tokio::io::{AsyncBufReadExt, BufReader};
+
+    use crate::support::signals::{Signal, heed};
+
     let server = AtServer::start(SET_UP).await;
     let mut command = server.command(&["top", "--every", "1h", "--json"]);
+    heed(command.as_std_mut(), Signal::SIGINT);
     let mut top = command.stdout(std::process::Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(top.stdout.take().unwrap()).lines();
     assert!(lines.next_line().await.unwrap().unwrap().contains("[dbo].[Orders]"));

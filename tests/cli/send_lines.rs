@@ -74,8 +74,12 @@ async fn an_interrupted_pipe_reports_how_far_it_came() {
 
     use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
 
+    use crate::support::signals::{Signal, heed};
+
     let server = AtServer::start(SHOP).await;
-    let mut child = server.command(&SEND).stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let mut command = server.command(&SEND);
+    heed(command.as_std_mut(), Signal::SIGINT);
+    let mut child = command.stdin(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
     let mut stdin = child.stdin.take().unwrap();
     stdin.write_all(("{}\n".repeat(99) + "{\"type\":\"//none\"}\n").as_bytes()).await.unwrap();
     // The rejection of line 100 shows that the first transaction is over.

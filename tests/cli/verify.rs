@@ -214,18 +214,52 @@ async fn a_later_run_names_a_database_that_was_left_and_an_unknown_check_is_an_e
 }
 
 #[cfg(unix)]
-#[tokio::test]
-async fn an_interrupted_run_drops_its_database() {
-    for signal in ["-INT", "-HUP"] {
-        let server = Embedded::start().await;
+mod signals {
+    use super::{
+        Command, Embedded, Fault, SCRATCH, Trigger, command, master, scratch_databases, until_number,
+    };
+    use crate::support::signals::{Signal, heed};
+    use crate::support::{until, within};
+
+    /// Starts a run whose check never ends, and waits until that check is under way.
+    async fn stalled(server: &Embedded, mut verify: Command) -> tokio::process::Child {
         let endless = Fault::Delay(std::time::Duration::from_secs(3600));
         let stall =
             server.emulator.faults().plan(Trigger::statement().containing("CREATE TABLE dbo.t_"), endless);
-        let mut verify = command(&server, &["--only", "worker"]).spawn().unwrap();
-        until_number(&master(&server).await, SCRATCH, |count| count == 1).await;
-        crate::support::until("the check is under way", || stall.struck() == 1).await;
-        Command::new("kill").args([signal, &verify.id().unwrap().to_string()]).status().await.unwrap();
-        assert_eq!((verify.wait().await.unwrap().code(), scratch_databases(&server).await), (Some(5), 0));
+        let verify = verify.args(["--only", "worker"]).spawn().unwrap();
+        until_number(&master(server).await, SCRATCH, |count| count == 1).await;
+        until("the check is under way", || stall.struck() == 1).await;
+        verify
+    }
+
+    async fn assert_stopped_by(signal: Signal, mut verify: tokio::process::Child, server: &Embedded) {
+        let id = nix::unistd::Pid::from_raw(verify.id().unwrap().try_into().unwrap());
+        nix::sys::signal::kill(id, signal).unwrap();
+        let code = within(verify.wait()).await.unwrap().code();
+        assert_eq!((code, scratch_databases(server).await), (Some(5), 0), "{signal}");
+    }
+
+    #[tokio::test]
+    async fn an_interrupted_run_drops_its_database() {
+        for signal in [Signal::SIGINT, Signal::SIGHUP] {
+            let server = Embedded::start().await;
+            let mut verify = command(&server, &[]);
+            heed(verify.as_std_mut(), signal);
+            assert_stopped_by(signal, stalled(&server, verify).await, &server).await;
+        }
+    }
+
+    #[cfg(target_os = "linux")]
+    #[tokio::test]
+    async fn a_run_under_nohup_keeps_ignoring_sighup() {
+        let server = Embedded::start().await;
+        let mut verify = command(&server, &[]);
+        crate::support::signals::ignore(verify.as_std_mut(), Signal::SIGHUP);
+        let verify = stalled(&server, verify).await;
+        let status = std::fs::read_to_string(format!("/proc/{}/status", verify.id().unwrap())).unwrap();
+        let ignored = status.lines().find_map(|line| line.strip_prefix("SigIgn:")).unwrap();
+        assert_eq!(u64::from_str_radix(ignored.trim(), 16).unwrap() & 1, 1, "{status}");
+        assert_stopped_by(Signal::SIGTERM, verify, &server).await;
     }
 }
 

@@ -6,6 +6,8 @@ use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
 
+use crate::support::signals::{Signal, heed};
+
 const CONFIG: &str = "[state]\ndir = \"state\"\n[[notification]]\nname = \"//notify\"\nenabled = false\n\
     connection = \"server=tcp:127.0.0.1,1;user id=a;password=b\"\n[[app]]\nname = \"orders\"\ncommand = \"true\"\n\
     on = { database = \"Sales\", schema = \"dbo\", queue = \"Orders\" }\n";
@@ -54,7 +56,11 @@ impl Stage {
     /// Starts it and waits until `ready` holds.
     fn start(&self, line: &str, ready: impl Fn() -> bool) -> Child {
         let output = std::fs::File::create(self.path().join("said")).unwrap();
-        let mut child = self.command(line).stdout(output).stderr(Stdio::null()).spawn().unwrap();
+        let mut child = heed(&mut self.command(line), Signal::SIGINT)
+            .stdout(output)
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap();
         let deadline = Instant::now() + Duration::from_secs(30);
         while !ready() {
             assert!(Instant::now() < deadline && child.try_wait().unwrap().is_none(), "ssbroker {line}");

@@ -8,6 +8,8 @@ mod link;
 mod log;
 mod named_server;
 mod servers;
+#[cfg(unix)]
+pub(crate) mod signals;
 mod time;
 #[cfg(unix)]
 mod unprivileged;
