@@ -53,7 +53,7 @@ impl Place {
 fn is_root() -> bool {
     let is_root = fs::metadata("/proc/self").unwrap().uid() == 0;
     if !is_root {
-        println!("skipped: another user can be had by root only");
+        crate::support::skip("another user can be had by root only");
     }
     is_root
 }
@@ -203,7 +203,7 @@ async fn as_process_one_it_reaps_orphans_and_keeps_the_status_of_its_own_childre
     let namespace = ["--fork", "--pid", "--mount-proc", "--kill-child"];
     let works = Command::new("unshare").args(namespace).arg("true").stderr(Stdio::null()).status();
     if !works.is_ok_and(|status| status.success()) {
-        println!("skipped: no namespace of processes can be made here");
+        crate::support::skip("no namespace of processes can be made here");
         return;
     }
     let place = Place::new();

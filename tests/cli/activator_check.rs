@@ -31,7 +31,7 @@ fn the_reference_files_are_valid() {
 fn the_real_file_beside_the_project_is_valid() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../shared/data/ea-configs");
     let Ok(entries) = std::fs::read_dir(&folder) else {
-        println!("skipped: ../shared/data/ea-configs is missing");
+        crate::support::skip("../shared/data/ea-configs is missing");
         return;
     };
     for file in entries

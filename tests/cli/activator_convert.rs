@@ -71,7 +71,7 @@ fn a_file_that_is_missing_or_wrong_is_not_converted() {
 #[test]
 fn the_schema_accepts_the_reference_and_refuses_what_a_schema_can_see() {
     if Command::new("xmllint").arg("--version").output().is_err() {
-        println!("skipped: xmllint is not installed");
+        crate::support::skip("xmllint is not installed");
         return;
     }
     let is_valid = |file: &Path| {

@@ -109,7 +109,7 @@ fn microsofts_parser() -> Option<PathBuf> {
     let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/tsql-check");
     let is_installed = Command::new(&tool).arg("--installed").status().is_ok_and(|status| status.success());
     if !is_installed {
-        println!("skipped: Microsoft's parser is not installed; run `.ci/install parser`");
+        crate::support::skip("Microsoft's parser is not installed; run `.ci/install parser`");
     }
     is_installed.then_some(tool)
 }

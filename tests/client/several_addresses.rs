@@ -30,7 +30,7 @@ impl Twofold {
     pub(crate) async fn beside(live: SocketAddr) -> Option<Self> {
         let twofold = Self::try_beside(live).await;
         if twofold.is_none() {
-            println!("skipped: no name can be given two addresses here");
+            crate::support::skip("no name can be given two addresses here");
         }
         twofold
     }

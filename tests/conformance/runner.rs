@@ -29,7 +29,7 @@ pub(crate) async fn play_everywhere(vector: &Vector) {
             Outcome::Passed => println!("passed: {id} on {place} ({origin})"),
             Outcome::Skipped(why) => {
                 assert!(backend.manual_clock().is_none(), "{id} skipped on {place}: {why}");
-                println!("skipped: {id} on {place}: {why}");
+                crate::support::skip(&format!("{id} on {place}: {why}"));
             }
         }
     }

@@ -40,7 +40,7 @@ impl DotNet {
                     !required,
                     "the client sqlclient and Debian's mono-mcs are required, but not installed"
                 );
-                println!("skipped: the client sqlclient or the compiler mcs is not installed");
+                crate::support::skip("the client sqlclient or the compiler mcs is not installed");
                 None
             }
         }

@@ -144,6 +144,6 @@ pub(crate) fn installed() -> Option<PathBuf> {
         std::env::var_os("REQUIRE_FOREIGN_CLIENTS").is_none(),
         "the clients are required, but not installed"
     );
-    println!("skipped: the foreign clients are not installed; run `.ci/install clients`");
+    crate::support::skip("the foreign clients are not installed; run `.ci/install clients`");
     None
 }

@@ -42,3 +42,20 @@ fn an_incomplete_shared_folder_is_an_error_under_ci() {
     assert!(!passes(NO_DATA, "true", true));
     assert!(passes(NO_SERVER, "true", true));
 }
+
+#[test]
+fn no_test_reports_a_skipped_check_where_the_runner_hides_it() {
+    let mut search = Command::new("grep");
+    search.args([
+        "-rnE",
+        "--include=*.rs",
+        r#"println!\("skipped: "#,
+        "src",
+        "tests",
+        "emulator",
+        "kerberos",
+    ]);
+    let found = search.current_dir(env!("CARGO_MANIFEST_DIR")).output().unwrap();
+    let lines = String::from_utf8_lossy(&found.stdout);
+    assert_eq!(found.status.code(), Some(1), "call `support::skip`, or write to `io::stderr()`:\n{lines}");
+}

@@ -73,7 +73,7 @@ fn microsofts_parser_accepts_every_printed_script() {
 #[test]
 fn the_parser_finds_later_syntax_in_a_recording() {
     let Some(parser) = std::env::var_os("TSQL_CHECK") else {
-        return println!("skipped: TSQL_CHECK is not set");
+        return crate::support::skip("TSQL_CHECK is not set");
     };
     let folder = tempfile::tempdir().unwrap();
     let [script, exceptions, recorded] =

@@ -16,7 +16,8 @@ mod unprivileged;
 mod wait;
 
 use std::borrow::Borrow;
-use std::sync::Arc;
+use std::io::Write;
+use std::sync::{Arc, Once};
 
 use ssbroker::Broker;
 use ssbroker_emulator::value::Timestamp;
@@ -166,12 +167,18 @@ pub(crate) async fn start() -> Arc<dyn Backend> {
 
 /// Every backend there is: the emulator with a manual clock, and the named server if there is one.
 pub(crate) async fn all_backends() -> Vec<Arc<dyn Backend>> {
+    static REPORTED: Once = Once::new();
     let mut backends: Vec<Arc<dyn Backend>> = vec![Arc::new(Embedded::with_manual_clock().await)];
     match NamedServer::from_environment() {
         Some(server) => backends.push(Arc::new(server)),
-        None => println!("skipped: no server, since SSBROKER_TEST_SERVER is not set"),
+        None => REPORTED.call_once(|| skip("no server, since SSBROKER_TEST_SERVER is not set")),
     }
     backends
+}
+
+/// Reports a check that cannot run, for the gate's summary. The test runner would hide what `println!` writes.
+pub(crate) fn skip(reason: &str) {
+    std::io::stderr().write_all(format!("skipped: {reason}\n").as_bytes()).unwrap();
 }
 
 /// Runs a script of `sql/`, batch by batch.

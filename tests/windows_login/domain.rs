@@ -30,7 +30,7 @@ impl Domain {
     pub(super) fn start() -> Option<Self> {
         let packages = packages();
         if !packages.join("usr/sbin/krb5kdc").exists() || !packages.join("usr/bin/kinit").exists() {
-            println!("skipped: no KDC is installed (packages krb5-kdc, krb5-admin-server and krb5-user)");
+            crate::support::skip("no KDC is installed (packages krb5-kdc, krb5-admin-server and krb5-user)");
             return None;
         }
         let domain = Self { folder: TempDir::new().unwrap(), packages, kdc: RefCell::default() };

@@ -166,7 +166,7 @@ fn microsofts_client_logs_in_to_the_embedded_broker_with_its_ticket() {
     let Some(cache) = crate::foreign::installed() else { return };
     let client = cache.join("sqlclient");
     if !client.join("venv/bin/python").exists() {
-        println!("skipped: the client sqlclient is not installed");
+        crate::support::skip("the client sqlclient is not installed");
         return;
     }
     let Some(domain) = Domain::start() else { return };

@@ -230,7 +230,7 @@ mod tests {
     #[tokio::test]
     async fn the_program_and_the_address_get_the_same_object_and_a_failure_is_tried_again() {
         if HAS_DRIVES {
-            println!("skipped: the program is a shell");
+            std::io::Write::write_all(&mut std::io::stderr(), b"skipped: the program is a shell\n").unwrap();
             return;
         }
         let folder = tempfile::TempDir::new().unwrap();

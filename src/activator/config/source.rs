@@ -89,7 +89,11 @@ mod tests {
         set_mode(&file, 0o600);
         assert_eq!((read_secret(&file).unwrap().as_str(), read(&file).unwrap().1), ("pw\n", None));
         if !is_root() {
-            println!("skipped: only root refuses files that others can write");
+            std::io::Write::write_all(
+                &mut std::io::stderr(),
+                b"skipped: only root refuses files that others can write\n",
+            )
+            .unwrap();
             return;
         }
         set_mode(&file, 0o602);

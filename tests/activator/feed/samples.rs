@@ -10,7 +10,7 @@ fn is_there(program: &str) -> bool {
     let version = Command::new(program).arg("--version").stdout(Stdio::null()).stderr(Stdio::null()).status();
     let is_there = version.is_ok_and(|status| status.success());
     if !is_there {
-        println!("skipped: {program} is not there");
+        crate::support::skip(&format!("{program} is not there"));
     }
     is_there
 }

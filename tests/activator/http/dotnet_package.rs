@@ -33,7 +33,7 @@ fn driver() -> Option<PathBuf> {
     let driver = Path::new(ROOT).join("target/dotnet/powershell/System.Data.SqlClient.dll");
     let sdk = std::process::Command::new("dotnet").arg("--version").output();
     if !driver.exists() || !sdk.is_ok_and(|sdk| sdk.stdout.starts_with(b"10.")) {
-        println!("skipped: the .NET package needs `.ci/install dotnet` and `source .ci/dotnet-env.sh`");
+        crate::support::skip("the .NET package needs `.ci/install dotnet` and `source .ci/dotnet-env.sh`");
         return None;
     }
     Some(driver)

@@ -257,7 +257,7 @@ async fn adding_keeps_the_bytes_of_the_configuration_and_rejects_a_duplicate() {
 #[tokio::test]
 async fn microsofts_parser_accepts_the_scripts() {
     let Some(parser) = std::env::var_os("TSQL_CHECK") else {
-        return println!("skipped: TSQL_CHECK is not set");
+        return crate::support::skip("TSQL_CHECK is not set");
     };
     let user = Newcomer::new().await;
     user.run("activator init a --dir a --login ea --url http://127.0.0.1:8080/").await;

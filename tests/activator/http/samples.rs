@@ -21,7 +21,7 @@ fn installed(part: &str) -> Option<PathBuf> {
     let path = Some(Path::new(env!("CARGO_MANIFEST_DIR")).join("target/webhooks").join(part))
         .filter(|it| it.exists());
     path.or_else(|| {
-        println!("skipped: run `.ci/install webhooks` for the HTTP samples");
+        crate::support::skip("run `.ci/install webhooks` for the HTTP samples");
         None
     })
 }

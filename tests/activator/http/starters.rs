@@ -18,7 +18,7 @@ pub(super) fn is_installed(program: &str) -> bool {
     let status = std::process::Command::new(program).arg("--version").stdout(Stdio::null()).status();
     let is_installed = status.is_ok_and(|status| status.success());
     if !is_installed {
-        println!("skipped: {program} is not installed");
+        crate::support::skip(&format!("{program} is not installed"));
     }
     is_installed
 }

@@ -20,7 +20,11 @@ async fn probes_answer_as_a_server_would() {
     let mut failed = Vec::new();
     for file in ["probes.txt", "programs.txt"] {
         let Some(text) = probe_text(folder.join(file)) else {
-            eprintln!("skipped: ../shared/data/tsql/{file} is missing");
+            std::io::Write::write_all(
+                &mut std::io::stderr(),
+                format!("skipped: ../shared/data/tsql/{file} is missing\n").as_bytes(),
+            )
+            .unwrap();
             return;
         };
         for probe in text.split("\n### ").skip(1) {
@@ -53,7 +57,11 @@ const INCOMPLETE: &str = "me-rai-18 ";
 async fn measured_programs_answer_as_measured_or_are_refused() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../shared/data/tsql");
     let Some(text) = probe_text(folder.join("measured.txt")) else {
-        eprintln!("skipped: ../shared/data/tsql/measured.txt is missing");
+        std::io::Write::write_all(
+            &mut std::io::stderr(),
+            b"skipped: ../shared/data/tsql/measured.txt is missing\n",
+        )
+        .unwrap();
         return;
     };
     let wanted = std::env::var("SSBROKER_PROBE").unwrap_or_default();

@@ -44,7 +44,11 @@ fn no_look_counts_or_reads_a_queue() {
 fn every_text_passes_microsofts_parser() {
     let tool = Path::new(env!("CARGO_MANIFEST_DIR")).join("tools/tsql-check");
     if !Command::new(&tool).arg("--installed").status().is_ok_and(|status| status.success()) {
-        println!("skipped: Microsoft's parser is not installed; run `.ci/install parser`");
+        std::io::Write::write_all(
+            &mut std::io::stderr(),
+            b"skipped: Microsoft's parser is not installed; run `.ci/install parser`\n",
+        )
+        .unwrap();
         return;
     }
     let script = every_text().join("\nGO\n");

@@ -32,7 +32,11 @@ const MOST_PERCENT: usize = 2;
 #[test]
 fn broken_scripts_are_judged_as_microsofts_parser_does() {
     let Some(program) = std::env::var_os("TSQL_CHECK") else {
-        eprintln!("skipped: TSQL_CHECK does not name Microsoft's parser");
+        std::io::Write::write_all(
+            &mut std::io::stderr(),
+            b"skipped: TSQL_CHECK does not name Microsoft's parser\n",
+        )
+        .unwrap();
         return;
     };
     let texts = mutated();

@@ -29,7 +29,11 @@ fn what_a_server_refuses_does_not_parse() {
 #[test]
 fn microsofts_parser_agrees_with_both_files() {
     let Some(program) = std::env::var_os("TSQL_CHECK") else {
-        eprintln!("skipped: TSQL_CHECK does not name Microsoft's parser");
+        std::io::Write::write_all(
+            &mut std::io::stderr(),
+            b"skipped: TSQL_CHECK does not name Microsoft's parser\n",
+        )
+        .unwrap();
         return;
     };
     let lines: Vec<_> = ACCEPTED.lines().chain(REJECTED.lines()).collect();
