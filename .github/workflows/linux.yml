@@ -22,7 +22,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        command: [.ci/run, .ci/extended packages]
+        command: [.ci/run, .ci/extended packages, .ci/extended monitoring]
     # Every check runs as root on Debian 12. The tests create namespaces, connect to ::1 and boot a system in /dev/shm.
     container:
       image: rust:1.95-bookworm
@@ -51,7 +51,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        check: [features, minimum-rust, licences, advisories, crates, optimised, stacks, manual]
+        check: [features, minimum-rust, licences, advisories, crates, optimised, stacks, scaler, manual]
         include:
           - { check: licences, tool: cargo-deny@0.19.0 }
           - { check: advisories, tool: cargo-deny@0.19.0 }
