@@ -3,7 +3,8 @@
 
 usage: console.py PROGRAM CHROMIUM [FOLDER]
 
-With FOLDER, it also saves pictures of the pages there. `.ci/install browser` installs Playwright.
+With FOLDER, it also saves pictures of the pages there. One of them is docs/images/console.png.
+`.ci/install browser` installs Playwright.
 """
 
 import os
@@ -61,6 +62,38 @@ class Demo:
 
 def open_section(page, name):
     page.get_by_role("navigation", name="Pages").get_by_role("link", name=name).click()
+
+
+def reload_until(page, text):
+    for _ in range(TIMEOUT_MS // 500):
+        if text in page.locator("main").inner_text():
+            return
+        page.wait_for_timeout(500)
+        page.reload()
+    raise AssertionError(f"{page.url} does not show {text!r}")
+
+
+def the_pages_of_jobs_and_schedules_are_filled(page, _demo):
+    open_section(page, "Schedules")
+    for name in ("nightly sales report", "stock report"):
+        expect(page.locator("main")).to_contain_text(name)
+    for state, text in (("Running", "Receipt"), ("Waiting", "the mailbox is full"), ("Finished", "ann@example.com")):
+        open_section(page, "Jobs and retries")
+        page.get_by_role("navigation", name="States").get_by_role("link", name=state).click()
+        page.wait_for_url(f"**state={state.lower()}**")
+        reload_until(page, text)
+
+
+def a_customers_failed_job_is_found_and_deleted(page, _demo):
+    expect(page.get_by_role("navigation", name="Pages")).to_contain_text("Dead letters2")
+    open_section(page, "Overview")
+    page.get_by_role("searchbox", name="Text in the body").fill("heidi@example.org")
+    page.keyboard.press("Enter")
+    page.get_by_role("row", name="heidi@example.org").get_by_role("link", name="Dead letter").click()
+    expect(page.locator("main")).to_contain_text("no such mailbox")
+    page.get_by_role("link", name="Delete…").click()
+    page.get_by_role("button", name="Delete 1 dead letter").click()
+    expect(page.get_by_role("status")).to_contain_text("Deleted 1 dead letter.")
 
 
 def a_dead_letter_is_found_edited_requeued_and_handled(page, demo):
@@ -140,7 +173,7 @@ def a_stopped_console_is_reported(page, demo):
 def save_pictures(page, folder):
     # The charts need some history.
     page.wait_for_timeout(90_000)
-    for name in ("Map", "Dead letters", "Watches", "Applications", "Overview"):
+    for name in ("Map", "Jobs and retries", "Schedules", "Dead letters", "Watches", "Applications", "Overview"):
         open_section(page, name)
         page.wait_for_load_state()
         page.screenshot(path=Path(folder, name.lower().replace(" ", "-") + ".png"))
@@ -161,6 +194,8 @@ def main(program, chromium, pictures=None):
             if pictures:
                 save_pictures(page, pictures)
             for test in (
+                the_pages_of_jobs_and_schedules_are_filled,
+                a_customers_failed_job_is_found_and_deleted,
                 a_dead_letter_is_found_edited_requeued_and_handled,
                 an_update_keeps_a_half_filled_form_and_a_selection,
                 an_application_is_paused_and_resumed,
