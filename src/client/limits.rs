@@ -103,9 +103,9 @@ impl Limits {
             readers: work::DEFAULT_READERS,
             shutdown_budget: work::DEFAULT_SHUTDOWN_BUDGET,
             attempts: PoisonPolicy::default().max_attempts(),
-            place_timeout: dialog_pool::DEFAULT_PLACE_TIMEOUT,
+            place_timeout: dialog_pool::DEFAULT_SLOT_TIMEOUT,
             close_timeout: dialog_pool::DEFAULT_CLOSE_TIMEOUT,
-            retiring_dialogs: dialog_pool::MOST_RETIRING,
+            retiring_dialogs: dialog_pool::MAX_RETIRING,
             kept_replies: request::MOST_KEPT,
             counted_messages: engine::MAX_REMEMBERED,
         }

@@ -21,7 +21,7 @@ use outcome::SendAnswer;
 pub use outcome::SendOutcome;
 pub(crate) use send_and_commit::{CommitAttempt, longest_lock_wait, send_and_commit};
 pub(crate) use send_each::{
-    MOST_SHARED_BYTES, MOST_SHARED_MESSAGES, how_many_fit, let_callers_return, send_each,
+    MAX_SHARED_BYTES, MAX_SHARED_MESSAGES, how_many_fit, let_callers_return, send_each,
 };
 use validation::{Rejections, require_valid};
 

@@ -15,9 +15,9 @@ use crate::client::telemetry;
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
 /// The most messages in a request that several callers or conversations share.
-pub(crate) const MOST_SHARED_MESSAGES: usize = 1_024;
+pub(crate) const MAX_SHARED_MESSAGES: usize = 1_024;
 /// The most body bytes in such a request. Beyond that, the bytes cost more than the round trip.
-pub(crate) const MOST_SHARED_BYTES: usize = 512 << 10;
+pub(crate) const MAX_SHARED_BYTES: usize = 512 << 10;
 
 /// How long to wait for each answered caller to call again. It is less than the CPU time that a call costs anyway.
 const PATIENCE_FOR_EACH_CALLER: Duration = Duration::from_micros(2);
@@ -27,9 +27,9 @@ pub(crate) fn how_many_fit<'m>(messages: impl Iterator<Item = &'m OutgoingMessag
     let mut bytes = 0;
     let fits = |(at, message): &(usize, &OutgoingMessage)| {
         bytes += message.body.len();
-        *at == 0 || bytes <= MOST_SHARED_BYTES
+        *at == 0 || bytes <= MAX_SHARED_BYTES
     };
-    messages.take(MOST_SHARED_MESSAGES).enumerate().take_while(fits).count()
+    messages.take(MAX_SHARED_MESSAGES).enumerate().take_while(fits).count()
 }
 
 /// Yields to the callers that have just been `answered`, so that those that call again immediately share the next

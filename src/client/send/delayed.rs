@@ -9,7 +9,7 @@
 use std::future::Future;
 use std::time::{Duration, SystemTime};
 
-use super::dialog_pool::{BorrowedPlace, Destination, DialogPool, MOST_ATTEMPTS};
+use super::dialog_pool::{BorrowedSlot, Destination, DialogPool, MAX_ATTEMPTS};
 use crate::client::connect::Session;
 use crate::client::connect::SessionPool;
 use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
@@ -98,7 +98,7 @@ impl DialogPool {
                     continue;
                 }
                 match self.borrow_if_free(destination).await {
-                    Ok(Some(place)) => return self.send_due_on(place, destination).await,
+                    Ok(Some(slot)) => return self.send_due_on(slot, destination).await,
                     Ok(None) => locked.push(dialog),
                     Err(error) if is_for_good(&error) => {
                         return self.set_aside(destination, None, &error).await;
@@ -110,20 +110,20 @@ impl DialogPool {
         Ok(DueSent { next: Some(WHILE_LOCKED), ..DueSent::default() })
     }
 
-    async fn send_due_on(&self, mut place: BorrowedPlace, destination: &Destination) -> Result<DueSent> {
-        for _ in 0..MOST_ATTEMPTS {
-            match self.attempt(&mut place, destination).await? {
+    async fn send_due_on(&self, mut slot: BorrowedSlot, destination: &Destination) -> Result<DueSent> {
+        for _ in 0..MAX_ATTEMPTS {
+            match self.attempt(&mut slot, destination).await? {
                 Attempt::Done(done) => {
-                    place.committed();
+                    slot.committed();
                     return Ok(DueSent { next: Some(Duration::ZERO), ..done });
                 }
                 Attempt::Refused(id, error) => {
-                    place.rolled_back();
+                    slot.rolled_back();
                     return self.set_aside(destination, Some(id), &error).await;
                 }
                 Attempt::DialogOver => {
-                    let dialog = place.dialog()?;
-                    place.replace(dialog).await?;
+                    let dialog = slot.dialog()?;
+                    slot.replace(dialog).await?;
                 }
             }
         }
@@ -166,10 +166,10 @@ impl DialogPool {
     }
 
     /// Sends the due messages of a destination in one transaction, and commits it if they were all dealt with.
-    async fn attempt(&self, place: &mut BorrowedPlace, destination: &Destination) -> Result<Attempt> {
+    async fn attempt(&self, slot: &mut BorrowedSlot, destination: &Destination) -> Result<Attempt> {
         let mut session = self.sessions().get().await?;
         session.begin().await?;
-        let attempt = send_claimed(&mut session, place, destination).await;
+        let attempt = send_claimed(&mut session, slot, destination).await;
         if let Ok(Attempt::Done(_)) = attempt {
             session.commit().await?;
         } else if session.is_clean() {
@@ -309,16 +309,16 @@ async fn next_due(sessions: &SessionPool) -> Result<Option<Duration>> {
 /// Claims the due messages, sends those for this destination, and deletes their rows.
 async fn send_claimed(
     session: &mut Session,
-    place: &mut BorrowedPlace,
+    slot: &mut BorrowedSlot,
     destination: &Destination,
 ) -> Result<Attempt> {
-    let due = read_due_to(session, place.spec(), destination).await?;
+    let due = read_due_to(session, slot.spec(), destination).await?;
     if due.is_empty() {
         return Ok(Attempt::Done(DueSent::default()));
     }
     let messages: Vec<&OutgoingMessage> = due.iter().map(|kept| &kept.message).collect();
-    place.sending(messages.iter().copied());
-    let opening = Opening::Existing(place.dialog()?);
+    slot.sending(messages.iter().copied());
+    let opening = Opening::Existing(slot.dialog()?);
     let answer = conversation::send_many(session, Scope::Joined, opening, &messages).await?;
     if answer.outcomes.iter().any(|outcome| outcome.error().is_some_and(Error::dialog_is_over)) {
         return Ok(Attempt::DialogOver);
@@ -331,7 +331,7 @@ async fn send_claimed(
         match outcome.into_result() {
             Ok(()) => done.sent += 1,
             Err(error) => {
-                note_unsent(session, place.spec(), kept, &error).await?;
+                note_unsent(session, slot.spec(), kept, &error).await?;
                 done.unsent += 1;
             }
         }

@@ -6,7 +6,7 @@
 
 use uuid::Uuid;
 
-use super::dialog_pool::{BorrowedPlace, Destination, DialogPool, MOST_ATTEMPTS};
+use super::dialog_pool::{BorrowedSlot, Destination, DialogPool, MAX_ATTEMPTS};
 use crate::client::connect::Connection;
 use crate::client::conversation::validation::Rejections;
 use crate::client::conversation::{self, outcome};
@@ -48,23 +48,23 @@ impl DialogPool {
         if messages.is_empty() {
             return Ok(Vec::new());
         }
-        let mut place = self.borrow_place(destination).await?;
-        place.sending(messages.iter().map(|(_, message)| message));
+        let mut slot = self.borrow_slot(destination).await?;
+        slot.sending(messages.iter().map(|(_, message)| message));
         let mut attempt = 0;
         loop {
             attempt += 1;
-            let outcomes = match self.attempt_once(&mut place, messages).await {
-                Err(error) if error.is_rejected_by_old_primary() && attempt < MOST_ATTEMPTS => continue,
+            let outcomes = match self.attempt_once(&mut slot, messages).await {
+                Err(error) if error.is_rejected_by_old_primary() && attempt < MAX_ATTEMPTS => continue,
                 outcomes => outcomes?,
             };
-            let again = attempt < MOST_ATTEMPTS && outcomes.iter().any(is_repeated);
+            let again = attempt < MAX_ATTEMPTS && outcomes.iter().any(is_repeated);
             if !again {
-                place.committed();
+                slot.committed();
                 return Ok(outcomes);
             }
             if outcomes.iter().any(is_over) {
-                let dialog = place.dialog()?;
-                place.replace(dialog).await?;
+                let dialog = slot.dialog()?;
+                slot.replace(dialog).await?;
             } else {
                 tokio::time::sleep(Backoff::reconnect().delay(attempt, random_fraction())).await;
             }
@@ -75,12 +75,12 @@ impl DialogPool {
     /// next attempt sends everything in order.
     async fn attempt_once(
         &self,
-        place: &mut BorrowedPlace,
+        slot: &mut BorrowedSlot,
         messages: &[(Uuid, OutgoingMessage)],
     ) -> Result<Vec<SendOnce>> {
         let mut session = self.sessions().get().await?;
         session.begin().await?;
-        let dialog = place.dialog()?;
+        let dialog = slot.dialog()?;
         let sent = send_chunks(&mut *session, Scope::Joined, dialog, messages).await;
         let keep = sent.as_ref().is_ok_and(|sent| !sent.rolled_back && !sent.outcomes.iter().any(is_over));
         if keep {

@@ -73,7 +73,7 @@ pub(crate) async fn send_staged(
     let (mut holds, mut locked) = (Vec::new(), locked.to_vec());
     for (Staged { pool, destination, .. }, indexes) in dialogs.into_values() {
         let messages: Vec<&OutgoingMessage> = indexes.iter().map(|index| &staged[*index].message).collect();
-        let sent = Box::pin(pool.send_joined(transaction, destination, &messages, &locked)).await;
+        let sent = Box::pin(pool.send_before_commit(transaction, destination, &messages, &locked)).await;
         let hold = sent.map_err(|NotSent { index, error }| NotSent {
             index: indexes[index],
             error: error.during(format_args!("sending to {}", destination.target())),

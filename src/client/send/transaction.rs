@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::dialog_pool::{DialogHold, MOST_ATTEMPTS};
+use super::dialog_pool::{DialogHold, MAX_ATTEMPTS};
 use super::sender::Sender;
 use super::staged::{Sent, Staged, send_staged};
 use crate::client::connect::{PooledSession, Session, SessionPool};
@@ -55,7 +55,7 @@ impl Transaction {
             match session.begin().await {
                 Ok(()) => return Ok(Self { session: Some(session), staged: Vec::new(), state: State::Open }),
                 // An idle connection may have been lost. Nothing has happened yet, so another one can be tried.
-                Err(error) if error.is_connection_lost() && attempt < MOST_ATTEMPTS => attempt += 1,
+                Err(error) if error.is_connection_lost() && attempt < MAX_ATTEMPTS => attempt += 1,
                 Err(error) => return Err(error.during("beginning a transaction")),
             }
         }

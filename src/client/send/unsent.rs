@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use super::dialog_pool::{BorrowedPlace, Destination, DialogPool, MOST_ATTEMPTS};
+use super::dialog_pool::{BorrowedSlot, Destination, DialogPool, MAX_ATTEMPTS};
 use crate::client::connect::{Session, SessionPool};
 use crate::client::conversation;
 use crate::client::error::{Error, ErrorKind, Result};
@@ -135,14 +135,14 @@ impl DialogPool {
             return Ok(false);
         };
         let destination = destination_of(&row)?;
-        let mut place = self.borrow_place(&destination).await?;
-        for _ in 0..MOST_ATTEMPTS {
+        let mut slot = self.borrow_slot(&destination).await?;
+        for _ in 0..MAX_ATTEMPTS {
             let mut session = self.sessions().get().await?;
             session.begin().await?;
-            match send_again(&mut session, &mut place, id).await {
+            match send_again(&mut session, &mut slot, id).await {
                 Ok(sent) => {
                     session.commit().await?;
-                    place.committed();
+                    slot.committed();
                     return Ok(sent);
                 }
                 Err(error) => {
@@ -155,8 +155,8 @@ impl DialogPool {
                 }
             }
             drop(session);
-            let dialog = place.dialog()?;
-            place.replace(dialog).await?;
+            let dialog = slot.dialog()?;
+            slot.replace(dialog).await?;
         }
         Err(Error::new(
             ErrorKind::Transient,
@@ -210,12 +210,12 @@ fn destination_of(row: &Row) -> Result<Destination> {
 
 /// Locks the row, sends its message and deletes it, in the open transaction. Returns false if another caller has
 /// removed the row meanwhile.
-async fn send_again(session: &mut Session, place: &mut BorrowedPlace, id: i64) -> Result<bool> {
+async fn send_again(session: &mut Session, slot: &mut BorrowedSlot, id: i64) -> Result<bool> {
     let Some(unsent) = get(session, id, true).await? else { return Ok(false) };
     let body = unsent.body.unwrap_or_default();
     let message = OutgoingMessage::new(MessageTypeName::new(unsent.message_type)?, body);
-    place.sending([&message]);
-    conversation::send(session, Scope::Joined, place.dialog()?, &message).await?;
+    slot.sending([&message]);
+    conversation::send(session, Scope::Joined, slot.dialog()?, &message).await?;
     session.execute(&statements::delete_unsent(id)).await?;
     Ok(true)
 }

@@ -3,8 +3,8 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use super::rate_limit::Rate;
-use super::slot::{UseLimits, stable_hash};
+use super::slots::slot::{UseLimits, stable_hash};
+use super::state::rate_limit::Rate;
 use crate::client::error::{Error, Result};
 use crate::client::statements::DialogSpec;
 use crate::client::values::{ContractName, MessageTypeName, ServiceName};
@@ -21,7 +21,7 @@ pub struct Destination {
 
 /// A destination without its key. Destinations with the same route share their dialogs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Route {
+pub(crate) struct Route {
     from: ServiceName,
     to: ServiceName,
     contract: Option<ContractName>,
@@ -188,7 +188,7 @@ pub struct PoolOptions {
 pub(crate) const MAX_DESTINATIONS: usize = 3_500;
 
 /// How long a call waits for its slot, if not set.
-pub(crate) const DEFAULT_PLACE_TIMEOUT: Duration = Duration::from_secs(60);
+pub(crate) const DEFAULT_SLOT_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// How long closing waits for pending messages, if not set.
 pub(crate) const DEFAULT_CLOSE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -207,7 +207,7 @@ impl Default for PoolOptions {
             require_enabled: false,
             rate: None,
             shared: None,
-            place_timeout: DEFAULT_PLACE_TIMEOUT,
+            place_timeout: DEFAULT_SLOT_TIMEOUT,
             close_timeout: DEFAULT_CLOSE_TIMEOUT,
             max_destinations: MAX_DESTINATIONS,
         }

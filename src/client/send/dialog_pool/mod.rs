@@ -14,32 +14,14 @@
 //! `leftovers.rs` repairs and ends those that other processes have left. Both end a dialog only through the guard.
 //! `forget.rs` limits how many destinations the pool remembers.
 
-mod borrowed_place;
-mod cache;
-mod call_queue;
-mod cause;
-mod close;
-mod commit;
+mod closing;
 mod destination;
-mod forget;
-mod groups;
-mod joined;
-mod known_dialogs;
-mod leftovers;
-mod on_error;
-mod place_dialog;
-mod places;
-mod precheck;
-mod presence;
-mod rate_limit;
-mod replace;
+mod queue;
+mod repair;
 mod send;
-mod shared_request;
-mod shared_table;
-mod slot;
-mod undelivered;
-mod used_routes;
-mod waiting_calls;
+mod slots;
+mod state;
+mod transaction;
 
 use std::any::Any;
 use std::fmt;
@@ -59,27 +41,29 @@ use crate::client::values::{
     Backoff, ConversationHandle, MessageTypeName, OutgoingMessage, QueueName, ServiceName,
 };
 
-pub(crate) use borrowed_place::BorrowedPlace;
-pub(crate) use commit::{SlotMessages, commit_with};
-pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_PLACE_TIMEOUT};
+pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_SLOT_TIMEOUT};
 pub use destination::{Destination, PoolOptions};
+pub use repair::on_error::Repair;
+pub(crate) use send::MAX_ATTEMPTS;
+pub(crate) use slots::borrowed::BorrowedSlot;
 #[cfg(feature = "cli")]
-pub(crate) use groups::DialogOptions;
-pub(crate) use joined::{DialogHold, LockOrder, NotSent, TransactionSession};
-pub(crate) use known_dialogs::MOST_RETIRING;
-pub use known_dialogs::PoolStats;
-pub use on_error::Repair;
-pub(crate) use send::MOST_ATTEMPTS;
+pub(crate) use slots::groups::DialogOptions;
+pub(crate) use state::dialogs::MAX_RETIRING;
+pub use state::dialogs::PoolStats;
+pub(crate) use transaction::before_commit::{DialogHold, LockOrder, NotSent, TransactionSession};
+pub(crate) use transaction::commit::{SlotMessages, commit_with};
 
-use cache::Cache;
-use call_queue::{Admission, CallQueues};
-use close::{Goal, Selection};
+use closing::close::{Goal, Selection};
+use closing::presence::Presence;
 use destination::Route;
-use known_dialogs::{KnownDialogs, Standing};
-use places::{Leased, Places};
-use presence::Presence;
-use rate_limit::TokenBucket;
-use used_routes::UsedRoutes;
+use queue::call_queue::{Admission, CallQueues};
+use slots::groups;
+use slots::lease::{Leased, Places};
+use state::cache::Cache;
+use state::dialogs::{KnownDialogs, Standing};
+use state::rate_limit::TokenBucket;
+use state::routes::UsedRoutes;
+use transaction::precheck;
 
 /// The initial and the maximum interval at which draining and closing poll for pending messages.
 const PENDING_CHECKS: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500));
@@ -103,10 +87,10 @@ pub(crate) type Attachment = Arc<dyn Any + Send + Sync>;
 /// A pool does not read replies; see [`Sender`](crate::client::Sender#replies-and-errors).
 #[derive(Clone)]
 pub struct DialogPool {
-    shared: Arc<PoolState>,
+    shared: Arc<Pool>,
 }
 
-struct PoolState {
+pub(crate) struct Pool {
     sessions: SessionPool,
     options: PoolOptions,
     end_of_stream: Option<OutgoingMessage>,
@@ -149,7 +133,7 @@ impl DialogPool {
 
     fn with_checked(sessions: SessionPool, options: PoolOptions, attachment: Attachment) -> Self {
         let empty = |message_type: MessageTypeName| OutgoingMessage::new(message_type, Vec::new());
-        let shared = PoolState {
+        let shared = Pool {
             presence: Presence::new(sessions.clone()),
             sessions,
             end_of_stream: options.end_of_stream.clone().map(empty),
@@ -375,7 +359,7 @@ impl fmt::Debug for DialogPool {
     }
 }
 
-impl PoolState {
+impl Pool {
     /// Waits until this many messages may be sent.
     async fn keep_pace(&self, messages: usize) {
         let Some(bucket) = &self.bucket else { return };

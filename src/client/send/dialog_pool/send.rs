@@ -5,9 +5,9 @@
 //! that claims the slot.
 
 use super::destination::{Destination, Route};
-use super::place_dialog::{PlaceInUse, UnknownBegin};
-use super::places::Leased;
-use super::{PoolState, groups};
+use super::slots::in_use::{SlotInUse, UnknownBegin};
+use super::slots::lease::Leased;
+use super::{Pool, groups};
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
 use crate::client::error::{Error, ErrorKind, Result};
@@ -17,10 +17,10 @@ use crate::client::statements::{DialogSpec, LockWait, Opening, Scope};
 use crate::client::values::{Backoff, OutgoingMessage};
 
 /// How often one call replaces a dead dialog, or repeats a transaction that lost a deadlock.
-pub(crate) const MOST_ATTEMPTS: u32 = 4;
+pub(crate) const MAX_ATTEMPTS: u32 = 4;
 
 /// The outcome of one call.
-pub(super) struct Sent {
+pub(crate) struct Sent {
     pub(super) outcomes: Vec<SendOutcome>,
     /// Whether the transaction can only be rolled back, or was.
     pub(super) rolled_back: bool,
@@ -28,7 +28,7 @@ pub(super) struct Sent {
     pub(super) lost: bool,
 }
 
-impl PoolState {
+impl Pool {
     /// Sends the messages of one call, in this slot or in one that the destination decides.
     pub(super) async fn send_alone(
         &self,
@@ -42,7 +42,7 @@ impl PoolState {
                 Some(pool) => Box::pin(self.send_shared(pool, destination, messages)).await,
                 None => self.send_in_process((destination, slot), messages).await,
             };
-            if attempt + 1 == MOST_ATTEMPTS || !has_met_old_primary(&sent) {
+            if attempt + 1 == MAX_ATTEMPTS || !has_met_old_primary(&sent) {
                 return sent;
             }
             pause(attempt).await;
@@ -58,8 +58,8 @@ impl PoolState {
     ) -> Result<Vec<SendOutcome>> {
         let mut attempt = 0;
         loop {
-            let waits_for_reader = attempt + 1 < MOST_ATTEMPTS;
-            match self.send_in_place(destination, messages, waits_for_reader).await {
+            let waits_for_reader = attempt + 1 < MAX_ATTEMPTS;
+            match self.send_in_slot(destination, messages, waits_for_reader).await {
                 // The reader of the replies may need the slot for the Error message behind them.
                 Err(error) if is_unread(&error) && waits_for_reader => {
                     pause(attempt).await;
@@ -72,7 +72,7 @@ impl PoolState {
 
     /// Sends through one slot. If its dialog is locked, messages without a key move on to another slot. Messages with a
     /// key wait for the lock on a connection outside the pool.
-    async fn send_in_place(
+    async fn send_in_slot(
         &self,
         (destination, mut preferred): (&Destination, Option<usize>),
         messages: &[&OutgoingMessage],
@@ -85,8 +85,8 @@ impl PoolState {
             let mut session = self.sessions.get().await?;
             let mut lock_wait = if other_slots > 0 { LockWait::Commit } else { LockWait::SeveralCommits };
             loop {
-                let in_use = self.place_in_use(&mut session, &mut leased, &spec);
-                let sent = PlaceInUse { waits_for_reader, lock_wait, ..in_use }.send_all(messages).await;
+                let in_use = self.slot_in_use(&mut session, &mut leased, &spec);
+                let sent = SlotInUse { waits_for_reader, lock_wait, ..in_use }.send_all(messages).await;
                 self.remember(&leased, &spec);
                 if lock_wait == LockWait::Unlimited || !sent.as_ref().is_err_and(Error::is_lock_timeout) {
                     return Ok(sent?.outcomes);
@@ -131,7 +131,7 @@ impl PoolState {
     }
 }
 
-impl PlaceInUse<'_> {
+impl SlotInUse<'_> {
     /// Sends all messages on the dialog of the slot, and on its successors.
     pub(super) async fn send_all(&mut self, messages: &[&OutgoingMessage]) -> Result<Sent> {
         let mut outcomes: Vec<SendOutcome> = Vec::new();
@@ -139,7 +139,7 @@ impl PlaceInUse<'_> {
         let mut attempt = 0;
         loop {
             let batch: Vec<&OutgoingMessage> = pending.iter().map(|index| messages[*index]).collect();
-            self.skips_finished |= attempt + 1 == MOST_ATTEMPTS;
+            self.skips_finished |= attempt + 1 == MAX_ATTEMPTS;
             let answer = match self.send_once(&batch).await {
                 // An earlier attempt may have committed the other messages.
                 Err(error)
@@ -154,7 +154,7 @@ impl PlaceInUse<'_> {
             record(&mut outcomes, &pending, answer.outcomes);
             let lost = rolled_back && !again.is_empty();
             attempt += 1;
-            let is_last = attempt == MOST_ATTEMPTS || !self.session.is_clean();
+            let is_last = attempt == MAX_ATTEMPTS || !self.session.is_clean();
             // A repair does not see the messages that its own transaction has sent, and would delete them.
             let must_start_over =
                 self.scope != Scope::Own && (lost || outcomes.iter().any(SendOutcome::is_sent));

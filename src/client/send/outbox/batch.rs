@@ -17,7 +17,7 @@ impl Outbox {
     /// As [`send_checked`](Outbox::send_checked), but a rejected message is only reported in its outcome. Cancelling is
     /// safe for the batch; the messages may then leave with its commit.
     pub async fn send_in(self, batch: &mut Batch, messages: &[OutgoingMessage]) -> Result<Vec<SendOutcome>> {
-        let mut joined = Joined::new(self.place);
+        let mut joined = Joined::new(self.slot);
         let messages = messages.to_vec();
         let (sent, mut joined) = batch
             .on_session(move |session| {

@@ -29,7 +29,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use futures_util::{AsyncRead, AsyncWrite};
 use tiberius::Client;
 
-use super::dialog_pool::{BorrowedPlace, Destination, DialogPool};
+use super::dialog_pool::{BorrowedSlot, Destination, DialogPool};
 use crate::client::connect::{Connection, Guest};
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome, cause_of_roll_back};
@@ -43,7 +43,7 @@ use crate::client::values::OutgoingMessage;
 #[derive(Debug)]
 #[must_use = "nothing is sent before `send_checked`"]
 pub struct Outbox {
-    place: BorrowedPlace,
+    slot: BorrowedSlot,
 }
 
 /// Messages sent in a transaction that is still open.
@@ -55,7 +55,7 @@ pub struct Outbox {
 #[derive(Debug)]
 #[must_use = "say how the transaction ended, or the dialog has to be verified"]
 pub struct Joined {
-    place: BorrowedPlace,
+    slot: BorrowedSlot,
     outcomes: Vec<SendOutcome>,
     /// Whether `outcomes` has a rejection that the caller has not looked at.
     has_unseen_rejection: AtomicBool,
@@ -71,7 +71,7 @@ impl DialogPool {
     /// # Errors
     /// `Config` for a shared pool; those of beginning a dialog. Dropping the future releases the slot.
     pub async fn outbox(&self, destination: &Destination) -> Result<Outbox> {
-        Ok(Outbox { place: self.borrow_place(destination).await? })
+        Ok(Outbox { slot: self.borrow_slot(destination).await? })
     }
 }
 
@@ -106,15 +106,15 @@ impl Outbox {
     where
         S: AsyncRead + AsyncWrite + Unpin + Send,
     {
-        let mut joined = Joined::new(self.place);
+        let mut joined = Joined::new(self.slot);
         joined.send(client, messages).await?;
         Ok(joined)
     }
 }
 
 impl Joined {
-    fn new(place: BorrowedPlace) -> Self {
-        Self { place, outcomes: Vec::new(), has_unseen_rejection: AtomicBool::new(false) }
+    fn new(slot: BorrowedSlot) -> Self {
+        Self { slot, outcomes: Vec::new(), has_unseen_rejection: AtomicBool::new(false) }
     }
 
     /// Sends further messages on the same dialog, in the same transaction. Their outcomes replace those
@@ -129,7 +129,7 @@ impl Joined {
     where
         S: AsyncRead + AsyncWrite + Unpin + Send,
     {
-        self.send_on(&mut Guest::new(client, self.place.sessions()), messages).await
+        self.send_on(&mut Guest::new(client, self.slot.sessions()), messages).await
     }
 
     /// The outcome of each message of the last call.
@@ -168,19 +168,19 @@ impl Joined {
     /// ```
     pub fn committed(mut self) {
         self.report_unseen_rejection();
-        self.place.committed();
+        self.slot.committed();
     }
 
     /// The transaction is rolled back: nothing was sent.
     pub fn rolled_back(self) {
-        self.place.rolled_back();
+        self.slot.rolled_back();
     }
 
     fn report_unseen_rejection(&mut self) {
         let is_unseen = std::mem::take(self.has_unseen_rejection.get_mut());
         if let Some(error) = self.outcomes.iter().find_map(SendOutcome::error).filter(|_| is_unseen) {
             tracing::error!(
-                service = %self.place.spec().to, %error,
+                service = %self.slot.spec().to, %error,
                 "a message was rejected and its transaction went on without it; use `Outbox::send_checked`"
             );
         }
@@ -195,15 +195,15 @@ impl Joined {
             return Ok(());
         }
         let batch: Vec<&OutgoingMessage> = messages.iter().collect();
-        let untouched = self.place.is_untouched();
-        self.place.sending(messages);
-        let dialog = self.place.dialog()?;
+        let untouched = self.slot.is_untouched();
+        self.slot.sending(messages);
+        let dialog = self.slot.dialog()?;
         let mut answer = conversation::send_as_guest(connection, Opening::Existing(dialog), &batch).await;
         // Before anything was sent the transaction holds no lock of the dialog, so another connection may
         // repair it.
         if untouched && answer.as_ref().is_err_and(|error| error.dialog_is_over()) {
-            self.place.replace(dialog).await?;
-            let successor = self.place.dialog()?;
+            self.slot.replace(dialog).await?;
+            let successor = self.slot.dialog()?;
             answer = conversation::send_as_guest(connection, Opening::Existing(successor), &batch).await;
         }
         let outcomes = judge(answer?)?;

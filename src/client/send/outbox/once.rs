@@ -33,7 +33,7 @@ impl Outbox {
     where
         S: AsyncRead + AsyncWrite + Unpin + Send,
     {
-        let mut joined = Joined::new(self.place);
+        let mut joined = Joined::new(self.slot);
         let outcomes = joined.send_once(client, messages).await?;
         Ok((joined, outcomes))
     }
@@ -54,15 +54,15 @@ impl Joined {
     where
         S: AsyncRead + AsyncWrite + Unpin + Send,
     {
-        let connection = &mut Guest::new(client, self.place.sessions());
-        let untouched = self.place.is_untouched();
-        self.place.sending(messages.iter().map(|(_, message)| message));
-        let dialog = self.place.dialog()?;
+        let connection = &mut Guest::new(client, self.slot.sessions());
+        let untouched = self.slot.is_untouched();
+        self.slot.sending(messages.iter().map(|(_, message)| message));
+        let dialog = self.slot.dialog()?;
         let mut attempt = once::send_chunks(connection, Scope::Guest, dialog, messages).await;
         // As in `send`: before anything was sent the dialog can be repaired by another connection.
         if untouched && attempt.as_ref().is_err_and(|error| error.dialog_is_over()) {
-            self.place.replace(dialog).await?;
-            let successor = self.place.dialog()?;
+            self.slot.replace(dialog).await?;
+            let successor = self.slot.dialog()?;
             attempt = once::send_chunks(connection, Scope::Guest, successor, messages).await;
         }
         let attempt = attempt?;

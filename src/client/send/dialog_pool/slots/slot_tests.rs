@@ -1,8 +1,8 @@
 //! Table-driven tests of the individual decisions, and a random schedule that combines them.
 
-use super::super::known_dialogs::KnownDialogs;
 use super::*;
 use crate::client::runtime::{HashMap, HashSet};
+use crate::client::send::dialog_pool::state::dialogs::KnownDialogs;
 use crate::client::statements::DialogSpec;
 
 use fastrand::Rng;
@@ -71,15 +71,15 @@ fn a_dialog_is_idle_by_the_time_of_its_last_send_and_an_empty_place_never() {
 
 #[test]
 fn a_key_always_has_the_same_place_and_keys_spread_over_all() {
-    let places: HashSet<usize> = (0..100).map(|key| place_of_key(&key.to_string(), 4)).collect();
+    let places: HashSet<usize> = (0..100).map(|key| slot_of_key(&key.to_string(), 4)).collect();
     assert_eq!(places.len(), 4);
-    assert_eq!(place_of_key("customer-7", 4), place_of_key("customer-7", 4));
-    assert_eq!(place_of_key("any", 1), 0);
+    assert_eq!(slot_of_key("customer-7", 4), slot_of_key("customer-7", 4));
+    assert_eq!(slot_of_key("any", 1), 0);
 }
 
 #[test]
 fn the_place_of_a_key_is_the_same_in_every_version_since_processes_must_agree() {
-    let places: Vec<usize> = ["a", "b", "customer-7", "größe"].map(|key| place_of_key(key, 16)).to_vec();
+    let places: Vec<usize> = ["a", "b", "customer-7", "größe"].map(|key| slot_of_key(key, 16)).to_vec();
     assert_eq!(places, [6, 13, 7, 14]);
 }
 

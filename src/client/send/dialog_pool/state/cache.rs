@@ -2,12 +2,12 @@
 
 use std::hash::Hash;
 
-use super::destination::MAX_DESTINATIONS;
 use crate::client::runtime::HashMap;
+use crate::client::send::dialog_pool::destination::MAX_DESTINATIONS;
 
 /// When the cache is full, a new entry evicts an arbitrary one.
 #[derive(Debug)]
-pub(super) struct Cache<K, V>(HashMap<K, V>);
+pub(crate) struct Cache<K, V>(HashMap<K, V>);
 
 impl<K, V> Default for Cache<K, V> {
     fn default() -> Self {
@@ -16,11 +16,11 @@ impl<K, V> Default for Cache<K, V> {
 }
 
 impl<K: Clone + Eq + Hash, V> Cache<K, V> {
-    pub(super) fn get(&self, key: &K) -> Option<&V> {
+    pub(crate) fn get(&self, key: &K) -> Option<&V> {
         self.0.get(key)
     }
 
-    pub(super) fn insert(&mut self, key: K, value: V) {
+    pub(crate) fn insert(&mut self, key: K, value: V) {
         let is_full = self.0.len() >= MAX_DESTINATIONS && !self.0.contains_key(&key);
         if let Some(other) = self.0.keys().next().filter(|_| is_full).cloned() {
             self.0.remove(&other);

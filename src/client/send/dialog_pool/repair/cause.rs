@@ -13,7 +13,7 @@ use crate::client::values::{ErrorBody, MessageKind};
 
 /// The state of a dialog that rejected a message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum DialogState {
+pub(crate) enum DialogState {
     /// It can be sent on after all.
     Alive,
     /// It has unread application messages, which ending our side would delete.
@@ -24,7 +24,7 @@ pub(super) enum DialogState {
 
 /// Which pending messages are sent again on a new dialog. The others go to the table of unsent messages.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Resend {
+pub(crate) enum Resend {
     All,
     AllButFirst,
     Nothing,
@@ -32,21 +32,21 @@ pub(super) enum Resend {
 
 /// Why a dialog has ended or failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Cause {
+pub(crate) struct Cause {
     /// The code of the Error message, which is negative if Service Broker raised it. `None` if there is no Error
     /// message.
-    pub(super) code: Option<i32>,
+    pub(crate) code: Option<i32>,
     /// A description for the table of unsent messages.
-    pub(super) reason: String,
-    pub(super) resend: Resend,
+    pub(crate) reason: String,
+    pub(crate) resend: Resend,
     /// The rule that the guard applies when it ends our side.
-    pub(super) rule: EndRule,
+    pub(crate) rule: EndRule,
 }
 
 impl Cause {
     /// The cause for an Error message. `also` lists further codes after which the caller wants messages resent,
     /// although that is not known to help.
-    pub(super) fn error(error: &ErrorBody, also: &[i32]) -> Self {
+    pub(crate) fn error(error: &ErrorBody, also: &[i32]) -> Self {
         use server_codes::{BODY_INVALID, XML_VALIDATION_FAILED_REMOTELY};
         let resend = match error.code {
             code if code > 0 || server_codes::is_resendable(code) || also.contains(&code) => Resend::All,
@@ -64,7 +64,7 @@ impl Cause {
     }
 
     /// The peer ended the conversation.
-    pub(super) fn ended_by_peer() -> Self {
+    pub(crate) fn ended_by_peer() -> Self {
         Self {
             code: None,
             reason: "the peer ended the conversation".to_owned(),
@@ -82,7 +82,7 @@ impl Cause {
 
     /// The cause for a dialog that belongs to no pool. Its messages belong together, so the peer's decision or an
     /// invalid body concerns all of them.
-    pub(super) fn for_single_dialog(self) -> Self {
+    pub(crate) fn for_single_dialog(self) -> Self {
         let is_brokers = self.code.is_some_and(|code| code < 0);
         Self {
             resend: if is_brokers && self.resend == Resend::All { Resend::All } else { Resend::Nothing },
@@ -94,7 +94,7 @@ impl Cause {
 /// Determines the state of a dialog from its messages in our queue and the state of our endpoint.
 ///
 /// `looked_at_all` is true if `messages` holds all of the dialog's queued messages.
-pub(super) fn judge(
+pub(crate) fn judge(
     messages: &[MessageKind],
     looked_at_all: bool,
     state: Option<&str>,

@@ -5,11 +5,11 @@
 //! Failed ones are repaired at once, so that their pending messages do not wait for their slot to be used. An open one
 //! is used when its slot needs a dialog. Only `close` ends it, because the target may still reply on it.
 
-use super::destination::Route;
-use super::slot::Slot;
-use super::{PoolState, groups, held};
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::Result;
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::slots::slot::Slot;
+use crate::client::send::dialog_pool::{Pool, groups, held};
 use crate::client::statements::{DialogSpec, slots};
 use crate::client::values::{ConversationHandle, ConversationState};
 
@@ -18,7 +18,7 @@ const MAX_CLEANED: usize = 100;
 
 /// Which open dialogs are ended.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Ends {
+pub(crate) enum Ends {
     None,
     /// Those of earlier versions. Another running pool uses the slots.
     Owned,
@@ -35,12 +35,12 @@ struct Leftover {
     slot: Option<usize>,
 }
 
-impl PoolState {
+impl Pool {
     /// Call it before a send. It asks the server only for a route that is new, or was closed.
     ///
     /// # Errors
     /// Only those of getting a connection from `sessions`.
-    pub(super) async fn start_using(&self, route: &Route, sessions: &SessionPool) -> Result<()> {
+    pub(crate) async fn start_using(&self, route: &Route, sessions: &SessionPool) -> Result<()> {
         let known = held(&self.routes).reuse(route);
         match known {
             Some(destination) if self.options.shares_slots() => self.presence.join(destination).await,
@@ -70,14 +70,14 @@ impl PoolState {
     }
 
     /// Stops showing other processes that this pool sends to a destination, unless one with the same hash is in use.
-    pub(super) async fn leave_if_inactive(&self, destination: u32) {
+    pub(crate) async fn leave_if_inactive(&self, destination: u32) {
         if !held(&self.routes).is_active(destination) {
             self.presence.leave(destination).await;
         }
     }
 
     /// Adopts the dialog that the scan found for a slot as a spare, if there is one.
-    pub(super) fn adopt_listed(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
+    pub(crate) fn adopt_listed(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
         let dialog = self.places.take_listed(route, slot).filter(|dialog| !self.dialogs().knows(*dialog))?;
         self.dialogs().take_over(dialog);
         self.keep_spare(dialog, &self.options.slot_spec(route, slot));
@@ -85,7 +85,7 @@ impl PoolState {
     }
 
     /// Repairs the finished dialogs that this pool does not know, and ends open ones whose messages are delivered.
-    pub(super) async fn clean_up(&self, session: &mut Session, route: &Route, ends: Ends) {
+    pub(crate) async fn clean_up(&self, session: &mut Session, route: &Route, ends: Ends) {
         let leftovers = self.scan(session, route, ends).await;
         self.clean_up_found(session, leftovers).await;
     }
@@ -121,7 +121,7 @@ impl PoolState {
         session.batch(slots::SHORT_LOCK_TIMEOUT).await?;
         for Leftover { dialog, spec, state, .. } in leftovers.into_iter().take(MAX_CLEANED) {
             let mut slot = Slot::default();
-            let mut in_use = self.place_in_use(session, &mut slot, &spec);
+            let mut in_use = self.slot_in_use(session, &mut slot, &spec);
             match state.is_finished() {
                 true => in_use.replace(dialog).await?,
                 false => _ = in_use.end_if_delivered(dialog).await?,

@@ -7,16 +7,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::cause::Cause;
-use super::known_dialogs::Standing;
-use super::places::{Leased, PlaceOfDialog};
 use super::replace::{EndedDialog, Replaced};
-use super::{DialogPool, PoolState};
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
+use crate::client::send::dialog_pool::slots::lease::{Leased, SlotOfDialog};
+use crate::client::send::dialog_pool::state::dialogs::Standing;
+use crate::client::send::dialog_pool::{DialogPool, Pool};
 use crate::client::statements::{DialogSpec, Scope};
 use crate::client::values::{ConversationHandle, Message, MessageKind, PoolGroup, QueueName};
 
@@ -68,10 +68,10 @@ impl DialogPool {
             MessageKind::User | MessageKind::DialogTimer => return Ok(Repair::NotOurs),
         };
         let dialog = message.conversation;
-        let leased = match self.shared.places.place_of_dialog(dialog) {
-            PlaceOfDialog::None => None,
-            PlaceOfDialog::Leased(leased, spec) => Some((leased, spec)),
-            PlaceOfDialog::Busy => {
+        let leased = match self.shared.places.slot_of_dialog(dialog) {
+            SlotOfDialog::None => None,
+            SlotOfDialog::Leased(leased, spec) => Some((leased, spec)),
+            SlotOfDialog::Busy => {
                 self.stand_in_line(dialog);
                 return Ok(Repair::Busy);
             }
@@ -144,7 +144,7 @@ enum Repaired {
     Ended(EndedDialog, DialogSpec),
 }
 
-impl PoolState {
+impl Pool {
     /// `alone`: the dialog is in no slot of this process.
     async fn end_received(
         &self,

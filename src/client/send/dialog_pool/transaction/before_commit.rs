@@ -11,14 +11,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::place_dialog::PlaceInUse;
-use super::slot::{Slot, stable_hash};
-use super::{BorrowedPlace, Destination, DialogPool, MOST_ATTEMPTS, groups};
 use crate::client::connect::{PooledSession, Session, instance_of};
 use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::conversation::{self, MOST_BYTES};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
+use crate::client::send::dialog_pool::slots::in_use::SlotInUse;
+use crate::client::send::dialog_pool::slots::slot::{Slot, stable_hash};
+use crate::client::send::dialog_pool::{BorrowedSlot, Destination, DialogPool, MAX_ATTEMPTS, groups};
 use crate::client::statements::jobs::Completion;
 use crate::client::statements::{LockWait, Opening, SEND_SIZES, Scope};
 use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
@@ -93,7 +93,7 @@ impl LockOrder {
 pub(crate) struct DialogHold {
     /// `None` for a shared pool, whose claim ends with the transaction.
     dialog: Option<ConversationHandle>,
-    borrowed: Option<Box<BorrowedPlace>>,
+    borrowed: Option<Box<BorrowedSlot>>,
 }
 
 /// Why messages were not sent. The transaction may contain some of them, so it must not be committed.
@@ -125,7 +125,7 @@ impl DialogPool {
 
     /// Sends all messages on one dialog of the destination, in the open transaction. `locked` lists the pooled dialogs
     /// that the transaction has received from or sent on.
-    pub(crate) async fn send_joined(
+    pub(crate) async fn send_before_commit(
         &self,
         transaction: &mut impl TransactionSession,
         destination: &Destination,
@@ -172,11 +172,11 @@ impl DialogPool {
         if known.is_none() {
             self.require_same_database(session).await?;
         }
-        let mut in_use = PlaceInUse {
+        let mut in_use = SlotInUse {
             scope: Scope::Joined,
             lock_wait,
             locked,
-            ..shared.place_in_use(session, &mut slot, &spec)
+            ..shared.slot_in_use(session, &mut slot, &spec)
         };
         let sent = in_use.send_all(messages).await;
         let dialog = in_use.dialog();
@@ -194,7 +194,7 @@ impl DialogPool {
 
     /// Fails if the session is in another database than the pool. The transaction would silently begin a separate
     /// dialog there.
-    pub(super) async fn require_same_database(&self, session: &mut Session) -> Result<()> {
+    pub(crate) async fn require_same_database(&self, session: &mut Session) -> Result<()> {
         let sessions = &self.shared.sessions;
         if sessions.has_opened(session) {
             return Ok(());
@@ -218,7 +218,7 @@ impl DialogPool {
         let (mut dead, mut may_hold_lock) = (None, !locked.is_empty());
         // `Scope::Guest` first checks whether the dialog is dead. A SEND would lock it, and so delay its repair.
         let scope = if self.shared.prechecks.sees_dialogs() { Scope::Guest } else { Scope::Joined };
-        for _ in 0..MOST_ATTEMPTS {
+        for _ in 0..MAX_ATTEMPTS {
             let (dialog, mut borrowed) = match self.locked_dialog(destination, locked) {
                 Some(dialog) if Some(dialog) != dead => (dialog, None),
                 _ => {
@@ -236,7 +236,9 @@ impl DialogPool {
                 Err(error) if error.dialog_is_over() => continue,
                 answer => answer?,
             };
-            if !answer.rolled_back && answer.outcomes.iter().all(super::send::is_over) {
+            if !answer.rolled_back
+                && answer.outcomes.iter().all(crate::client::send::dialog_pool::send::is_over)
+            {
                 may_hold_lock = true;
                 continue;
             }
@@ -272,7 +274,7 @@ impl DialogPool {
         destination: &Destination,
         dead: Option<ConversationHandle>,
         may_hold_lock: bool,
-    ) -> Result<BorrowedPlace> {
+    ) -> Result<BorrowedSlot> {
         let (pool, to) = (self.clone(), destination.clone());
         let borrowing = async move {
             let mut place = pool.borrow_using(pool.sessions().beside_transactions(), &to).await?;
@@ -335,7 +337,7 @@ fn all_sent(outcomes: Vec<SendOutcome>, rolled_back: bool, offset: usize) -> Res
     Ok(())
 }
 
-pub(super) fn try_again(why: &str) -> Error {
+pub(crate) fn try_again(why: &str) -> Error {
     Error::new(ErrorKind::Transient, format!("{why}; repeat the transaction"))
 }
 

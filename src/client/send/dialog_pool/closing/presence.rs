@@ -13,10 +13,10 @@ use std::time::Duration;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::held;
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::random_fraction;
+use crate::client::send::dialog_pool::held;
 use crate::client::statements::{self, slots};
 use crate::client::values::Backoff;
 
@@ -27,7 +27,7 @@ const JOIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 type Destinations = Arc<Mutex<BTreeSet<u32>>>;
 
-pub(super) struct Presence {
+pub(crate) struct Presence {
     sessions: SessionPool,
     wanted: Destinations,
     task: Mutex<Option<(mpsc::UnboundedSender<Command>, AbortOnDropHandle<()>)>>,
@@ -40,12 +40,12 @@ enum Command {
 }
 
 impl Presence {
-    pub(super) fn new(sessions: SessionPool) -> Self {
+    pub(crate) fn new(sessions: SessionPool) -> Self {
         Self { sessions, wanted: Arc::default(), task: Mutex::default() }
     }
 
     /// Takes the lock of a destination, unless the pool holds it already.
-    pub(super) async fn join(&self, destination: u32) {
+    pub(crate) async fn join(&self, destination: u32) {
         let is_new = held(&self.wanted).insert(destination);
         // The task ends with its runtime, and the pool may be used in another one.
         if is_new || held(&self.task).as_ref().is_none_or(|(commands, _)| commands.is_closed()) {
@@ -53,20 +53,20 @@ impl Presence {
         }
     }
 
-    pub(super) async fn leave(&self, destination: u32) {
+    pub(crate) async fn leave(&self, destination: u32) {
         if held(&self.wanted).remove(&destination) {
             let _ = self.ask(Command::Update).await;
         }
     }
 
     /// Whether no other running pool sends to a destination.
-    pub(super) async fn is_alone(&self, destination: u32) -> Result<bool> {
+    pub(crate) async fn is_alone(&self, destination: u32) -> Result<bool> {
         let answer = self.ask(|answer| Command::IsAlone(destination, answer)).await;
         answer.unwrap_or_else(|_stopped| Err(Error::new(ErrorKind::Closed, "the broker was closed")))
     }
 
     #[cfg(test)]
-    pub(super) fn entries(&self) -> usize {
+    pub(crate) fn entries(&self) -> usize {
         held(&self.wanted).len()
     }
 

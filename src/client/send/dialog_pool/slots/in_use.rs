@@ -3,45 +3,45 @@
 //!
 //! `slot.rs` decides which of these applies, and `replace.rs` finds out why a dialog has ended or failed.
 
-use super::destination::Route;
-use super::known_dialogs::Standing;
-use super::replace::{EndedDialog, Replaced};
-use super::send::{MOST_ATTEMPTS, pause};
 use super::slot::{Decision, Slot};
-use super::{PoolState, groups};
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::repair::replace::{EndedDialog, Replaced};
+use crate::client::send::dialog_pool::send::{MAX_ATTEMPTS, pause};
+use crate::client::send::dialog_pool::state::dialogs::Standing;
+use crate::client::send::dialog_pool::{Pool, groups};
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, LockWait, Opening, Scope};
 use crate::client::values::{ConversationHandle, ConversationState};
 
 /// A slot that a caller holds, with the connection on which its dialog is used.
-pub(super) struct PlaceInUse<'a> {
-    pub(super) shared: &'a PoolState,
-    pub(super) session: &'a mut Session,
+pub(crate) struct SlotInUse<'a> {
+    pub(crate) shared: &'a Pool,
+    pub(crate) session: &'a mut Session,
     /// Whether each step is a transaction of its own, or joins the one that claimed the slot.
-    pub(super) scope: Scope,
-    pub(super) slot: &'a mut Slot,
+    pub(crate) scope: Scope,
+    pub(crate) slot: &'a mut Slot,
     /// The spec for beginning the dialogs of this slot.
-    pub(super) spec: &'a DialogSpec,
+    pub(crate) spec: &'a DialogSpec,
     /// Whether the caller tries again after a pause, so that a reader can repair a failed dialog first.
-    pub(super) waits_for_reader: bool,
+    pub(crate) waits_for_reader: bool,
     /// How many pending messages were moved to `ssbroker.unsent` through this value.
-    pub(super) unsent: u64,
+    pub(crate) unsent: u64,
     /// How long the first request waits for the lock of the dialog.
-    pub(super) lock_wait: LockWait,
+    pub(crate) lock_wait: LockWait,
     /// The dialogs that the joined transaction has received from or sent on. Ending one could delete those messages.
-    pub(super) locked: &'a [ConversationHandle],
+    pub(crate) locked: &'a [ConversationHandle],
     /// Whether to begin a new dialog although the slot's group has a finished one, which has to stay open.
-    pub(super) skips_finished: bool,
+    pub(crate) skips_finished: bool,
 }
 
-impl PlaceInUse<'_> {
+impl SlotInUse<'_> {
     /// Returns the dialog to reuse, if any. A dialog that has reached its usage limit is retired first.
-    pub(super) async fn existing_dialog(&mut self) -> Result<Option<ConversationHandle>> {
+    pub(crate) async fn existing_dialog(&mut self) -> Result<Option<ConversationHandle>> {
         let shared = self.shared;
         let is_open = |dialog| shared.dialogs().is_open(dialog);
         let dialog = match self.slot.decide(&shared.options.limits, Instant::now(), is_open) {
@@ -80,7 +80,7 @@ impl PlaceInUse<'_> {
 
     /// Makes sure that the slot has a dialog, for a caller that sends on it elsewhere. With a limited `lock_wait` it
     /// also checks that the dialog is not locked.
-    pub(super) async fn make_ready(&mut self) -> Result<()> {
+    pub(crate) async fn make_ready(&mut self) -> Result<()> {
         let mut attempt = 0;
         loop {
             if let Some(dialog) = self.existing_dialog().await? {
@@ -91,7 +91,7 @@ impl PlaceInUse<'_> {
                 return Ok(());
             }
             attempt += 1;
-            self.skips_finished |= attempt >= MOST_ATTEMPTS;
+            self.skips_finished |= attempt >= MAX_ATTEMPTS;
             let answer = self.begin_and_send(&[]).await?;
             match answer.conversation.filter(|_| answer.origin == Some(Origin::Finished)) {
                 Some(finished) => self.replace(finished).await?,
@@ -112,7 +112,7 @@ impl PlaceInUse<'_> {
 
     /// Replaces a dialog that has ended or failed. After a deadlock, a transaction of our own is retried. A joined
     /// transaction is rolled back entirely, and its owner has to retry it.
-    pub(super) async fn replace(&mut self, dialog: ConversationHandle) -> Result<()> {
+    pub(crate) async fn replace(&mut self, dialog: ConversationHandle) -> Result<()> {
         if self.locked.contains(&dialog) {
             self.leave_behind();
             return Ok(());
@@ -120,7 +120,7 @@ impl PlaceInUse<'_> {
         let mut attempt = 0;
         let replaced = loop {
             match self.shared.replace(self.session, self.scope, self.spec, dialog).await {
-                Err(error) if self.scope == Scope::Own && is_lost(&error) && attempt + 1 < MOST_ATTEMPTS => {
+                Err(error) if self.scope == Scope::Own && is_lost(&error) && attempt + 1 < MAX_ATTEMPTS => {
                     pause(attempt).await;
                     attempt += 1;
                 }
@@ -184,7 +184,7 @@ impl PlaceInUse<'_> {
     }
 
     /// Sends the end-of-stream message. Without that message type the dialog stays in its slot.
-    pub(super) async fn retire(&mut self, dialog: ConversationHandle) -> Result<()> {
+    pub(crate) async fn retire(&mut self, dialog: ConversationHandle) -> Result<()> {
         let Some(message) = &self.shared.end_of_stream else { return Ok(()) };
         match conversation::send(self.session, self.scope, dialog, message).await {
             Ok(()) => self.retired(dialog),
@@ -195,14 +195,14 @@ impl PlaceInUse<'_> {
     }
 
     /// The end-of-stream message was sent on the dialog of the slot.
-    pub(super) fn retired(&mut self, dialog: ConversationHandle) {
+    pub(crate) fn retired(&mut self, dialog: ConversationHandle) {
         self.slot.clear();
         self.shared.places.forget(dialog);
         self.shared.dialogs().retired(dialog, self.spec, Instant::now());
     }
 
     /// Fails if Service Broker is disabled and the option `require_enabled` is set.
-    pub(super) async fn check_enabled(&mut self) -> Result<()> {
+    pub(crate) async fn check_enabled(&mut self) -> Result<()> {
         if !self.shared.options.require_enabled {
             return Ok(());
         }
@@ -218,20 +218,20 @@ impl PlaceInUse<'_> {
     }
 
     /// The dialog that is in the slot now.
-    pub(super) fn dialog(&self) -> Option<ConversationHandle> {
+    pub(crate) fn dialog(&self) -> Option<ConversationHandle> {
         self.slot.dialog().map(|(dialog, ..)| dialog)
     }
 }
 
-impl PoolState {
+impl Pool {
     /// Puts a dialog into a slot.
-    pub(super) fn seat(&self, slot: &mut Slot, dialog: ConversationHandle, origin: Option<Origin>) {
+    pub(crate) fn seat(&self, slot: &mut Slot, dialog: ConversationHandle, origin: Option<Origin>) {
         slot.begun(dialog, Instant::now());
         self.note_open(dialog, origin);
     }
 
     /// Records a dialog that a request has begun or found.
-    pub(super) fn note_open(&self, dialog: ConversationHandle, origin: Option<Origin>) {
+    pub(crate) fn note_open(&self, dialog: ConversationHandle, origin: Option<Origin>) {
         if origin == Some(Origin::Hidden) {
             self.prechecks.note_hidden_dialog();
             tracing::warn!(
@@ -248,18 +248,18 @@ impl PoolState {
     }
 
     /// Whether the last message that was sent again is the end-of-stream message.
-    pub(super) fn ends_stream(&self, ended: &EndedDialog) -> bool {
+    pub(crate) fn ends_stream(&self, ended: &EndedDialog) -> bool {
         self.end_of_stream.as_ref().is_some_and(|last| ended.ends_with.as_ref() == Some(&last.message_type))
     }
 
     /// A slot of this process, where each step is a transaction of its own.
-    pub(super) fn place_in_use<'a>(
+    pub(crate) fn slot_in_use<'a>(
         &'a self,
         session: &'a mut Session,
         slot: &'a mut Slot,
         spec: &'a DialogSpec,
-    ) -> PlaceInUse<'a> {
-        PlaceInUse {
+    ) -> SlotInUse<'a> {
+        SlotInUse {
             shared: self,
             session,
             scope: Scope::Own,
@@ -275,18 +275,18 @@ impl PoolState {
 }
 
 /// Counts a begin whose outcome was never learned, also when its future is dropped.
-pub(super) struct UnknownBegin<'a> {
-    shared: &'a PoolState,
+pub(crate) struct UnknownBegin<'a> {
+    shared: &'a Pool,
     is_known: bool,
 }
 
 impl<'a> UnknownBegin<'a> {
-    pub(super) fn new(shared: &'a PoolState) -> Self {
+    pub(crate) fn new(shared: &'a Pool) -> Self {
         Self { shared, is_known: false }
     }
 
     /// Passes the outcome through. The begin counts as lost only if the outcome is `CommitUnknown`.
-    pub(super) fn learn<T>(mut self, outcome: Result<T>) -> Result<T> {
+    pub(crate) fn learn<T>(mut self, outcome: Result<T>) -> Result<T> {
         self.is_known = outcome.as_ref().err().is_none_or(|error| error.kind() != ErrorKind::CommitUnknown);
         outcome
     }

@@ -6,18 +6,18 @@
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use super::cache::Cache;
-use super::destination::Route;
-use super::{Destination, DialogPool, PoolState, held};
 use crate::client::connect::Session;
 use crate::client::conversation::{self, validation};
 use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::state::cache::Cache;
+use crate::client::send::dialog_pool::{Destination, DialogPool, Pool, held};
 use crate::client::statements::precheck;
 use crate::client::values::{MessageTypeName, OutgoingMessage};
 
 /// What the checks have found out.
 #[derive(Default)]
-pub(super) struct Prechecks {
+pub(crate) struct Prechecks {
     /// The message types that each route accepts.
     accepted: Mutex<Cache<Route, Vec<MessageTypeName>>>,
     hides_dialogs: AtomicBool,
@@ -25,11 +25,11 @@ pub(super) struct Prechecks {
 
 impl Prechecks {
     /// Whether the catalog shows this login the state of its dialogs.
-    pub(super) fn sees_dialogs(&self) -> bool {
+    pub(crate) fn sees_dialogs(&self) -> bool {
         !self.hides_dialogs.load(Ordering::Relaxed)
     }
 
-    pub(super) fn note_hidden_dialog(&self) {
+    pub(crate) fn note_hidden_dialog(&self) {
         self.hides_dialogs.store(true, Ordering::Relaxed);
     }
 
@@ -63,7 +63,7 @@ impl DialogPool {
     }
 }
 
-impl PoolState {
+impl Pool {
     async fn check_type(
         &self,
         session: &mut Session,

@@ -7,30 +7,30 @@
 use std::cmp::Ordering;
 use std::time::Duration;
 
-use super::destination::{Destination, Route};
-use super::place_dialog::PlaceInUse;
-use super::send::{MOST_ATTEMPTS, Sent, pause};
-use super::slot::{Slot, place_of_key};
-use super::{PoolState, held};
+use super::in_use::SlotInUse;
+use super::slot::{Slot, slot_of_key};
 use crate::client::connect::Session;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_below};
+use crate::client::send::dialog_pool::destination::{Destination, Route};
+use crate::client::send::dialog_pool::send::{MAX_ATTEMPTS, Sent, pause};
+use crate::client::send::dialog_pool::{Pool, held};
 use crate::client::statements::{self, DialogSpec, PlaceKey, Scope};
 use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
 
 /// A slot claimed by the open transaction.
-pub(super) struct ClaimedPlace {
+pub(crate) struct ClaimedSlot {
     key: PlaceKey,
     place: i32,
 }
 
 /// The slot is claimed by another process.
-pub(super) struct HeldByAnother;
+pub(crate) struct HeldByAnother;
 
-impl PoolState {
+impl Pool {
     /// Sends messages on a dialog of the table.
-    pub(super) async fn send_shared(
+    pub(crate) async fn send_shared(
         &self,
         pool: &str,
         destination: &Destination,
@@ -44,7 +44,7 @@ impl PoolState {
         let mut attempt = 0;
         loop {
             session.begin().await?;
-            let waits_for_reader = attempt + 1 < MOST_ATTEMPTS;
+            let waits_for_reader = attempt + 1 < MAX_ATTEMPTS;
             let sent =
                 self.send_claimed(&mut session, &key, destination, &spec, messages, waits_for_reader).await;
             let lost = match &sent {
@@ -57,7 +57,7 @@ impl PoolState {
                 _ => {}
             }
             attempt += 1;
-            if !lost || attempt == MOST_ATTEMPTS {
+            if !lost || attempt == MAX_ATTEMPTS {
                 return Ok(sent?.outcomes);
             }
             self.dialogs().repeated();
@@ -66,7 +66,7 @@ impl PoolState {
     }
 
     /// Creates the rows of a route's slots. A transaction that later sends through them must not do that itself.
-    pub(super) async fn prepare_shared(
+    pub(crate) async fn prepare_shared(
         &self,
         pool: &str,
         session: &mut Session,
@@ -77,7 +77,7 @@ impl PoolState {
     }
 
     /// Sends messages on a dialog of the table in a transaction of the caller, after `prepare_shared`.
-    pub(super) async fn send_shared_in(
+    pub(crate) async fn send_shared_in(
         &self,
         pool: &str,
         session: &mut Session,
@@ -90,18 +90,18 @@ impl PoolState {
     }
 
     /// Claims the slot of a dialog without waiting, for a caller that holds the lock of its group.
-    pub(super) async fn claim_place_of(
+    pub(crate) async fn claim_place_of(
         &self,
         session: &mut Session,
         pool: &str,
         dialog: ConversationHandle,
-    ) -> Result<std::result::Result<Option<ClaimedPlace>, HeldByAnother>> {
+    ) -> Result<std::result::Result<Option<ClaimedSlot>, HeldByAnother>> {
         let results = session.execute(&statements::claim_place_of(pool, dialog)).await?;
         let mut sets = results.into_sets().into_iter();
         let claimed = sets.next().and_then(|set| set.into_rows().into_iter().next());
         if let Some(row) = claimed {
             let key = PlaceKey { pool: pool.to_owned(), route: row.get("route")? };
-            return Ok(Ok(Some(ClaimedPlace { key, place: row.get("place")? })));
+            return Ok(Ok(Some(ClaimedSlot { key, place: row.get("place")? })));
         }
         let held = sets.next().and_then(|set| set.into_rows().into_iter().next());
         let held = held.map_or(Ok(0), |row| row.get::<i32>("held"))?;
@@ -120,10 +120,10 @@ impl PoolState {
         let (place, mut slot) = self.claim(session, key, destination).await?;
         let before = slot.dialog().map(|(dialog, ..)| dialog);
         self.note_claimed((key.route, place), before);
-        let mut in_use = PlaceInUse {
+        let mut in_use = SlotInUse {
             scope: Scope::Joined,
             waits_for_reader,
-            ..self.place_in_use(session, &mut slot, spec)
+            ..self.slot_in_use(session, &mut slot, spec)
         };
         let sent = in_use.send_all(messages).await?;
         if !sent.rolled_back {
@@ -141,7 +141,7 @@ impl PoolState {
 
     /// Records the dialog of a claimed slot. If the slot had a different dialog before, another process has replaced or
     /// retired that one.
-    pub(super) fn note_claimed(&self, place: (i64, i32), dialog: Option<ConversationHandle>) {
+    pub(crate) fn note_claimed(&self, place: (i64, i32), dialog: Option<ConversationHandle>) {
         let mut claimed = held(&self.claimed);
         let earlier = match dialog {
             Some(dialog) => claimed.insert(place, dialog),
@@ -165,7 +165,7 @@ impl PoolState {
     ) -> Result<(i32, Slot)> {
         let width = self.options.slots();
         let wanted = match &destination.key {
-            Some(order_key) => place_of_key(order_key, width),
+            Some(order_key) => slot_of_key(order_key, width),
             None => {
                 let free = session.execute(&statements::claim_free_place(key, width)).await?;
                 if let Some(row) = free.first_row() {
@@ -200,20 +200,20 @@ impl PoolState {
     }
 }
 
-impl ClaimedPlace {
+impl ClaimedSlot {
     /// Its route number and slot index.
-    pub(super) fn number(&self) -> (i64, i32) {
+    pub(crate) fn number(&self) -> (i64, i32) {
         (self.key.route, self.place)
     }
 
     /// Whether the dialogs of this slot go to any broker instance that a route leads to. The endpoint alone cannot show
     /// this, because it also shows an instance that was never named, once that instance has acknowledged a message.
-    pub(super) fn takes_any_instance(&self, spec: &DialogSpec) -> bool {
+    pub(crate) fn takes_any_instance(&self, spec: &DialogSpec) -> bool {
         Route::names_no_instance(self.key.route, spec)
     }
 
     /// Records the slot's new dialog.
-    pub(super) async fn fill(
+    pub(crate) async fn fill(
         &self,
         session: &mut Session,
         dialog: Option<ConversationHandle>,

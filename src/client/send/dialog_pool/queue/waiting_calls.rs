@@ -5,25 +5,25 @@
 
 use std::collections::BTreeMap;
 
-use super::slot::Room;
-use crate::client::conversation::{MOST_SHARED_BYTES, MOST_SHARED_MESSAGES};
+use crate::client::conversation::{MAX_SHARED_BYTES, MAX_SHARED_MESSAGES};
+use crate::client::send::dialog_pool::slots::slot::Room;
 
 /// This many calls may send by themselves at once before further ones wait for a shared request.
-const MOST_DIRECT: usize = 4;
+const MAX_DIRECT: usize = 4;
 
 /// A call that waits.
 #[derive(Debug)]
-pub(super) struct Call<T> {
+pub(crate) struct Call<T> {
     /// The slot that it must use, or `None` for any.
-    pub(super) slot: Option<usize>,
+    pub(crate) slot: Option<usize>,
     /// The size of its message, if that may share a request.
-    pub(super) shared_bytes: Option<usize>,
-    pub(super) caller: T,
+    pub(crate) shared_bytes: Option<usize>,
+    pub(crate) caller: T,
 }
 
 /// The state of a slot at the start of a round.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum SlotState {
+pub(crate) enum SlotState {
     /// It has an open dialog with this much capacity left.
     Ready(Room),
     /// Its dialog has to be begun, checked or retired.
@@ -34,15 +34,15 @@ pub(super) enum SlotState {
 
 /// The calls that go next.
 #[derive(Debug)]
-pub(super) struct Round<T> {
+pub(crate) struct Round<T> {
     /// The calls of the shared request with their numbers and slots, sorted by slot and then by arrival.
-    pub(super) shared: Vec<(u64, usize, Call<T>)>,
+    pub(crate) shared: Vec<(u64, usize, Call<T>)>,
     /// The calls that send by themselves. Each turn has been counted, and must be ended.
-    pub(super) turns: Vec<Call<T>>,
+    pub(crate) turns: Vec<Call<T>>,
 }
 
 #[derive(Debug)]
-pub(super) struct WaitingCalls<T> {
+pub(crate) struct WaitingCalls<T> {
     calls: BTreeMap<u64, Call<T>>,
     last_number: u64,
     /// The turns in progress on each slot.
@@ -63,7 +63,7 @@ enum Choice {
 }
 
 impl<T> WaitingCalls<T> {
-    pub(super) fn new(width: usize, first_slot: usize) -> Self {
+    pub(crate) fn new(width: usize, first_slot: usize) -> Self {
         Self {
             calls: BTreeMap::new(),
             last_number: 0,
@@ -74,26 +74,26 @@ impl<T> WaitingCalls<T> {
         }
     }
 
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.calls.is_empty()
     }
 
-    pub(super) fn len(&self) -> usize {
+    pub(crate) fn len(&self) -> usize {
         self.calls.len()
     }
 
     /// Starts a turn for a call that has just arrived, unless it should wait.
-    pub(super) fn try_start_turn(&mut self, slot: Option<usize>, can_share: bool) -> bool {
+    pub(crate) fn try_start_turn(&mut self, slot: Option<usize>, can_share: bool) -> bool {
         let may_start = self.is_empty()
             && slot.is_none_or(|slot| self.turns[slot] == 0)
-            && (!can_share || self.all_turns < MOST_DIRECT);
+            && (!can_share || self.all_turns < MAX_DIRECT);
         if may_start {
             self.start_turn(slot);
         }
         may_start
     }
 
-    pub(super) fn end_turn(&mut self, slot: Option<usize>) {
+    pub(crate) fn end_turn(&mut self, slot: Option<usize>) {
         self.all_turns -= 1;
         if let Some(slot) = slot {
             self.turns[slot] -= 1;
@@ -102,27 +102,27 @@ impl<T> WaitingCalls<T> {
     }
 
     /// Adds a call at the end, and returns its number.
-    pub(super) fn push(&mut self, call: Call<T>) -> u64 {
+    pub(crate) fn push(&mut self, call: Call<T>) -> u64 {
         self.last_number += 1;
         self.calls.insert(self.last_number, call);
         self.last_number
     }
 
     /// Returns a call that was not sent to its earlier position.
-    pub(super) fn put_back(&mut self, number: u64, call: Call<T>) {
+    pub(crate) fn put_back(&mut self, number: u64, call: Call<T>) {
         self.calls.insert(number, call);
     }
 
-    pub(super) fn remove(&mut self, number: u64) -> Option<Call<T>> {
+    pub(crate) fn remove(&mut self, number: u64) -> Option<Call<T>> {
         self.calls.remove(&number)
     }
 
-    pub(super) fn remove_all(&mut self) -> Vec<Call<T>> {
+    pub(crate) fn remove_all(&mut self) -> Vec<Call<T>> {
         std::mem::take(&mut self.calls).into_values().collect()
     }
 
     /// Removes the calls that go next. `slots` has the state of each slot.
-    pub(super) fn next_round(&mut self, slots: &[SlotState]) -> Round<T> {
+    pub(crate) fn next_round(&mut self, slots: &[SlotState]) -> Round<T> {
         let without_key = self.calls.values().filter(|call| call.slot.is_none()).count();
         let mut plan = Plan {
             slots: slots
@@ -169,7 +169,7 @@ impl<T> WaitingCalls<T> {
     /// How many messages without a key may begin a dialog now. Each needs a connection, and a burst should not open
     /// many that are never used again. One always may, whatever the other turns are waiting for.
     fn openings(&self) -> usize {
-        MOST_DIRECT.saturating_sub(self.all_turns).max(usize::from(!self.is_opening.contains(&true)))
+        MAX_DIRECT.saturating_sub(self.all_turns).max(usize::from(!self.is_opening.contains(&true)))
     }
 
     fn start_turn(&mut self, slot: Option<usize>) {
@@ -195,8 +195,7 @@ struct Plan {
 
 impl Plan {
     fn is_full_for<T>(&self, call: &Call<T>) -> bool {
-        self.messages == MOST_SHARED_MESSAGES
-            || self.bytes + call.shared_bytes.unwrap_or(0) > MOST_SHARED_BYTES
+        self.messages == MAX_SHARED_MESSAGES || self.bytes + call.shared_bytes.unwrap_or(0) > MAX_SHARED_BYTES
     }
 
     fn choose<T>(&mut self, call: &Call<T>) -> Choice {
@@ -299,7 +298,7 @@ mod tests {
 
     #[test]
     fn a_request_is_bounded_and_the_message_that_fills_a_dialog_goes_alone() {
-        let mut calls = waiting(1, &[(Some(0), Some(MOST_SHARED_BYTES / 3)); 5]);
+        let mut calls = waiting(1, &[(Some(0), Some(MAX_SHARED_BYTES / 3)); 5]);
         assert_eq!(callers(&calls.next_round(&[READY])).0, [0, 1, 2]);
         let room = |sends| [SlotState::Ready(Room { sends, bytes: u64::MAX })];
         assert_eq!(callers(&calls.next_round(&room(2))), (vec![3], vec![]));
@@ -309,7 +308,7 @@ mod tests {
     #[test]
     fn only_a_few_small_messages_go_directly_and_none_overtakes_a_waiting_call() {
         let mut calls = waiting(1, &[]);
-        assert_eq!((0..9).filter(|_| calls.try_start_turn(None, true)).count(), MOST_DIRECT);
+        assert_eq!((0..9).filter(|_| calls.try_start_turn(None, true)).count(), MAX_DIRECT);
         assert!(calls.try_start_turn(Some(0), false) && !calls.try_start_turn(Some(0), false));
         assert!(!waiting(1, &[(None, None)]).try_start_turn(None, false));
     }

@@ -6,27 +6,27 @@
 //! Two destinations can have the same hash. So a group only narrows the search for a dialog, and never proves what its
 //! target is.
 
-use super::destination::{PoolOptions, Route};
 use super::slot::stable_hash;
+use crate::client::send::dialog_pool::destination::{PoolOptions, Route};
 use crate::client::statements::{DialogSpec, Relation};
 use crate::client::values::{ContractName, ConversationGroup, GroupMark, PoolGroup};
 
 impl PoolOptions {
     /// Whether the pool finds its dialogs by their groups. A shared pool has a table for that, and the catalog does not
     /// show whether an end-of-stream message was sent on a dialog.
-    pub(super) fn shares_slots(&self) -> bool {
+    pub(crate) fn shares_slots(&self) -> bool {
         self.shared.is_none() && self.end_of_stream.is_none()
     }
 
     /// The spec for beginning the dialog of a slot.
-    pub(super) fn slot_spec(&self, route: &Route, slot: usize) -> DialogSpec {
+    pub(crate) fn slot_spec(&self, route: &Route, slot: usize) -> DialogSpec {
         let spec = route.spec(self);
         if self.shares_slots() { in_slot(spec, slot as u16) } else { spec }
     }
 
     /// The spec for the successor of a dialog in `group` that this pool does not know. The successor stays in the group
     /// if the group belongs to a pool with the same options.
-    pub(super) fn successor_spec(
+    pub(crate) fn successor_spec(
         &self,
         mut spec: DialogSpec,
         group: Option<ConversationGroup>,
@@ -86,30 +86,30 @@ impl DialogOptions {
 }
 
 /// The group of slot 0 of these dialogs.
-pub(super) fn slots_of(spec: &DialogSpec) -> PoolGroup {
+pub(crate) fn slots_of(spec: &DialogSpec) -> PoolGroup {
     slot_groups(spec)[0]
 }
 
 /// The group of slot 0, and the overflow group that is used instead while the first belongs to another service.
-pub(super) fn slot_groups(spec: &DialogSpec) -> [PoolGroup; 2] {
+pub(crate) fn slot_groups(spec: &DialogSpec) -> [PoolGroup; 2] {
     let instance = spec.broker_instance.as_deref().unwrap_or("").to_ascii_uppercase();
     let hash = hash_of(spec, &instance, "slots");
     [first_group(hash), first_group(hash >> 32)]
 }
 
 /// A group with the destination hash that pools of earlier versions used for the dialogs they owned.
-pub(super) fn owned_groups_of(spec: &DialogSpec) -> PoolGroup {
+pub(crate) fn owned_groups_of(spec: &DialogSpec) -> PoolGroup {
     first_group(hash_of(spec, spec.broker_instance.as_deref().unwrap_or(""), ""))
 }
 
 /// The index of the slot that this spec belongs to, if any.
-pub(super) fn slot_index(spec: &DialogSpec) -> Option<usize> {
+pub(crate) fn slot_index(spec: &DialogSpec) -> Option<usize> {
     let Relation::Slot { group, .. } = spec.relation else { return None };
     PoolGroup::of(group.into()).map(|group| usize::from(group.slot))
 }
 
 /// Whether a dialog begun with the spec `begun` can be used where the spec `wanted` is needed.
-pub(super) fn can_stand_in(begun: &DialogSpec, wanted: &DialogSpec) -> bool {
+pub(crate) fn can_stand_in(begun: &DialogSpec, wanted: &DialogSpec) -> bool {
     match is_of_slot(wanted) {
         true => {
             begun.relation == wanted.relation && Route::of(begun).identity() == Route::of(wanted).identity()
@@ -119,7 +119,7 @@ pub(super) fn can_stand_in(begun: &DialogSpec, wanted: &DialogSpec) -> bool {
 }
 
 /// The spec for BEGIN DIALOG. A dialog that belongs to no slot gets a group of its own, which is marked as a pool's.
-pub(super) fn to_begin(spec: &DialogSpec, skips_finished: bool) -> DialogSpec {
+pub(crate) fn to_begin(spec: &DialogSpec, skips_finished: bool) -> DialogSpec {
     let relation = match spec.relation {
         Relation::Slot { group, overflow, .. } => Relation::Slot { group, overflow, skips_finished },
         Relation::None => Relation::Group(GroupMark::PoolDialog.new_group().as_uuid()),
@@ -129,7 +129,7 @@ pub(super) fn to_begin(spec: &DialogSpec, skips_finished: bool) -> DialogSpec {
 }
 
 /// Whether dialogs with this spec belong to a slot, so that other processes may use them.
-pub(super) fn is_of_slot(spec: &DialogSpec) -> bool {
+pub(crate) fn is_of_slot(spec: &DialogSpec) -> bool {
     matches!(spec.relation, Relation::Slot { .. })
 }
 
@@ -151,9 +151,9 @@ fn hash_of(spec: &DialogSpec, instance: &str, kind: &str) -> u64 {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Destination;
-    use super::super::slot::place_of_key;
+    use super::super::slot::slot_of_key;
     use super::*;
+    use crate::client::send::dialog_pool::Destination;
 
     fn group_of(spec: &DialogSpec) -> ConversationGroup {
         let Relation::Slot { group, .. } = spec.relation else { panic!("{spec:?}") };
@@ -164,7 +164,7 @@ mod tests {
     #[test]
     fn the_slot_of_a_key_and_its_group_are_a_stored_format() {
         let (options, route) = (PoolOptions::default(), Destination::new("web", "orders").unwrap().route);
-        let spec = options.slot_spec(&route, place_of_key("customer 7", options.slots()));
+        let spec = options.slot_spec(&route, slot_of_key("customer 7", options.slots()));
         assert_eq!(group_of(&spec).as_uuid().to_string(), "55b0c0de-0004-a1e5-68b4-00000000000f");
     }
 

@@ -6,24 +6,25 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use super::destination::Route;
-use super::known_dialogs::{SetAside, Standing};
-use super::leftovers::Ends;
-use super::place_dialog::PlaceInUse;
-use super::slot::Slot;
 use super::undelivered::{SEE_PENDING, Undelivered};
-use super::{PENDING_CHECKS, PoolState, groups, held, places, within};
 use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::runtime::{HashMap, Instant};
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::repair::leftovers::Ends;
+use crate::client::send::dialog_pool::slots::in_use::SlotInUse;
+use crate::client::send::dialog_pool::slots::lease;
+use crate::client::send::dialog_pool::slots::slot::Slot;
+use crate::client::send::dialog_pool::state::dialogs::{SetAside, Standing};
+use crate::client::send::dialog_pool::{PENDING_CHECKS, Pool, groups, held, within};
 use crate::client::send::{DeliveryStatus, delivery_status};
 use crate::client::statements::{DialogSpec, slots};
 use crate::client::values::ConversationHandle;
 
 /// What happens to a dialog whose messages are delivered.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Goal {
+pub(crate) enum Goal {
     /// It stays open.
     Deliver,
     End,
@@ -31,7 +32,7 @@ pub(super) enum Goal {
 
 /// Which dialogs are closed.
 #[derive(Clone, Copy)]
-pub(super) enum Selection<'a> {
+pub(crate) enum Selection<'a> {
     All,
     Route(&'a Route),
     /// Dialogs that are not in use and on which nothing was sent for this long.
@@ -73,7 +74,7 @@ struct Progress {
 
 impl Progress {
     /// Records what closing `dialog` did, and returns the dialog that is in its slot now.
-    fn record(&mut self, dialog: ConversationHandle, in_use: &PlaceInUse<'_>) -> Option<ConversationHandle> {
+    fn record(&mut self, dialog: ConversationHandle, in_use: &SlotInUse<'_>) -> Option<ConversationHandle> {
         let remaining = in_use.dialog();
         self.unsent += in_use.unsent;
         self.has_successors |= remaining.is_some_and(|remaining| remaining != dialog);
@@ -86,9 +87,9 @@ impl Progress {
     }
 }
 
-impl PoolState {
+impl Pool {
     /// Closes the selected dialogs, and returns an error if some of their messages are not delivered.
-    pub(super) async fn close(&self, selection: Selection<'_>, goal: Goal) -> Result<()> {
+    pub(crate) async fn close(&self, selection: Selection<'_>, goal: Goal) -> Result<()> {
         within(self.options.close_timeout, self.close_in_rounds(selection, goal)).await
     }
 
@@ -185,11 +186,11 @@ impl PoolState {
         }
         for (route, index, place) in self.places.all(selection.route()) {
             let leased = match selection {
-                Selection::Idle(idle) => places::try_lease(&place).filter(|leased| {
+                Selection::Idle(idle) => lease::try_lease(&place).filter(|leased| {
                     leased.is_idle(idle, Instant::now())
                         || leased.dialog().is_some_and(|(dialog, ..)| progress.selected.contains(&dialog))
                 }),
-                Selection::All | Selection::Route(_) => Some(places::lease(&place).await),
+                Selection::All | Selection::Route(_) => Some(lease::lease(&place).await),
             };
             let Some(mut leased) = leased else { continue };
             let Some((dialog, ..)) = leased.dialog() else { continue };
@@ -199,7 +200,7 @@ impl PoolState {
             let spec = self.options.slot_spec(&route, index);
             let may_end = self.may_end(&spec, progress).await?;
             let mut session = self.sessions.get().await?;
-            let mut in_use = self.place_in_use(&mut session, &mut leased, &spec);
+            let mut in_use = self.slot_in_use(&mut session, &mut leased, &spec);
             in_use.close(dialog, Standing::Spare, may_end).await?;
             remaining.extend(progress.record(dialog, &in_use));
             self.remember(&leased, &spec);
@@ -226,7 +227,7 @@ impl PoolState {
             let may_end = standing == Standing::Spare && self.may_end(&spec, progress).await?;
             let mut session = self.sessions.get().await?;
             let mut slot = Slot::default();
-            let mut in_use = self.place_in_use(&mut session, &mut slot, &spec);
+            let mut in_use = self.slot_in_use(&mut session, &mut slot, &spec);
             in_use.close(dialog, standing, may_end).await?;
             let successor = progress.record(dialog, &in_use);
             if let Some(successor) = successor {
@@ -304,7 +305,7 @@ async fn without_delivered(
     Ok((aside, unseen))
 }
 
-impl PlaceInUse<'_> {
+impl SlotInUse<'_> {
     /// Retires, ends or repairs a dialog, as far as that is possible now. `may_end` is true only for an open dialog.
     async fn close(&mut self, dialog: ConversationHandle, standing: Standing, may_end: bool) -> Result<()> {
         if may_end && self.shared.end_of_stream.is_some() {
@@ -324,7 +325,7 @@ impl PlaceInUse<'_> {
     }
 
     /// Ends our side if nothing is unread, pending or uncommitted, and returns whether it did.
-    pub(super) async fn end_if_delivered(&mut self, dialog: ConversationHandle) -> Result<bool> {
+    pub(crate) async fn end_if_delivered(&mut self, dialog: ConversationHandle) -> Result<bool> {
         let queue = self.shared.queue_of(self.session, &self.spec.from, dialog).await?;
         self.session.begin().await?;
         let ending = async {

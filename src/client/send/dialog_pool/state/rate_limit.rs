@@ -6,15 +6,15 @@ use crate::client::runtime::Instant;
 
 /// The average number of messages a second, and the burst size. One message is one token.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) struct Rate {
-    pub(super) per_second: f64,
-    pub(super) burst: f64,
+pub(crate) struct Rate {
+    pub(crate) per_second: f64,
+    pub(crate) burst: f64,
 }
 
 /// A bucket that refills over time. A caller that takes more tokens than are available makes the balance negative, and
 /// waits until it is back at zero. Later callers wait behind it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct TokenBucket {
+pub(crate) struct TokenBucket {
     rate: Rate,
     tokens: f64,
     as_of: Instant,
@@ -22,12 +22,12 @@ pub(super) struct TokenBucket {
 
 impl TokenBucket {
     /// A full bucket.
-    pub(super) fn new(rate: Rate, now: Instant) -> Self {
+    pub(crate) fn new(rate: Rate, now: Instant) -> Self {
         Self { rate, tokens: rate.burst, as_of: now }
     }
 
     /// Takes tokens, and returns how long the caller must wait before it sends.
-    pub(super) fn take(&mut self, tokens: usize, now: Instant) -> Duration {
+    pub(crate) fn take(&mut self, tokens: usize, now: Instant) -> Duration {
         let elapsed = now.saturating_duration_since(self.as_of).as_secs_f64();
         self.as_of = now.max(self.as_of);
         self.tokens = (self.tokens + elapsed * self.rate.per_second).min(self.rate.burst) - tokens as f64;

@@ -8,58 +8,59 @@ use std::sync::{Arc, Mutex, MutexGuard};
 
 use tokio::sync::{Notify, OwnedSemaphorePermit, Semaphore, oneshot};
 
-use super::destination::{Destination, Route};
-use super::slot::place_of_key;
+use super::shared_request;
 use super::waiting_calls::{Call, WaitingCalls};
-use super::{PoolState, held, shared_request};
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::{HashMap, Instant, random_below};
+use crate::client::send::dialog_pool::destination::{Destination, Route};
+use crate::client::send::dialog_pool::slots::slot::slot_of_key;
+use crate::client::send::dialog_pool::{Pool, held};
 use crate::client::values::OutgoingMessage;
 
 /// The largest body that shares a request.
-const LARGEST_SHARED_BODY: usize = 64 << 10;
+const MAX_SHARED_BODY: usize = 64 << 10;
 /// The most bytes that one queue holds. Further calls wait for free space, without a copy of their message.
-const MOST_WAITING_BYTES: usize = 16 << 20;
+const MAX_WAITING_BYTES: usize = 16 << 20;
 /// The overhead in bytes that is counted for each waiting call, in addition to its body.
 const BYTES_FOR_EACH_CALL: usize = 256;
 
 /// The queues of a pool, one for each route.
 #[derive(Debug, Default)]
-pub(super) struct CallQueues(Mutex<HashMap<Route, Arc<CallQueue>>>);
+pub(crate) struct CallQueues(Mutex<HashMap<Route, Arc<CallQueue>>>);
 
 #[derive(Debug)]
-pub(super) struct CallQueue {
-    pub(super) route: Route,
+pub(crate) struct CallQueue {
+    pub(crate) route: Route,
     state: Mutex<QueueState>,
     /// Keeps calls in their order of arrival, including while they wait for free space.
     entrance: tokio::sync::Mutex<()>,
     room: Arc<Semaphore>,
     /// Notified when a call arrives or leaves, or a turn ends.
-    pub(super) changed: Notify,
+    pub(crate) changed: Notify,
 }
 
 #[derive(Debug)]
-pub(super) struct QueueState {
-    pub(super) calls: WaitingCalls<Caller>,
+pub(crate) struct QueueState {
+    pub(crate) calls: WaitingCalls<Caller>,
     /// Whether the task that sends for this queue is running.
-    pub(super) has_task: bool,
+    pub(crate) has_task: bool,
 }
 
 /// The queue entry of a waiting call.
 #[derive(Debug)]
-pub(super) struct Caller {
+pub(crate) struct Caller {
     /// A copy of its message, if that may share a request.
-    pub(super) message: Option<OutgoingMessage>,
-    pub(super) answer: oneshot::Sender<Result<Admission>>,
+    pub(crate) message: Option<OutgoingMessage>,
+    pub(crate) answer: oneshot::Sender<Result<Admission>>,
     /// When its `place_timeout` expires.
-    pub(super) deadline: Instant,
+    pub(crate) deadline: Instant,
     _room: OwnedSemaphorePermit,
 }
 
 /// How the wait of a call has ended.
 #[derive(Debug)]
-pub(super) enum Admission {
+pub(crate) enum Admission {
     /// Its message was part of a shared request.
     Shared(SendOutcome),
     /// It sends by itself.
@@ -68,9 +69,9 @@ pub(super) enum Admission {
 
 /// The permission to send without the queue. Later calls for the same slot wait until it is dropped.
 #[derive(Debug)]
-pub(super) struct Turn {
-    pub(super) queue: Arc<CallQueue>,
-    pub(super) slot: Option<usize>,
+pub(crate) struct Turn {
+    pub(crate) queue: Arc<CallQueue>,
+    pub(crate) slot: Option<usize>,
 }
 
 /// Takes a call out of the queue when its caller stops waiting.
@@ -79,9 +80,9 @@ struct Ticket<'q> {
     number: u64,
 }
 
-impl PoolState {
+impl Pool {
     /// Waits until the messages have been sent in a shared request, or the caller may send them.
-    pub(super) async fn admit(
+    pub(crate) async fn admit(
         self: &Arc<Self>,
         destination: &Destination,
         messages: &[OutgoingMessage],
@@ -89,8 +90,8 @@ impl PoolState {
         let width = self.options.slots();
         let queue = self.call_queues.of(&destination.route, width);
         // A single dialog keeps all calls in order, with or without a key.
-        let slot = destination.order_key().map(|key| place_of_key(key, width)).or((width == 1).then_some(0));
-        let largest = self.sessions.options().max_body.unwrap_or(usize::MAX).min(LARGEST_SHARED_BODY);
+        let slot = destination.order_key().map(|key| slot_of_key(key, width)).or((width == 1).then_some(0));
+        let largest = self.sessions.options().max_body.unwrap_or(usize::MAX).min(MAX_SHARED_BODY);
         let message = messages.first().filter(|only| messages.len() == 1 && only.body.len() <= largest);
         if queue.try_start_turn(slot, message.is_some()) {
             return Ok(Admission::Turn(Turn { queue, slot }));
@@ -155,7 +156,7 @@ impl PoolState {
 
 impl CallQueues {
     /// Removes the queue of a route, unless a call is using it. Returns whether it is gone.
-    pub(super) fn forget(&self, route: &Route) -> bool {
+    pub(crate) fn forget(&self, route: &Route) -> bool {
         let mut queues = held(&self.0);
         let is_unused = queues.get(route).is_none_or(|queue| Arc::strong_count(queue) == 1);
         if is_unused {
@@ -165,7 +166,7 @@ impl CallQueues {
     }
 
     #[cfg(test)]
-    pub(super) fn entries(&self) -> usize {
+    pub(crate) fn entries(&self) -> usize {
         held(&self.0).len()
     }
 
@@ -181,7 +182,7 @@ impl CallQueues {
                 has_task: false,
             }),
             entrance: tokio::sync::Mutex::new(()),
-            room: Arc::new(Semaphore::new(MOST_WAITING_BYTES)),
+            room: Arc::new(Semaphore::new(MAX_WAITING_BYTES)),
             changed: Notify::new(),
         });
         queues.insert(route.clone(), Arc::clone(&queue));
@@ -190,7 +191,7 @@ impl CallQueues {
 }
 
 impl CallQueue {
-    pub(super) fn state(&self) -> MutexGuard<'_, QueueState> {
+    pub(crate) fn state(&self) -> MutexGuard<'_, QueueState> {
         held(&self.state)
     }
 

@@ -6,14 +6,14 @@
 
 use std::time::Duration;
 
-use super::joined::{NotSent, TransactionSession, try_again};
-use super::place_dialog::PlaceInUse;
-use super::slot::Slot;
-use super::{Destination, DialogPool};
+use super::before_commit::{NotSent, TransactionSession, try_again};
 use crate::client::connect::Session;
 use crate::client::conversation::{self, CommitAttempt};
 use crate::client::error::{Error, Result};
 use crate::client::runtime::Instant;
+use crate::client::send::dialog_pool::slots::in_use::SlotInUse;
+use crate::client::send::dialog_pool::slots::slot::Slot;
+use crate::client::send::dialog_pool::{Destination, DialogPool};
 use crate::client::statements::slots::committing::DialogSends;
 use crate::client::statements::{LockWait, slots};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
@@ -88,7 +88,7 @@ impl<'m> SlotMessages<'m> {
             session.batch(slots::SHORT_LOCK_TIMEOUT).await?;
         }
         let lock_wait = LockWait::SeveralCommits;
-        let mut in_use = PlaceInUse { lock_wait, ..shared.place_in_use(&mut session, &mut slot, &spec) };
+        let mut in_use = SlotInUse { lock_wait, ..shared.slot_in_use(&mut session, &mut slot, &spec) };
         let prepared = async {
             if let Some(dead) = dead {
                 in_use.replace(dead).await?;

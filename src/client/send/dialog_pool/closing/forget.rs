@@ -3,14 +3,14 @@
 //! Their dialogs stay open, and the next send finds them as a new process would. A pool with an end-of-stream message
 //! could not find them again, so it retires them.
 
-use super::destination::Route;
-use super::known_dialogs::Standing;
-use super::places::Leased;
-use super::slot::Slot;
-use super::{LAST_CHECK_TIMEOUT, PoolState, held};
 use crate::client::connect::Session;
 use crate::client::error::{ErrorKind, Result};
 use crate::client::send::delivery_status;
+use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::slots::lease::Leased;
+use crate::client::send::dialog_pool::slots::slot::Slot;
+use crate::client::send::dialog_pool::state::dialogs::Standing;
+use crate::client::send::dialog_pool::{LAST_CHECK_TIMEOUT, Pool, held};
 use crate::client::values::ConversationHandle;
 
 /// A route that is about to be forgotten. No call can use its slots meanwhile.
@@ -20,13 +20,13 @@ struct Unused {
     slots: Vec<Leased>,
 }
 
-impl PoolState {
-    pub(super) fn has_too_many_routes(&self) -> bool {
+impl Pool {
+    pub(crate) fn has_too_many_routes(&self) -> bool {
         held(&self.routes).len() > self.options.max_destinations
     }
 
     /// Sending works without this, so a failure is only logged. The next new destination tries again.
-    pub(super) async fn forget_unused_routes(&self, session: &mut Session) {
+    pub(crate) async fn forget_unused_routes(&self, session: &mut Session) {
         let Ok(_only_caller) = self.forgetting.try_lock() else { return };
         let surplus = held(&self.routes).take_surplus(self.options.max_destinations);
         let lease = |(route, last_use)| {
@@ -68,7 +68,7 @@ impl PoolState {
         for dialog in self.dialogs_of(unused) {
             let mut slot = Slot::default();
             if self.dialogs().is_open(dialog) {
-                self.place_in_use(session, &mut slot, &spec).retire(dialog).await?;
+                self.slot_in_use(session, &mut slot, &spec).retire(dialog).await?;
             }
             slot.dialog().into_iter().for_each(|(successor, ..)| self.keep_spare(successor, &spec));
         }

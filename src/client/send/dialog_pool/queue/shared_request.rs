@@ -8,16 +8,16 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
-use super::PoolState;
 use super::call_queue::{Admission, CallQueue, Caller, Turn};
-use super::places::Leased;
-use super::slot::Decision;
 use super::waiting_calls::{Call, Round, SlotState};
 use crate::client::connect::{PooledSession, Session};
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
 use crate::client::error::{Error, Result};
 use crate::client::runtime::Instant;
+use crate::client::send::dialog_pool::Pool;
+use crate::client::send::dialog_pool::slots::lease::Leased;
+use crate::client::send::dialog_pool::slots::slot::Decision;
 use crate::client::statements::Scope;
 
 /// The calls of one request, each with its number in the queue and its slot.
@@ -30,13 +30,13 @@ type Answers = Vec<(oneshot::Sender<Result<Admission>>, SendOutcome)>;
 type Leases = Vec<Option<Leased>>;
 
 struct QueueTask {
-    pool: Arc<PoolState>,
+    pool: Arc<Pool>,
     queue: Arc<CallQueue>,
     is_finished: bool,
 }
 
 /// Starts the task of a queue. It ends when the queue is empty.
-pub(super) fn start(pool: Arc<PoolState>, queue: Arc<CallQueue>) {
+pub(crate) fn start(pool: Arc<Pool>, queue: Arc<CallQueue>) {
     tokio::spawn(QueueTask { pool, queue, is_finished: false }.run());
 }
 

@@ -7,8 +7,6 @@
 //! messages, or the new one.
 
 use super::cause::{self, Cause, DialogState, Resend};
-use super::known_dialogs::Standing;
-use super::{PoolState, groups};
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::conversation::guard::{self, Ending};
@@ -17,6 +15,8 @@ use crate::client::conversation::pending::Access;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
+use crate::client::send::dialog_pool::state::dialogs::Standing;
+use crate::client::send::dialog_pool::{Pool, groups};
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, Opening, Scope};
 use crate::client::values::{
@@ -29,7 +29,7 @@ const BEFORE_RESEND: &str = "ssb_before_resend";
 
 /// The result of repairing a dialog that rejected a message.
 #[derive(Debug)]
-pub(super) enum Replaced {
+pub(crate) enum Replaced {
     /// It accepts messages after all.
     Alive,
     /// There is no such conversation any more, hence nothing was pending.
@@ -45,19 +45,19 @@ pub(super) enum Replaced {
 
 /// The outcomes of the pending messages of a dialog that was ended.
 #[derive(Debug, Default)]
-pub(super) struct EndedDialog {
+pub(crate) struct EndedDialog {
     /// The new dialog, if messages were sent again.
-    pub(super) successor: Option<ConversationHandle>,
+    pub(crate) successor: Option<ConversationHandle>,
     /// How the successor was obtained, if it is the dialog of a slot.
-    pub(super) origin: Option<Origin>,
+    pub(crate) origin: Option<Origin>,
     /// The code of its Error message, if it had one.
-    pub(super) code: Option<i32>,
-    pub(super) resent: u64,
-    pub(super) unsent: u64,
+    pub(crate) code: Option<i32>,
+    pub(crate) resent: u64,
+    pub(crate) unsent: u64,
     /// Its row in the table of a shared pool, by route and slot, if it has one.
-    pub(super) place: Option<(i64, i32)>,
+    pub(crate) place: Option<(i64, i32)>,
     /// The type of the last pending message, which shows whether that was the end-of-stream message.
-    pub(super) ends_with: Option<MessageTypeName>,
+    pub(crate) ends_with: Option<MessageTypeName>,
 }
 
 /// The result of trying to end a dialog.
@@ -71,9 +71,9 @@ enum EndAttempt {
     Unkept,
 }
 
-impl PoolState {
+impl Pool {
     /// Replaces a dialog that rejected a message. With [`Scope::Own`] in a transaction of its own.
-    pub(super) async fn replace(
+    pub(crate) async fn replace(
         &self,
         session: &mut Session,
         scope: Scope,
@@ -139,7 +139,7 @@ impl PoolState {
 
     /// Ends a dialog that has ended or failed, in the open transaction. Leaves it open, and changes nothing, if that
     /// would delete a message.
-    pub(super) async fn end_or_leave_open(
+    pub(crate) async fn end_or_leave_open(
         &self,
         session: &mut Session,
         queue: &QueueName,
@@ -162,7 +162,7 @@ impl PoolState {
     }
 
     /// Records that a dialog has ended or failed but stays open, and logs that once.
-    pub(super) fn leave_open(
+    pub(crate) fn leave_open(
         &self,
         dialog: ConversationHandle,
         spec: &DialogSpec,
@@ -186,7 +186,7 @@ impl PoolState {
     }
 
     /// The queue of a dialog of one of our services. The result is cached if this login can see the service.
-    pub(super) async fn queue_of(
+    pub(crate) async fn queue_of(
         &self,
         session: &mut Session,
         service: &ServiceName,

@@ -7,13 +7,13 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::destination::Destination;
-use super::place_dialog::PlaceInUse;
-use super::places::Leased;
-use super::{DialogPool, MOST_ATTEMPTS, PoolState};
+use super::in_use::SlotInUse;
+use super::lease::Leased;
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
+use crate::client::send::dialog_pool::destination::Destination;
+use crate::client::send::dialog_pool::{DialogPool, MAX_ATTEMPTS, Pool};
 use crate::client::statements::{DialogSpec, LockWait};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
@@ -22,8 +22,8 @@ const SHORT_SLOT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A borrowed slot. If it is dropped before the outcome of the transaction is known, its dialog is verified before
 /// the next use.
-pub(crate) struct BorrowedPlace {
-    shared: Arc<PoolState>,
+pub(crate) struct BorrowedSlot {
+    shared: Arc<Pool>,
     /// The connections on which the dialog is begun and repaired.
     sessions: SessionPool,
     leased: Leased,
@@ -37,33 +37,33 @@ impl DialogPool {
     ///
     /// # Errors
     /// `Config` for a shared pool, whose claims end with each call; otherwise as for sending.
-    pub(crate) async fn borrow_place(&self, destination: &Destination) -> Result<BorrowedPlace> {
+    pub(crate) async fn borrow_slot(&self, destination: &Destination) -> Result<BorrowedSlot> {
         self.borrow_using(self.shared.sessions.clone(), destination).await
     }
 
     /// Borrows a slot, using `sessions` to prepare its dialog. A destination without a key gets a dialog that is not
     /// locked, if there is one.
-    pub(super) async fn borrow_using(
+    pub(crate) async fn borrow_using(
         &self,
         sessions: SessionPool,
         destination: &Destination,
-    ) -> Result<BorrowedPlace> {
+    ) -> Result<BorrowedSlot> {
         self.start_lending(&sessions, destination).await?;
         let (mut other_slots, mut attempt) = (self.shared.other_slots(destination), 1);
         loop {
             let lock_wait = if other_slots > 0 { LockWait::Commit } else { LockWait::Unlimited };
             match self.lend(&sessions, self.shared.lease(destination, None).await?, lock_wait).await {
                 Err(error) if other_slots > 0 && error.is_lock_timeout() => other_slots -= 1,
-                Err(error) if error.is_rejected_by_old_primary() && attempt < MOST_ATTEMPTS => attempt += 1,
+                Err(error) if error.is_rejected_by_old_primary() && attempt < MAX_ATTEMPTS => attempt += 1,
                 place => return place,
             }
         }
     }
 
-    /// Like [`borrow_place`](Self::borrow_place), but returns `None` instead of waiting long for the dialog of a key.
-    pub(crate) async fn borrow_if_free(&self, destination: &Destination) -> Result<Option<BorrowedPlace>> {
+    /// Like [`borrow_slot`](Self::borrow_slot), but returns `None` instead of waiting long for the dialog of a key.
+    pub(crate) async fn borrow_if_free(&self, destination: &Destination) -> Result<Option<BorrowedSlot>> {
         if destination.key.is_none() {
-            return self.borrow_place(destination).await.map(Some);
+            return self.borrow_slot(destination).await.map(Some);
         }
         self.start_lending(self.sessions(), destination).await?;
         let Ok(slot) = tokio::time::timeout(SHORT_SLOT_TIMEOUT, self.shared.lease(destination, None)).await
@@ -91,9 +91,9 @@ impl DialogPool {
         sessions: &SessionPool,
         (mut leased, spec): (Leased, DialogSpec),
         lock_wait: LockWait,
-    ) -> Result<BorrowedPlace> {
+    ) -> Result<BorrowedSlot> {
         let (shared, mut session) = (Arc::clone(&self.shared), sessions.get().await?);
-        let ready = PlaceInUse { lock_wait, ..shared.place_in_use(&mut session, &mut leased, &spec) }
+        let ready = SlotInUse { lock_wait, ..shared.slot_in_use(&mut session, &mut leased, &spec) }
             .make_ready()
             .await;
         shared.remember(&leased, &spec);
@@ -108,11 +108,11 @@ impl DialogPool {
             }
             _ => error,
         })?;
-        Ok(BorrowedPlace { shared, sessions: sessions.clone(), leased, spec, unsettled: (0, 0) })
+        Ok(BorrowedSlot { shared, sessions: sessions.clone(), leased, spec, unsettled: (0, 0) })
     }
 }
 
-impl BorrowedPlace {
+impl BorrowedSlot {
     /// The dialog to send on.
     pub(crate) fn dialog(&self) -> Result<ConversationHandle> {
         let dialog = self.leased.dialog().map(|(dialog, ..)| dialog);
@@ -138,7 +138,7 @@ impl BorrowedPlace {
     pub(crate) async fn replace(&mut self, dialog: ConversationHandle) -> Result<()> {
         let shared = Arc::clone(&self.shared);
         let mut session = self.sessions.get().await?;
-        let mut in_use = shared.place_in_use(&mut session, &mut self.leased, &self.spec);
+        let mut in_use = shared.slot_in_use(&mut session, &mut self.leased, &self.spec);
         in_use.replace(dialog).await?;
         in_use.make_ready().await?;
         shared.remember(&self.leased, &self.spec);
@@ -165,7 +165,7 @@ impl BorrowedPlace {
     }
 }
 
-impl Drop for BorrowedPlace {
+impl Drop for BorrowedSlot {
     fn drop(&mut self) {
         if self.unsettled != (0, 0) {
             self.leased.doubt();
@@ -173,9 +173,9 @@ impl Drop for BorrowedPlace {
     }
 }
 
-impl fmt::Debug for BorrowedPlace {
+impl fmt::Debug for BorrowedSlot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("BorrowedPlace")
+        f.debug_struct("BorrowedSlot")
             .field("dialog", &self.leased.dialog())
             .field("unsettled", &self.unsettled)
             .finish_non_exhaustive()

@@ -9,10 +9,10 @@ use std::time::Duration;
 use futures_util::future::select_all;
 use tokio::sync::{Mutex as Lease, OwnedMutexGuard};
 
-use super::destination::{Destination, Route};
-use super::held;
-use super::slot::{Slot, place_of_key};
+use super::slot::{Slot, slot_of_key};
 use crate::client::runtime::{HashMap, Instant, random_below};
+use crate::client::send::dialog_pool::destination::{Destination, Route};
+use crate::client::send::dialog_pool::held;
 use crate::client::statements::DialogSpec;
 use crate::client::values::ConversationHandle;
 
@@ -21,16 +21,16 @@ const BUSY_SLOT_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// A borrowed slot, which is released when dropped.
 #[derive(Debug)]
-pub(super) struct Leased {
+pub(crate) struct Leased {
     slot: OwnedMutexGuard<Slot>,
-    place: LeasedSlot,
+    place: SlotLock,
 }
 
-pub(super) type LeasedSlot = Arc<Lease<Slot>>;
+pub(crate) type SlotLock = Arc<Lease<Slot>>;
 
 /// The result of looking up a dialog's slot, for a caller that must not wait.
 #[derive(Debug)]
-pub(super) enum PlaceOfDialog {
+pub(crate) enum SlotOfDialog {
     /// The dialog is in no slot: it was retired, or is not the pool's.
     None,
     /// Another caller has borrowed its slot.
@@ -41,17 +41,17 @@ pub(super) enum PlaceOfDialog {
 
 /// All slots, by route.
 #[derive(Debug)]
-pub(super) struct Places {
+pub(crate) struct Places {
     width: usize,
     routes: Mutex<HashMap<Route, Arc<RoutePlaces>>>,
-    by_dialog: Mutex<HashMap<ConversationHandle, (LeasedSlot, DialogSpec)>>,
+    by_dialog: Mutex<HashMap<ConversationHandle, (SlotLock, DialogSpec)>>,
     /// The dialogs whose slots a reader is waiting for or has reserved.
     reserved: Mutex<HashMap<ConversationHandle, Option<Leased>>>,
 }
 
 #[derive(Debug)]
 struct RoutePlaces {
-    slots: Vec<LeasedSlot>,
+    slots: Vec<SlotLock>,
     turn: AtomicUsize,
     /// What is known about each slot's dialog without taking the slot.
     dialogs: Mutex<Vec<SlotDialogs>>,
@@ -67,13 +67,13 @@ struct SlotDialogs {
 
 impl Places {
     /// Starts without slots. A route gets `width` slots when it is first used.
-    pub(super) fn new(width: usize) -> Self {
+    pub(crate) fn new(width: usize) -> Self {
         Self { width, routes: Mutex::default(), by_dialog: Mutex::default(), reserved: Mutex::default() }
     }
 
     /// Waits for the slot of the destination's key, and returns it with its index. Without a key it takes any slot,
     /// `preferred` first, and avoids those whose dialog is locked.
-    pub(super) async fn lease(&self, destination: &Destination, preferred: Option<usize>) -> (usize, Leased) {
+    pub(crate) async fn lease(&self, destination: &Destination, preferred: Option<usize>) -> (usize, Leased) {
         let places = self.of_route(&destination.route);
         let wait_for = async |index: usize| (index, lease(&places.slots[index]).await);
         if let Some(key) = destination.order_key() {
@@ -100,7 +100,7 @@ impl Places {
     }
 
     /// The slots that a message to the destination may use, in the order in which to try them.
-    pub(super) fn candidates(&self, destination: &Destination) -> Vec<usize> {
+    pub(crate) fn candidates(&self, destination: &Destination) -> Vec<usize> {
         match destination.order_key() {
             Some(key) => vec![self.slot_of(key)],
             None => self
@@ -115,12 +115,12 @@ impl Places {
     }
 
     /// Leases each free slot of a route.
-    pub(super) fn lease_free(&self, route: &Route) -> Vec<Option<Leased>> {
+    pub(crate) fn lease_free(&self, route: &Route) -> Vec<Option<Leased>> {
         self.of_route(route).slots.iter().map(try_lease).collect()
     }
 
     /// The slots of one route, or of all, each with its index.
-    pub(super) fn all(&self, only: Option<&Route>) -> Vec<(Route, usize, LeasedSlot)> {
+    pub(crate) fn all(&self, only: Option<&Route>) -> Vec<(Route, usize, SlotLock)> {
         let routes = held(&self.routes);
         let wanted = routes.iter().filter(|(route, _)| only.is_none_or(|only| only == *route));
         wanted
@@ -135,41 +135,41 @@ impl Places {
     }
 
     /// Remembers where a dialog is used. Returns whether that is new.
-    pub(super) fn remember(&self, dialog: ConversationHandle, leased: &Leased, spec: &DialogSpec) -> bool {
+    pub(crate) fn remember(&self, dialog: ConversationHandle, leased: &Leased, spec: &DialogSpec) -> bool {
         held(&self.by_dialog).insert(dialog, (Arc::clone(&leased.place), spec.clone())).is_none()
     }
 
     /// The index of a key's slot.
-    pub(super) fn slot_of(&self, key: &str) -> usize {
-        place_of_key(key, self.width)
+    pub(crate) fn slot_of(&self, key: &str) -> usize {
+        slot_of_key(key, self.width)
     }
 
     /// Records that a transaction has used the dialog of a slot without taking the slot, which is then not idle.
-    pub(super) fn note_use(&self, route: &Route, slot: usize, dialog: ConversationHandle) {
+    pub(crate) fn note_use(&self, route: &Route, slot: usize, dialog: ConversationHandle) {
         let places = self.of_route(route);
         held(&places.dialogs)[slot].latest = Some(dialog);
         try_lease(&places.slots[slot]).into_iter().for_each(|mut leased| leased.sent(0, 0, Instant::now()));
     }
 
     /// Records the dialog that a slot of a known route has now.
-    pub(super) fn set_latest(&self, route: &Route, slot: usize, dialog: ConversationHandle) {
+    pub(crate) fn set_latest(&self, route: &Route, slot: usize, dialog: ConversationHandle) {
         self.change_slot(route, slot, |dialogs| dialogs.latest = Some(dialog));
     }
 
     /// The dialog that was used last in a slot, whether or not the slot is on loan.
-    pub(super) fn latest(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
+    pub(crate) fn latest(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
         self.change_slot(route, slot, |dialogs| dialogs.latest).flatten()
     }
 
     /// Records what a scan has found, by slot. Of several dialogs for one slot, the first counts.
-    pub(super) fn set_listed(&self, route: &Route, listed: &[(usize, ConversationHandle)]) {
+    pub(crate) fn set_listed(&self, route: &Route, listed: &[(usize, ConversationHandle)]) {
         let places = self.of_route(route);
         for (index, slot) in held(&places.dialogs).iter_mut().enumerate() {
             slot.listed = listed.iter().find(|(slot, _)| *slot == index).map(|(_, dialog)| *dialog);
         }
     }
 
-    pub(super) fn take_listed(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
+    pub(crate) fn take_listed(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
         self.change_slot(route, slot, |dialogs| dialogs.listed.take()).flatten()
     }
 
@@ -184,13 +184,13 @@ impl Places {
     }
 
     /// Whether a dialog is remembered in this slot, whether or not the slot is on loan.
-    pub(super) fn is_in(&self, route: &Route, slot: usize, dialog: ConversationHandle) -> bool {
+    pub(crate) fn is_in(&self, route: &Route, slot: usize, dialog: ConversationHandle) -> bool {
         let places = self.of_route(route);
         held(&self.by_dialog).get(&dialog).is_some_and(|(place, _)| Arc::ptr_eq(place, &places.slots[slot]))
     }
 
     /// Removes the slots of a route, unless a call is waiting for one. Returns whether they are gone.
-    pub(super) fn forget_route(&self, route: &Route) -> bool {
+    pub(crate) fn forget_route(&self, route: &Route) -> bool {
         let mut routes = held(&self.routes);
         let is_unused = routes.get(route).is_none_or(|places| Arc::strong_count(places) == 1);
         if is_unused {
@@ -200,32 +200,32 @@ impl Places {
     }
 
     #[cfg(test)]
-    pub(super) fn entries(&self) -> usize {
+    pub(crate) fn entries(&self) -> usize {
         held(&self.routes).len() + held(&self.by_dialog).len()
     }
 
     /// Whether a dialog is remembered in a slot.
-    pub(super) fn has(&self, dialog: ConversationHandle) -> bool {
+    pub(crate) fn has(&self, dialog: ConversationHandle) -> bool {
         held(&self.by_dialog).contains_key(&dialog)
     }
 
     /// Forgets where a dialog was used.
-    pub(super) fn forget(&self, dialog: ConversationHandle) {
+    pub(crate) fn forget(&self, dialog: ConversationHandle) {
         held(&self.by_dialog).remove(&dialog);
     }
 
     /// The slot of a dialog, if it is free or is reserved for the caller.
-    pub(super) fn place_of_dialog(&self, dialog: ConversationHandle) -> PlaceOfDialog {
+    pub(crate) fn slot_of_dialog(&self, dialog: ConversationHandle) -> SlotOfDialog {
         let Some((place, spec)) = held(&self.by_dialog).get(&dialog).cloned() else {
-            return PlaceOfDialog::None;
+            return SlotOfDialog::None;
         };
         let kept = held(&self.reserved).get_mut(&dialog).and_then(Option::take);
         kept.or_else(|| try_lease(&place))
-            .map_or(PlaceOfDialog::Busy, |leased| PlaceOfDialog::Leased(leased, spec))
+            .map_or(SlotOfDialog::Busy, |leased| SlotOfDialog::Leased(leased, spec))
     }
 
     /// Whether a caller uses the slot of a dialog at this moment.
-    pub(super) fn is_lent(&self, dialog: ConversationHandle) -> bool {
+    pub(crate) fn is_lent(&self, dialog: ConversationHandle) -> bool {
         let place = held(&self.by_dialog).get(&dialog).map(|(place, _)| Arc::clone(place));
         place.is_some_and(|place| place.try_lock().is_err())
             && held(&self.reserved).get(&dialog).is_none_or(Option::is_none)
@@ -233,7 +233,7 @@ impl Places {
 
     /// Queues for the slot of a dialog on behalf of a reader, which must not wait itself, and then reserves it for
     /// `span`. Returns immediately if that is already in progress.
-    pub(super) async fn reserve(&self, dialog: ConversationHandle, span: Duration) {
+    pub(crate) async fn reserve(&self, dialog: ConversationHandle, span: Duration) {
         let Some((place, _)) = held(&self.by_dialog).get(&dialog).cloned() else { return };
         let Some(_entry) = Reservation::enter(self, dialog) else { return };
         let leased = lease(&place).await;
@@ -298,12 +298,12 @@ impl DerefMut for Leased {
 }
 
 /// Waits for a slot.
-pub(super) async fn lease(place: &LeasedSlot) -> Leased {
+pub(crate) async fn lease(place: &SlotLock) -> Leased {
     Leased { slot: Arc::clone(place).lock_owned().await, place: Arc::clone(place) }
 }
 
 /// Takes a slot if it is free.
-pub(super) fn try_lease(place: &LeasedSlot) -> Option<Leased> {
+pub(crate) fn try_lease(place: &SlotLock) -> Option<Leased> {
     let slot = Arc::clone(place).try_lock_owned().ok()?;
     Some(Leased { slot, place: Arc::clone(place) })
 }

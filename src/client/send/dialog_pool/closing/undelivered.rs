@@ -6,12 +6,12 @@ use crate::client::error::{CREATE_TABLES, Error, ErrorKind, Result};
 use crate::client::send::DeliveryStatus;
 
 /// How a login gets to see pending messages.
-pub(super) const SEE_PENDING: &str = "run sql/07-sending.sql, and GRANT EXECUTE ON ssbroker.count_pending to its user or \
+pub(crate) const SEE_PENDING: &str = "run sql/07-sending.sql, and GRANT EXECUTE ON ssbroker.count_pending to its user or \
      add that user to the role ssbroker_sender";
 
 /// Counts of messages that were not delivered.
 #[derive(Debug, Default)]
-pub(super) struct Undelivered {
+pub(crate) struct Undelivered {
     /// In the transmission queue, and may still be delivered or sent again.
     waiting: u64,
     /// Dialogs with waiting messages that this login cannot count.
@@ -19,18 +19,18 @@ pub(super) struct Undelivered {
     /// Dialogs of which this login cannot see whether anything waits.
     unknown: u64,
     /// Destinations that the pool has forgotten before their messages were known to be delivered.
-    pub(super) forgotten: u64,
+    pub(crate) forgotten: u64,
     /// In the transmission queue on failed dialogs, with no table to keep them.
     stuck: u64,
     /// Moved to `ssbroker.unsent`.
-    pub(super) unsent: u64,
+    pub(crate) unsent: u64,
     /// The server's reason for one of the waiting messages.
     reason: String,
 }
 
 impl Undelivered {
     /// Adds the pending messages of a dialog. `is_stuck`: it has failed and cannot be repaired.
-    pub(super) fn add(&mut self, status: DeliveryStatus, is_stuck: bool) {
+    pub(crate) fn add(&mut self, status: DeliveryStatus, is_stuck: bool) {
         match status.pending {
             Some(pending) if is_stuck => self.stuck += pending,
             Some(pending @ 1..) => self.waiting += pending,
@@ -42,12 +42,12 @@ impl Undelivered {
     }
 
     /// Whether waiting can help.
-    pub(super) fn may_arrive(&self) -> bool {
+    pub(crate) fn may_arrive(&self) -> bool {
         self.waiting + self.hidden > 0
     }
 
     /// An error with the counts, unless everything was delivered.
-    pub(super) fn into_result(self, timeout: Duration) -> Result<()> {
+    pub(crate) fn into_result(self, timeout: Duration) -> Result<()> {
         let Self { waiting, hidden, stuck, unsent, .. } = self;
         let reason = if self.reason.is_empty() { String::new() } else { format!(" ({})", self.reason) };
         let still_waiting = format!("are still in the transmission queue after {timeout:?}{reason}");

@@ -11,33 +11,33 @@ const AVOID_LOCKED: Duration = Duration::from_secs(1);
 
 /// The usage at which a dialog is retired. `None` means no limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) struct UseLimits {
-    pub(super) sends: Option<u64>,
-    pub(super) bytes: Option<u64>,
-    pub(super) age: Option<Duration>,
+pub(crate) struct UseLimits {
+    pub(crate) sends: Option<u64>,
+    pub(crate) bytes: Option<u64>,
+    pub(crate) age: Option<Duration>,
 }
 
 /// How much can be sent on a dialog until it reaches a limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Room {
-    pub(super) sends: u64,
-    pub(super) bytes: u64,
+pub(crate) struct Room {
+    pub(crate) sends: u64,
+    pub(crate) bytes: u64,
 }
 
 impl Room {
     /// Whether the dialog stays below its limits with one more message of this size.
-    pub(super) fn fits(self, bytes: usize) -> bool {
+    pub(crate) fn fits(self, bytes: usize) -> bool {
         self.sends > 1 && self.bytes > bytes as u64
     }
 
-    pub(super) fn after(self, bytes: usize) -> Self {
+    pub(crate) fn after(self, bytes: usize) -> Self {
         Self { sends: self.sends.saturating_sub(1), bytes: self.bytes.saturating_sub(bytes as u64) }
     }
 }
 
 /// What to do with a slot before sending.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Decision {
+pub(crate) enum Decision {
     /// Begin a dialog.
     Begin,
     /// Send on this dialog.
@@ -51,7 +51,7 @@ pub(super) enum Decision {
 
 /// One slot of the pool, which holds at most one open dialog.
 #[derive(Debug, Default)]
-pub(super) struct Slot {
+pub(crate) struct Slot {
     dialog: Option<OpenDialog>,
     /// When a send last gave up waiting for the lock of the dialog, unless a later one has succeeded.
     locked_at: Option<Instant>,
@@ -69,7 +69,7 @@ struct OpenDialog {
 
 impl Slot {
     /// A slot whose dialog is known from a table.
-    pub(super) fn restored(dialog: ConversationHandle, begun_at: Instant, sends: u64, bytes: u64) -> Self {
+    pub(crate) fn restored(dialog: ConversationHandle, begun_at: Instant, sends: u64, bytes: u64) -> Self {
         let used_at = begun_at;
         Self {
             dialog: Some(OpenDialog {
@@ -84,29 +84,29 @@ impl Slot {
         }
     }
 
-    pub(super) fn note_locked(&mut self, now: Instant) {
+    pub(crate) fn note_locked(&mut self, now: Instant) {
         self.locked_at = Some(now);
     }
 
     /// Whether another transaction has probably still locked the dialog.
-    pub(super) fn is_locked(&self, now: Instant) -> bool {
+    pub(crate) fn is_locked(&self, now: Instant) -> bool {
         self.locked_at.is_some_and(|locked_at| now.saturating_duration_since(locked_at) < AVOID_LOCKED)
     }
 
     /// The slot's dialog, and the messages and bytes that were sent on it.
-    pub(super) fn dialog(&self) -> Option<(ConversationHandle, u64, u64)> {
+    pub(crate) fn dialog(&self) -> Option<(ConversationHandle, u64, u64)> {
         self.dialog.as_ref().map(|dialog| (dialog.conversation, dialog.sends, dialog.bytes))
     }
 
     /// Records that the outcome of the last transaction on the dialog is unknown.
-    pub(super) fn doubt(&mut self) {
+    pub(crate) fn doubt(&mut self) {
         if let Some(dialog) = &mut self.dialog {
             dialog.doubtful = true;
         }
     }
 
     /// Records the server's confirmation that the dialog accepts messages.
-    pub(super) fn trust(&mut self) {
+    pub(crate) fn trust(&mut self) {
         if let Some(dialog) = &mut self.dialog {
             dialog.doubtful = false;
         }
@@ -114,7 +114,7 @@ impl Slot {
 
     /// Decides before sending. `is_open` returns whether a conversation is still known as open: the peer may have ended
     /// it since.
-    pub(super) fn decide(
+    pub(crate) fn decide(
         &self,
         limits: &UseLimits,
         now: Instant,
@@ -131,20 +131,20 @@ impl Slot {
 
     /// Whether the dialog, or a new one, reaches a limit by sending this much more: then the end-of-stream
     /// message goes in the same request.
-    pub(super) fn fills_up(&self, limits: &UseLimits, sends: u64, bytes: u64) -> bool {
+    pub(crate) fn fills_up(&self, limits: &UseLimits, sends: u64, bytes: u64) -> bool {
         let room = self.room(limits);
         sends >= room.sends || bytes >= room.bytes
     }
 
     /// The remaining capacity of the dialog, or of a new one.
-    pub(super) fn room(&self, limits: &UseLimits) -> Room {
+    pub(crate) fn room(&self, limits: &UseLimits) -> Room {
         let (sends, bytes) = self.dialog.as_ref().map_or((0, 0), |dialog| (dialog.sends, dialog.bytes));
         let left = |limit: Option<u64>, used| limit.map_or(u64::MAX, |limit| limit.saturating_sub(used));
         Room { sends: left(limits.sends, sends), bytes: left(limits.bytes, bytes) }
     }
 
     /// Puts a new dialog into the slot.
-    pub(super) fn begun(&mut self, conversation: ConversationHandle, now: Instant) {
+    pub(crate) fn begun(&mut self, conversation: ConversationHandle, now: Instant) {
         self.dialog = Some(OpenDialog {
             conversation,
             begun_at: now,
@@ -156,7 +156,7 @@ impl Slot {
     }
 
     /// Counts what was sent on the dialog.
-    pub(super) fn sent(&mut self, sends: u64, bytes: u64, now: Instant) {
+    pub(crate) fn sent(&mut self, sends: u64, bytes: u64, now: Instant) {
         self.locked_at = None;
         if let Some(dialog) = &mut self.dialog {
             dialog.used_at = now;
@@ -166,13 +166,13 @@ impl Slot {
     }
 
     /// Whether the slot has a dialog on which nothing was sent for this long.
-    pub(super) fn is_idle(&self, span: Duration, now: Instant) -> bool {
+    pub(crate) fn is_idle(&self, span: Duration, now: Instant) -> bool {
         let used_at = self.dialog.as_ref().map(|dialog| dialog.used_at);
         used_at.is_some_and(|used_at| now.saturating_duration_since(used_at) >= span)
     }
 
     /// Empties the slot.
-    pub(super) fn clear(&mut self) -> Option<ConversationHandle> {
+    pub(crate) fn clear(&mut self) -> Option<ConversationHandle> {
         self.dialog.take().map(|dialog| dialog.conversation)
     }
 }
@@ -191,13 +191,13 @@ fn reached(limit: Option<u64>, count: u64) -> bool {
 
 /// The slot of a key: always the same one, in every process, so that messages of one key stay in order. Different
 /// keys may share a slot. Processes of different versions rely on this, so it must not change.
-pub(super) fn place_of_key(key: &str, width: usize) -> usize {
+pub(crate) fn slot_of_key(key: &str, width: usize) -> usize {
     (stable_hash([key]) % width.max(1) as u64) as usize
 }
 
 /// A hash of strings that is the same in every process and version. It is FNV-1a over each string followed by 0xFF,
 /// which UTF-8 never contains. A final mixing step makes the low bits depend on all bits.
-pub(super) fn stable_hash<'a>(texts: impl IntoIterator<Item = &'a str>) -> u64 {
+pub(crate) fn stable_hash<'a>(texts: impl IntoIterator<Item = &'a str>) -> u64 {
     let bytes = texts.into_iter().flat_map(|text| text.bytes().chain([0xff]));
     let hash = bytes.fold(0xcbf2_9ce4_8422_2325, |hash: u64, byte| {
         (hash ^ u64::from(byte)).wrapping_mul(0x0000_0100_0000_01b3)

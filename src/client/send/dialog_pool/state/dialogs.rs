@@ -4,8 +4,8 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
-use super::groups::can_stand_in;
 use crate::client::runtime::{HashMap, HashSet, Instant};
+use crate::client::send::dialog_pool::slots::groups::can_stand_in;
 use crate::client::statements::DialogSpec;
 use crate::client::telemetry::{self, DialogEvent};
 use crate::client::values::ConversationHandle;
@@ -47,15 +47,15 @@ pub struct PoolStats {
 
 /// The maximum number of retired dialogs that the pool tracks. They pile up if the target, or the reader of our queue,
 /// does not report their end.
-pub(crate) const MOST_RETIRING: usize = 10_000;
+pub(crate) const MAX_RETIRING: usize = 10_000;
 
 /// The maximum number of dialogs that the pool still checks for pending messages after other processes have replaced or
 /// retired them.
-const MOST_OTHERS: usize = 1_000;
+const MAX_OTHERS: usize = 1_000;
 
 /// Why a dialog that our side has not ended is in no slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Standing {
+pub(crate) enum Standing {
     /// It is open, and the next send in its slot uses it.
     Spare,
     /// Its end-of-stream message was sent.
@@ -71,16 +71,16 @@ pub(super) enum Standing {
 
 /// A dialog that is in no slot and that closing the pool still has to check.
 #[derive(Clone, Debug)]
-pub(super) struct SetAside {
-    pub(super) dialog: ConversationHandle,
-    pub(super) spec: DialogSpec,
-    pub(super) standing: Standing,
-    pub(super) since: Instant,
+pub(crate) struct SetAside {
+    pub(crate) dialog: ConversationHandle,
+    pub(crate) spec: DialogSpec,
+    pub(crate) standing: Standing,
+    pub(crate) since: Instant,
 }
 
 /// The dialogs of all slots.
 #[derive(Debug, Default)]
-pub(super) struct KnownDialogs {
+pub(crate) struct KnownDialogs {
     open: HashSet<ConversationHandle>,
     retiring: HashMap<ConversationHandle, Instant>,
     /// Dialogs that other processes have replaced or retired, oldest first. Messages that this pool sent on them may
@@ -93,55 +93,55 @@ pub(super) struct KnownDialogs {
 }
 
 impl KnownDialogs {
-    pub(super) fn is_open(&self, conversation: ConversationHandle) -> bool {
+    pub(crate) fn is_open(&self, conversation: ConversationHandle) -> bool {
         self.open.contains(&conversation)
     }
 
     /// Whether the pool uses the dialog or has set it aside.
-    pub(super) fn knows(&self, dialog: ConversationHandle) -> bool {
+    pub(crate) fn knows(&self, dialog: ConversationHandle) -> bool {
         self.is_open(dialog) || (self.aside.contains_key(&dialog) && !self.is_foreign(dialog))
     }
 
-    pub(super) fn begun(&mut self, conversation: ConversationHandle) {
+    pub(crate) fn begun(&mut self, conversation: ConversationHandle) {
         self.open.insert(conversation);
         self.counts.begun += 1;
         telemetry::dialog(DialogEvent::Begun);
     }
 
     /// Records that this pool also uses a dialog that another process may have begun.
-    pub(super) fn adopt(&mut self, conversation: ConversationHandle) {
+    pub(crate) fn adopt(&mut self, conversation: ConversationHandle) {
         self.open.insert(conversation);
     }
 
     /// A request has found this open dialog in the group of its slot, and has used it.
-    pub(super) fn found(&mut self, dialog: ConversationHandle) {
+    pub(crate) fn found(&mut self, dialog: ConversationHandle) {
         self.take_over(dialog);
         self.reused();
     }
 
     /// This open dialog of a slot is about to be used here.
-    pub(super) fn take_over(&mut self, dialog: ConversationHandle) {
+    pub(crate) fn take_over(&mut self, dialog: ConversationHandle) {
         self.forget(dialog);
         self.counts.adopted += u64::from(self.open.insert(dialog));
     }
 
     /// Remembers a dialog that is in no slot, unless too many are remembered already. Spare dialogs are limited by the
     /// number of destinations instead.
-    pub(super) fn set_aside(
+    pub(crate) fn set_aside(
         &mut self,
         dialog: ConversationHandle,
         spec: &DialogSpec,
         standing: Standing,
         since: Instant,
     ) {
-        let has_room = standing == Standing::Spare || self.aside.len() < MOST_RETIRING + MOST_OTHERS;
+        let has_room = standing == Standing::Spare || self.aside.len() < MAX_RETIRING + MAX_OTHERS;
         if has_room || self.aside.contains_key(&dialog) {
             self.aside.insert(dialog, SetAside { dialog, spec: spec.clone(), standing, since });
         }
     }
 
     /// Records that a transaction has sent on a dialog, so that a spare one does not count as idle.
-    pub(super) fn note_use(&mut self, dialog: ConversationHandle, now: Instant) {
+    pub(crate) fn note_use(&mut self, dialog: ConversationHandle, now: Instant) {
         self.aside
             .get_mut(&dialog)
             .filter(|it| it.standing == Standing::Spare)
@@ -150,51 +150,51 @@ impl KnownDialogs {
     }
 
     /// The entry of a dialog that was set aside.
-    pub(super) fn aside(&self, dialog: ConversationHandle) -> Option<&SetAside> {
+    pub(crate) fn aside(&self, dialog: ConversationHandle) -> Option<&SetAside> {
         self.aside.get(&dialog)
     }
 
     /// All dialogs that were set aside and not disowned, in no order.
-    pub(super) fn all_aside(&self) -> impl Iterator<Item = &SetAside> {
+    pub(crate) fn all_aside(&self) -> impl Iterator<Item = &SetAside> {
         self.aside.values().filter(|each| each.standing != Standing::Foreign)
     }
 
     /// A spare dialog that matches this spec.
-    pub(super) fn spare(&self, spec: &DialogSpec) -> Option<ConversationHandle> {
+    pub(crate) fn spare(&self, spec: &DialogSpec) -> Option<ConversationHandle> {
         let is_usable = |each: &&SetAside| each.standing == Standing::Spare && can_stand_in(&each.spec, spec);
         self.aside.values().find(is_usable).map(|it| it.dialog)
     }
 
     /// Stops tracking a dialog of a destination that the pool forgets. The dialog stays open.
-    pub(super) fn release(&mut self, dialog: ConversationHandle) {
+    pub(crate) fn release(&mut self, dialog: ConversationHandle) {
         self.forget(dialog);
         self.open.remove(&dialog);
     }
 
     /// Stops tracking a dialog that was set aside.
-    pub(super) fn forget(&mut self, dialog: ConversationHandle) {
+    pub(crate) fn forget(&mut self, dialog: ConversationHandle) {
         self.aside.remove(&dialog);
     }
 
     /// Marks a dialog that was left open, so that closing the pool does not wait for it.
-    pub(super) fn disown(&mut self, dialog: ConversationHandle) {
+    pub(crate) fn disown(&mut self, dialog: ConversationHandle) {
         self.aside.entry(dialog).and_modify(|each| each.standing = Standing::Foreign);
     }
 
     /// Whether a dialog was disowned.
-    pub(super) fn is_foreign(&self, dialog: ConversationHandle) -> bool {
+    pub(crate) fn is_foreign(&self, dialog: ConversationHandle) -> bool {
         self.aside(dialog).is_some_and(|each| each.standing == Standing::Foreign)
     }
 
     /// Whether the end of a dialog was logged and counted when it was left open.
-    pub(super) fn is_reported(&self, dialog: ConversationHandle) -> bool {
+    pub(crate) fn is_reported(&self, dialog: ConversationHandle) -> bool {
         self.aside(dialog).is_some_and(|each| {
             matches!(each.standing, Standing::Unread | Standing::Stuck | Standing::Foreign)
         })
     }
 
     /// Counts the Error message of a dialog, if it had one. Call it before the dialog is set aside.
-    pub(super) fn count_error(&mut self, dialog: ConversationHandle, code: Option<i32>) {
+    pub(crate) fn count_error(&mut self, dialog: ConversationHandle, code: Option<i32>) {
         if code.is_some() && !self.is_reported(dialog) {
             self.counts.failed += 1;
             self.counts.last_error_code = code;
@@ -202,23 +202,23 @@ impl KnownDialogs {
     }
 
     /// Another process has replaced or retired a dialog that was used here too.
-    pub(super) fn left_to_others(&mut self, conversation: ConversationHandle) {
+    pub(crate) fn left_to_others(&mut self, conversation: ConversationHandle) {
         if !self.open.remove(&conversation) {
             return;
         }
-        if self.others.len() == MOST_OTHERS {
+        if self.others.len() == MAX_OTHERS {
             self.others.pop_front();
         }
         self.others.push_back(conversation);
     }
 
     /// A begin was interrupted, so an untracked dialog may exist.
-    pub(super) fn begin_lost(&mut self) {
+    pub(crate) fn begin_lost(&mut self) {
         self.lost_begins += 1;
     }
 
     /// A dead dialog was not ended. It counts as leaked once, and only if it is stuck.
-    pub(super) fn left_open(
+    pub(crate) fn left_open(
         &mut self,
         dialog: ConversationHandle,
         spec: &DialogSpec,
@@ -232,23 +232,23 @@ impl KnownDialogs {
     }
 
     /// A transaction lost a deadlock and is done again.
-    pub(super) fn repeated(&mut self) {
+    pub(crate) fn repeated(&mut self) {
         self.counts.repeated += 1;
     }
 
     /// Counts the outcomes of the pending messages of a dead dialog.
-    pub(super) fn count_pending(&mut self, resent: u64, unsent: u64) {
+    pub(crate) fn count_pending(&mut self, resent: u64, unsent: u64) {
         self.counts.resent += resent;
         self.counts.unsent += unsent;
     }
 
-    pub(super) fn reused(&mut self) {
+    pub(crate) fn reused(&mut self) {
         self.counts.reused += 1;
         telemetry::dialog(DialogEvent::Reused);
     }
 
     /// Records that the end-of-stream message was sent. The peer is expected to end the dialog first.
-    pub(super) fn retired(&mut self, conversation: ConversationHandle, spec: &DialogSpec, now: Instant) {
+    pub(crate) fn retired(&mut self, conversation: ConversationHandle, spec: &DialogSpec, now: Instant) {
         if self.open.remove(&conversation) {
             self.make_room();
             self.set_aside(conversation, spec, Standing::Retiring, now);
@@ -260,7 +260,7 @@ impl KnownDialogs {
 
     /// Stops waiting for the oldest retired dialog, if there are too many.
     fn make_room(&mut self) {
-        if self.retiring.len() < MOST_RETIRING {
+        if self.retiring.len() < MAX_RETIRING {
             return;
         }
         let oldest = self.retiring.iter().min_by_key(|(_, since)| **since).map(|(dialog, _)| *dialog);
@@ -272,7 +272,7 @@ impl KnownDialogs {
     }
 
     /// Records that our side was ended, so there is nothing left to wait for.
-    pub(super) fn ended(&mut self, conversation: ConversationHandle) {
+    pub(crate) fn ended(&mut self, conversation: ConversationHandle) {
         self.forget(conversation);
         if self.open.remove(&conversation) {
             self.counts.retired += 1;
@@ -281,7 +281,7 @@ impl KnownDialogs {
     }
 
     /// The dialog was found dead. Its EndDialog or Error message, if any, is left to the receiver.
-    pub(super) fn died(&mut self, conversation: ConversationHandle) {
+    pub(crate) fn died(&mut self, conversation: ConversationHandle) {
         self.forget(conversation);
         if self.open.remove(&conversation) || self.retiring.remove(&conversation).is_some() {
             self.counts.replaced += 1;
@@ -290,7 +290,7 @@ impl KnownDialogs {
     }
 
     /// An EndDialog or Error message came in on this conversation. Returns whether it was one of the pool's.
-    pub(super) fn peer_ended(&mut self, conversation: ConversationHandle) -> bool {
+    pub(crate) fn peer_ended(&mut self, conversation: ConversationHandle) -> bool {
         self.forget(conversation);
         if self.retiring.remove(&conversation).is_some() {
             return true;
@@ -305,16 +305,16 @@ impl KnownDialogs {
 
     /// All dialogs that may still have pending messages, in no particular order: open ones, retired ones, and those
     /// that other processes have replaced or retired.
-    pub(super) fn alive(&self) -> Vec<ConversationHandle> {
+    pub(crate) fn alive(&self) -> Vec<ConversationHandle> {
         self.open.iter().chain(self.retiring.keys()).chain(&self.others).copied().collect()
     }
 
     /// The retired dialogs that wait for their EndDialog, in no order.
-    pub(super) fn retiring(&self) -> Vec<ConversationHandle> {
+    pub(crate) fn retiring(&self) -> Vec<ConversationHandle> {
         self.retiring.keys().copied().collect()
     }
 
-    pub(super) fn stats(&self, overdue_after: Duration, now: Instant) -> PoolStats {
+    pub(crate) fn stats(&self, overdue_after: Duration, now: Instant) -> PoolStats {
         let overdue =
             self.retiring.values().filter(|since| now.saturating_duration_since(**since) >= overdue_after);
         PoolStats {
@@ -374,13 +374,13 @@ mod tests {
             dialogs.adopt(handle(number));
             dialogs.left_to_others(handle(number));
         }
-        assert_eq!((dialogs.stats(Duration::MAX, now).open, dialogs.alive().len()), (0, MOST_OTHERS));
-        for number in 0..MOST_RETIRING as u128 + 2 {
+        assert_eq!((dialogs.stats(Duration::MAX, now).open, dialogs.alive().len()), (0, MAX_OTHERS));
+        for number in 0..MAX_RETIRING as u128 + 2 {
             dialogs.begun(handle(number));
             dialogs.retired(handle(number), &spec(), now + Duration::from_nanos(number as u64));
         }
         let stats = dialogs.stats(Duration::MAX, now);
-        assert_eq!((stats.retiring, stats.leaked), (MOST_RETIRING as u64, 2));
+        assert_eq!((stats.retiring, stats.leaked), (MAX_RETIRING as u64, 2));
         assert!(dialogs.aside(handle(0)).is_none() && dialogs.retiring().contains(&handle(2)));
     }
 }

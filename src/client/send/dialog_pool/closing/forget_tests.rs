@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ssbroker_emulator::Emulator;
 
-use super::super::{DialogPool, PoolOptions, held};
+use crate::client::send::dialog_pool::{DialogPool, PoolOptions, held};
 use crate::client::{Broker, ErrorKind, Table};
 
 const LIMIT: usize = 6;
