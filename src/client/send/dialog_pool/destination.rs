@@ -3,8 +3,8 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
-use super::slots::slot::{UseLimits, stable_hash};
-use super::state::rate_limit::Rate;
+use super::slots::{UseLimits, stable_hash};
+use super::state::Rate;
 use crate::client::error::{Error, Result};
 use crate::client::statements::DialogSpec;
 use crate::client::values::{ContractName, MessageTypeName, ServiceName};

@@ -1,18 +1,24 @@
 //! A pool of long-lived dialogs, so that sending does not cost a BEGIN DIALOG and an end for each message.
 //!
-//! To send a message, `send.rs` waits for a slot (`places.rs`), prepares its dialog (`place_dialog.rs`, as `slot.rs`
-//! decides) and sends. All processes find the same dialog for a slot (`groups.rs`). Within a process, a slot is used
-//! by one call at a time, as the server's lock on the conversation would force anyway. Concurrent calls first wait in
-//! `call_queue.rs`, from which small messages go in one request (`shared_request.rs`).
+//! A *route* is a destination without its key. It has a fixed number of *slots*, and each slot holds one dialog. All
+//! processes find the same dialog for a slot. Within a process, one call at a time has the *lease* of a slot, as the
+//! server's lock on the conversation would force anyway.
+//!
+//! - `send.rs` leases a slot, sends on its dialog and retries. Start there.
+//! - `state` is all that the pool knows: one record for each route, and one for each dialog.
+//! - `slots` chooses a slot, and begins, finds or retires its dialog.
+//! - `queue` lets concurrent calls share a request.
+//! - `transaction` sends in a transaction of the caller.
+//! - `repair` replaces a dialog that has ended or failed, including one that another process has left.
+//! - `closing` waits for delivery, ends dialogs, and forgets unused routes.
+//!
+//! Locks are taken in this order: a slot's lease, its route's queue, the state. Code that holds one of the last two
+//! never awaits, and only tries to get a lease.
 //!
 //! Retiring lets the *target end first*: the pool sends the end-of-stream message, the target's program ends the
 //! conversation, its EndDialog arrives on our reply queue, and the reader of that queue ends our side and notifies the
 //! pool with [`DialogPool::on_end_dialog`]. Ending first ourselves would lose delivery errors and keep the target's
 //! endpoint until the end of its lifetime (specification section 3.6).
-//!
-//! `close.rs` ends dialogs once their messages are delivered, unless another process uses them (`presence.rs`).
-//! `leftovers.rs` repairs and ends those that other processes have left. Both end a dialog only through the guard.
-//! `forget.rs` limits how many destinations the pool remembers.
 
 mod closing;
 mod destination;
@@ -25,7 +31,6 @@ mod transaction;
 
 use std::any::Any;
 use std::fmt;
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
@@ -35,35 +40,27 @@ use super::delivery_status;
 use crate::client::connect::SessionPool;
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::{HashMap, Instant};
+use crate::client::runtime::Instant;
 use crate::client::statements::DialogSpec;
-use crate::client::values::{
-    Backoff, ConversationHandle, MessageTypeName, OutgoingMessage, QueueName, ServiceName,
-};
+use crate::client::values::{Backoff, ConversationHandle, MessageTypeName, OutgoingMessage};
 
 pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_SLOT_TIMEOUT};
 pub use destination::{Destination, PoolOptions};
-pub use repair::on_error::Repair;
+pub use repair::Repair;
 pub(crate) use send::MAX_ATTEMPTS;
-pub(crate) use slots::borrowed::BorrowedSlot;
+pub(crate) use slots::BorrowedSlot;
 #[cfg(feature = "cli")]
 pub(crate) use slots::groups::DialogOptions;
-pub(crate) use state::dialogs::MAX_RETIRING;
-pub use state::dialogs::PoolStats;
-pub(crate) use transaction::before_commit::{DialogHold, LockOrder, NotSent, TransactionSession};
-pub(crate) use transaction::commit::{SlotMessages, commit_with};
+pub(crate) use state::MAX_RETIRING;
+pub use state::PoolStats;
+pub(crate) use transaction::{DialogHold, LockOrder, NotSent, SlotMessages, TransactionSession, commit_with};
 
-use closing::close::{Goal, Selection};
-use closing::presence::Presence;
+use closing::{Goal, Presence, Selection, close};
 use destination::Route;
-use queue::call_queue::{Admission, CallQueues};
-use slots::groups;
-use slots::lease::{Leased, Places};
-use state::cache::Cache;
-use state::dialogs::{KnownDialogs, Standing};
-use state::rate_limit::TokenBucket;
-use state::routes::UsedRoutes;
-use transaction::precheck;
+use queue::{Admission, CallQueue};
+use send::{Sent, pause};
+use slots::{Lease, SharedTable, Slot, SlotInUse, SlotLock, Slots, groups};
+use state::{Dialogs, Standing, State};
 
 /// The initial and the maximum interval at which draining and closing poll for pending messages.
 const PENDING_CHECKS: Backoff = Backoff::new(Duration::from_millis(10), Duration::from_millis(500));
@@ -90,29 +87,18 @@ pub struct DialogPool {
     shared: Arc<Pool>,
 }
 
+/// What the clones of a pool share.
 pub(crate) struct Pool {
     sessions: SessionPool,
     options: PoolOptions,
     end_of_stream: Option<OutgoingMessage>,
-    places: Places,
-    call_queues: CallQueues,
+    state: Mutex<State>,
     presence: Presence,
-    routes: Mutex<UsedRoutes>,
     /// Held by the call that forgets unused routes.
     forgetting: tokio::sync::Mutex<()>,
-    dialogs: Mutex<KnownDialogs>,
+    /// Notified when the peer has ended a dialog.
     ended: Notify,
-    bucket: Option<Mutex<TokenBucket>>,
-    queues: Mutex<Cache<ServiceName, QueueName>>,
-    /// Routes whose slot rows are known to exist in the shared pool's table, each with its route number there.
-    tabled: Mutex<Cache<Route, i64>>,
-    /// The dialog that each slot in the table had when this process last claimed it, by route number and slot.
-    claimed: Mutex<HashMap<(i64, i32), ConversationHandle>>,
     attachment: Attachment,
-    prechecks: precheck::Prechecks,
-    has_warned_of_pending: AtomicBool,
-    /// Whether it is known, or has been logged, who sends the delayed messages.
-    has_checked_pump: AtomicBool,
 }
 
 impl DialogPool {
@@ -123,7 +109,7 @@ impl DialogPool {
 
     /// Returns true at the first call only.
     pub(super) fn begin_pump_check(&self) -> bool {
-        !self.shared.has_checked_pump.swap(true, std::sync::atomic::Ordering::Relaxed)
+        !std::mem::replace(&mut self.shared.state().has_checked_pump, true)
     }
 
     /// A pool with the default options.
@@ -137,21 +123,11 @@ impl DialogPool {
             presence: Presence::new(sessions.clone()),
             sessions,
             end_of_stream: options.end_of_stream.clone().map(empty),
-            routes: Mutex::default(),
-            forgetting: tokio::sync::Mutex::default(),
-            places: Places::new(options.slots()),
-            call_queues: CallQueues::default(),
-            bucket: options.rate.map(|rate| Mutex::new(TokenBucket::new(rate, Instant::now()))),
+            state: Mutex::new(State::new(&options, Instant::now())),
             options,
-            dialogs: Mutex::default(),
+            forgetting: tokio::sync::Mutex::default(),
             ended: Notify::new(),
-            queues: Mutex::default(),
-            tabled: Mutex::default(),
-            claimed: Mutex::default(),
             attachment,
-            prechecks: precheck::Prechecks::default(),
-            has_warned_of_pending: AtomicBool::new(false),
-            has_checked_pump: AtomicBool::new(false),
         };
         Self { shared: Arc::new(shared) }
     }
@@ -200,7 +176,7 @@ impl DialogPool {
         if self.shared.options.shared.is_some() {
             return Box::pin(send_alone(None)).await;
         }
-        match self.shared.admit(destination, messages).await? {
+        match queue::admit(&self.shared, destination, messages).await? {
             Admission::Shared(outcome) => Ok(vec![outcome]),
             Admission::Turn(turn) => Box::pin(send_alone(turn.slot)).await,
         }
@@ -213,13 +189,17 @@ impl DialogPool {
     /// for a retired dialog, which the target ended after its last message; for others use
     /// [`on_error`](Self::on_error).
     pub fn on_end_dialog(&self, conversation: ConversationHandle) -> bool {
-        self.shared.note_end(conversation)
+        let is_known = self.shared.state().dialogs.peer_ended(conversation);
+        if is_known {
+            self.shared.ended.notify_waiters();
+        }
+        is_known
     }
 
     /// The dialogs that were retired and that the target has not ended yet.
     #[must_use]
     pub fn retiring(&self) -> Vec<ConversationHandle> {
-        self.shared.dialogs().retiring()
+        self.shared.state().dialogs.retiring().map(|each| each.dialog).collect()
     }
 
     /// Waits until the target has ended every retired dialog, as far as
@@ -256,7 +236,7 @@ impl DialogPool {
         let mut checks = 0;
         loop {
             let pause = PENDING_CHECKS.longest(checks);
-            let dialogs = self.shared.dialogs().alive();
+            let dialogs = self.shared.state().dialogs.alive();
             let pending =
                 delivery_status::count_pending(&mut *self.shared.sessions.get().await?, &dialogs).await?;
             if pending == 0 {
@@ -276,7 +256,7 @@ impl DialogPool {
     /// The statistics of this pool.
     #[must_use]
     pub fn stats(&self) -> PoolStats {
-        self.shared.dialogs().stats(self.shared.options.overdue_after, Instant::now())
+        self.shared.state().dialogs.stats(self.shared.options.overdue_after, Instant::now())
     }
 
     /// How many dialogs probably stay behind on the server; see [`PoolStats::leaked`].
@@ -306,7 +286,7 @@ impl DialogPool {
     /// seconds after `close_timeout`. Otherwise as [`send`](Self::send). The dialogs that were
     /// not closed stay in the pool, so it can be called again. Dropping the future does the same.
     pub async fn close(&self) -> Result<()> {
-        self.shared.close(Selection::All, Goal::End).await
+        close(&self.shared, Selection::All, Goal::End).await
     }
 
     /// Waits until the messages that were sent are delivered, and leaves the dialogs open, so that each key keeps
@@ -315,7 +295,7 @@ impl DialogPool {
     /// # Errors
     /// As [`close`](Self::close). The count includes messages that other processes have sent on the same dialogs.
     pub async fn flush(&self) -> Result<()> {
-        self.shared.close(Selection::All, Goal::Deliver).await
+        close(&self.shared, Selection::All, Goal::Deliver).await
     }
 
     /// Closes the dialogs on which nothing was sent for `idle`, as [`close`](Self::close) does, for example
@@ -324,16 +304,16 @@ impl DialogPool {
     /// # Errors
     /// As [`close`](Self::close). Dropping the future stops between two dialogs.
     pub async fn retire_idle(&self, idle: Duration) -> Result<()> {
-        self.shared.close(Selection::Idle(idle), Goal::End).await
+        close(&self.shared, Selection::Idle(idle), Goal::End).await
     }
 
     /// Closes the dialogs to one destination, whatever its key.
     pub(super) async fn close_destination(&self, destination: &Destination) -> Result<()> {
-        self.shared.close(Selection::Route(&destination.route), Goal::End).await
+        close(&self.shared, Selection::Route(&destination.route), Goal::End).await
     }
 
     pub(super) async fn flush_destination(&self, destination: &Destination) -> Result<()> {
-        self.shared.close(Selection::Route(&destination.route), Goal::Deliver).await
+        close(&self.shared, Selection::Route(&destination.route), Goal::Deliver).await
     }
 
     pub(crate) fn attachment(&self) -> &Attachment {
@@ -362,57 +342,18 @@ impl fmt::Debug for DialogPool {
 impl Pool {
     /// Waits until this many messages may be sent.
     async fn keep_pace(&self, messages: usize) {
-        let Some(bucket) = &self.bucket else { return };
-        let wait = held(bucket).take(messages, Instant::now());
-        if !wait.is_zero() {
+        if self.options.rate.is_none() {
+            return;
+        }
+        let wait = self.state().bucket.as_mut().map(|bucket| bucket.take(messages, Instant::now()));
+        if let Some(wait) = wait.filter(|wait| !wait.is_zero()) {
             tokio::time::sleep(wait).await;
         }
     }
 
-    fn note_end(&self, dialog: ConversationHandle) -> bool {
-        let known = self.dialogs().peer_ended(dialog);
-        if known {
-            self.places.forget(dialog);
-            self.ended.notify_waiters();
-        }
-        known
-    }
-
-    /// Notes where the dialog of a slot is used.
-    fn remember(&self, leased: &Leased, spec: &DialogSpec) {
-        if let Some((dialog, ..)) = leased.dialog()
-            && self.places.remember(dialog, leased, spec)
-            && let Some(slot) = groups::slot_index(spec)
-        {
-            self.places.set_latest(&Route::of(spec), slot, dialog);
-        }
-    }
-
-    /// The open dialog of a slot, if the pool knows it without taking the slot.
-    fn known_dialog(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
-        let is_open = |dialog: &ConversationHandle| self.dialogs().is_open(*dialog);
-        let spare = || self.dialogs().spare(&self.options.slot_spec(route, slot));
-        let known = self.places.latest(route, slot).filter(is_open).or_else(|| spare().filter(is_open));
-        known.or_else(|| self.adopt_listed(route, slot))
-    }
-
-    /// Notes an open dialog that its slot will take when it needs one, unless it is in that slot already.
-    fn keep_spare(&self, dialog: ConversationHandle, spec: &DialogSpec) {
-        if !self.places.has(dialog) {
-            self.dialogs().set_aside(dialog, spec, Standing::Spare, Instant::now());
-        }
-    }
-
-    fn known_queue(&self, service: &ServiceName) -> Option<QueueName> {
-        held(&self.queues).get(service).cloned()
-    }
-
-    fn learn_queue(&self, service: &ServiceName, queue: &QueueName) {
-        held(&self.queues).insert(service.clone(), queue.clone());
-    }
-
-    fn dialogs(&self) -> MutexGuard<'_, KnownDialogs> {
-        held(&self.dialogs)
+    /// Do not call it again while the guard lives, for example within the same expression.
+    fn state(&self) -> MutexGuard<'_, State> {
+        held(&self.state)
     }
 }
 

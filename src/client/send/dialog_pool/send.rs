@@ -1,20 +1,18 @@
-//! Sends through a slot of the pool. It waits for the slot, prepares its dialog (`place_dialog.rs`) and sends. If the
+//! Sends through a slot of the pool. It waits for the slot, prepares its dialog (`slots/in_use.rs`) and sends. If the
 //! dialog has ended or failed, it replaces the dialog and sends the rejected messages again.
 //!
 //! For a local slot, every step is its own transaction. For a slot of a shared pool, all steps join the transaction
 //! that claims the slot.
 
-use super::destination::{Destination, Route};
-use super::slots::in_use::{SlotInUse, UnknownBegin};
-use super::slots::lease::Leased;
-use super::{Pool, groups};
+use super::slots::UnknownBegin;
+use super::{Destination, Lease, Pool, Route, SharedTable, SlotInUse, groups};
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_fraction};
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{DialogSpec, LockWait, Opening, Scope};
-use crate::client::values::{Backoff, OutgoingMessage};
+use crate::client::values::{Backoff, ConversationHandle, OutgoingMessage};
 
 /// How often one call replaces a dead dialog, or repeats a transaction that lost a deadlock.
 pub(crate) const MAX_ATTEMPTS: u32 = 4;
@@ -38,8 +36,8 @@ impl Pool {
     ) -> Result<Vec<SendOutcome>> {
         let mut attempt = 0;
         loop {
-            let sent = match &self.options.shared {
-                Some(pool) => Box::pin(self.send_shared(pool, destination, messages)).await,
+            let sent = match SharedTable::of(self, destination) {
+                Some(table) => Box::pin(table.send(messages)).await,
                 None => self.send_in_process((destination, slot), messages).await,
             };
             if attempt + 1 == MAX_ATTEMPTS || !has_met_old_primary(&sent) {
@@ -81,17 +79,17 @@ impl Pool {
         self.start_using(&destination.route, &self.sessions).await?;
         let mut other_slots = self.other_slots(destination);
         loop {
-            let (mut leased, spec) = self.lease(destination, preferred.take()).await?;
+            let (mut lease, spec) = self.lease(destination, preferred.take()).await?;
             let mut session = self.sessions.get().await?;
             let mut lock_wait = if other_slots > 0 { LockWait::Commit } else { LockWait::SeveralCommits };
             loop {
-                let in_use = self.slot_in_use(&mut session, &mut leased, &spec);
+                let in_use = SlotInUse::new(self, &mut session, &mut lease, &spec);
                 let sent = SlotInUse { waits_for_reader, lock_wait, ..in_use }.send_all(messages).await;
-                self.remember(&leased, &spec);
+                self.state().note_slot(&lease, &spec);
                 if lock_wait == LockWait::Unlimited || !sent.as_ref().is_err_and(Error::is_lock_timeout) {
                     return Ok(sent?.outcomes);
                 }
-                leased.note_locked(Instant::now());
+                lease.note_locked(Instant::now());
                 if other_slots > 0 {
                     other_slots -= 1;
                     break;
@@ -112,12 +110,36 @@ impl Pool {
         &self,
         destination: &Destination,
         preferred: Option<usize>,
-    ) -> Result<(Leased, DialogSpec)> {
-        match tokio::time::timeout(self.options.place_timeout, self.places.lease(destination, preferred))
-            .await
-        {
-            Ok((index, leased)) => Ok((leased, self.options.slot_spec(&destination.route, index))),
+    ) -> Result<(Lease, DialogSpec)> {
+        let slots = self.state().routes.slots(&destination.route);
+        let lease = slots.lease_for(destination.order_key(), preferred);
+        match tokio::time::timeout(self.options.place_timeout, lease).await {
+            Ok((index, lease)) => Ok((lease, self.options.slot_spec(&destination.route, index))),
             Err(_elapsed) => Err(self.exhausted(&destination.route)),
+        }
+    }
+
+    /// The slots that a message to the destination may use, in the order in which to try them.
+    pub(super) fn candidates(&self, destination: &Destination) -> Vec<usize> {
+        self.state().routes.slots(&destination.route).candidates(destination.order_key())
+    }
+
+    /// Records a dialog that a request has begun or found.
+    pub(super) fn note_open(&self, dialog: ConversationHandle, origin: Option<Origin>) {
+        if origin == Some(Origin::Hidden) {
+            self.state().hides_dialogs = true;
+            tracing::warn!(
+                %dialog,
+                "this login cannot see its dialogs in sys.conversation_endpoints, so a key keeps its order only within \
+                 this process; grant it VIEW DEFINITION"
+            );
+        }
+        let dialogs = &mut self.state().dialogs;
+        if origin == Some(Origin::Found) {
+            dialogs.adopt(dialog);
+            dialogs.reused();
+        } else {
+            dialogs.begun(dialog);
         }
     }
 
@@ -168,7 +190,7 @@ impl SlotInUse<'_> {
             }
             match dialog {
                 _ if lost => {
-                    self.shared.dialogs().repeated();
+                    self.pool.state().dialogs.counts.repeated += 1;
                     pause(attempt - 1).await;
                 }
                 Some(dialog) => match self.replace(dialog).await {
@@ -185,11 +207,10 @@ impl SlotInUse<'_> {
 
     /// Makes one attempt: gets or begins a dialog, sends, and updates the counters.
     async fn send_once(&mut self, messages: &[&OutgoingMessage]) -> Result<SendAnswer> {
-        let shared = self.shared;
         let existing = self.existing_dialog().await?;
         let bytes = messages.iter().map(|message| message.body.len() as u64).sum();
-        let fills_up = self.slot.fills_up(&shared.options.limits, messages.len() as u64, bytes);
-        let last = shared.end_of_stream.as_ref().filter(|_| fills_up);
+        let fills_up = self.slot.fills_up(&self.pool.options.limits, messages.len() as u64, bytes);
+        let last = self.pool.end_of_stream.as_ref().filter(|_| fills_up);
         let batch: Vec<&OutgoingMessage> = messages.iter().copied().chain(last).collect();
         let mut answer = match existing {
             Some(dialog) => {
@@ -208,7 +229,7 @@ impl SlotInUse<'_> {
         self.check_enabled().await?;
         // The dialog of a slot is found again, and that of a joined transaction is rolled back.
         let can_leak = self.scope == Scope::Own && !groups::is_of_slot(self.spec);
-        let unknown = can_leak.then(|| UnknownBegin::new(self.shared));
+        let unknown = can_leak.then(|| UnknownBegin::new(self.pool));
         let spec = groups::to_begin(self.spec, self.skips_finished);
         let opening = (Opening::Begin(&spec), self.lock_wait);
         let answer = conversation::send_unless_locked(self.session, self.scope, opening, batch).await;
@@ -219,7 +240,8 @@ impl SlotInUse<'_> {
         if let (Some(dialog), false) = (answer.conversation, answer.rolled_back)
             && answer.origin != Some(Origin::Finished)
         {
-            self.shared.seat(self.slot, dialog, answer.origin);
+            self.slot.begun(dialog, Instant::now());
+            self.pool.note_open(dialog, answer.origin);
         }
         Ok(answer)
     }

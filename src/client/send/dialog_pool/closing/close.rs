@@ -3,7 +3,6 @@
 //! It works in rounds. Each round ends or retires the dialogs that allow it, repairs the failed ones and counts
 //! the messages that are still pending. The rounds stop when waiting cannot help or the time is up.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::undelivered::{SEE_PENDING, Undelivered};
@@ -11,13 +10,11 @@ use crate::client::connect::Session;
 use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::runtime::{HashMap, Instant};
-use crate::client::send::dialog_pool::destination::Route;
-use crate::client::send::dialog_pool::repair::leftovers::Ends;
-use crate::client::send::dialog_pool::slots::in_use::SlotInUse;
-use crate::client::send::dialog_pool::slots::lease;
-use crate::client::send::dialog_pool::slots::slot::Slot;
-use crate::client::send::dialog_pool::state::dialogs::{SetAside, Standing};
-use crate::client::send::dialog_pool::{PENDING_CHECKS, Pool, groups, held, within};
+use crate::client::send::dialog_pool::repair::Ends;
+use crate::client::send::dialog_pool::state::SetAside;
+use crate::client::send::dialog_pool::{
+    PENDING_CHECKS, Pool, Route, Slot, SlotInUse, Standing, groups, within,
+};
 use crate::client::send::{DeliveryStatus, delivery_status};
 use crate::client::statements::{DialogSpec, slots};
 use crate::client::values::ConversationHandle;
@@ -56,8 +53,10 @@ impl<'a> Selection<'a> {
     }
 }
 
-/// What the rounds of one call have done so far.
-struct Progress {
+/// One call that closes dialogs, and what its rounds have done so far.
+struct Closing<'a> {
+    pool: &'a Pool,
+    selection: Selection<'a>,
     goal: Goal,
     /// For each destination checked in this round, whether no other pool uses its slots.
     is_alone: HashMap<u32, bool>,
@@ -72,50 +71,30 @@ struct Progress {
     has_successors: bool,
 }
 
-impl Progress {
-    /// Records what closing `dialog` did, and returns the dialog that is in its slot now.
-    fn record(&mut self, dialog: ConversationHandle, in_use: &SlotInUse<'_>) -> Option<ConversationHandle> {
-        let remaining = in_use.dialog();
-        self.unsent += in_use.unsent;
-        self.has_successors |= remaining.is_some_and(|remaining| remaining != dialog);
-        for each in remaining.into_iter().chain([dialog]) {
-            if !self.selected.contains(&each) {
-                self.selected.push(each);
-            }
-        }
-        remaining
-    }
+/// Closes the selected dialogs, and returns an error if some of their messages are not delivered.
+pub(crate) async fn close(pool: &Pool, selection: Selection<'_>, goal: Goal) -> Result<()> {
+    let (is_alone, selected, delivered) = Default::default();
+    let closing =
+        Closing { pool, selection, goal, is_alone, unsent: 0, selected, delivered, has_successors: false };
+    within(pool.options.close_timeout, closing.run()).await
 }
 
-impl Pool {
-    /// Closes the selected dialogs, and returns an error if some of their messages are not delivered.
-    pub(crate) async fn close(&self, selection: Selection<'_>, goal: Goal) -> Result<()> {
-        within(self.options.close_timeout, self.close_in_rounds(selection, goal)).await
-    }
-
-    async fn close_in_rounds(&self, selection: Selection<'_>, goal: Goal) -> Result<()> {
-        let (started, timeout) = (Instant::now(), self.options.close_timeout);
-        if !matches!(selection, Selection::Idle(_)) {
-            self.close_leftovers(selection.route(), goal).await?;
+impl Closing<'_> {
+    async fn run(mut self) -> Result<()> {
+        let (started, timeout) = (Instant::now(), self.pool.options.close_timeout);
+        if self.pool.options.shares_slots() && !matches!(self.selection, Selection::Idle(_)) {
+            self.close_leftovers().await?;
         }
-        let mut progress = Progress {
-            goal,
-            is_alone: HashMap::default(),
-            unsent: 0,
-            selected: Vec::new(),
-            delivered: Vec::new(),
-            has_successors: false,
-        };
         let mut checks = 0;
         loop {
-            progress.is_alone.clear();
-            let in_slots = self.close_slots(selection, &mut progress).await?;
-            let mut left = self.close_aside(selection, &in_slots, &mut progress).await?;
-            left.unsent = progress.unsent;
-            let has_successors = std::mem::take(&mut progress.has_successors);
+            self.is_alone.clear();
+            let in_slots = self.close_slots().await?;
+            let mut left = self.close_aside(in_slots).await?;
+            left.unsent = self.unsent;
+            let has_successors = std::mem::take(&mut self.has_successors);
             let time_left = timeout.saturating_sub(started.elapsed());
             if !(left.may_arrive() || has_successors) || time_left.is_zero() {
-                left.forgotten = self.unconfirmed_routes(selection);
+                left.forgotten = self.unconfirmed_routes();
                 return left.into_result(timeout);
             }
             tokio::time::sleep(PENDING_CHECKS.longest(checks).min(time_left)).await;
@@ -125,128 +104,131 @@ impl Pool {
 
     /// How many forgotten routes may have pending messages that this call has not checked. A call for all routes
     /// reports each once.
-    fn unconfirmed_routes(&self, selection: Selection<'_>) -> u64 {
-        match selection {
-            Selection::All => std::mem::take(&mut held(&self.routes).unconfirmed),
-            Selection::Route(_) if !self.options.shares_slots() => held(&self.routes).unconfirmed,
+    fn unconfirmed_routes(&self) -> u64 {
+        let unconfirmed = &mut self.pool.state().routes.unconfirmed;
+        match self.selection {
+            Selection::All => std::mem::take(unconfirmed),
+            Selection::Route(_) if !self.pool.options.shares_slots() => *unconfirmed,
             Selection::Route(_) | Selection::Idle(_) => 0,
         }
     }
 
     /// A pool that closes stops counting as running first, so that the last of several ends the dialogs.
-    async fn close_leftovers(&self, only: Option<&Route>, goal: Goal) -> Result<()> {
-        if !self.options.shares_slots() {
-            return Ok(());
-        }
+    async fn close_leftovers(&self) -> Result<()> {
+        let (pool, only) = (self.pool, self.selection.route());
         // This pool may have sent on any slot of the route before it forgot the route.
-        if let Some(route) = only.filter(|_| held(&self.routes).has_forgotten()) {
-            self.start_using(route, &self.sessions).await?;
-            (0..self.options.slots()).for_each(|slot| _ = self.adopt_listed(route, slot));
-        }
-        let routes = held(&self.routes).select(only);
-        for (route, destination) in &routes {
-            let mut ends = Ends::None;
-            if goal == Goal::End {
-                held(&self.routes).deactivate(route);
-                self.leave_if_inactive(*destination).await;
-                ends = if self.presence.is_alone(*destination).await? { Ends::All } else { Ends::Owned };
+        if let Some(route) = only.filter(|_| pool.state().routes.has_forgotten) {
+            pool.start_using(route, &pool.sessions).await?;
+            for slot in 0..pool.options.slots() {
+                pool.state().adopt_listed(&pool.options.slot_spec(route, slot), Instant::now());
             }
-            self.clean_up(&mut *self.sessions.get().await?, route, ends).await;
+        }
+        let routes = pool.state().routes.select(only);
+        for (route, hash, _) in routes {
+            let mut ends = Ends::None;
+            if self.goal == Goal::End {
+                pool.state().routes.deactivate(&route);
+                pool.leave_if_inactive(hash).await;
+                ends = if pool.presence.is_alone(hash).await? { Ends::All } else { Ends::Owned };
+            }
+            pool.clean_up(&mut *pool.sessions.get().await?, &route, ends).await;
         }
         Ok(())
     }
 
     /// Whether open dialogs with this spec should be ended. The caller must not hold a connection.
-    async fn may_end(&self, spec: &DialogSpec, progress: &mut Progress) -> Result<bool> {
-        if progress.goal == Goal::Deliver || !groups::is_of_slot(spec) {
-            return Ok(progress.goal == Goal::End);
+    async fn may_end(&mut self, spec: &DialogSpec) -> Result<bool> {
+        if self.goal == Goal::Deliver || !groups::is_of_slot(spec) {
+            return Ok(self.goal == Goal::End);
         }
-        let destination = groups::slots_of(spec).destination;
-        let is_alone = match progress.is_alone.get(&destination) {
+        let hash = groups::slots_of(spec).destination;
+        let is_alone = match self.is_alone.get(&hash) {
             Some(known) => *known,
-            None => self.presence.is_alone(destination).await?,
+            None => self.pool.presence.is_alone(hash).await?,
         };
-        progress.is_alone.insert(destination, is_alone);
+        self.is_alone.insert(hash, is_alone);
         Ok(is_alone)
     }
 
-    /// Closes the dialogs that are in slots, and returns those that are in them afterwards.
-    async fn close_slots(
-        &self,
-        selection: Selection<'_>,
-        progress: &mut Progress,
-    ) -> Result<Vec<ConversationHandle>> {
-        let mut remaining = Vec::new();
-        if progress.goal == Goal::Deliver {
-            let is_selected = |number| selection.route().is_none_or(|route| route.number() == number);
-            let claimed = held(&self.claimed);
-            remaining.extend(
-                claimed.iter().filter(|((route, _), _)| is_selected(*route)).map(|(_, dialog)| *dialog),
-            );
-        }
-        for (route, index, place) in self.places.all(selection.route()) {
-            let leased = match selection {
-                Selection::Idle(idle) => lease::try_lease(&place).filter(|leased| {
-                    leased.is_idle(idle, Instant::now())
-                        || leased.dialog().is_some_and(|(dialog, ..)| progress.selected.contains(&dialog))
-                }),
-                Selection::All | Selection::Route(_) => Some(lease::lease(&place).await),
-            };
-            let Some(mut leased) = leased else { continue };
-            let Some((dialog, ..)) = leased.dialog() else { continue };
-            if !self.dialogs().is_open(dialog) {
-                continue;
+    /// Closes a dialog as far as that is possible now, and returns the dialog that is in `slot` afterwards. A dialog
+    /// in a slot counts as spare.
+    async fn close_one(
+        &mut self,
+        dialog: ConversationHandle,
+        standing: Standing,
+        slot: &mut Slot,
+        spec: &DialogSpec,
+    ) -> Result<Option<ConversationHandle>> {
+        let may_end = standing == Standing::Spare && self.may_end(spec).await?;
+        let mut session = self.pool.sessions.get().await?;
+        let mut in_use = SlotInUse::new(self.pool, &mut session, slot, spec);
+        in_use.close(dialog, standing, may_end).await?;
+        let remaining = in_use.dialog();
+        self.unsent += in_use.unsent;
+        self.has_successors |= remaining.is_some_and(|remaining| remaining != dialog);
+        for each in remaining.into_iter().chain([dialog]) {
+            if !self.selected.contains(&each) {
+                self.selected.push(each);
             }
-            let spec = self.options.slot_spec(&route, index);
-            let may_end = self.may_end(&spec, progress).await?;
-            let mut session = self.sessions.get().await?;
-            let mut in_use = self.slot_in_use(&mut session, &mut leased, &spec);
-            in_use.close(dialog, Standing::Spare, may_end).await?;
-            remaining.extend(progress.record(dialog, &in_use));
-            self.remember(&leased, &spec);
         }
         Ok(remaining)
     }
 
-    /// Closes the dialogs that are in no slot, and counts what is pending on them and on `in_slots`.
-    async fn close_aside(
-        &self,
-        selection: Selection<'_>,
-        in_slots: &[ConversationHandle],
-        progress: &mut Progress,
-    ) -> Result<Undelivered> {
-        let mut left = Undelivered::default();
-        let aside = self.selected_aside(selection, progress);
-        if aside.is_empty() && in_slots.is_empty() {
+    /// Closes the dialogs that are in slots, and returns those that are in them afterwards.
+    async fn close_slots(&mut self) -> Result<Vec<ConversationHandle>> {
+        let (pool, only, mut remaining) = (self.pool, self.selection.route(), Vec::new());
+        if self.goal == Goal::Deliver {
+            remaining.extend(pool.state().dialogs.claimed(only.map(Route::number)));
+        }
+        let routes = pool.state().routes.select(only);
+        for (route, _, slots) in routes {
+            for index in 0..slots.width() {
+                let lease = match self.selection {
+                    Selection::Idle(idle) => slots.try_lease(index).filter(|lease| {
+                        lease.is_idle(idle, Instant::now())
+                            || lease.dialog().is_some_and(|it| self.selected.contains(&it))
+                    }),
+                    Selection::All | Selection::Route(_) => Some(slots.lease(index).await),
+                };
+                let Some(mut lease) = lease else { continue };
+                let Some(dialog) = lease.dialog().filter(|it| pool.state().dialogs.is_open(*it)) else {
+                    continue;
+                };
+                let spec = pool.options.slot_spec(&route, index);
+                remaining.extend(self.close_one(dialog, Standing::Spare, &mut lease, &spec).await?);
+                pool.state().note_slot(&lease, &spec);
+            }
+        }
+        Ok(remaining)
+    }
+
+    /// Closes the dialogs that are in no slot, and counts what is pending on them and on `remaining`.
+    async fn close_aside(&mut self, mut remaining: Vec<ConversationHandle>) -> Result<Undelivered> {
+        let (pool, mut left) = (self.pool, Undelivered::default());
+        let is_selected = |it: &&SetAside| self.selection.includes(it) || self.selected.contains(&it.dialog);
+        let aside: Vec<_> = pool.state().dialogs.all_aside().filter(is_selected).cloned().collect();
+        if aside.is_empty() && remaining.is_empty() {
             return Ok(left);
         }
-        let mut remaining = in_slots.to_vec();
-        let (aside, unseen) = without_delivered(&mut *self.sessions.get().await?, aside).await?;
+        let (aside, unseen) = without_delivered(&mut *pool.sessions.get().await?, aside).await?;
         remaining.extend(unseen);
         for SetAside { dialog, spec, standing, .. } in aside {
-            let may_end = standing == Standing::Spare && self.may_end(&spec, progress).await?;
-            let mut session = self.sessions.get().await?;
-            let mut slot = Slot::default();
-            let mut in_use = self.slot_in_use(&mut session, &mut slot, &spec);
-            in_use.close(dialog, standing, may_end).await?;
-            let successor = progress.record(dialog, &in_use);
-            if let Some(successor) = successor {
-                self.keep_spare(successor, &spec);
-            }
+            let successor = self.close_one(dialog, standing, &mut Slot::default(), &spec).await?;
+            let dialogs = &mut pool.state().dialogs;
+            successor.into_iter().for_each(|it| dialogs.keep_spare(it, &spec, Instant::now()));
             // A successor whose last message ends the stream is retiring, and is counted in the next round.
-            progress.has_successors |=
-                standing == Standing::Retiring && self.dialogs().aside(dialog).is_none();
+            self.has_successors |= standing == Standing::Retiring && dialogs.aside(dialog).is_none();
             remaining.extend(successor.into_iter().chain([dialog]));
         }
         remaining.sort_unstable_by_key(|dialog| dialog.as_uuid());
         remaining.dedup();
-        remaining.retain(|dialog| !progress.delivered.contains(dialog));
-        let mut session = self.sessions.get().await?;
+        remaining.retain(|dialog| !self.delivered.contains(dialog));
+        let mut session = pool.sessions.get().await?;
         for dialog in remaining {
-            let is_stuck = self.dialogs().aside(dialog).is_some_and(|it| it.standing == Standing::Stuck);
+            let is_stuck = pool.state().dialogs.is(dialog, Standing::Stuck);
             let status = self.read_delivery(&mut session, dialog).await?;
-            if progress.goal == Goal::Deliver && status.pending == Some(0) {
-                progress.delivered.push(dialog);
+            if self.goal == Goal::Deliver && status.pending == Some(0) {
+                self.delivered.push(dialog);
             }
             left.add(status, is_stuck);
         }
@@ -264,7 +246,7 @@ impl Pool {
         if status.pending.is_some() {
             return Ok(status);
         }
-        if !self.has_warned_of_pending.swap(true, Ordering::Relaxed) {
+        if !std::mem::replace(&mut self.pool.state().has_warned_of_pending, true) {
             tracing::warn!(
                 "this login cannot see pending messages, so flush and close cannot confirm delivery to another database, \
                  and close leaves the dialogs open; {SEE_PENDING}"
@@ -272,18 +254,12 @@ impl Pool {
         }
         // The process that ended our side has already dealt with the dialog's pending messages.
         let is_ended = match status.state {
-            None => self.prechecks.sees_dialogs(),
+            None => !self.pool.state().hides_dialogs,
             Some(state) => matches!(state.code(), "DO" | "CD"),
         };
         status.pending =
             if is_ended { Some(0) } else { delivery_status::not_arrived(session, dialog).await? };
         Ok(status)
-    }
-
-    fn selected_aside(&self, selection: Selection<'_>, progress: &Progress) -> Vec<SetAside> {
-        let is_selected =
-            |each: &&SetAside| selection.includes(each) || progress.selected.contains(&each.dialog);
-        self.dialogs().all_aside().filter(is_selected).cloned().collect()
     }
 }
 
@@ -308,7 +284,7 @@ async fn without_delivered(
 impl SlotInUse<'_> {
     /// Retires, ends or repairs a dialog, as far as that is possible now. `may_end` is true only for an open dialog.
     async fn close(&mut self, dialog: ConversationHandle, standing: Standing, may_end: bool) -> Result<()> {
-        if may_end && self.shared.end_of_stream.is_some() {
+        if may_end && self.pool.end_of_stream.is_some() {
             return self.retire(dialog).await;
         }
         if may_end && self.end_if_delivered(dialog).await? {
@@ -326,7 +302,7 @@ impl SlotInUse<'_> {
 
     /// Ends our side if nothing is unread, pending or uncommitted, and returns whether it did.
     pub(crate) async fn end_if_delivered(&mut self, dialog: ConversationHandle) -> Result<bool> {
-        let queue = self.shared.queue_of(self.session, &self.spec.from, dialog).await?;
+        let queue = self.queue_of(dialog).await?;
         self.session.begin().await?;
         let ending = async {
             // The guard could not count the messages of a transaction that is still sending on the dialog.
@@ -347,8 +323,7 @@ impl SlotInUse<'_> {
         self.session.commit().await?;
         if ending == Ending::Ended {
             self.slot.clear();
-            self.shared.places.forget(dialog);
-            self.shared.dialogs().ended(dialog);
+            self.pool.state().dialogs.ended(dialog);
         }
         Ok(ending == Ending::Ended)
     }

@@ -6,108 +6,85 @@
 use crate::client::connect::Session;
 use crate::client::error::{ErrorKind, Result};
 use crate::client::send::delivery_status;
-use crate::client::send::dialog_pool::destination::Route;
-use crate::client::send::dialog_pool::slots::lease::Leased;
-use crate::client::send::dialog_pool::slots::slot::Slot;
-use crate::client::send::dialog_pool::state::dialogs::Standing;
-use crate::client::send::dialog_pool::{LAST_CHECK_TIMEOUT, Pool, held};
+use crate::client::send::dialog_pool::{
+    Dialogs, LAST_CHECK_TIMEOUT, Lease, Pool, Route, Slot, SlotInUse, Standing, State,
+};
 use crate::client::values::ConversationHandle;
 
 /// A route that is about to be forgotten. No call can use its slots meanwhile.
 struct Unused {
     route: Route,
     last_use: u64,
-    slots: Vec<Leased>,
+    slots: Vec<Lease>,
 }
 
-impl Pool {
-    pub(crate) fn has_too_many_routes(&self) -> bool {
-        held(&self.routes).len() > self.options.max_destinations
-    }
-
-    /// Sending works without this, so a failure is only logged. The next new destination tries again.
-    pub(crate) async fn forget_unused_routes(&self, session: &mut Session) {
-        let Ok(_only_caller) = self.forgetting.try_lock() else { return };
-        let surplus = held(&self.routes).take_surplus(self.options.max_destinations);
-        let lease = |(route, last_use)| {
-            let slots = self.places.lease_free(&route).into_iter().collect::<Option<_>>()?;
-            Some(Unused { route, last_use, slots })
-        };
-        let unused: Vec<Unused> = surplus.into_iter().filter_map(lease).collect();
-        // The caller may be a handler that has locked one of their dialogs.
-        match tokio::time::timeout(LAST_CHECK_TIMEOUT, self.check_delivery(session, &unused)).await {
-            Ok(Ok(are_delivered)) => {
-                let left: Vec<u32> =
-                    unused.into_iter().filter_map(|it| self.forget(it, are_delivered)).collect();
-                for destination in left {
-                    self.leave_if_inactive(destination).await;
-                }
+/// Sending works without this, so a failure is only logged. The next new destination tries again.
+pub(crate) async fn forget_unused_routes(pool: &Pool, session: &mut Session) {
+    let Ok(_only_caller) = pool.forgetting.try_lock() else { return };
+    let unused = lease_surplus(&mut pool.state(), pool.options.max_destinations);
+    // The caller may be a handler that has locked one of their dialogs.
+    match tokio::time::timeout(LAST_CHECK_TIMEOUT, check_delivery(pool, session, &unused)).await {
+        Ok(Ok(are_delivered)) => {
+            let forget = |it: Unused| it.forget(&mut pool.state(), are_delivered);
+            for hash in unused.into_iter().filter_map(forget).collect::<Vec<_>>() {
+                pool.leave_if_inactive(hash).await;
             }
-            Ok(Err(error)) => tracing::debug!(%error, "unused destinations could not be checked"),
-            Err(_elapsed) => tracing::debug!("checking unused destinations took too long"),
         }
+        Ok(Err(error)) => tracing::debug!(%error, "unused destinations could not be checked"),
+        Err(_elapsed) => tracing::debug!("checking unused destinations took too long"),
     }
+}
 
-    /// Retires the dialogs that no process would find again. Returns whether nothing is pending on the others.
-    async fn check_delivery(&self, session: &mut Session, unused: &[Unused]) -> Result<bool> {
-        let mut dialogs = Vec::new();
-        for each in unused {
-            if self.end_of_stream.is_some() && self.options.shared.is_none() {
-                self.retire_all(session, each).await?;
+/// The routes beyond the limit whose slots are all free.
+fn lease_surplus(state: &mut State, limit: usize) -> Vec<Unused> {
+    let surplus = state.routes.take_surplus(limit).into_iter();
+    let lease = |(route, last_use)| {
+        let slots = state.routes.slots(&route).lease_free().collect::<Option<_>>()?;
+        Some(Unused { route, last_use, slots })
+    };
+    surplus.filter_map(lease).collect()
+}
+
+/// Retires the dialogs that no process would find again. Returns whether nothing is pending on the others.
+async fn check_delivery(pool: &Pool, session: &mut Session, unused: &[Unused]) -> Result<bool> {
+    let mut dialogs = Vec::new();
+    for each in unused {
+        if pool.end_of_stream.is_some() && pool.options.shared.is_none() {
+            let (spec, known) = (each.route.spec(&pool.options), each.dialogs(&pool.state().dialogs));
+            for dialog in known.into_iter().filter(|dialog| pool.state().dialogs.is_open(*dialog)) {
+                let mut slot = Slot::default();
+                let mut in_use = SlotInUse::new(pool, session, &mut slot, &spec);
+                in_use.retire(dialog).await?;
+                in_use.keep_as_spare();
             }
-            dialogs.extend(self.dialogs_of(each));
         }
-        match delivery_status::count_pending(session, &dialogs).await {
-            Err(error) if error.kind() == ErrorKind::PendingUnknown => Ok(false),
-            pending => Ok(pending? == 0),
-        }
+        dialogs.extend(each.dialogs(&pool.state().dialogs));
+    }
+    match delivery_status::count_pending(session, &dialogs).await {
+        Err(error) if error.kind() == ErrorKind::PendingUnknown => Ok(false),
+        pending => Ok(pending? == 0),
+    }
+}
+
+impl Unused {
+    /// The dialogs that the pool remembers for the route, except the retiring ones, which have a limit of their own.
+    fn dialogs(&self, known: &Dialogs) -> Vec<ConversationHandle> {
+        let in_slots = self.slots.iter().filter_map(|slot| slot.dialog()).filter(|it| known.is_open(*it));
+        let aside = known
+            .all_aside()
+            .filter(|it| it.standing != Standing::Retiring && self.route.describes(&it.spec));
+        in_slots.chain(aside.map(|it| it.dialog)).chain(known.claimed(Some(self.route.number()))).collect()
     }
 
-    async fn retire_all(&self, session: &mut Session, unused: &Unused) -> Result<()> {
-        let spec = unused.route.spec(&self.options);
-        for dialog in self.dialogs_of(unused) {
-            let mut slot = Slot::default();
-            if self.dialogs().is_open(dialog) {
-                self.slot_in_use(session, &mut slot, &spec).retire(dialog).await?;
-            }
-            slot.dialog().into_iter().for_each(|(successor, ..)| self.keep_spare(successor, &spec));
-        }
-        Ok(())
-    }
-
-    /// The dialogs that the pool remembers for a route, except the retiring ones, which have a limit of their own.
-    fn dialogs_of(&self, Unused { route, slots, .. }: &Unused) -> Vec<ConversationHandle> {
-        let number = route.number();
-        let claimed = held(&self.claimed);
-        let claimed = claimed.iter().filter(|((route, _), _)| *route == number).map(|(_, dialog)| *dialog);
-        let known = self.dialogs();
-        let in_slots = slots.iter().filter_map(|slot| slot.dialog()).map(|(dialog, ..)| dialog);
-        let aside =
-            known.all_aside().filter(|it| it.standing != Standing::Retiring && route.describes(&it.spec));
-        in_slots
-            .filter(|dialog| known.is_open(*dialog))
-            .chain(aside.map(|it| it.dialog))
-            .chain(claimed)
-            .collect()
-    }
-
-    /// Forgets a route and returns the destination hash in its group ids, unless a call has started to use the route
-    /// meanwhile. Such a call waits for the lock on `routes` before it takes a slot.
-    fn forget(&self, unused: Unused, is_delivered: bool) -> Option<u32> {
-        let (mut routes, route) = (held(&self.routes), &unused.route);
-        let is_free = routes.is_unused_since(route, unused.last_use)
-            && self.call_queues.forget(route)
-            && self.places.forget_route(route);
-        if !is_free {
+    /// Forgets the route and returns its destination hash, unless a call has started to use it meanwhile.
+    fn forget(self, state: &mut State, is_delivered: bool) -> Option<u32> {
+        if !state.routes.is_unused_since(&self.route, self.last_use) {
             return None;
         }
-        let in_slots = unused.slots.iter().filter_map(|slot| slot.dialog());
-        in_slots.for_each(|(dialog, ..)| self.places.forget(dialog));
-        self.dialogs_of(&unused).into_iter().for_each(|dialog| self.dialogs().release(dialog));
-        let number = route.number();
-        held(&self.claimed).retain(|(route, _), _| *route != number);
-        routes.unconfirmed += u64::from(!is_delivered);
-        routes.forget(route)
+        self.dialogs(&state.dialogs).into_iter().for_each(|dialog| state.dialogs.forget(dialog));
+        state.dialogs.forget_claimed(self.route.number());
+        state.routes.unconfirmed += u64::from(!is_delivered);
+        state.routes.forget(&self.route)
     }
 }
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use ssbroker_emulator::Emulator;
 
-use crate::client::send::dialog_pool::{DialogPool, PoolOptions, held};
+use crate::client::send::dialog_pool::{DialogPool, PoolOptions};
 use crate::client::{Broker, ErrorKind, Table};
 
 const LIMIT: usize = 6;
@@ -39,11 +39,10 @@ async fn send_in_turn(broker: &Broker, pool: &DialogPool, tenants: Range<usize>)
 }
 
 /// The entries in the maps that grow with the destinations.
-fn entries(pool: &DialogPool) -> [usize; 6] {
-    let state = &pool.shared;
-    let (routes, claimed) = (held(&state.routes).len(), held(&state.claimed).len());
-    let open = pool.stats().open as usize;
-    [routes, claimed, open, state.places.entries(), state.call_queues.entries(), state.presence.entries()]
+fn entries(pool: &DialogPool) -> [usize; 4] {
+    let (open, present) = (pool.stats().open as usize, pool.shared.presence.entries());
+    let state = pool.shared.state();
+    [state.routes.len(), state.dialogs.claimed(None).count(), open, present]
 }
 
 async fn count(broker: &Broker, from: &str) -> i32 {

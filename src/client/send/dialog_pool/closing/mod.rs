@@ -1,6 +1,10 @@
 //! Waiting for delivery, and ending or forgetting the dialogs that are no longer needed.
 
-pub(super) mod close;
-pub(super) mod forget;
-pub(super) mod presence;
-pub(super) mod undelivered;
+mod close;
+mod forget;
+mod presence;
+mod undelivered;
+
+pub(super) use close::{Goal, Selection, close};
+pub(super) use forget::forget_unused_routes;
+pub(super) use presence::Presence;

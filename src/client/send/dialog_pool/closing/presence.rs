@@ -7,7 +7,7 @@
 //! a key is then not kept between that dialog and the next.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use tokio::sync::{mpsc, oneshot};
@@ -25,12 +25,16 @@ const CHECK_EVERY: Duration = Duration::from_secs(60);
 /// How long the first send to a destination waits for the lock. The task keeps trying after that.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(1);
 
-type Destinations = Arc<Mutex<BTreeSet<u32>>>;
-
 pub(crate) struct Presence {
     sessions: SessionPool,
-    wanted: Destinations,
-    task: Mutex<Option<(mpsc::UnboundedSender<Command>, AbortOnDropHandle<()>)>>,
+    state: Arc<Mutex<PresenceState>>,
+}
+
+#[derive(Default)]
+struct PresenceState {
+    /// The destinations whose locks the task should hold.
+    wanted: BTreeSet<u32>,
+    task: Option<(mpsc::UnboundedSender<Command>, AbortOnDropHandle<()>)>,
 }
 
 /// Before it answers either command, the task updates its locks to match the wanted destinations.
@@ -41,20 +45,23 @@ enum Command {
 
 impl Presence {
     pub(crate) fn new(sessions: SessionPool) -> Self {
-        Self { sessions, wanted: Arc::default(), task: Mutex::default() }
+        Self { sessions, state: Arc::default() }
     }
 
     /// Takes the lock of a destination, unless the pool holds it already.
     pub(crate) async fn join(&self, destination: u32) {
-        let is_new = held(&self.wanted).insert(destination);
-        // The task ends with its runtime, and the pool may be used in another one.
-        if is_new || held(&self.task).as_ref().is_none_or(|(commands, _)| commands.is_closed()) {
+        let is_missing = {
+            let PresenceState { wanted, task } = &mut *held(&self.state);
+            // The task ends with its runtime, and the pool may be used in another one.
+            wanted.insert(destination) || task.as_ref().is_none_or(|(commands, _)| commands.is_closed())
+        };
+        if is_missing {
             let _ = tokio::time::timeout(JOIN_TIMEOUT, self.ask(Command::Update)).await;
         }
     }
 
     pub(crate) async fn leave(&self, destination: u32) {
-        if held(&self.wanted).remove(&destination) {
+        if held(&self.state).wanted.remove(&destination) {
             let _ = self.ask(Command::Update).await;
         }
     }
@@ -67,16 +74,16 @@ impl Presence {
 
     #[cfg(test)]
     pub(crate) fn entries(&self) -> usize {
-        held(&self.wanted).len()
+        held(&self.state).wanted.len()
     }
 
     fn ask<T>(&self, command: impl FnOnce(oneshot::Sender<T>) -> Command) -> oneshot::Receiver<T> {
-        let mut task = held(&self.task);
+        let task = &mut held(&self.state).task;
         task.take_if(|(commands, _)| commands.is_closed());
         let (commands, _) = task.get_or_insert_with(|| {
             let (commands, receiver) = mpsc::unbounded_channel();
-            let (sessions, wanted) = (self.sessions.clone(), Arc::clone(&self.wanted));
-            let keeper = Keeper { sessions, wanted, session: None, locked: BTreeSet::new(), failures: 0 };
+            let (sessions, state) = (self.sessions.clone(), Arc::downgrade(&self.state));
+            let keeper = Keeper { sessions, state, session: None, locked: BTreeSet::new(), failures: 0 };
             (commands, AbortOnDropHandle::new(tokio::spawn(keeper.run(receiver))))
         });
         let (answer, answered) = oneshot::channel();
@@ -88,7 +95,8 @@ impl Presence {
 /// The state of the task.
 struct Keeper {
     sessions: SessionPool,
-    wanted: Destinations,
+    /// It is weak, because dropping the state stops this task.
+    state: Weak<Mutex<PresenceState>>,
     session: Option<Session>,
     locked: BTreeSet<u32>,
     failures: u32,
@@ -136,7 +144,7 @@ impl Keeper {
     }
 
     async fn try_update(&mut self, checks_connection: bool) -> Result<()> {
-        let wanted = held(&self.wanted).clone();
+        let wanted = self.state.upgrade().map(|state| held(&state).wanted.clone()).unwrap_or_default();
         let mut session = match self.session.take() {
             Some(session) => session,
             None if wanted.is_empty() => return Ok(()),

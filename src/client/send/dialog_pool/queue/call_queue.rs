@@ -12,10 +12,8 @@ use super::shared_request;
 use super::waiting_calls::{Call, WaitingCalls};
 use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::runtime::{HashMap, Instant, random_below};
-use crate::client::send::dialog_pool::destination::{Destination, Route};
-use crate::client::send::dialog_pool::slots::slot::slot_of_key;
-use crate::client::send::dialog_pool::{Pool, held};
+use crate::client::runtime::{Instant, random_below};
+use crate::client::send::dialog_pool::{Destination, Pool, Route, held, slots::slot_of_key};
 use crate::client::values::OutgoingMessage;
 
 /// The largest body that shares a request.
@@ -24,10 +22,6 @@ const MAX_SHARED_BODY: usize = 64 << 10;
 const MAX_WAITING_BYTES: usize = 16 << 20;
 /// The overhead in bytes that is counted for each waiting call, in addition to its body.
 const BYTES_FOR_EACH_CALL: usize = 256;
-
-/// The queues of a pool, one for each route.
-#[derive(Debug, Default)]
-pub(crate) struct CallQueues(Mutex<HashMap<Route, Arc<CallQueue>>>);
 
 #[derive(Debug)]
 pub(crate) struct CallQueue {
@@ -80,117 +74,30 @@ struct Ticket<'q> {
     number: u64,
 }
 
-impl Pool {
-    /// Waits until the messages have been sent in a shared request, or the caller may send them.
-    pub(crate) async fn admit(
-        self: &Arc<Self>,
-        destination: &Destination,
-        messages: &[OutgoingMessage],
-    ) -> Result<Admission> {
-        let width = self.options.slots();
-        let queue = self.call_queues.of(&destination.route, width);
-        // A single dialog keeps all calls in order, with or without a key.
-        let slot = destination.order_key().map(|key| slot_of_key(key, width)).or((width == 1).then_some(0));
-        let largest = self.sessions.options().max_body.unwrap_or(usize::MAX).min(MAX_SHARED_BODY);
-        let message = messages.first().filter(|only| messages.len() == 1 && only.body.len() <= largest);
-        if queue.try_start_turn(slot, message.is_some()) {
-            return Ok(Admission::Turn(Turn { queue, slot }));
-        }
-        Box::pin(self.wait_in(&queue, slot, message)).await
+/// Waits until the messages have been sent in a shared request, or the caller may send them.
+pub(crate) async fn admit(
+    pool: &Arc<Pool>,
+    destination: &Destination,
+    messages: &[OutgoingMessage],
+) -> Result<Admission> {
+    let (queue, width) = (pool.state().routes.queue(&destination.route), pool.options.slots());
+    // A single dialog keeps all calls in order, with or without a key.
+    let slot = destination.order_key().map(|key| slot_of_key(key, width)).or((width == 1).then_some(0));
+    let largest = pool.sessions.options().max_body.unwrap_or(usize::MAX).min(MAX_SHARED_BODY);
+    let message = messages.first().filter(|only| messages.len() == 1 && only.body.len() <= largest);
+    if queue.try_start_turn(slot, message.is_some()) {
+        return Ok(Admission::Turn(Turn { queue, slot }));
     }
-
-    async fn wait_in(
-        self: &Arc<Self>,
-        queue: &Arc<CallQueue>,
-        slot: Option<usize>,
-        message: Option<&OutgoingMessage>,
-    ) -> Result<Admission> {
-        let (answer, mut admission) = oneshot::channel();
-        let mut timeout = std::pin::pin!(tokio::time::sleep(self.options.place_timeout));
-        // Tokio's cooperative scheduling could otherwise let a later call of the same task go first.
-        let enqueue =
-            tokio::task::unconstrained(self.enqueue(queue, (slot, timeout.deadline()), message, answer));
-        let ticket = tokio::select! {
-            biased;
-            ticket = enqueue => ticket?,
-            () = &mut timeout => return Err(self.exhausted(&queue.route)),
-        };
-        let admitted = tokio::select! {
-            biased;
-            admitted = &mut admission => admitted,
-            () = timeout => match ticket.withdraw() {
-                true => return Err(self.exhausted(&queue.route)),
-                false => admission.await,
-            },
-        };
-        admitted.unwrap_or_else(|_dropped| Err(task_stopped()))
-    }
-
-    async fn enqueue<'q>(
-        self: &Arc<Self>,
-        queue: &'q Arc<CallQueue>,
-        (slot, deadline): (Option<usize>, Instant),
-        message: Option<&OutgoingMessage>,
-        answer: oneshot::Sender<Result<Admission>>,
-    ) -> Result<Ticket<'q>> {
-        let shared_bytes = message.map(|message| message.body.len());
-        let charge = (shared_bytes.unwrap_or(0) + BYTES_FOR_EACH_CALL) as u32;
-        let _entrance = queue.entrance.lock().await;
-        let room = Arc::clone(&queue.room).acquire_many_owned(charge).await.map_err(|_| task_stopped())?;
-        let caller = Caller { message: message.cloned(), answer, deadline, _room: room };
-        let (number, had_task) = {
-            let mut state = queue.state();
-            (
-                state.calls.push(Call { slot, shared_bytes, caller }),
-                std::mem::replace(&mut state.has_task, true),
-            )
-        };
-        if had_task {
-            queue.changed.notify_one();
-        } else {
-            shared_request::start(Arc::clone(self), Arc::clone(queue));
-        }
-        Ok(Ticket { queue, number })
-    }
-}
-
-impl CallQueues {
-    /// Removes the queue of a route, unless a call is using it. Returns whether it is gone.
-    pub(crate) fn forget(&self, route: &Route) -> bool {
-        let mut queues = held(&self.0);
-        let is_unused = queues.get(route).is_none_or(|queue| Arc::strong_count(queue) == 1);
-        if is_unused {
-            queues.remove(route);
-        }
-        is_unused
-    }
-
-    #[cfg(test)]
-    pub(crate) fn entries(&self) -> usize {
-        held(&self.0).len()
-    }
-
-    fn of(&self, route: &Route, width: usize) -> Arc<CallQueue> {
-        let mut queues = held(&self.0);
-        if let Some(queue) = queues.get(route) {
-            return Arc::clone(queue);
-        }
-        let queue = Arc::new(CallQueue {
-            route: route.clone(),
-            state: Mutex::new(QueueState {
-                calls: WaitingCalls::new(width, random_below(width)),
-                has_task: false,
-            }),
-            entrance: tokio::sync::Mutex::new(()),
-            room: Arc::new(Semaphore::new(MAX_WAITING_BYTES)),
-            changed: Notify::new(),
-        });
-        queues.insert(route.clone(), Arc::clone(&queue));
-        queue
-    }
+    Box::pin(queue.wait(pool, slot, message)).await
 }
 
 impl CallQueue {
+    pub(crate) fn new(route: Route, width: usize) -> Self {
+        let state = QueueState { calls: WaitingCalls::new(width, random_below(width)), has_task: false };
+        let (room, (entrance, changed)) = (Arc::new(Semaphore::new(MAX_WAITING_BYTES)), Default::default());
+        Self { route, state: Mutex::new(state), entrance, room, changed }
+    }
+
     pub(crate) fn state(&self) -> MutexGuard<'_, QueueState> {
         held(&self.state)
     }
@@ -199,6 +106,60 @@ impl CallQueue {
         let Ok(_entrance) = self.entrance.try_lock() else { return false };
         let mut state = self.state();
         !state.has_task && state.calls.try_start_turn(slot, can_share)
+    }
+
+    async fn wait(
+        self: &Arc<Self>,
+        pool: &Arc<Pool>,
+        slot: Option<usize>,
+        message: Option<&OutgoingMessage>,
+    ) -> Result<Admission> {
+        let (answer, mut admission) = oneshot::channel();
+        let mut timeout = std::pin::pin!(tokio::time::sleep(pool.options.place_timeout));
+        // Tokio's cooperative scheduling could otherwise let a later call of the same task go first.
+        let enqueue =
+            tokio::task::unconstrained(self.enqueue(pool, (slot, timeout.deadline()), message, answer));
+        let ticket = tokio::select! {
+            biased;
+            ticket = enqueue => ticket?,
+            () = &mut timeout => return Err(pool.exhausted(&self.route)),
+        };
+        let admitted = tokio::select! {
+            biased;
+            admitted = &mut admission => admitted,
+            () = timeout => match ticket.withdraw() {
+                true => return Err(pool.exhausted(&self.route)),
+                false => admission.await,
+            },
+        };
+        admitted.unwrap_or_else(|_dropped| Err(task_stopped()))
+    }
+
+    async fn enqueue(
+        self: &Arc<Self>,
+        pool: &Arc<Pool>,
+        (slot, deadline): (Option<usize>, Instant),
+        message: Option<&OutgoingMessage>,
+        answer: oneshot::Sender<Result<Admission>>,
+    ) -> Result<Ticket<'_>> {
+        let shared_bytes = message.map(|message| message.body.len());
+        let charge = (shared_bytes.unwrap_or(0) + BYTES_FOR_EACH_CALL) as u32;
+        let _entrance = self.entrance.lock().await;
+        let room = Arc::clone(&self.room).acquire_many_owned(charge).await.map_err(|_| task_stopped())?;
+        let caller = Caller { message: message.cloned(), answer, deadline, _room: room };
+        let (number, had_task) = {
+            let mut state = self.state();
+            (
+                state.calls.push(Call { slot, shared_bytes, caller }),
+                std::mem::replace(&mut state.has_task, true),
+            )
+        };
+        if had_task {
+            self.changed.notify_one();
+        } else {
+            shared_request::start(Arc::clone(pool), Arc::clone(self));
+        }
+        Ok(Ticket { queue: self, number })
     }
 }
 

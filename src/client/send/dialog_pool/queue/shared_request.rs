@@ -15,9 +15,7 @@ use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
 use crate::client::error::{Error, Result};
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::Pool;
-use crate::client::send::dialog_pool::slots::lease::Leased;
-use crate::client::send::dialog_pool::slots::slot::Decision;
+use crate::client::send::dialog_pool::{Lease, Pool, slots::Decision};
 use crate::client::statements::Scope;
 
 /// The calls of one request, each with its number in the queue and its slot.
@@ -27,7 +25,7 @@ type SharedCalls = Vec<(u64, usize, Call<Caller>)>;
 type Answers = Vec<(oneshot::Sender<Result<Admission>>, SendOutcome)>;
 
 /// The slots that a request holds, by their index.
-type Leases = Vec<Option<Leased>>;
+type Leases = Vec<Option<Lease>>;
 
 struct QueueTask {
     pool: Arc<Pool>,
@@ -84,8 +82,9 @@ impl QueueTask {
 
     /// Gives out the turns, and returns the calls that share a request with the slots that they need.
     fn start_round(&self) -> (SharedCalls, Leases) {
-        let free = self.pool.places.lease_free(&self.queue.route);
-        let states: Vec<_> = free.iter().map(|leased| self.state_of(leased.as_ref())).collect();
+        let slots = self.pool.state().routes.slots(&self.queue.route);
+        let free: Leases = slots.lease_free().collect();
+        let states: Vec<_> = free.iter().map(|lease| self.state_of(lease.as_ref())).collect();
         let Round { shared, turns } = self.queue.state().calls.next_round(&states);
         let is_needed = |slot| shared.binary_search_by_key(&slot, |(_, slot, _)| *slot).is_ok();
         let leases = free.into_iter().enumerate().map(|(slot, it)| it.filter(|_| is_needed(slot))).collect();
@@ -97,12 +96,12 @@ impl QueueTask {
         (shared, leases)
     }
 
-    fn state_of(&self, leased: Option<&Leased>) -> SlotState {
-        let Some(slot) = leased.filter(|slot| !slot.is_locked(Instant::now())) else {
+    fn state_of(&self, lease: Option<&Lease>) -> SlotState {
+        let Some(slot) = lease.filter(|slot| !slot.is_locked(Instant::now())) else {
             return SlotState::Taken;
         };
         let limits = &self.pool.options.limits;
-        match slot.decide(limits, Instant::now(), |dialog| self.pool.dialogs().is_open(dialog)) {
+        match slot.decide(limits, Instant::now(), |dialog| self.pool.state().dialogs.is_open(dialog)) {
             Decision::Reuse(_) => SlotState::Ready(slot.room(limits)),
             _ => SlotState::NeedsDialog,
         }
@@ -125,13 +124,13 @@ impl QueueTask {
         let (mut answers, mut unusable_slot, now) = (Vec::with_capacity(calls.len()), None, Instant::now());
         for ((number, slot, call), outcome) in calls.into_iter().zip(outcomes) {
             if outcome.error().is_some_and(Error::is_lock_timeout) {
-                leases[slot].iter_mut().for_each(|leased| leased.note_locked(now));
+                leases[slot].iter_mut().for_each(|lease| lease.note_locked(now));
                 self.put_back(number, call);
             } else if !outcome.error().is_some_and(is_fault_of_dialog) {
-                if let Some(leased) = leases[slot].as_mut().filter(|_| outcome.is_sent()) {
-                    leased.sent(1, call.shared_bytes.unwrap_or(0) as u64, now);
+                if let Some(lease) = leases[slot].as_mut().filter(|_| outcome.is_sent()) {
+                    lease.sent(1, call.shared_bytes.unwrap_or(0) as u64, now);
                 }
-                self.pool.dialogs().reused();
+                self.pool.state().dialogs.reused();
                 answers.push((call.caller.answer, outcome));
             } else if unusable_slot.replace(slot) == Some(slot) {
                 self.put_back(number, call);
@@ -168,7 +167,7 @@ impl Drop for QueueTask {
 async fn request(session: &mut Session, calls: &SharedCalls, leases: &Leases) -> Result<Option<SendAnswer>> {
     let sends = calls
         .iter()
-        .map(|(_, slot, call)| Some((leases[*slot].as_ref()?.dialog()?.0, call.caller.message.as_ref()?)));
+        .map(|(_, slot, call)| Some((leases[*slot].as_ref()?.dialog()?, call.caller.message.as_ref()?)));
     let Some(sends) = sends.collect::<Option<Vec<_>>>() else { return Ok(None) };
     match conversation::send_each(session, Scope::Own, &sends).await {
         Err(error) if error.is_certainly_not_committed() => {

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::client::conversation::{MAX_SHARED_BYTES, MAX_SHARED_MESSAGES};
-use crate::client::send::dialog_pool::slots::slot::Room;
+use crate::client::send::dialog_pool::slots::Room;
 
 /// This many calls may send by themselves at once before further ones wait for a shared request.
 const MAX_DIRECT: usize = 4;

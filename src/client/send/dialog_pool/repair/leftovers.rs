@@ -7,9 +7,7 @@
 
 use crate::client::connect::{Session, SessionPool};
 use crate::client::error::Result;
-use crate::client::send::dialog_pool::destination::Route;
-use crate::client::send::dialog_pool::slots::slot::Slot;
-use crate::client::send::dialog_pool::{Pool, groups, held};
+use crate::client::send::dialog_pool::{Pool, Route, Slot, SlotInUse, closing::forget_unused_routes, groups};
 use crate::client::statements::{DialogSpec, slots};
 use crate::client::values::{ConversationHandle, ConversationState};
 
@@ -41,7 +39,7 @@ impl Pool {
     /// # Errors
     /// Only those of getting a connection from `sessions`.
     pub(crate) async fn start_using(&self, route: &Route, sessions: &SessionPool) -> Result<()> {
-        let known = held(&self.routes).reuse(route);
+        let known = self.state().routes.reuse(route);
         match known {
             Some(destination) if self.options.shares_slots() => self.presence.join(destination).await,
             Some(_) => {}
@@ -54,34 +52,26 @@ impl Pool {
         let destination = groups::slots_of(&route.spec(&self.options)).destination;
         if self.options.shares_slots() {
             let mut session = sessions.get().await?;
-            let scanned = held(&self.routes).add(route, destination);
+            let scanned = self.state().routes.start(route, destination);
             self.presence.join(destination).await;
             // Concurrent calls wait for this scan instead of running their own. They do not wait for the repairs.
             let mut leftovers = Ok(Vec::new());
             scanned.get_or_init(async || leftovers = self.scan(&mut session, route, Ends::None).await).await;
             self.clean_up_found(&mut session, leftovers).await;
         } else {
-            let _ = held(&self.routes).add(route, destination).set(());
+            let _ = self.state().routes.start(route, destination).set(());
         }
-        if self.has_too_many_routes() {
-            self.forget_unused_routes(&mut *sessions.get().await?).await;
+        if self.state().routes.len() > self.options.max_destinations {
+            forget_unused_routes(self, &mut *sessions.get().await?).await;
         }
         Ok(())
     }
 
     /// Stops showing other processes that this pool sends to a destination, unless one with the same hash is in use.
     pub(crate) async fn leave_if_inactive(&self, destination: u32) {
-        if !held(&self.routes).is_active(destination) {
+        if !self.state().routes.is_active(destination) {
             self.presence.leave(destination).await;
         }
-    }
-
-    /// Adopts the dialog that the scan found for a slot as a spare, if there is one.
-    pub(crate) fn adopt_listed(&self, route: &Route, slot: usize) -> Option<ConversationHandle> {
-        let dialog = self.places.take_listed(route, slot).filter(|dialog| !self.dialogs().knows(*dialog))?;
-        self.dialogs().take_over(dialog);
-        self.keep_spare(dialog, &self.options.slot_spec(route, slot));
-        Some(dialog)
     }
 
     /// Repairs the finished dialogs that this pool does not know, and ends open ones whose messages are delivered.
@@ -108,7 +98,9 @@ impl Pool {
             self.find_leftovers(session, route).await?.into_iter().partition(needs_work);
         // A dialog on which nothing was sent yet may belong to a transaction that is about to roll it back.
         let used = open.iter().filter(|it| it.state == ConversationState::Conversing);
-        self.places.set_listed(route, &used.filter_map(|it| Some((it.slot?, it.dialog))).collect::<Vec<_>>());
+        self.state()
+            .routes
+            .set_listed(route, &used.filter_map(|it| Some((it.slot?, it.dialog))).collect::<Vec<_>>());
         Ok(work)
     }
 
@@ -121,14 +113,14 @@ impl Pool {
         session.batch(slots::SHORT_LOCK_TIMEOUT).await?;
         for Leftover { dialog, spec, state, .. } in leftovers.into_iter().take(MAX_CLEANED) {
             let mut slot = Slot::default();
-            let mut in_use = self.slot_in_use(session, &mut slot, &spec);
+            let mut in_use = SlotInUse::new(self, session, &mut slot, &spec);
             match state.is_finished() {
                 true => in_use.replace(dialog).await?,
                 false => _ = in_use.end_if_delivered(dialog).await?,
             }
             // If the dialog stays open, this pool is not responsible for closing it.
-            self.dialogs().disown(dialog);
-            slot.dialog().into_iter().for_each(|(successor, ..)| self.keep_spare(successor, &spec));
+            self.state().dialogs.disown(dialog);
+            in_use.keep_as_spare();
         }
         Ok(())
     }
@@ -143,7 +135,7 @@ impl Pool {
         let mut leftovers = Vec::new();
         for row in listed?.into_rows() {
             let dialog = row.get("conversation_handle")?;
-            if !self.dialogs().knows(dialog) {
+            if !self.state().dialogs.knows(dialog) {
                 let spec = self.options.successor_spec(spec.clone(), row.get("conversation_group_id")?);
                 let is_in_slot = row.get::<i32>("is_in_slot")? == 1;
                 let slot = groups::slot_index(&spec).filter(|_| is_in_slot);

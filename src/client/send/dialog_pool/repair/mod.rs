@@ -1,6 +1,9 @@
 //! Replacing a dialog that has ended or failed, without losing its pending messages.
 
-pub(super) mod cause;
-pub(super) mod leftovers;
-pub(super) mod on_error;
-pub(super) mod replace;
+mod cause;
+mod leftovers;
+mod on_error;
+mod replace;
+
+pub(super) use leftovers::Ends;
+pub use on_error::Repair;

@@ -7,16 +7,16 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::cause::Cause;
-use super::replace::{EndedDialog, Replaced};
+use super::replace::{EndedDialog, Replaced, end_or_leave_open, leave_open};
 use crate::client::connect::Session;
 use crate::client::conversation;
 use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
-use crate::client::send::dialog_pool::slots::lease::{Leased, SlotOfDialog};
-use crate::client::send::dialog_pool::state::dialogs::Standing;
-use crate::client::send::dialog_pool::{DialogPool, Pool};
+use crate::client::send::dialog_pool::{
+    DialogPool, Lease, Pool, Standing, slots::ClaimedSlot, state::InSlot,
+};
 use crate::client::statements::{DialogSpec, Scope};
 use crate::client::values::{ConversationHandle, Message, MessageKind, PoolGroup, QueueName};
 
@@ -59,7 +59,7 @@ impl DialogPool {
     /// later batch of that conversation.
     ///
     /// # Errors
-    /// As [`send`](Self::send) where a dialog is replaced. After an error or a cancellation, return the batch to the
+    /// As [`Sender::send`](crate::Sender::send) where a dialog is replaced. After an error or a cancellation, return the batch to the
     /// queue or drop it.
     pub async fn on_error(&self, batch: &mut Batch, message: &Message) -> Result<Repair> {
         let cause = match &message.kind {
@@ -68,179 +68,174 @@ impl DialogPool {
             MessageKind::User | MessageKind::DialogTimer => return Ok(Repair::NotOurs),
         };
         let dialog = message.conversation;
-        let leased = match self.shared.places.slot_of_dialog(dialog) {
-            SlotOfDialog::None => None,
-            SlotOfDialog::Leased(leased, spec) => Some((leased, spec)),
-            SlotOfDialog::Busy => {
-                self.stand_in_line(dialog);
+        let in_slot = self.shared.state().dialogs.in_slot(dialog).map(|in_slot| {
+            let lease = in_slot.reserved.take().or_else(|| Arc::clone(&in_slot.lock).try_lock_owned().ok());
+            (lease, in_slot.spec.clone())
+        });
+        let (lease, spec) = match in_slot {
+            Some((None, _)) => {
+                self.reserve_slot(dialog);
                 return Ok(Repair::Busy);
             }
+            Some((lease, spec)) => (lease, Some(spec)),
+            None => (None, self.shared.state().dialogs.aside(dialog).map(|aside| aside.spec.clone())),
         };
-        self.repair(batch, dialog, cause, leased).await
-    }
-
-    /// Whether a call of the pool is using the slot of a dialog. If so, the slot is reserved for the calling reader,
-    /// after the calls that are already waiting.
-    pub(crate) fn is_in_use(&self, dialog: ConversationHandle) -> bool {
-        let in_use = self.shared.places.is_lent(dialog);
-        if in_use {
-            self.stand_in_line(dialog);
-        }
-        in_use
-    }
-
-    fn stand_in_line(&self, dialog: ConversationHandle) {
-        let shared = Arc::clone(&self.shared);
-        tokio::spawn(async move { shared.places.reserve(dialog, KEPT_FOR_READER).await });
-    }
-
-    /// Repairs a dialog in the transaction of the batch; its slot is kept until that is committed.
-    async fn repair(
-        &self,
-        batch: &mut Batch,
-        dialog: ConversationHandle,
-        cause: Cause,
-        leased: Option<(Leased, DialogSpec)>,
-    ) -> Result<Repair> {
-        let (leased, spec) = leased.unzip();
-        let spec = spec.or_else(|| self.shared.dialogs().aside(dialog).map(|known| known.spec.clone()));
-        let (shared, alone) = (Arc::clone(&self.shared), leased.is_none());
-        let queue = batch.queue_name().clone();
-        let repaired = batch
-            .on_session(move |session| {
-                Box::pin(
-                    async move { shared.end_received(session, &queue, dialog, spec, cause, alone).await },
-                )
-            })
-            .await?;
-        let shared = Arc::clone(&self.shared);
+        let (pool, queue, has_slot) = (Arc::clone(&self.shared), batch.queue_name().clone(), lease.is_some());
+        let repaired = batch.on_session(move |session| {
+            Box::pin(async move { end_received(&pool, session, &queue, dialog, spec, cause, has_slot).await })
+        });
+        let (repaired, pool) = (repaired.await?, Arc::clone(&self.shared));
         Ok(match repaired {
-            Repaired::NotOurs => Repair::NotOurs,
-            Repaired::Busy => Repair::Busy,
-            // The dialog keeps its slot, so that a send waits a moment for the repair.
-            Repaired::Unread => Repair::LeftOpen,
+            Repaired::Unchanged(repair) => repair,
             Repaired::Stuck(cause, why, spec) => {
                 batch.after_commit(move || {
-                    shared.leave_open(dialog, &spec, Standing::Stuck, &cause, why);
-                    shared.ended.notify_waiters();
+                    leave_open(&pool, dialog, &spec, Standing::Stuck, &cause, why);
+                    pool.ended.notify_waiters();
                 });
                 Repair::LeftOpen
             }
             Repaired::Ended(ended, spec) => {
                 let repair = Repair::Done { resent: ended.resent, unsent: ended.unsent };
-                batch.after_commit(move || shared.committed(dialog, leased, &ended, &spec));
+                // The slot stays leased until the batch is committed or returned.
+                batch.after_commit(move || committed(&pool, dialog, lease, &ended, &spec));
                 repair
             }
         })
+    }
+
+    /// Whether a call of the pool is using the slot of a dialog. If so, the slot is reserved for the calling reader.
+    pub(crate) fn is_in_use(&self, dialog: ConversationHandle) -> bool {
+        let is_leased = |it: &mut InSlot| it.lock.try_lock().is_err() && it.reserved.is_none();
+        let in_use = self.shared.state().dialogs.in_slot(dialog).is_some_and(is_leased);
+        if in_use {
+            self.reserve_slot(dialog);
+        }
+        in_use
+    }
+
+    /// Queues for the slot of a dialog on behalf of a reader, which must not wait itself, and then keeps it briefly.
+    fn reserve_slot(&self, dialog: ConversationHandle) {
+        let claim =
+            |it: &mut InSlot| (!std::mem::replace(&mut it.is_wanted, true)).then(|| Arc::clone(&it.lock));
+        let Some(lock) = self.shared.state().dialogs.in_slot(dialog).and_then(claim) else { return };
+        let reservation = Reservation { pool: Arc::clone(&self.shared), dialog };
+        tokio::spawn(async move {
+            let lease = lock.lock_owned().await;
+            // The previous holder may have repaired the dialog.
+            if lease.dialog() == Some(dialog) {
+                reservation.keep(Some(lease));
+                tokio::time::sleep(KEPT_FOR_READER).await;
+            }
+        });
+    }
+}
+
+/// Ends the reservation of a slot when it is dropped.
+struct Reservation {
+    pool: Arc<Pool>,
+    dialog: ConversationHandle,
+}
+
+impl Reservation {
+    fn keep(&self, lease: Option<Lease>) {
+        if let Some(in_slot) = self.pool.state().dialogs.in_slot(self.dialog) {
+            (in_slot.is_wanted, in_slot.reserved) = (lease.is_some(), lease);
+        }
+    }
+}
+
+impl Drop for Reservation {
+    fn drop(&mut self) {
+        self.keep(None);
     }
 }
 
 /// What was done in the reader's transaction.
 enum Repaired {
-    NotOurs,
-    Busy,
-    Unread,
+    Unchanged(Repair),
     Stuck(Cause, &'static str, DialogSpec),
     Ended(EndedDialog, DialogSpec),
 }
 
-impl Pool {
-    /// `alone`: the dialog is in no slot of this process.
-    async fn end_received(
-        &self,
-        session: &mut Session,
-        queue: &QueueName,
-        dialog: ConversationHandle,
-        spec: Option<DialogSpec>,
-        mut cause: Cause,
-        alone: bool,
-    ) -> Result<Repaired> {
-        let endpoint = conversation::pending::read_endpoint(session, dialog).await?;
-        if endpoint.as_ref().is_some_and(|it| !it.is_initiator || matches!(it.state.trim(), "DO" | "CD")) {
-            return Ok(Repaired::NotOurs);
-        }
-        // A login that cannot see the endpoint's service still repairs the dialogs that this pool began.
-        let is_known = spec.is_some();
-        let Some(mut spec) = spec.or(endpoint.map(|endpoint| endpoint.spec)) else {
-            return Ok(Repaired::NotOurs);
-        };
-        let place = match &self.options.shared {
-            Some(pool) => match self.claim_place_of(session, pool, dialog).await? {
-                Ok(place) => place,
-                Err(_held_by_another) => return Ok(Repaired::Busy),
-            },
-            None => None,
-        };
-        if !is_known {
-            if place.as_ref().is_some_and(|place| place.takes_any_instance(&spec)) {
-                spec.broker_instance = None;
-            }
-            let group = delivery_status::group_of(session, dialog).await?;
-            if group.and_then(PoolGroup::of).is_none() {
-                cause = cause.for_single_dialog();
-            }
-            spec = self.options.successor_spec(spec, group);
-        }
-        let mut ended = match self.end_or_leave_open(session, queue, &spec, dialog, cause).await? {
-            Replaced::Ended(ended) => ended,
-            Replaced::Stuck(cause, why) => return Ok(Repaired::Stuck(cause, why, spec)),
-            Replaced::Unread(_) | Replaced::Alive | Replaced::Gone => return Ok(Repaired::Unread),
-        };
-        match place {
-            Some(place) => {
-                place.fill(session, ended.successor, ended.resent).await?;
-                ended.place = Some(place.number());
-            }
-            None if alone => self.close_successor(session, &ended).await?,
-            None => {}
-        }
-        Ok(Repaired::Ended(ended, spec))
+/// `has_slot`: the dialog is in a slot of this process.
+async fn end_received(
+    pool: &Pool,
+    session: &mut Session,
+    queue: &QueueName,
+    dialog: ConversationHandle,
+    spec: Option<DialogSpec>,
+    mut cause: Cause,
+    has_slot: bool,
+) -> Result<Repaired> {
+    let endpoint = conversation::pending::read_endpoint(session, dialog).await?;
+    if endpoint.as_ref().is_some_and(|it| !it.is_initiator || matches!(it.state.trim(), "DO" | "CD")) {
+        return Ok(Repaired::Unchanged(Repair::NotOurs));
     }
-
-    /// Retires the successor of a retired or foreign dialog immediately. It only carries the resent messages, and has
-    /// no slot.
-    async fn close_successor(&self, session: &mut Session, ended: &EndedDialog) -> Result<()> {
-        let (Some(successor), Some(last)) = (ended.successor, &self.end_of_stream) else { return Ok(()) };
-        if self.ends_stream(ended) {
-            return Ok(());
+    // A login that cannot see the endpoint's service still repairs the dialogs that this pool began.
+    let is_known = spec.is_some();
+    let Some(mut spec) = spec.or(endpoint.map(|endpoint| endpoint.spec)) else {
+        return Ok(Repaired::Unchanged(Repair::NotOurs));
+    };
+    let claimed = match &pool.options.shared {
+        Some(name) => ClaimedSlot::of_dialog(session, name, dialog).await?,
+        None => Ok(None),
+    };
+    let Ok(claimed) = claimed else { return Ok(Repaired::Unchanged(Repair::Busy)) };
+    if !is_known {
+        if claimed.as_ref().is_some_and(|claimed| claimed.takes_any_instance(&spec)) {
+            spec.broker_instance = None;
         }
-        conversation::send(session, Scope::Joined, successor, last).await
+        let group = delivery_status::group_of(session, dialog).await?;
+        if group.and_then(PoolGroup::of).is_none() {
+            cause = cause.for_single_dialog();
+        }
+        spec = pool.options.successor_spec(spec, group);
     }
+    let mut ended = match end_or_leave_open(session, &pool.options, queue, &spec, dialog, cause).await? {
+        Replaced::Ended(ended) => ended,
+        Replaced::Stuck(cause, why) => return Ok(Repaired::Stuck(cause, why, spec)),
+        // The dialog keeps its slot, so that a send waits a moment for the repair.
+        Replaced::Unread(_) | Replaced::Alive | Replaced::Gone => {
+            return Ok(Repaired::Unchanged(Repair::LeftOpen));
+        }
+    };
+    if let Some(claimed) = claimed {
+        claimed.fill(session, ended.successor, ended.resent).await?;
+        ended.row = Some(claimed.number());
+    } else if let (Some(successor), Some(last)) = (ended.successor, &pool.end_of_stream)
+        && !(has_slot || ended.ends_stream(pool))
+    {
+        // The successor of a retired or foreign dialog only carries the resent messages, so it is retired at once.
+        conversation::send(session, Scope::Joined, successor, last).await?;
+    }
+    Ok(Repaired::Ended(ended, spec))
+}
 
-    /// Records the result of a repair after the reader's transaction has committed.
-    fn committed(
-        &self,
-        dialog: ConversationHandle,
-        leased: Option<Leased>,
-        ended: &EndedDialog,
-        spec: &DialogSpec,
-    ) {
-        self.places.forget(dialog);
-        self.dialogs().count_error(dialog, ended.code);
-        let was_ours = self.dialogs().peer_ended(dialog);
-        self.dialogs().count_pending(ended.resent, ended.unsent);
-        let holds_it = |leased: &Leased| leased.dialog().is_some_and(|(lying, ..)| lying == dialog);
-        match (leased.filter(holds_it), ended.successor) {
-            (Some(mut leased), Some(successor)) => {
-                self.seat(&mut leased, successor, ended.origin);
-                leased.sent(ended.resent, 0, Instant::now());
-                self.remember(&leased, spec);
+/// Records the result of a repair after the reader's transaction has committed.
+fn committed(
+    pool: &Pool,
+    dialog: ConversationHandle,
+    lease: Option<Lease>,
+    ended: &EndedDialog,
+    spec: &DialogSpec,
+) {
+    ended.count(dialog, &mut pool.state().dialogs);
+    let was_ours = pool.state().dialogs.peer_ended(dialog);
+    if let Some(mut lease) = lease.filter(|lease| lease.dialog() == Some(dialog)) {
+        ended.hand_over(pool, &mut lease);
+        pool.state().note_slot(&lease, spec);
+    } else if let Some(successor) = ended.successor {
+        pool.note_open(successor, ended.origin);
+        let dialogs = &mut pool.state().dialogs;
+        match ended.row {
+            Some(row) => dialogs.note_claimed(row, Some(successor)),
+            None if pool.end_of_stream.is_some() && pool.options.shared.is_none() => {
+                dialogs.retired(successor, spec, Instant::now());
             }
-            (Some(mut leased), None) => drop(leased.clear()),
-            (None, Some(successor)) => {
-                self.note_open(successor, ended.origin);
-                match ended.place {
-                    Some(place) => self.note_claimed(place, Some(successor)),
-                    None if self.end_of_stream.is_some() && self.options.shared.is_none() => {
-                        self.dialogs().retired(successor, spec, Instant::now());
-                    }
-                    None => self.keep_spare(successor, spec),
-                }
-            }
-            (None, None) => {}
+            None => dialogs.keep_spare(successor, spec, Instant::now()),
         }
-        if was_ours {
-            self.ended.notify_waiters();
-        }
+    }
+    if was_ours {
+        pool.ended.notify_waiters();
     }
 }

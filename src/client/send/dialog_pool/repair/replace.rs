@@ -15,13 +15,14 @@ use crate::client::conversation::pending::Access;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
-use crate::client::send::dialog_pool::state::dialogs::Standing;
-use crate::client::send::dialog_pool::{Pool, groups};
+use crate::client::send::dialog_pool::{
+    Dialogs, MAX_ATTEMPTS, Pool, PoolOptions, Slot, SlotInUse, Standing, groups, pause,
+};
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, Opening, Scope};
 use crate::client::values::{
     ConversationHandle, ConversationState, Message, MessageKind, MessageTypeName, OutgoingMessage, QueueName,
-    Row, ServiceName,
+    Row,
 };
 
 /// The savepoint that undoes a resend whose rejected messages cannot be kept.
@@ -55,7 +56,7 @@ pub(crate) struct EndedDialog {
     pub(crate) resent: u64,
     pub(crate) unsent: u64,
     /// Its row in the table of a shared pool, by route and slot, if it has one.
-    pub(crate) place: Option<(i64, i32)>,
+    pub(crate) row: Option<(i64, i32)>,
     /// The type of the last pending message, which shows whether that was the end-of-stream message.
     pub(crate) ends_with: Option<MessageTypeName>,
 }
@@ -71,44 +72,102 @@ enum EndAttempt {
     Unkept,
 }
 
-impl Pool {
-    /// Replaces a dialog that rejected a message. With [`Scope::Own`] in a transaction of its own.
-    pub(crate) async fn replace(
-        &self,
-        session: &mut Session,
-        scope: Scope,
-        spec: &DialogSpec,
-        dialog: ConversationHandle,
-    ) -> Result<Replaced> {
-        if scope == Scope::Own {
-            session.begin().await?;
+impl SlotInUse<'_> {
+    /// Replaces a dialog that has ended or failed. After a deadlock, a transaction of our own is retried. A joined
+    /// transaction is rolled back entirely, and its owner has to retry it.
+    pub(crate) async fn replace(&mut self, dialog: ConversationHandle) -> Result<()> {
+        if self.locked.contains(&dialog) {
+            self.leave_behind();
+            return Ok(());
         }
-        let replaced = match self.replace_joined(session, spec, dialog).await {
+        let mut attempt = 0;
+        let replaced = loop {
+            match self.replace_in_transaction(dialog).await {
+                Err(error) if self.scope == Scope::Own && is_lost(&error) && attempt + 1 < MAX_ATTEMPTS => {
+                    pause(attempt).await;
+                    attempt += 1;
+                }
+                // Otherwise not even a restart would let this login send again.
+                Err(error)
+                    if error.kind() == ErrorKind::PendingUnknown
+                        && !self.pool.state().dialogs.knows(dialog) =>
+                {
+                    tracing::warn!(%error, "a dialog that another process has used stays open");
+                    self.leave_behind();
+                    return Ok(());
+                }
+                replaced => break replaced?,
+            }
+        };
+        match replaced {
+            Replaced::Alive => self.slot.trust(),
+            Replaced::Gone => self.vacate(dialog, &EndedDialog::default()),
+            Replaced::Ended(ended) => self.vacate(dialog, &ended),
+            Replaced::Unread(_) if self.waits_for_reader && self.has_pending(dialog).await? => {
+                return Err(Error::new(ErrorKind::Transient, format!("dialog {dialog} has unread replies")));
+            }
+            Replaced::Unread(cause) => {
+                self.leave_behind();
+                leave_open(self.pool, dialog, self.spec, Standing::Unread, &cause, "it has unread replies");
+            }
+            Replaced::Stuck(cause, why) => {
+                self.leave_behind();
+                leave_open(self.pool, dialog, self.spec, Standing::Stuck, &cause, why);
+            }
+        }
+        Ok(())
+    }
+
+    /// Continues the slot without its dialog, which has ended or failed but stays open.
+    fn leave_behind(&mut self) {
+        self.slot.clear();
+        self.skips_finished = true;
+    }
+
+    /// Whether messages on a new dialog would overtake some that are pending on this one.
+    async fn has_pending(&mut self, dialog: ConversationHandle) -> Result<bool> {
+        let status = delivery_status::undelivered(self.session, dialog).await?;
+        Ok(status.pending.is_some_and(|pending| pending > 0))
+    }
+
+    /// Removes an ended or failed dialog from its slot, and puts its successor there if it has one.
+    fn vacate(&mut self, dialog: ConversationHandle, ended: &EndedDialog) {
+        self.unsent += ended.unsent;
+        ended.count(dialog, &mut self.pool.state().dialogs);
+        self.pool.state().dialogs.died(dialog);
+        ended.hand_over(self.pool, self.slot);
+        if let Some(successor) = ended.successor.filter(|_| ended.ends_stream(self.pool)) {
+            self.retired(successor);
+        }
+    }
+
+    /// With [`Scope::Own`] in a transaction of its own.
+    async fn replace_in_transaction(&mut self, dialog: ConversationHandle) -> Result<Replaced> {
+        if self.scope == Scope::Own {
+            self.session.begin().await?;
+        }
+        let replaced = match self.take_cause_and_end(dialog).await {
             Ok(Replaced::Ended(ended)) => Ok(Replaced::Ended(ended)),
             // Roll back only to the savepoint before RECEIVE, so that this does not count towards poison message
             // detection on our own queue.
-            Ok(other) => session.rollback_to(statements::BEFORE_CAUSE).await.map(|()| other),
+            Ok(other) => self.session.rollback_to(statements::BEFORE_CAUSE).await.map(|()| other),
             Err(error) => {
-                give_back(session).await;
+                give_back(self.session).await;
                 Err(error)
             }
         };
-        if scope == Scope::Own {
+        if self.scope == Scope::Own {
             match &replaced {
-                Ok(_) => session.commit().await?,
-                Err(_) => close_failed(session).await,
+                Ok(_) => self.session.commit().await?,
+                Err(_) => close_failed(self.session).await,
             }
         }
         replaced.map_err(|error| error.during(format!("replacing dialog {dialog}")))
     }
 
-    async fn replace_joined(
-        &self,
-        session: &mut Session,
-        spec: &DialogSpec,
-        dialog: ConversationHandle,
-    ) -> Result<Replaced> {
-        let queue = self.queue_of(session, &spec.from, dialog).await?;
+    async fn take_cause_and_end(&mut self, dialog: ConversationHandle) -> Result<Replaced> {
+        let queue = self.queue_of(dialog).await?;
+        let (session, options, spec) = (&mut *self.session, &self.pool.options, self.spec);
         let kinds = match session.batch(&statements::take_cause(&queue, dialog)).await {
             Ok(results) => results.into_rows().into_iter().map(kind).collect::<Result<Vec<_>>>()?,
             Err(error) if error.dialog_is_over() => return Ok(Replaced::Gone),
@@ -120,90 +179,104 @@ impl Pool {
             return Ok(Replaced::Gone);
         }
         let all = kinds.len() < statements::CAUSE_MESSAGES as usize;
-        match cause::judge(&kinds, all, state, &self.options.also_resend) {
-            DialogState::Alive => Ok(Replaced::Alive),
-            DialogState::Unread(cause) => Ok(Replaced::Unread(cause)),
-            DialogState::Over(cause) => {
-                match self.end_or_leave_open(session, &queue, spec, dialog, cause.clone()).await {
-                    Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(spec) => {
-                        Ok(Replaced::Stuck(
-                            cause,
-                            "only the user that began it, or a member of db_owner, may end it",
-                        ))
-                    }
-                    replaced => replaced,
-                }
-            }
-        }
-    }
-
-    /// Ends a dialog that has ended or failed, in the open transaction. Leaves it open, and changes nothing, if that
-    /// would delete a message.
-    pub(crate) async fn end_or_leave_open(
-        &self,
-        session: &mut Session,
-        queue: &QueueName,
-        spec: &DialogSpec,
-        dialog: ConversationHandle,
-        cause: Cause,
-    ) -> Result<Replaced> {
-        Ok(match end_dialog(session, queue, &groups::to_begin(spec, true), dialog, &cause).await? {
-            EndAttempt::Done(ended) => {
-                log_end(dialog, &cause, &ended);
-                Replaced::Ended(EndedDialog { code: cause.code, ..ended })
-            }
-            EndAttempt::Unread => Replaced::Unread(cause),
-            EndAttempt::Unseen if !self.options.leave_unknown_pending => return Err(unreadable(&cause)),
-            EndAttempt::Unseen => Replaced::Stuck(cause, "this login cannot see its pending messages"),
-            EndAttempt::Unkept => {
-                Replaced::Stuck(cause, "its pending messages need the table of sql/07-sending.sql")
-            }
-        })
-    }
-
-    /// Records that a dialog has ended or failed but stays open, and logs that once.
-    pub(crate) fn leave_open(
-        &self,
-        dialog: ConversationHandle,
-        spec: &DialogSpec,
-        standing: Standing,
-        cause: &Cause,
-        why: &str,
-    ) {
-        self.places.forget(dialog);
-        let mut dialogs = self.dialogs();
-        if dialogs.is_foreign(dialog) {
-            return;
-        }
-        let is_new = dialogs.aside(dialog).is_none_or(|known| known.standing != standing);
-        dialogs.count_error(dialog, cause.code);
-        dialogs.left_open(dialog, spec, standing, Instant::now());
-        drop(dialogs);
-        if is_new {
-            let (code, cause) = (cause.code, cause.reason.as_str());
-            tracing::warn!(%dialog, code, cause, why, "a dialog of the pool is over and was left open");
-        }
-    }
-
-    /// The queue of a dialog of one of our services. The result is cached if this login can see the service.
-    pub(crate) async fn queue_of(
-        &self,
-        session: &mut Session,
-        service: &ServiceName,
-        dialog: ConversationHandle,
-    ) -> Result<QueueName> {
-        if let Some(queue) = self.known_queue(service) {
-            return Ok(queue);
-        }
-        let queue = match conversation::queue_of(session, service).await {
-            Err(error) if error.kind() == ErrorKind::ObjectMissing => {
-                return conversation::hidden_queue::find(session, dialog).await;
-            }
-            queue => queue?,
+        let cause = match cause::judge(&kinds, all, state, &options.also_resend) {
+            DialogState::Alive => return Ok(Replaced::Alive),
+            DialogState::Unread(cause) => return Ok(Replaced::Unread(cause)),
+            DialogState::Over(cause) => cause,
         };
-        self.learn_queue(service, &queue);
-        Ok(queue)
+        match end_or_leave_open(session, options, &queue, spec, dialog, cause.clone()).await {
+            Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(spec) => {
+                Ok(Replaced::Stuck(cause, "only the user that began it, or a member of db_owner, may end it"))
+            }
+            replaced => replaced,
+        }
     }
+
+    /// The queue of our side of a dialog. The result is cached if this login can see the service.
+    pub(crate) async fn queue_of(&mut self, dialog: ConversationHandle) -> Result<QueueName> {
+        let service = &self.spec.from;
+        if let Some(queue) = self.pool.state().queues.get(service) {
+            return Ok(queue.clone());
+        }
+        match conversation::queue_of(self.session, service).await {
+            Err(error) if error.kind() == ErrorKind::ObjectMissing => {
+                conversation::hidden_queue::find(self.session, dialog).await
+            }
+            queue => queue.inspect(|queue| self.pool.state().queues.insert(service.clone(), queue.clone())),
+        }
+    }
+}
+
+impl EndedDialog {
+    /// Counts the dialog's Error message and what became of its pending messages.
+    pub(super) fn count(&self, dialog: ConversationHandle, dialogs: &mut Dialogs) {
+        dialogs.count_error(dialog, self.code);
+        dialogs.counts.resent += self.resent;
+        dialogs.counts.unsent += self.unsent;
+    }
+
+    /// Records the successor as open, and puts it into the slot. Without one, the slot is left empty.
+    pub(super) fn hand_over(&self, pool: &Pool, slot: &mut Slot) {
+        slot.clear();
+        if let Some(successor) = self.successor {
+            pool.note_open(successor, self.origin);
+            slot.begun(successor, Instant::now());
+            slot.sent(self.resent, 0, Instant::now());
+        }
+    }
+
+    /// Whether the last message that was sent again is the end-of-stream message.
+    pub(super) fn ends_stream(&self, pool: &Pool) -> bool {
+        pool.end_of_stream.as_ref().is_some_and(|last| self.ends_with.as_ref() == Some(&last.message_type))
+    }
+}
+
+/// Ends a dialog that has ended or failed, in the open transaction. Leaves it open, and changes nothing, if that would
+/// delete a message.
+pub(super) async fn end_or_leave_open(
+    session: &mut Session,
+    options: &PoolOptions,
+    queue: &QueueName,
+    spec: &DialogSpec,
+    dialog: ConversationHandle,
+    cause: Cause,
+) -> Result<Replaced> {
+    Ok(match end_dialog(session, queue, &groups::to_begin(spec, true), dialog, &cause).await? {
+        EndAttempt::Done(ended) => {
+            log_end(dialog, &cause, &ended);
+            Replaced::Ended(EndedDialog { code: cause.code, ..ended })
+        }
+        EndAttempt::Unread => Replaced::Unread(cause),
+        EndAttempt::Unseen if !options.leave_unknown_pending => return Err(unreadable(&cause)),
+        EndAttempt::Unseen => Replaced::Stuck(cause, "this login cannot see its pending messages"),
+        EndAttempt::Unkept => {
+            Replaced::Stuck(cause, "its pending messages need the table of sql/07-sending.sql")
+        }
+    })
+}
+
+/// Records that a dialog has ended or failed but stays open, and logs that once.
+pub(super) fn leave_open(
+    pool: &Pool,
+    dialog: ConversationHandle,
+    spec: &DialogSpec,
+    standing: Standing,
+    cause: &Cause,
+    why: &str,
+) {
+    let mut state = pool.state();
+    state.dialogs.count_error(dialog, cause.code);
+    if state.dialogs.left_open(dialog, spec, standing, Instant::now()) {
+        drop(state);
+        let (code, cause) = (cause.code, cause.reason.as_str());
+        tracing::warn!(%dialog, code, cause, why, "a dialog of the pool is over and was left open");
+    }
+}
+
+/// Whether the server has ended the transaction, for example as the victim of a deadlock, so that doing it again may
+/// succeed.
+fn is_lost(error: &Error) -> bool {
+    error.kind() == ErrorKind::Transient && error.server().is_some()
 }
 
 /// Messages that will not arrive are an error for an operator to investigate.

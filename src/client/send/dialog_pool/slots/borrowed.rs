@@ -8,12 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::in_use::SlotInUse;
-use super::lease::Leased;
+use super::lease::Lease;
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::destination::Destination;
-use crate::client::send::dialog_pool::{DialogPool, MAX_ATTEMPTS, Pool};
+use crate::client::send::dialog_pool::{Destination, DialogPool, MAX_ATTEMPTS, Pool};
 use crate::client::statements::{DialogSpec, LockWait};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
@@ -26,7 +25,7 @@ pub(crate) struct BorrowedSlot {
     shared: Arc<Pool>,
     /// The connections on which the dialog is begun and repaired.
     sessions: SessionPool,
-    leased: Leased,
+    lease: Lease,
     spec: DialogSpec,
     /// The number of messages and bytes sent in a transaction whose outcome is not known yet.
     unsettled: (u64, u64),
@@ -55,7 +54,7 @@ impl DialogPool {
             match self.lend(&sessions, self.shared.lease(destination, None).await?, lock_wait).await {
                 Err(error) if other_slots > 0 && error.is_lock_timeout() => other_slots -= 1,
                 Err(error) if error.is_rejected_by_old_primary() && attempt < MAX_ATTEMPTS => attempt += 1,
-                place => return place,
+                slot => return slot,
             }
         }
     }
@@ -72,7 +71,7 @@ impl DialogPool {
         };
         match self.lend(self.sessions(), slot?, LockWait::SeveralCommits).await {
             Err(error) if error.is_lock_timeout() => Ok(None),
-            place => place.map(Some),
+            slot => slot.map(Some),
         }
     }
 
@@ -89,16 +88,16 @@ impl DialogPool {
     async fn lend(
         &self,
         sessions: &SessionPool,
-        (mut leased, spec): (Leased, DialogSpec),
+        (mut lease, spec): (Lease, DialogSpec),
         lock_wait: LockWait,
     ) -> Result<BorrowedSlot> {
         let (shared, mut session) = (Arc::clone(&self.shared), sessions.get().await?);
-        let ready = SlotInUse { lock_wait, ..shared.slot_in_use(&mut session, &mut leased, &spec) }
+        let ready = SlotInUse { lock_wait, ..SlotInUse::new(&shared, &mut session, &mut lease, &spec) }
             .make_ready()
             .await;
-        shared.remember(&leased, &spec);
+        shared.state().note_slot(&lease, &spec);
         if ready.as_ref().is_err_and(Error::is_lock_timeout) {
-            leased.note_locked(Instant::now());
+            lease.note_locked(Instant::now());
         }
         ready.map_err(|error| match error.kind() {
             // That request sent no message.
@@ -108,15 +107,16 @@ impl DialogPool {
             }
             _ => error,
         })?;
-        Ok(BorrowedSlot { shared, sessions: sessions.clone(), leased, spec, unsettled: (0, 0) })
+        Ok(BorrowedSlot { shared, sessions: sessions.clone(), lease, spec, unsettled: (0, 0) })
     }
 }
 
 impl BorrowedSlot {
     /// The dialog to send on.
     pub(crate) fn dialog(&self) -> Result<ConversationHandle> {
-        let dialog = self.leased.dialog().map(|(dialog, ..)| dialog);
-        dialog.ok_or_else(|| Error::new(ErrorKind::DialogOver, "the pool slot no longer has a dialog"))
+        self.lease
+            .dialog()
+            .ok_or_else(|| Error::new(ErrorKind::DialogOver, "the pool slot no longer has a dialog"))
     }
 
     /// Whether nothing has been tried on the dialog since it was borrowed.
@@ -138,10 +138,10 @@ impl BorrowedSlot {
     pub(crate) async fn replace(&mut self, dialog: ConversationHandle) -> Result<()> {
         let shared = Arc::clone(&self.shared);
         let mut session = self.sessions.get().await?;
-        let mut in_use = shared.slot_in_use(&mut session, &mut self.leased, &self.spec);
+        let mut in_use = SlotInUse::new(&shared, &mut session, &mut self.lease, &self.spec);
         in_use.replace(dialog).await?;
         in_use.make_ready().await?;
-        shared.remember(&self.leased, &self.spec);
+        shared.state().note_slot(&self.lease, &self.spec);
         Ok(())
     }
 
@@ -156,7 +156,7 @@ impl BorrowedSlot {
     /// Records that the transaction was committed.
     pub(crate) fn committed(mut self) {
         let (messages, bytes) = std::mem::take(&mut self.unsettled);
-        self.leased.sent(messages, bytes, Instant::now());
+        self.lease.sent(messages, bytes, Instant::now());
     }
 
     /// Records that the transaction was rolled back.
@@ -168,7 +168,7 @@ impl BorrowedSlot {
 impl Drop for BorrowedSlot {
     fn drop(&mut self) {
         if self.unsettled != (0, 0) {
-            self.leased.doubt();
+            self.lease.doubt();
         }
     }
 }
@@ -176,7 +176,7 @@ impl Drop for BorrowedSlot {
 impl fmt::Debug for BorrowedSlot {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.debug_struct("BorrowedSlot")
-            .field("dialog", &self.leased.dialog())
+            .field("dialog", &self.lease.dialog())
             .field("unsettled", &self.unsettled)
             .finish_non_exhaustive()
     }

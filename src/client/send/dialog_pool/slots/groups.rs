@@ -7,7 +7,7 @@
 //! target is.
 
 use super::slot::stable_hash;
-use crate::client::send::dialog_pool::destination::{PoolOptions, Route};
+use crate::client::send::dialog_pool::{PoolOptions, Route};
 use crate::client::statements::{DialogSpec, Relation};
 use crate::client::values::{ContractName, ConversationGroup, GroupMark, PoolGroup};
 

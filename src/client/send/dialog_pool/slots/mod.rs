@@ -1,8 +1,14 @@
 //! A destination has a fixed number of slots. Each holds one dialog, and is leased to one call at a time.
 
-pub(super) mod borrowed;
+mod borrowed;
 pub(super) mod groups;
-pub(super) mod in_use;
-pub(super) mod lease;
-pub(super) mod shared_table;
-pub(super) mod slot;
+mod in_use;
+mod lease;
+mod shared_table;
+mod slot;
+
+pub(crate) use borrowed::BorrowedSlot;
+pub(super) use in_use::{SlotInUse, UnknownBegin};
+pub(super) use lease::{Lease, SlotLock, Slots};
+pub(super) use shared_table::{ClaimedSlot, SharedTable};
+pub(super) use slot::{Decision, Room, Slot, UseLimits, slot_of_key, stable_hash};

@@ -68,20 +68,11 @@ struct OpenDialog {
 }
 
 impl Slot {
-    /// A slot whose dialog is known from a table.
-    pub(crate) fn restored(dialog: ConversationHandle, begun_at: Instant, sends: u64, bytes: u64) -> Self {
-        let used_at = begun_at;
-        Self {
-            dialog: Some(OpenDialog {
-                conversation: dialog,
-                begun_at,
-                used_at,
-                sends,
-                bytes,
-                doubtful: false,
-            }),
-            locked_at: None,
-        }
+    /// A slot with a dialog that is known from elsewhere, or an empty one.
+    pub(crate) fn with(dialog: Option<ConversationHandle>, begun_at: Instant) -> Self {
+        let mut slot = Self::default();
+        dialog.into_iter().for_each(|dialog| slot.begun(dialog, begun_at));
+        slot
     }
 
     pub(crate) fn note_locked(&mut self, now: Instant) {
@@ -93,9 +84,13 @@ impl Slot {
         self.locked_at.is_some_and(|locked_at| now.saturating_duration_since(locked_at) < AVOID_LOCKED)
     }
 
-    /// The slot's dialog, and the messages and bytes that were sent on it.
-    pub(crate) fn dialog(&self) -> Option<(ConversationHandle, u64, u64)> {
-        self.dialog.as_ref().map(|dialog| (dialog.conversation, dialog.sends, dialog.bytes))
+    pub(crate) fn dialog(&self) -> Option<ConversationHandle> {
+        self.dialog.as_ref().map(|dialog| dialog.conversation)
+    }
+
+    /// The messages and bytes that were sent on the slot's dialog.
+    pub(crate) fn usage(&self) -> (u64, u64) {
+        self.dialog.as_ref().map_or((0, 0), |dialog| (dialog.sends, dialog.bytes))
     }
 
     /// Records that the outcome of the last transaction on the dialog is unknown.
@@ -138,7 +133,7 @@ impl Slot {
 
     /// The remaining capacity of the dialog, or of a new one.
     pub(crate) fn room(&self, limits: &UseLimits) -> Room {
-        let (sends, bytes) = self.dialog.as_ref().map_or((0, 0), |dialog| (dialog.sends, dialog.bytes));
+        let (sends, bytes) = self.usage();
         let left = |limit: Option<u64>, used| limit.map_or(u64::MAX, |limit| limit.saturating_sub(used));
         Room { sends: left(limits.sends, sends), bytes: left(limits.bytes, bytes) }
     }

@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::client::runtime::{HashMap, HashSet};
-use crate::client::send::dialog_pool::state::dialogs::KnownDialogs;
+use crate::client::send::dialog_pool::state::Dialogs;
 use crate::client::statements::DialogSpec;
 
 use fastrand::Rng;
@@ -20,7 +20,7 @@ fn limits(sends: u64, bytes: u64, seconds: u64) -> UseLimits {
 }
 
 #[test]
-fn a_place_is_reused_until_one_limit_is_reached() {
+fn a_slot_is_reused_until_one_limit_is_reached() {
     let start = Instant::now();
     let limits = limits(10, 1_000, 60);
     let table = [
@@ -59,7 +59,7 @@ fn the_call_that_reaches_a_limit_is_known_beforehand() {
 }
 
 #[test]
-fn a_dialog_is_idle_by_the_time_of_its_last_send_and_an_empty_place_never() {
+fn a_dialog_is_idle_by_the_time_of_its_last_send_and_an_empty_slot_never() {
     let (start, minute) = (Instant::now(), Duration::from_secs(60));
     let mut slot = Slot::default();
     assert!(!slot.is_idle(Duration::ZERO, start));
@@ -70,17 +70,17 @@ fn a_dialog_is_idle_by_the_time_of_its_last_send_and_an_empty_place_never() {
 }
 
 #[test]
-fn a_key_always_has_the_same_place_and_keys_spread_over_all() {
-    let places: HashSet<usize> = (0..100).map(|key| slot_of_key(&key.to_string(), 4)).collect();
-    assert_eq!(places.len(), 4);
+fn a_key_always_has_the_same_slot_and_keys_spread_over_all() {
+    let slots: HashSet<usize> = (0..100).map(|key| slot_of_key(&key.to_string(), 4)).collect();
+    assert_eq!(slots.len(), 4);
     assert_eq!(slot_of_key("customer-7", 4), slot_of_key("customer-7", 4));
     assert_eq!(slot_of_key("any", 1), 0);
 }
 
 #[test]
-fn the_place_of_a_key_is_the_same_in_every_version_since_processes_must_agree() {
-    let places: Vec<usize> = ["a", "b", "customer-7", "größe"].map(|key| slot_of_key(key, 16)).to_vec();
-    assert_eq!(places, [6, 13, 7, 14]);
+fn the_slot_of_a_key_is_the_same_in_every_version_since_processes_must_agree() {
+    let slots: Vec<usize> = ["a", "b", "customer-7", "größe"].map(|key| slot_of_key(key, 16)).to_vec();
+    assert_eq!(slots, [6, 13, 7, 14]);
 }
 
 #[test]
@@ -98,41 +98,41 @@ fn a_doubtful_dialog_is_verified_before_its_next_use_but_not_once_it_is_known_to
 /// The model that the random schedule drives: some slots, their dialogs, and an independent count of the sends.
 struct Model {
     slots: Vec<Slot>,
-    dialogs: KnownDialogs,
+    dialogs: Dialogs,
     now: Instant,
     next: u128,
     sent_on: HashMap<ConversationHandle, u64>,
 }
 
 impl Model {
-    fn send(&mut self, place: usize, limits: &UseLimits, sends: u64) {
+    fn send(&mut self, slot: usize, limits: &UseLimits, sends: u64) {
         let decision =
-            self.slots[place].decide(limits, self.now, |conversation| self.dialogs.is_open(conversation));
+            self.slots[slot].decide(limits, self.now, |conversation| self.dialogs.is_open(conversation));
         let conversation = match decision {
             Decision::Reuse(conversation) | Decision::Verify(conversation) => {
                 self.dialogs.reused();
                 conversation
             }
             Decision::Retire(old) => {
-                self.slots[place].clear();
+                self.slots[slot].clear();
                 self.dialogs.retired(old, &spec(), self.now);
-                self.begin(place)
+                self.begin(slot)
             }
-            Decision::Begin => self.begin(place),
+            Decision::Begin => self.begin(slot),
         };
-        let fills_up = self.slots[place].fills_up(limits, sends, 0);
-        self.slots[place].sent(sends, 0, Instant::now());
+        let fills_up = self.slots[slot].fills_up(limits, sends, 0);
+        self.slots[slot].sent(sends, 0, Instant::now());
         *self.sent_on.entry(conversation).or_default() += sends;
         if fills_up {
-            self.slots[place].clear();
+            self.slots[slot].clear();
             self.dialogs.retired(conversation, &spec(), self.now);
         }
     }
 
-    fn begin(&mut self, place: usize) -> ConversationHandle {
+    fn begin(&mut self, slot: usize) -> ConversationHandle {
         self.next += 1;
         let conversation = handle(self.next);
-        self.slots[place].begun(conversation, self.now);
+        self.slots[slot].begun(conversation, self.now);
         self.dialogs.begun(conversation);
         conversation
     }
@@ -143,7 +143,7 @@ fn a_random_schedule_never_loses_a_dialog_from_the_books_nor_overfills_one() {
     let limits = limits(20, u64::MAX, 30);
     let mut model = Model {
         slots: (0..4).map(|_| Slot::default()).collect(),
-        dialogs: KnownDialogs::default(),
+        dialogs: Dialogs::default(),
         now: Instant::now(),
         next: 0,
         sent_on: HashMap::default(),
@@ -151,15 +151,15 @@ fn a_random_schedule_never_loses_a_dialog_from_the_books_nor_overfills_one() {
     let mut numbers = Rng::with_seed(42);
     for _ in 0..20_000 {
         model.now += Duration::from_millis(numbers.u64(..500));
-        let place = numbers.u64(..4) as usize;
+        let slot = numbers.u64(..4) as usize;
         match numbers.u64(..20) {
             0 => drop(model.dialogs.peer_ended(handle(u128::from(numbers.u64(..model.next as u64 + 1))))),
             1 => {
-                if let Some(conversation) = model.slots[place].clear() {
+                if let Some(conversation) = model.slots[slot].clear() {
                     model.dialogs.died(conversation);
                 }
             }
-            _ => model.send(place, &limits, 1 + numbers.u64(..5)),
+            _ => model.send(slot, &limits, 1 + numbers.u64(..5)),
         }
         let stats = model.dialogs.stats(Duration::MAX, model.now);
         assert_eq!(u128::from(stats.begun), model.next);

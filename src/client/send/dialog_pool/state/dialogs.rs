@@ -1,11 +1,11 @@
-//! Tracks and counts the dialogs of a pool: which are open, and which wait for the peer to end them. No I/O and no
-//! clock: the time is passed in.
+//! One record for each dialog of a pool, and the pool's counters. The time is passed in.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
-use crate::client::runtime::{HashMap, HashSet, Instant};
-use crate::client::send::dialog_pool::slots::groups::can_stand_in;
+use crate::client::runtime::{HashMap, Instant};
+use crate::client::send::dialog_pool::{Lease, SlotLock, groups};
 use crate::client::statements::DialogSpec;
 use crate::client::telemetry::{self, DialogEvent};
 use crate::client::values::ConversationHandle;
@@ -53,7 +53,28 @@ pub(crate) const MAX_RETIRING: usize = 10_000;
 /// retired them.
 const MAX_OTHERS: usize = 1_000;
 
-/// Why a dialog that our side has not ended is in no slot.
+/// Where a dialog is. The pool has no record of a dialog that our side has ended.
+#[derive(Debug)]
+enum Record {
+    /// It is open, and either in a shared pool's table or with the call that has just begun or found it.
+    InUse,
+    /// It is open, and in a slot.
+    InSlot(InSlot),
+    Aside(SetAside),
+}
+
+#[derive(Debug)]
+pub(crate) struct InSlot {
+    pub(crate) lock: SlotLock,
+    /// The spec that the dialog was begun with.
+    pub(crate) spec: DialogSpec,
+    /// Whether a reader that could not wait for the slot has asked for it.
+    pub(crate) is_wanted: bool,
+    /// The lease that is kept for that reader.
+    pub(crate) reserved: Option<Lease>,
+}
+
+/// Why a dialog is in no slot.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Standing {
     /// It is open, and the next send in its slot uses it.
@@ -78,168 +99,129 @@ pub(crate) struct SetAside {
     pub(crate) since: Instant,
 }
 
-/// The dialogs of all slots.
+impl Record {
+    fn aside(&self) -> Option<&SetAside> {
+        if let Self::Aside(aside) = self { Some(aside) } else { None }
+    }
+
+    fn is(&self, standing: Standing) -> bool {
+        self.aside().is_some_and(|aside| aside.standing == standing)
+    }
+
+    fn is_open(&self) -> bool {
+        self.aside().is_none() || self.is(Standing::Spare)
+    }
+
+    /// Whether nothing is known to have gone wrong with the dialog.
+    fn is_alive(&self) -> bool {
+        self.is_open() || self.is(Standing::Retiring)
+    }
+}
+
 #[derive(Debug, Default)]
-pub(crate) struct KnownDialogs {
-    open: HashSet<ConversationHandle>,
-    retiring: HashMap<ConversationHandle, Instant>,
+pub(crate) struct Dialogs {
+    records: HashMap<ConversationHandle, Record>,
+    /// The dialog that each row of a shared pool's table had when this process last claimed it, by route number and slot.
+    claimed: HashMap<(i64, i32), ConversationHandle>,
     /// Dialogs that other processes have replaced or retired, oldest first. Messages that this pool sent on them may
     /// still be pending.
     others: VecDeque<ConversationHandle>,
-    aside: HashMap<ConversationHandle, SetAside>,
-    lost_begins: u64,
-    left_open: u64,
-    counts: PoolStats,
+    /// Its `leaked` leaves out the overdue dialogs.
+    pub(crate) counts: PoolStats,
 }
 
-impl KnownDialogs {
-    pub(crate) fn is_open(&self, conversation: ConversationHandle) -> bool {
-        self.open.contains(&conversation)
+impl Dialogs {
+    /// Every record changes here, which keeps the current numbers right. Returns the earlier record.
+    fn set(&mut self, dialog: ConversationHandle, record: Option<Record>) -> Option<Record> {
+        let count = |it: &Record| (u64::from(it.is_open()), u64::from(it.is(Standing::Retiring)));
+        let added = record.as_ref().map_or((0, 0), count);
+        let earlier = match record {
+            Some(record) => self.records.insert(dialog, record),
+            None => self.records.remove(&dialog),
+        };
+        let removed = earlier.as_ref().map_or((0, 0), count);
+        self.counts.open = self.counts.open + added.0 - removed.0;
+        self.counts.retiring = self.counts.retiring + added.1 - removed.1;
+        earlier
     }
 
-    /// Whether the pool uses the dialog or has set it aside.
-    pub(crate) fn knows(&self, dialog: ConversationHandle) -> bool {
-        self.is_open(dialog) || (self.aside.contains_key(&dialog) && !self.is_foreign(dialog))
-    }
-
-    pub(crate) fn begun(&mut self, conversation: ConversationHandle) {
-        self.open.insert(conversation);
-        self.counts.begun += 1;
-        telemetry::dialog(DialogEvent::Begun);
-    }
-
-    /// Records that this pool also uses a dialog that another process may have begun.
-    pub(crate) fn adopt(&mut self, conversation: ConversationHandle) {
-        self.open.insert(conversation);
-    }
-
-    /// A request has found this open dialog in the group of its slot, and has used it.
-    pub(crate) fn found(&mut self, dialog: ConversationHandle) {
-        self.take_over(dialog);
-        self.reused();
-    }
-
-    /// This open dialog of a slot is about to be used here.
-    pub(crate) fn take_over(&mut self, dialog: ConversationHandle) {
-        self.forget(dialog);
-        self.counts.adopted += u64::from(self.open.insert(dialog));
-    }
-
-    /// Remembers a dialog that is in no slot, unless too many are remembered already. Spare dialogs are limited by the
-    /// number of destinations instead.
-    pub(crate) fn set_aside(
+    fn set_aside(
         &mut self,
         dialog: ConversationHandle,
         spec: &DialogSpec,
         standing: Standing,
         since: Instant,
     ) {
-        let has_room = standing == Standing::Spare || self.aside.len() < MAX_RETIRING + MAX_OTHERS;
-        if has_room || self.aside.contains_key(&dialog) {
-            self.aside.insert(dialog, SetAside { dialog, spec: spec.clone(), standing, since });
-        }
+        self.set(dialog, Some(Record::Aside(SetAside { dialog, spec: spec.clone(), standing, since })));
     }
 
-    /// Records that a transaction has sent on a dialog, so that a spare one does not count as idle.
-    pub(crate) fn note_use(&mut self, dialog: ConversationHandle, now: Instant) {
-        self.aside
-            .get_mut(&dialog)
-            .filter(|it| it.standing == Standing::Spare)
-            .into_iter()
-            .for_each(|it| it.since = now);
+    pub(crate) fn is_open(&self, dialog: ConversationHandle) -> bool {
+        self.records.get(&dialog).is_some_and(Record::is_open)
     }
 
-    /// The entry of a dialog that was set aside.
+    pub(crate) fn is(&self, dialog: ConversationHandle, standing: Standing) -> bool {
+        self.records.get(&dialog).is_some_and(|record| record.is(standing))
+    }
+
+    /// Whether the pool uses the dialog or has to close it.
+    pub(crate) fn knows(&self, dialog: ConversationHandle) -> bool {
+        self.records.get(&dialog).is_some_and(|record| !record.is(Standing::Foreign))
+    }
+
+    pub(crate) fn in_slot(&mut self, dialog: ConversationHandle) -> Option<&mut InSlot> {
+        if let Record::InSlot(in_slot) = self.records.get_mut(&dialog)? { Some(in_slot) } else { None }
+    }
+
     pub(crate) fn aside(&self, dialog: ConversationHandle) -> Option<&SetAside> {
-        self.aside.get(&dialog)
+        self.records.get(&dialog)?.aside()
     }
 
-    /// All dialogs that were set aside and not disowned, in no order.
+    /// The dialogs in no slot that the pool has to close, in no order.
     pub(crate) fn all_aside(&self) -> impl Iterator<Item = &SetAside> {
-        self.aside.values().filter(|each| each.standing != Standing::Foreign)
+        self.records.values().filter_map(Record::aside).filter(|each| each.standing != Standing::Foreign)
     }
 
     /// A spare dialog that matches this spec.
     pub(crate) fn spare(&self, spec: &DialogSpec) -> Option<ConversationHandle> {
-        let is_usable = |each: &&SetAside| each.standing == Standing::Spare && can_stand_in(&each.spec, spec);
-        self.aside.values().find(is_usable).map(|it| it.dialog)
+        let mut spares = self.all_aside().filter(|each| each.standing == Standing::Spare);
+        spares.find(|each| groups::can_stand_in(&each.spec, spec)).map(|each| each.dialog)
     }
 
-    /// Stops tracking a dialog of a destination that the pool forgets. The dialog stays open.
-    pub(crate) fn release(&mut self, dialog: ConversationHandle) {
-        self.forget(dialog);
-        self.open.remove(&dialog);
+    /// The retired dialogs that wait for their EndDialog, in no order.
+    pub(crate) fn retiring(&self) -> impl Iterator<Item = &SetAside> {
+        self.all_aside().filter(|each| each.standing == Standing::Retiring)
     }
 
-    /// Stops tracking a dialog that was set aside.
-    pub(crate) fn forget(&mut self, dialog: ConversationHandle) {
-        self.aside.remove(&dialog);
+    /// The dialogs that may still have pending messages, in no order: open ones, retired ones, and those that other
+    /// processes have replaced or retired.
+    pub(crate) fn alive(&self) -> Vec<ConversationHandle> {
+        let alive = self.records.iter().filter(|(_, record)| record.is_alive());
+        alive.map(|(dialog, _)| dialog).chain(&self.others).copied().collect()
     }
 
-    /// Marks a dialog that was left open, so that closing the pool does not wait for it.
-    pub(crate) fn disown(&mut self, dialog: ConversationHandle) {
-        self.aside.entry(dialog).and_modify(|each| each.standing = Standing::Foreign);
+    /// The dialogs in a shared pool's table, for one route number or for all.
+    pub(crate) fn claimed(&self, only: Option<i64>) -> impl Iterator<Item = ConversationHandle> {
+        let rows = self.claimed.iter().filter(move |((route, _), _)| only.is_none_or(|only| only == *route));
+        rows.map(|(_, dialog)| *dialog)
     }
 
-    /// Whether a dialog was disowned.
-    pub(crate) fn is_foreign(&self, dialog: ConversationHandle) -> bool {
-        self.aside(dialog).is_some_and(|each| each.standing == Standing::Foreign)
+    pub(crate) fn stats(&self, overdue_after: Duration, now: Instant) -> PoolStats {
+        let overdue = self.retiring().filter(|it| now.saturating_duration_since(it.since) >= overdue_after);
+        PoolStats { leaked: self.counts.leaked + overdue.count() as u64, ..self.counts }
     }
 
-    /// Whether the end of a dialog was logged and counted when it was left open.
-    pub(crate) fn is_reported(&self, dialog: ConversationHandle) -> bool {
-        self.aside(dialog).is_some_and(|each| {
-            matches!(each.standing, Standing::Unread | Standing::Stuck | Standing::Foreign)
-        })
+    pub(crate) fn begun(&mut self, dialog: ConversationHandle) {
+        self.set(dialog, Some(Record::InUse));
+        self.counts.begun += 1;
+        telemetry::dialog(DialogEvent::Begun);
     }
 
-    /// Counts the Error message of a dialog, if it had one. Call it before the dialog is set aside.
-    pub(crate) fn count_error(&mut self, dialog: ConversationHandle, code: Option<i32>) {
-        if code.is_some() && !self.is_reported(dialog) {
-            self.counts.failed += 1;
-            self.counts.last_error_code = code;
+    /// Records that a call is about to use an open dialog, which another process may have begun.
+    pub(crate) fn adopt(&mut self, dialog: ConversationHandle) {
+        self.counts.adopted += u64::from(!self.is_open(dialog));
+        if self.in_slot(dialog).is_none() {
+            self.set(dialog, Some(Record::InUse));
         }
-    }
-
-    /// Another process has replaced or retired a dialog that was used here too.
-    pub(crate) fn left_to_others(&mut self, conversation: ConversationHandle) {
-        if !self.open.remove(&conversation) {
-            return;
-        }
-        if self.others.len() == MAX_OTHERS {
-            self.others.pop_front();
-        }
-        self.others.push_back(conversation);
-    }
-
-    /// A begin was interrupted, so an untracked dialog may exist.
-    pub(crate) fn begin_lost(&mut self) {
-        self.lost_begins += 1;
-    }
-
-    /// A dead dialog was not ended. It counts as leaked once, and only if it is stuck.
-    pub(crate) fn left_open(
-        &mut self,
-        dialog: ConversationHandle,
-        spec: &DialogSpec,
-        standing: Standing,
-        now: Instant,
-    ) {
-        let was_stuck = self.aside(dialog).is_some_and(|each| each.standing == Standing::Stuck);
-        self.died(dialog);
-        self.left_open += u64::from(standing == Standing::Stuck && !was_stuck);
-        self.set_aside(dialog, spec, standing, now);
-    }
-
-    /// A transaction lost a deadlock and is done again.
-    pub(crate) fn repeated(&mut self) {
-        self.counts.repeated += 1;
-    }
-
-    /// Counts the outcomes of the pending messages of a dead dialog.
-    pub(crate) fn count_pending(&mut self, resent: u64, unsent: u64) {
-        self.counts.resent += resent;
-        self.counts.unsent += unsent;
     }
 
     pub(crate) fn reused(&mut self) {
@@ -247,81 +229,151 @@ impl KnownDialogs {
         telemetry::dialog(DialogEvent::Reused);
     }
 
-    /// Records that the end-of-stream message was sent. The peer is expected to end the dialog first.
-    pub(crate) fn retired(&mut self, conversation: ConversationHandle, spec: &DialogSpec, now: Instant) {
-        if self.open.remove(&conversation) {
-            self.make_room();
-            self.set_aside(conversation, spec, Standing::Retiring, now);
-            self.retiring.insert(conversation, now);
-            self.counts.retired += 1;
-            telemetry::dialog(DialogEvent::Retired);
+    /// Records that a slot is about to use a spare dialog.
+    pub(crate) fn take_spare(&mut self, dialog: ConversationHandle) {
+        if self.is(dialog, Standing::Spare) {
+            self.set(dialog, Some(Record::InUse));
         }
     }
 
-    /// Stops waiting for the oldest retired dialog, if there are too many.
-    fn make_room(&mut self) {
-        if self.retiring.len() < MAX_RETIRING {
+    /// Records the slot of an open dialog. Returns whether it was in none before.
+    pub(crate) fn put_in_slot(
+        &mut self,
+        dialog: ConversationHandle,
+        lock: &SlotLock,
+        spec: &DialogSpec,
+    ) -> bool {
+        let was_there = self.in_slot(dialog).map(|known| Arc::ptr_eq(&known.lock, lock));
+        if was_there == Some(true) || !self.is_open(dialog) {
+            return false;
+        }
+        let in_slot = InSlot { lock: Arc::clone(lock), spec: spec.clone(), is_wanted: false, reserved: None };
+        self.set(dialog, Some(Record::InSlot(in_slot)));
+        was_there.is_none()
+    }
+
+    /// Keeps an open dialog until its slot needs one, unless it is in that slot already.
+    pub(crate) fn keep_spare(&mut self, dialog: ConversationHandle, spec: &DialogSpec, now: Instant) {
+        if self.is_open(dialog) && self.in_slot(dialog).is_none() {
+            self.set_aside(dialog, spec, Standing::Spare, now);
+        }
+    }
+
+    /// Records that a transaction has sent on a dialog, so that a spare one does not count as idle.
+    pub(crate) fn note_use(&mut self, dialog: ConversationHandle, now: Instant) {
+        if let Some(Record::Aside(SetAside { standing: Standing::Spare, since, .. })) =
+            self.records.get_mut(&dialog)
+        {
+            *since = now;
+        }
+    }
+
+    /// Records the dialog in a row of a shared pool's table. If the row had a different one before, another process has
+    /// replaced or retired that one.
+    pub(crate) fn note_claimed(&mut self, row: (i64, i32), dialog: Option<ConversationHandle>) {
+        let earlier = match dialog {
+            Some(dialog) => self.claimed.insert(row, dialog),
+            None => self.claimed.remove(&row),
+        };
+        if let Some(gone) = earlier.filter(|earlier| Some(*earlier) != dialog && self.is_open(*earlier)) {
+            self.forget(gone);
+            if self.others.len() == MAX_OTHERS {
+                self.others.pop_front();
+            }
+            self.others.push_back(gone);
+        }
+        // A row has a retired dialog if the transaction that retired it was rolled back.
+        if let Some(dialog) =
+            dialog.filter(|it| self.records.get(it).is_none_or(|it| it.is(Standing::Retiring)))
+        {
+            self.set(dialog, Some(Record::InUse));
+        }
+    }
+
+    pub(crate) fn forget_claimed(&mut self, route: i64) {
+        self.claimed.retain(|(other, _), _| *other != route);
+    }
+
+    /// Stops tracking a dialog, which stays as it is on the server.
+    pub(crate) fn forget(&mut self, dialog: ConversationHandle) {
+        self.set(dialog, None);
+    }
+
+    /// Records that the end-of-stream message was sent. The peer is expected to end the dialog first.
+    pub(crate) fn retired(&mut self, dialog: ConversationHandle, spec: &DialogSpec, now: Instant) {
+        if !self.is_open(dialog) {
             return;
         }
-        let oldest = self.retiring.iter().min_by_key(|(_, since)| **since).map(|(dialog, _)| *dialog);
-        if let Some(oldest) = oldest {
-            self.retiring.remove(&oldest);
+        if self.counts.retiring >= MAX_RETIRING as u64
+            && let Some(oldest) = self.retiring().min_by_key(|each| each.since).map(|each| each.dialog)
+        {
             self.forget(oldest);
-            self.left_open += 1;
+            self.counts.leaked += 1;
         }
+        self.ended(dialog);
+        self.set_aside(dialog, spec, Standing::Retiring, now);
     }
 
     /// Records that our side was ended, so there is nothing left to wait for.
-    pub(crate) fn ended(&mut self, conversation: ConversationHandle) {
-        self.forget(conversation);
-        if self.open.remove(&conversation) {
+    pub(crate) fn ended(&mut self, dialog: ConversationHandle) {
+        if self.set(dialog, None).is_some_and(|record| record.is_open()) {
             self.counts.retired += 1;
             telemetry::dialog(DialogEvent::Retired);
         }
     }
 
     /// The dialog was found dead. Its EndDialog or Error message, if any, is left to the receiver.
-    pub(crate) fn died(&mut self, conversation: ConversationHandle) {
-        self.forget(conversation);
-        if self.open.remove(&conversation) || self.retiring.remove(&conversation).is_some() {
+    pub(crate) fn died(&mut self, dialog: ConversationHandle) {
+        if self.set(dialog, None).is_some_and(|record| record.is_alive()) {
             self.counts.replaced += 1;
             telemetry::dialog(DialogEvent::Replaced);
         }
     }
 
     /// An EndDialog or Error message came in on this conversation. Returns whether it was one of the pool's.
-    pub(crate) fn peer_ended(&mut self, conversation: ConversationHandle) -> bool {
-        self.forget(conversation);
-        if self.retiring.remove(&conversation).is_some() {
-            return true;
-        }
-        let was_open = self.open.remove(&conversation);
-        if was_open {
+    pub(crate) fn peer_ended(&mut self, dialog: ConversationHandle) -> bool {
+        if self.is_open(dialog) {
             self.counts.ended_by_peer += 1;
             telemetry::dialog(DialogEvent::EndedByPeer);
         }
-        was_open
+        self.set(dialog, None).is_some_and(|record| record.is_alive())
     }
 
-    /// All dialogs that may still have pending messages, in no particular order: open ones, retired ones, and those
-    /// that other processes have replaced or retired.
-    pub(crate) fn alive(&self) -> Vec<ConversationHandle> {
-        self.open.iter().chain(self.retiring.keys()).chain(&self.others).copied().collect()
+    /// Counts the Error message of a dialog, unless that happened when it was left open. Call it before the dialog's
+    /// record changes.
+    pub(crate) fn count_error(&mut self, dialog: ConversationHandle, code: Option<i32>) {
+        if code.is_some() && self.records.get(&dialog).is_none_or(Record::is_alive) {
+            self.counts.failed += 1;
+            self.counts.last_error_code = code;
+        }
     }
 
-    /// The retired dialogs that wait for their EndDialog, in no order.
-    pub(crate) fn retiring(&self) -> Vec<ConversationHandle> {
-        self.retiring.keys().copied().collect()
+    /// Records that a dead dialog was not ended, and returns whether that is news. It counts as leaked once, and only
+    /// if it is stuck.
+    pub(crate) fn left_open(
+        &mut self,
+        dialog: ConversationHandle,
+        spec: &DialogSpec,
+        standing: Standing,
+        now: Instant,
+    ) -> bool {
+        if self.is(dialog, Standing::Foreign) {
+            return false;
+        }
+        let is_new = !self.is(dialog, standing);
+        self.died(dialog);
+        self.counts.leaked += u64::from(is_new && standing == Standing::Stuck);
+        // The number of destinations limits the open dialogs.
+        if self.records.len() - (self.counts.open as usize) < MAX_RETIRING + MAX_OTHERS {
+            self.set_aside(dialog, spec, standing, now);
+        }
+        is_new
     }
 
-    pub(crate) fn stats(&self, overdue_after: Duration, now: Instant) -> PoolStats {
-        let overdue =
-            self.retiring.values().filter(|since| now.saturating_duration_since(**since) >= overdue_after);
-        PoolStats {
-            open: self.open.len() as u64,
-            retiring: self.retiring.len() as u64,
-            leaked: self.lost_begins + self.left_open + overdue.count() as u64,
-            ..self.counts
+    /// Marks a dialog that was left open, so that closing the pool does not wait for it.
+    pub(crate) fn disown(&mut self, dialog: ConversationHandle) {
+        if let Some(Record::Aside(aside)) = self.records.get_mut(&dialog).filter(|it| !it.is_alive()) {
+            aside.standing = Standing::Foreign;
         }
     }
 }
@@ -339,40 +391,38 @@ mod tests {
     }
 
     #[test]
-    fn a_dead_dialog_left_open_counts_as_leaked_and_what_became_of_its_messages_is_counted() {
-        let mut dialogs = KnownDialogs::default();
+    fn a_dead_dialog_left_open_counts_as_leaked_once() {
+        let mut dialogs = Dialogs::default();
         dialogs.begun(handle(1));
         for standing in [Standing::Unread, Standing::Stuck, Standing::Stuck] {
             dialogs.left_open(handle(1), &spec(), standing, Instant::now());
         }
-        dialogs.count_pending(3, 2);
         let stats = dialogs.stats(Duration::from_secs(60), Instant::now());
-        assert_eq!((stats.leaked, stats.replaced, stats.resent, stats.unsent, stats.open), (1, 1, 3, 2, 0));
+        assert_eq!((stats.leaked, stats.replaced, stats.open), (1, 1, 0));
     }
 
     #[test]
-    fn an_overdue_end_of_a_retired_dialog_and_a_lost_begin_count_as_leaked() {
+    fn an_overdue_end_of_a_retired_dialog_counts_as_leaked() {
         let start = Instant::now();
-        let mut dialogs = KnownDialogs::default();
+        let mut dialogs = Dialogs::default();
         dialogs.begun(handle(1));
         dialogs.begun(handle(2));
         dialogs.retired(handle(1), &spec(), start);
-        dialogs.begin_lost();
         let minute = Duration::from_secs(60);
-        assert_eq!(dialogs.stats(minute, start).leaked, 1);
+        assert_eq!(dialogs.stats(minute, start).leaked, 0);
         let later = dialogs.stats(minute, start + minute);
-        assert_eq!((later.leaked, later.retiring, later.open), (2, 1, 1));
+        assert_eq!((later.leaked, later.retiring, later.open), (1, 1, 1));
         assert!(dialogs.peer_ended(handle(1)) && !dialogs.peer_ended(handle(1)));
-        assert_eq!(dialogs.stats(minute, start + minute).leaked, 1);
+        assert_eq!(dialogs.stats(minute, start + minute).leaked, 0);
         assert!(!dialogs.peer_ended(handle(99)), "a stranger's conversation");
     }
 
     #[test]
     fn the_books_do_not_grow_with_dialogs_that_others_end() {
-        let (mut dialogs, now) = (KnownDialogs::default(), Instant::now());
+        let (mut dialogs, now) = (Dialogs::default(), Instant::now());
         for number in 0..20_000 {
-            dialogs.adopt(handle(number));
-            dialogs.left_to_others(handle(number));
+            dialogs.note_claimed((0, 0), Some(handle(number)));
+            dialogs.note_claimed((0, 0), None);
         }
         assert_eq!((dialogs.stats(Duration::MAX, now).open, dialogs.alive().len()), (0, MAX_OTHERS));
         for number in 0..MAX_RETIRING as u128 + 2 {
@@ -381,6 +431,6 @@ mod tests {
         }
         let stats = dialogs.stats(Duration::MAX, now);
         assert_eq!((stats.retiring, stats.leaked), (MAX_RETIRING as u64, 2));
-        assert!(dialogs.aside(handle(0)).is_none() && dialogs.retiring().contains(&handle(2)));
+        assert!(dialogs.aside(handle(0)).is_none() && dialogs.is(handle(2), Standing::Retiring));
     }
 }

@@ -1,6 +1,88 @@
-//! What a pool knows. No I/O.
+//! Everything that a pool knows, which it keeps behind one lock. No I/O.
 
-pub(super) mod cache;
-pub(super) mod dialogs;
-pub(super) mod rate_limit;
-pub(super) mod routes;
+mod cache;
+mod dialogs;
+mod rate_limit;
+mod routes;
+
+pub use dialogs::PoolStats;
+pub(crate) use dialogs::{Dialogs, InSlot, MAX_RETIRING, SetAside, Standing};
+pub(super) use rate_limit::Rate;
+
+use super::{Lease, PoolOptions, Route, groups};
+use crate::client::runtime::Instant;
+use crate::client::statements::DialogSpec;
+use crate::client::values::{ConversationHandle, MessageTypeName, QueueName, ServiceName};
+use cache::Cache;
+use rate_limit::TokenBucket;
+use routes::Routes;
+
+#[derive(Debug, Default)]
+pub(crate) struct State {
+    pub(crate) routes: Routes,
+    pub(crate) dialogs: Dialogs,
+    pub(crate) bucket: Option<TokenBucket>,
+    /// The queue of each sending service.
+    pub(crate) queues: Cache<ServiceName, QueueName>,
+    /// The message types that each route is known to accept.
+    pub(crate) accepted_types: Cache<Route, Vec<MessageTypeName>>,
+    /// The routes whose rows are known to exist in a shared pool's table.
+    pub(crate) routes_with_rows: Cache<Route, ()>,
+    /// Whether the catalog hides the state of its dialogs from this login.
+    pub(crate) hides_dialogs: bool,
+    pub(crate) has_warned_of_pending: bool,
+    /// Whether it is known, or has been logged, who sends the delayed messages.
+    pub(crate) has_checked_pump: bool,
+}
+
+impl State {
+    pub(crate) fn new(options: &PoolOptions, now: Instant) -> Self {
+        let bucket = options.rate.map(|rate| TokenBucket::new(rate, now));
+        Self { routes: Routes::new(options.slots()), bucket, ..Self::default() }
+    }
+
+    /// Records which slot a dialog is in, so that readers and transactions find it without the lease.
+    pub(crate) fn note_slot(&mut self, lease: &Lease, spec: &DialogSpec) {
+        if let Some(dialog) = lease.dialog()
+            && self.dialogs.put_in_slot(dialog, Lease::mutex(lease), spec)
+            && let Some(slot) = groups::slot_index(spec)
+            && let Some(known) = self.routes.slot(&Route::of(spec), slot)
+        {
+            known.latest = Some(dialog);
+        }
+    }
+
+    /// Records that a transaction has sent on the dialog of a slot without leasing the slot, which is then not idle.
+    pub(crate) fn note_use(&mut self, route: &Route, slot: usize, dialog: ConversationHandle, now: Instant) {
+        self.routes.slots(route).try_lease(slot).into_iter().for_each(|mut lease| lease.sent(0, 0, now));
+        self.routes.slot(route, slot).into_iter().for_each(|known| known.latest = Some(dialog));
+        self.dialogs.note_use(dialog, now);
+    }
+
+    /// The open dialog of a slot, if the pool knows it without leasing the slot.
+    pub(crate) fn known_dialog(
+        &mut self,
+        (route, slot): (&Route, usize),
+        options: &PoolOptions,
+        now: Instant,
+    ) -> Option<ConversationHandle> {
+        let latest = self.routes.slot(route, slot).and_then(|known| known.latest);
+        latest
+            .filter(|dialog| self.dialogs.is_open(*dialog))
+            .or_else(|| self.spare(&options.slot_spec(route, slot), now))
+    }
+
+    /// An open dialog that can fill an empty slot with this spec.
+    pub(crate) fn spare(&mut self, spec: &DialogSpec, now: Instant) -> Option<ConversationHandle> {
+        self.dialogs.spare(spec).or_else(|| self.adopt_listed(spec, now))
+    }
+
+    /// Adopts the dialog that the scan has found for the slot with this spec as a spare, if there is one.
+    pub(crate) fn adopt_listed(&mut self, spec: &DialogSpec, now: Instant) -> Option<ConversationHandle> {
+        let listed = self.routes.slot(&Route::of(spec), groups::slot_index(spec)?)?.listed.take();
+        let dialog = listed.filter(|dialog| !self.dialogs.knows(*dialog))?;
+        self.dialogs.adopt(dialog);
+        self.dialogs.keep_spare(dialog, spec, now);
+        Some(dialog)
+    }
+}

@@ -1,99 +1,158 @@
-//! The routes that a pool sends to, and which of them are least recently used. No I/O.
+//! One record for each route that a pool sends to, and which routes are least recently used.
 
 use std::sync::Arc;
 
 use tokio::sync::OnceCell;
 
 use crate::client::runtime::HashMap;
-use crate::client::send::dialog_pool::destination::Route;
+use crate::client::send::dialog_pool::{CallQueue, Route, Slots};
+use crate::client::values::ConversationHandle;
 
 #[derive(Debug, Default)]
-pub(crate) struct UsedRoutes {
-    routes: HashMap<Route, UsedRoute>,
+pub(crate) struct Routes {
+    records: HashMap<Route, Record>,
+    width: usize,
     /// Counts the uses of all routes.
     uses: u64,
-    has_forgotten: bool,
+    pub(crate) has_forgotten: bool,
     /// How many routes were forgotten although their messages were not known to be delivered.
     pub(crate) unconfirmed: u64,
 }
 
 #[derive(Debug)]
-struct UsedRoute {
-    /// The destination hash in the group ids of its slots.
-    destination: u32,
-    /// The value of the `uses` counter at its last use.
-    last_use: u64,
-    /// Whether it was used since it was last closed.
-    is_active: bool,
+struct Record {
+    slots: Arc<Slots>,
+    dialogs: Vec<SlotDialogs>,
+    /// Only calls outside a transaction need it.
+    queue: Option<Arc<CallQueue>>,
     /// Set once the catalog has been scanned for its dialogs.
     scanned: Arc<OnceCell<()>>,
+    /// The destination hash in the group ids of its slots, once a call has started to use it.
+    hash: Option<u32>,
+    /// Whether it was used since it was last closed.
+    is_active: bool,
+    /// The value of the `uses` counter at its last use.
+    last_use: u64,
 }
 
-impl UsedRoutes {
+/// What is known about a slot's dialog without leasing the slot.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct SlotDialogs {
+    /// The dialog that this pool has used last.
+    pub(crate) latest: Option<ConversationHandle>,
+    /// The open dialog that a scan of the catalog has found, until this pool uses it.
+    pub(crate) listed: Option<ConversationHandle>,
+}
+
+impl Routes {
+    pub(crate) fn new(width: usize) -> Self {
+        Self { width, ..Self::default() }
+    }
+
+    /// Changes the record of a route, which is created if it is missing.
+    fn update<T>(&mut self, route: &Route, change: impl FnOnce(&mut Record) -> T) -> T {
+        if let Some(record) = self.records.get_mut(route) {
+            return change(record);
+        }
+        change(self.records.entry(route.clone()).or_insert(Record {
+            slots: Arc::new(Slots::new(self.width)),
+            dialogs: vec![SlotDialogs::default(); self.width],
+            queue: None,
+            scanned: Arc::default(),
+            hash: None,
+            is_active: false,
+            last_use: self.uses,
+        }))
+    }
+
+    pub(crate) fn slots(&mut self, route: &Route) -> Arc<Slots> {
+        self.update(route, |record| Arc::clone(&record.slots))
+    }
+
+    pub(crate) fn queue(&mut self, route: &Route) -> Arc<CallQueue> {
+        self.update(route, |Record { queue, slots, .. }| {
+            Arc::clone(queue.get_or_insert_with(|| Arc::new(CallQueue::new(route.clone(), slots.width()))))
+        })
+    }
+
+    pub(crate) fn slot(&mut self, route: &Route, slot: usize) -> Option<&mut SlotDialogs> {
+        self.records.get_mut(route)?.dialogs.get_mut(slot)
+    }
+
+    /// Records what a scan has found, by slot. Of several dialogs for one slot, the first counts.
+    pub(crate) fn set_listed(&mut self, route: &Route, listed: &[(usize, ConversationHandle)]) {
+        self.update(route, |record| {
+            for (index, slot) in record.dialogs.iter_mut().enumerate() {
+                slot.listed = listed.iter().find(|(slot, _)| *slot == index).map(|(_, dialog)| *dialog);
+            }
+        });
+    }
+
     /// Records a use of a route that has been scanned, and returns its destination hash.
     pub(crate) fn reuse(&mut self, route: &Route) -> Option<u32> {
-        let known = self.routes.get_mut(route).filter(|known| known.scanned.initialized())?;
+        let record = self.records.get_mut(route).filter(|record| record.scanned.initialized())?;
         self.uses += 1;
-        (known.last_use, known.is_active) = (self.uses, true);
-        Some(known.destination)
+        (record.last_use, record.is_active) = (self.uses, true);
+        record.hash
     }
 
     /// Records a use of any route, and returns the cell that its first users wait for.
-    pub(crate) fn add(&mut self, route: &Route, destination: u32) -> Arc<OnceCell<()>> {
+    pub(crate) fn start(&mut self, route: &Route, hash: u32) -> Arc<OnceCell<()>> {
         self.uses += 1;
-        let scanned = self.routes.get(route).map_or_else(Arc::default, |known| Arc::clone(&known.scanned));
-        let used =
-            UsedRoute { destination, last_use: self.uses, is_active: true, scanned: Arc::clone(&scanned) };
-        self.routes.insert(route.clone(), used);
-        scanned
+        let uses = self.uses;
+        self.update(route, |record| {
+            (record.hash, record.last_use, record.is_active) = (Some(hash), uses, true);
+            Arc::clone(&record.scanned)
+        })
     }
 
-    /// One route or all, each with its destination hash.
-    pub(crate) fn select(&self, only: Option<&Route>) -> Vec<(Route, u32)> {
-        let wanted = self.routes.iter().filter(|(route, _)| only.is_none_or(|only| only == *route));
-        wanted.map(|(route, known)| (route.clone(), known.destination)).collect()
+    /// One route or all that calls have started to use, each with its destination hash and its slots.
+    pub(crate) fn select(&self, only: Option<&Route>) -> Vec<(Route, u32, Arc<Slots>)> {
+        let wanted = self.records.iter().filter(|(route, _)| only.is_none_or(|only| only == *route));
+        wanted.filter_map(|(route, it)| Some((route.clone(), it.hash?, Arc::clone(&it.slots)))).collect()
     }
 
     pub(crate) fn deactivate(&mut self, route: &Route) {
-        self.routes.get_mut(route).into_iter().for_each(|known| known.is_active = false);
+        self.records.get_mut(route).into_iter().for_each(|record| record.is_active = false);
     }
 
     /// Whether any active route has this hash.
-    pub(crate) fn is_active(&self, destination: u32) -> bool {
-        self.routes.values().any(|known| known.is_active && known.destination == destination)
+    pub(crate) fn is_active(&self, hash: u32) -> bool {
+        self.records.values().any(|record| record.is_active && record.hash == Some(hash))
     }
 
     pub(crate) fn len(&self) -> usize {
-        self.routes.len()
+        self.records.len()
     }
 
     /// The least recently used routes beyond the first `limit`. They count as used now, so that a route that cannot
     /// be forgotten does not keep the others from their turn. Each comes with the number of that use.
     pub(crate) fn take_surplus(&mut self, limit: usize) -> Vec<(Route, u64)> {
-        let surplus = self.routes.len().saturating_sub(limit);
-        let mut oldest: Vec<_> = self.routes.iter_mut().collect();
+        let surplus = self.records.len().saturating_sub(limit);
+        let mut oldest: Vec<_> = self.records.iter_mut().collect();
         if surplus < oldest.len() {
-            oldest.select_nth_unstable_by_key(surplus, |(_, known)| known.last_use);
+            oldest.select_nth_unstable_by_key(surplus, |(_, record)| record.last_use);
         }
-        let take = |(route, known): (&Route, &mut UsedRoute)| {
+        let take = |(route, record): (&Route, &mut Record)| {
             self.uses += 1;
-            known.last_use = self.uses;
+            record.last_use = self.uses;
             (route.clone(), self.uses)
         };
         oldest.into_iter().take(surplus).map(take).collect()
     }
 
+    /// Whether no call has used the route since `last_use`, and none is waiting for one of its slots.
     pub(crate) fn is_unused_since(&self, route: &Route, last_use: u64) -> bool {
-        self.routes.get(route).is_some_and(|known| known.last_use == last_use)
+        self.records.get(route).is_some_and(|record| {
+            record.last_use == last_use
+                && Arc::strong_count(&record.slots) == 1
+                && record.queue.as_ref().is_none_or(|queue| Arc::strong_count(queue) == 1)
+        })
     }
 
     /// Removes a route, and returns its destination hash.
     pub(crate) fn forget(&mut self, route: &Route) -> Option<u32> {
         self.has_forgotten = true;
-        self.routes.remove(route).map(|known| known.destination)
-    }
-
-    pub(crate) fn has_forgotten(&self) -> bool {
-        self.has_forgotten
+        self.records.remove(route)?.hash
     }
 }

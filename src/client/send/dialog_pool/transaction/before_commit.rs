@@ -16,9 +16,12 @@ use crate::client::conversation::outcome::{SendOutcome, cause_of_roll_back};
 use crate::client::conversation::{self, MOST_BYTES};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::slots::in_use::SlotInUse;
-use crate::client::send::dialog_pool::slots::slot::{Slot, stable_hash};
-use crate::client::send::dialog_pool::{BorrowedSlot, Destination, DialogPool, MAX_ATTEMPTS, groups};
+use crate::client::send::dialog_pool::send::is_over;
+use crate::client::send::dialog_pool::slots::{slot_of_key, stable_hash};
+use crate::client::send::dialog_pool::state::InSlot;
+use crate::client::send::dialog_pool::{
+    BorrowedSlot, Destination, DialogPool, MAX_ATTEMPTS, SharedTable, Slot, SlotInUse, groups,
+};
 use crate::client::statements::jobs::Completion;
 use crate::client::statements::{LockWait, Opening, SEND_SIZES, Scope};
 use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
@@ -117,7 +120,7 @@ impl DialogPool {
         LockOrder {
             route: stable_hash(names.iter().map(String::as_str)).cast_signed(),
             options: groups::slots_of(&route.spec(&shared.options)).destination,
-            slot: destination.order_key().map(|key| shared.places.slot_of(key)),
+            slot: destination.order_key().map(|key| slot_of_key(key, shared.options.slots())),
             pool: Arc::as_ptr(shared).addr(),
             names,
         }
@@ -134,15 +137,15 @@ impl DialogPool {
     ) -> Result<DialogHold, NotSent> {
         let shared = &self.shared;
         shared.start_using(&destination.route, &shared.sessions.beside_transactions()).await?;
-        if let Some(name) = &shared.options.shared {
-            let sent = shared.send_shared_in(name, transaction.session(), destination, messages).await?;
+        if let Some(table) = SharedTable::of(shared, destination) {
+            let sent = table.send_in(transaction.session(), messages, false).await?;
             all_sent(sent.outcomes, sent.rolled_back, 0)?;
             return Ok(DialogHold { dialog: None, borrowed: None });
         }
         if !shared.options.shares_slots() {
             return self.send_on_borrowed(transaction.session(), destination, messages, locked).await;
         }
-        let mut slots = shared.places.candidates(destination);
+        let mut slots = shared.candidates(destination);
         let last = slots.pop().unwrap_or_default();
         let tries = slots.into_iter().map(|slot| (slot, LockWait::Commit));
         for attempt in tries.chain([(last, LockWait::SeveralCommits)]) {
@@ -166,9 +169,8 @@ impl DialogPool {
     ) -> Result<DialogHold, NotSent> {
         let (shared, route) = (&self.shared, &destination.route);
         let spec = shared.options.slot_spec(route, index);
-        let known = shared.known_dialog(route, index);
-        let mut slot =
-            known.map_or_else(Slot::default, |dialog| Slot::restored(dialog, Instant::now(), 0, 0));
+        let known = shared.state().known_dialog((route, index), &shared.options, Instant::now());
+        let mut slot = Slot::with(known, Instant::now());
         if known.is_none() {
             self.require_same_database(session).await?;
         }
@@ -176,13 +178,12 @@ impl DialogPool {
             scope: Scope::Joined,
             lock_wait,
             locked,
-            ..shared.slot_in_use(session, &mut slot, &spec)
+            ..SlotInUse::new(shared, session, &mut slot, &spec)
         };
         let sent = in_use.send_all(messages).await;
-        let dialog = in_use.dialog();
+        let dialog = in_use.keep_as_spare();
         if let Some(dialog) = dialog {
-            shared.keep_spare(dialog, &spec);
-            shared.places.note_use(route, index, dialog);
+            shared.state().note_use(route, index, dialog, Instant::now());
         }
         let sent = sent?;
         all_sent(sent.outcomes, sent.rolled_back, 0)?;
@@ -217,28 +218,26 @@ impl DialogPool {
         let (first, rest) = messages.split_at(if fits { messages.len() } else { 1 });
         let (mut dead, mut may_hold_lock) = (None, !locked.is_empty());
         // `Scope::Guest` first checks whether the dialog is dead. A SEND would lock it, and so delay its repair.
-        let scope = if self.shared.prechecks.sees_dialogs() { Scope::Guest } else { Scope::Joined };
+        let scope = if self.shared.state().hides_dialogs { Scope::Joined } else { Scope::Guest };
         for _ in 0..MAX_ATTEMPTS {
             let (dialog, mut borrowed) = match self.locked_dialog(destination, locked) {
                 Some(dialog) if Some(dialog) != dead => (dialog, None),
                 _ => {
-                    let place = self.borrow_for_transaction(destination, dead, may_hold_lock).await?;
-                    (place.dialog()?, Some(Box::new(place)))
+                    let slot = self.borrow_for_transaction(destination, dead, may_hold_lock).await?;
+                    (slot.dialog()?, Some(Box::new(slot)))
                 }
             };
             if Some(dialog) == dead {
                 return Err(other_database().into());
             }
             dead = Some(dialog);
-            borrowed.iter_mut().for_each(|place| place.sending(messages.iter().copied()));
+            borrowed.iter_mut().for_each(|slot| slot.sending(messages.iter().copied()));
             let opening = Opening::Existing(dialog);
             let answer = match conversation::send_many(session, scope, opening, first).await {
                 Err(error) if error.dialog_is_over() => continue,
                 answer => answer?,
             };
-            if !answer.rolled_back
-                && answer.outcomes.iter().all(crate::client::send::dialog_pool::send::is_over)
-            {
+            if !answer.rolled_back && answer.outcomes.iter().all(is_over) {
                 may_hold_lock = true;
                 continue;
             }
@@ -259,13 +258,11 @@ impl DialogPool {
         destination: &Destination,
         locked: &[ConversationHandle],
     ) -> Option<ConversationHandle> {
-        let shared = &self.shared;
-        let slots = (!locked.is_empty()).then(|| shared.places.candidates(destination))?;
-        let is_usable = |dialog: &ConversationHandle| {
-            slots.iter().any(|slot| shared.places.is_in(&destination.route, *slot, *dialog))
-                && shared.dialogs().is_open(*dialog)
-        };
-        locked.iter().copied().find(is_usable)
+        let candidates = (!locked.is_empty()).then(|| self.shared.candidates(destination))?;
+        let mut state = self.shared.state();
+        let slots = state.routes.slots(&destination.route);
+        let is_candidate = |it: &mut InSlot| candidates.iter().any(|slot| slots.is_lock_of(*slot, &it.lock));
+        locked.iter().copied().find(|dialog| state.dialogs.in_slot(*dialog).is_some_and(is_candidate))
     }
 
     /// Waits for the slot, and has the pool begin a dialog there or replace the `dead` one.
@@ -277,11 +274,11 @@ impl DialogPool {
     ) -> Result<BorrowedSlot> {
         let (pool, to) = (self.clone(), destination.clone());
         let borrowing = async move {
-            let mut place = pool.borrow_using(pool.sessions().beside_transactions(), &to).await?;
-            if let Some(dead) = dead.filter(|dead| place.dialog().is_ok_and(|dialog| dialog == *dead)) {
-                place.replace(dead).await?;
+            let mut slot = pool.borrow_using(pool.sessions().beside_transactions(), &to).await?;
+            if let Some(dead) = dead.filter(|dead| slot.dialog().is_ok_and(|dialog| dialog == *dead)) {
+                slot.replace(dead).await?;
             }
-            Ok::<_, Error>(place)
+            Ok::<_, Error>(slot)
         };
         let borrowed = match may_hold_lock {
             false => borrowing.await,
@@ -313,7 +310,7 @@ impl DialogHold {
 
     /// Reports that the transaction is committed.
     pub(crate) fn committed(self) {
-        self.borrowed.into_iter().for_each(|place| place.committed());
+        self.borrowed.into_iter().for_each(|slot| slot.committed());
     }
 }
 

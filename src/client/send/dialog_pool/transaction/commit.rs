@@ -2,7 +2,7 @@
 //!
 //! The dialogs of slots are shared, so a lock on one must not be held while the server waits for this client. A dialog
 //! that is missing or over is therefore begun or repaired on another connection, outside the transaction. Cases that
-//! cannot be handled that way fall back to `joined.rs`, which sends in the transaction and needs a separate commit.
+//! cannot be handled that way fall back to `before_commit.rs`, which sends in the transaction and needs a separate commit.
 
 use std::time::Duration;
 
@@ -11,9 +11,7 @@ use crate::client::connect::Session;
 use crate::client::conversation::{self, CommitAttempt};
 use crate::client::error::{Error, Result};
 use crate::client::runtime::Instant;
-use crate::client::send::dialog_pool::slots::in_use::SlotInUse;
-use crate::client::send::dialog_pool::slots::slot::Slot;
-use crate::client::send::dialog_pool::{Destination, DialogPool};
+use crate::client::send::dialog_pool::{Destination, DialogPool, Slot, SlotInUse};
 use crate::client::statements::slots::committing::DialogSends;
 use crate::client::statements::{LockWait, slots};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
@@ -42,7 +40,7 @@ impl<'m> SlotMessages<'m> {
         destination: &'m Destination,
         messages: Vec<(usize, &'m OutgoingMessage)>,
     ) -> Self {
-        let mut slots = pool.shared.places.candidates(destination);
+        let mut slots = pool.shared.candidates(destination);
         slots.reverse();
         Self { pool, destination, messages, slots, dead: None, is_reused: true }
     }
@@ -63,7 +61,8 @@ impl<'m> SlotMessages<'m> {
     ) -> Result<Option<ConversationHandle>> {
         let (shared, route) = (&self.pool.shared, &self.destination.route);
         shared.start_using(route, &shared.sessions.beside_transactions()).await?;
-        let known = shared.known_dialog(route, self.slot()).filter(|known| Some(*known) != self.dead);
+        let known = shared.state().known_dialog((route, self.slot()), &shared.options, Instant::now());
+        let known = known.filter(|known| Some(*known) != self.dead);
         if known.is_some() || !may_prepare {
             return Ok(known);
         }
@@ -81,31 +80,28 @@ impl<'m> SlotMessages<'m> {
         let (shared, dead) = (&self.pool.shared, self.dead.take());
         let spec = shared.options.slot_spec(&self.destination.route, self.slot());
         let mut session = shared.sessions.beside_transactions().get().await?;
-        let mut slot = Slot::default();
-        if let Some(dead) = dead {
-            slot.begun(dead, Instant::now());
+        let mut slot = Slot::with(dead, Instant::now());
+        if dead.is_some() {
             session.mark_altered();
             session.batch(slots::SHORT_LOCK_TIMEOUT).await?;
         }
         let lock_wait = LockWait::SeveralCommits;
-        let mut in_use = SlotInUse { lock_wait, ..shared.slot_in_use(&mut session, &mut slot, &spec) };
+        let mut in_use = SlotInUse { lock_wait, ..SlotInUse::new(shared, &mut session, &mut slot, &spec) };
         let prepared = async {
             if let Some(dead) = dead {
                 in_use.replace(dead).await?;
             }
             in_use.make_ready().await
         };
-        let (prepared, dialog) = (prepared.await, in_use.dialog());
-        dialog.into_iter().for_each(|dialog| shared.keep_spare(dialog, &spec));
+        let (prepared, dialog) = (prepared.await, in_use.keep_as_spare());
         prepared.map(|()| dialog)
     }
 
     fn committed(&self, dialog: ConversationHandle) {
-        let shared = &self.pool.shared;
-        shared.places.note_use(&self.destination.route, self.slot(), dialog);
-        shared.dialogs().note_use(dialog, Instant::now());
+        let mut state = self.pool.shared.state();
+        state.note_use(&self.destination.route, self.slot(), dialog, Instant::now());
         if self.is_reused {
-            shared.dialogs().reused();
+            state.dialogs.reused();
         }
     }
 
@@ -143,7 +139,7 @@ pub(crate) async fn commit_with<T: TransactionSession>(
             dialogs.push(DialogSends { dialog, messages, can_move: part.can_move() });
         }
         let wait = if waits_long { longest_wait } else { Some(POOLED_WAIT) };
-        let sees_dialogs = parts.iter().all(|part| part.pool.shared.prechecks.sees_dialogs());
+        let sees_dialogs = parts.iter().all(|part| !part.pool.shared.state().hides_dialogs);
         let (session, completion) = (transaction.session(), completion.as_deref());
         match conversation::send_and_commit(session, (&dialogs, sees_dialogs), wait, completion).await? {
             CommitAttempt::Committed(rows) => {

@@ -1,5 +1,8 @@
 //! Sending in a transaction of the caller, which is open on another connection.
 
-pub(super) mod before_commit;
-pub(super) mod commit;
-pub(super) mod precheck;
+mod before_commit;
+mod commit;
+mod precheck;
+
+pub(crate) use before_commit::{DialogHold, LockOrder, NotSent, TransactionSession};
+pub(crate) use commit::{SlotMessages, commit_with};
