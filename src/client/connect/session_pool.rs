@@ -248,6 +248,11 @@ impl SessionPool {
         Ok(PooledSession { loan, _permit: turn, detached: Arc::clone(&self.0.detached) })
     }
 
+    /// How many more sessions could be lent without waiting for one to come back.
+    pub(crate) fn free_connections(&self) -> usize {
+        self.0.turns.available_permits()
+    }
+
     /// Opens a session outside the pool, with one attempt.
     pub(crate) async fn dedicated(&self) -> Result<Session> {
         self.0.manager.open().await

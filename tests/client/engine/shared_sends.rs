@@ -50,6 +50,74 @@ async fn concurrent_sends_share_requests_and_keep_the_order_of_each_key() {
     assert_in_order(&shop, 1_200, 100).await;
 }
 
+/// Holds up the first shared request, and returns how many of `count` calls finish before it.
+async fn finished_beside_a_slow_request(count: usize, keys: Option<usize>) -> usize {
+    let (shop, embedded) = emulated_shop(NO_TABLES).await;
+    let sender = shop.default_sender();
+    send_concurrently(&shop, &sender, numbers(0..200), keys).await;
+    let delay = Duration::from_secs(10);
+    embedded.emulator.faults().plan(Trigger::request().containing(SHARED), Fault::Delay(delay));
+    let started = tokio::time::Instant::now();
+    let calls = numbers(200..200 + count).into_iter().map(async |text| {
+        send_concurrently(&shop, &sender, vec![text], keys).await;
+        started.elapsed() < delay
+    });
+    let finished = join_all(calls).await.into_iter().filter(|is_early| *is_early).count();
+    assert_in_order(&shop, 200 + count, keys.unwrap_or(200 + count)).await;
+    finished
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_busy_destination_has_several_requests_in_flight_but_one_for_each_key() {
+    for keys in [None, Some(100)] {
+        let finished = finished_beside_a_slow_request(256, keys).await;
+        assert!((150..256).contains(&finished), "{finished} with keys {keys:?}");
+    }
+    // Only the first few calls may send by themselves.
+    assert!(finished_beside_a_slow_request(256, Some(1)).await <= 1);
+    assert!(finished_beside_a_slow_request(64, None).await <= 4);
+}
+
+#[tokio::test(start_paused = true)]
+async fn requests_in_flight_keep_the_order_of_each_key_when_some_are_slow_or_fail() {
+    for seed in 0..6 {
+        let ((shop, embedded), mut random) = (emulated_shop(NO_TABLES).await, fastrand::Rng::with_seed(seed));
+        let (sender, faults) = (shop.default_sender(), embedded.emulator.faults());
+        send_concurrently(&shop, &sender, numbers(0..100), Some(50)).await;
+        for dialog in dialogs(&shop).await.into_iter().filter(|_| random.u8(..5) == 0) {
+            assert!(embedded.emulator.fail_conversation(dialog.as_uuid(), 8489, "expired"));
+        }
+        let planned = [1, 2, 3, 4].map(|nth| {
+            let delay = Duration::from_millis(random.u64(1..500));
+            let fault = random.choice([Fault::Delay(delay), Fault::DelayAnswer(delay), Fault::error(1205)]);
+            faults.plan(Trigger::request().containing(SHARED).nth(nth), fault.unwrap())
+        });
+        send_concurrently(&shop, &sender, numbers(100..400), Some(50)).await;
+        assert!(planned.iter().any(|fault| fault.struck() == 1), "seed {seed}");
+        assert_in_order(&shop, 400, 50).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiting_calls_do_not_fail_because_a_further_connection_does() {
+    let (shop, embedded) = emulated_shop(NO_TABLES).await;
+    let (sender, faults) = (shop.default_sender(), embedded.emulator.faults());
+    for number in 0..100 {
+        send_concurrently(&shop, &sender, numbers(number..number + 1), Some(100)).await;
+    }
+    // These calls open one connection for the first call and one for a shared request.
+    let slow = faults.slow_down(Duration::from_millis(50));
+    send_concurrently(&shop, &sender, vec!["100".to_owned(), "200".to_owned()], Some(100)).await;
+    let rejected = faults.plan(Trigger::login().always(), Fault::error(18456));
+    // The second call waits for the first, and so all others wait too.
+    let texts = [300, 400].into_iter().chain((101..400).filter(|number| number % 100 != 0));
+    send_concurrently(&shop, &sender, texts.map(|number| number.to_string()).collect(), Some(100)).await;
+    assert!(rejected.struck() > 0);
+    rejected.end();
+    slow.end();
+    assert_in_order(&shop, 401, 100).await;
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_burst_without_keys_is_spread_over_sixteen_dialogs() {
     let shop = shop(NO_TABLES).await;

@@ -1,8 +1,8 @@
 //! The queue in which concurrent calls for one destination wait until they share a request or get a turn to send by
 //! themselves.
 //!
-//! A call that finds the queue empty sends at once. `waiting_calls.rs` decides which calls go next, and a task that
-//! runs while calls are waiting (`shared_request.rs`) carries that out.
+//! A call that finds the queue empty sends at once. `waiting_calls.rs` decides which calls go next, and tasks that
+//! run while calls are waiting (`shared_request.rs`) carry that out.
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
@@ -30,15 +30,15 @@ pub(crate) struct CallQueue {
     /// Keeps calls in their order of arrival, including while they wait for free space.
     entrance: tokio::sync::Mutex<()>,
     room: Arc<Semaphore>,
-    /// Notified when a call arrives or leaves, or a turn ends.
+    /// Notified when a call arrives or leaves, or a turn or a task ends.
     pub(crate) changed: Notify,
 }
 
 #[derive(Debug)]
 pub(crate) struct QueueState {
     pub(crate) calls: WaitingCalls<Caller>,
-    /// Whether the task that sends for this queue is running.
-    pub(crate) has_task: bool,
+    /// How many tasks send for this queue.
+    pub(crate) tasks: usize,
 }
 
 /// The queue entry of a waiting call.
@@ -93,7 +93,7 @@ pub(crate) async fn admit(
 
 impl CallQueue {
     pub(crate) fn new(route: Route, width: usize) -> Self {
-        let state = QueueState { calls: WaitingCalls::new(width, random_below(width)), has_task: false };
+        let state = QueueState { calls: WaitingCalls::new(width, random_below(width)), tasks: 0 };
         let (room, (entrance, changed)) = (Arc::new(Semaphore::new(MAX_WAITING_BYTES)), Default::default());
         Self { route, state: Mutex::new(state), entrance, room, changed }
     }
@@ -105,7 +105,7 @@ impl CallQueue {
     fn try_start_turn(&self, slot: Option<usize>, can_share: bool) -> bool {
         let Ok(_entrance) = self.entrance.try_lock() else { return false };
         let mut state = self.state();
-        !state.has_task && state.calls.try_start_turn(slot, can_share)
+        state.tasks == 0 && state.calls.try_start_turn(slot, can_share)
     }
 
     async fn wait(
@@ -149,10 +149,9 @@ impl CallQueue {
         let caller = Caller { message: message.cloned(), answer, deadline, _room: room };
         let (number, had_task) = {
             let mut state = self.state();
-            (
-                state.calls.push(Call { slot, shared_bytes, caller }),
-                std::mem::replace(&mut state.has_task, true),
-            )
+            let had_task = state.tasks > 0;
+            state.tasks += usize::from(!had_task);
+            (state.calls.push(Call { slot, shared_bytes, caller }), had_task)
         };
         if had_task {
             self.changed.notify_one();
@@ -184,7 +183,7 @@ impl Drop for Turn {
     fn drop(&mut self) {
         let mut state = self.queue.state();
         state.calls.end_turn(self.slot);
-        if state.has_task {
+        if state.tasks > 0 {
             self.queue.changed.notify_one();
         }
     }

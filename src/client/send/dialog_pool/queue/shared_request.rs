@@ -1,6 +1,9 @@
-//! The task that sends the waiting messages of many calls in one request and one transaction.
+//! The tasks that send the waiting messages of many calls in one request and one transaction.
 //!
-//! It only sends on dialogs that are open and free. A call whose dialog turns out to be locked or over returns to
+//! Each task has one request in flight. A task starts another if enough calls are left waiting, and all but the last
+//! stop when there is too little to do.
+//!
+//! A task only sends on dialogs that are open and free. A call whose dialog turns out to be locked or over returns to
 //! the queue and gets a turn, in which `send.rs` waits for the dialog or repairs it. Without a key, it uses
 //! another dialog instead of waiting.
 
@@ -8,7 +11,7 @@ use std::sync::Arc;
 
 use tokio::sync::oneshot;
 
-use super::call_queue::{Admission, CallQueue, Caller, Turn};
+use super::call_queue::{Admission, CallQueue, Caller, QueueState, Turn};
 use super::waiting_calls::{Call, Round, SlotState};
 use crate::client::connect::{PooledSession, Session};
 use crate::client::conversation;
@@ -30,19 +33,23 @@ type Leases = Vec<Option<Lease>>;
 struct QueueTask {
     pool: Arc<Pool>,
     queue: Arc<CallQueue>,
+    /// The slots of its request that is in flight.
+    slots: Vec<usize>,
     is_finished: bool,
 }
 
-/// Starts the task of a queue. It ends when the queue is empty.
+/// Starts a task of a queue, which the caller has counted.
 pub(crate) fn start(pool: Arc<Pool>, queue: Arc<CallQueue>) {
-    tokio::spawn(QueueTask { pool, queue, is_finished: false }.run());
+    tokio::spawn(QueueTask { pool, queue, slots: Vec::new(), is_finished: false }.run());
 }
 
 impl QueueTask {
     async fn run(mut self) {
-        while !self.finish_if_empty() {
+        while !self.finish_if(|state| state.tasks > state.calls.wanted_requests()) {
             let mut session = match self.connection().await {
                 Ok(session) => session,
+                // Another task may have a connection, and the last one reports the error.
+                Err(_) if self.finish_if(|state| state.tasks > 1) => return,
                 Err(error) => {
                     let calls = self.queue.state().calls.remove_all();
                     fail(calls, &error);
@@ -52,11 +59,15 @@ impl QueueTask {
             let (calls, leases) = self.start_round();
             if calls.is_empty() {
                 drop(session);
+                if self.finish_if(|state| state.tasks > 1) {
+                    return;
+                }
                 self.queue.changed.notified().await;
                 continue;
             }
             let answers = self.send(&mut session, calls, leases).await;
             drop(session);
+            self.queue.state().calls.end_request(&std::mem::take(&mut self.slots));
             let (answered, waiting) = (answers.len(), || self.queue.state().calls.len());
             let expected = answered + waiting();
             for (answer, outcome) in answers {
@@ -66,28 +77,46 @@ impl QueueTask {
         }
     }
 
-    /// Gets a connection. This happens before slots are taken, because the callers that hold the other connections may
+    /// Gets a connection. This happens before slots are leased, because the callers that hold the other connections may
     /// be waiting for a slot.
     async fn connection(&self) -> Result<PooledSession> {
         self.pool.start_using(&self.queue.route, &self.pool.sessions).await?;
         self.pool.sessions.get().await
     }
 
-    fn finish_if_empty(&mut self) -> bool {
+    /// Stops counting this task if the condition holds, and returns whether it does.
+    fn finish_if(&mut self, condition: impl FnOnce(&QueueState) -> bool) -> bool {
         let mut state = self.queue.state();
-        self.is_finished = state.calls.is_empty();
-        state.has_task = !self.is_finished;
+        self.is_finished = condition(&state);
+        state.tasks -= usize::from(self.is_finished);
+        if self.is_finished && state.tasks > 0 {
+            // The remaining task may be about to wait for the slots that this one had.
+            self.queue.changed.notify_one();
+        }
         self.is_finished
     }
 
     /// Gives out the turns, and returns the calls that share a request with the slots that they need.
-    fn start_round(&self) -> (SharedCalls, Leases) {
+    fn start_round(&mut self) -> (SharedCalls, Leases) {
         let slots = self.pool.state().routes.slots(&self.queue.route);
-        let free: Leases = slots.lease_free().collect();
-        let states: Vec<_> = free.iter().map(|lease| self.state_of(lease.as_ref())).collect();
-        let Round { shared, turns } = self.queue.state().calls.next_round(&states);
-        let is_needed = |slot| shared.binary_search_by_key(&slot, |(_, slot, _)| *slot).is_ok();
-        let leases = free.into_iter().enumerate().map(|(slot, it)| it.filter(|_| is_needed(slot))).collect();
+        // The lock keeps other tasks from seeing the slots that are leased only for a look.
+        let mut state = self.queue.state();
+        let mut leases: Leases = slots.lease_free().collect();
+        let states: Vec<_> = leases.iter().map(|lease| self.state_of(lease.as_ref())).collect();
+        // Half of the free connections are left to other work.
+        let connections = state.tasks + self.pool.sessions.free_connections() / 2;
+        let Round { shared, turns } = state.calls.next_round(&states, connections);
+        self.slots = shared.chunk_by(|left, right| left.1 == right.1).map(|calls| calls[0].1).collect();
+        for (slot, lease) in leases.iter_mut().enumerate() {
+            lease.take_if(|_| !self.slots.contains(&slot));
+        }
+        let has_more = !(shared.is_empty() || state.calls.is_empty());
+        let starts_another = has_more && state.tasks < connections.min(state.calls.wanted_requests());
+        state.tasks += usize::from(starts_another);
+        drop(state);
+        if starts_another {
+            start(Arc::clone(&self.pool), Arc::clone(&self.queue));
+        }
         for Call { slot, caller, .. } in turns {
             let turn = Turn { queue: Arc::clone(&self.queue), slot };
             // If the caller is gone, the turn is dropped here, which ends it.
@@ -130,7 +159,6 @@ impl QueueTask {
                 if let Some(lease) = leases[slot].as_mut().filter(|_| outcome.is_sent()) {
                     lease.sent(1, call.shared_bytes.unwrap_or(0) as u64, now);
                 }
-                self.pool.state().dialogs.reused();
                 answers.push((call.caller.answer, outcome));
             } else if unusable_slot.replace(slot) == Some(slot) {
                 self.put_back(number, call);
@@ -138,6 +166,8 @@ impl QueueTask {
                 self.put_back(number, Call { slot: Some(slot), ..alone(call) });
             }
         }
+        let dialogs = &mut self.pool.state().dialogs;
+        answers.iter().for_each(|_| dialogs.reused());
         answers
     }
 
@@ -157,8 +187,10 @@ impl Drop for QueueTask {
     fn drop(&mut self) {
         if !self.is_finished {
             let mut state = self.queue.state();
-            state.has_task = false;
+            state.tasks -= 1;
+            state.calls.end_request(&self.slots);
             state.calls.remove_all();
+            self.queue.changed.notify_one();
         }
     }
 }
