@@ -65,6 +65,7 @@ impl DialogPool {
     /// `ObjectMissing` without the table of `sql/08-delayed-messages.sql`; `MessageRefused` for a body that is too
     /// large or not valid; `CommitUnknown` when the response was lost. Dropping the future leaves it unknown whether
     /// they are kept.
+    #[doc(hidden)]
     pub async fn send_at(
         &self,
         destination: &Destination,

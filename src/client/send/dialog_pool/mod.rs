@@ -79,7 +79,8 @@ pub(crate) type Attachment = Arc<dyn Any + Send + Sync>;
 /// of its own. A pool with an [end-of-stream](PoolOptions::end_of_stream) message has dialogs of its own instead:
 /// give them a [lifetime](PoolOptions::lifetime) to bound what a crash leaves behind.
 ///
-/// A pool remembers the 3,500 destinations that it has used last. The dialogs to the others stay open for the next send.
+/// A pool remembers the 3,500 destinations that it has used last. The dialogs to the others stay open for the next
+/// send.
 ///
 /// A pool does not read replies; see [`Sender`](crate::client::Sender#replies-and-errors).
 #[derive(Clone)]
@@ -132,35 +133,11 @@ impl DialogPool {
         Self { shared: Arc::new(shared) }
     }
 
-    /// Sends messages in order on one dialog of the pool, in one transaction and, up to 100 messages, one
-    /// round trip. Each gets its own outcome.
-    ///
-    /// Concurrent calls with one message of up to 64 KiB share a round trip and a commit, unless the pool is
-    /// [shared](PoolOptions::shared). A call that is alone waits for nothing.
-    ///
-    /// A dialog that turns out to have ended or failed is replaced. Its pending messages are sent again in order on the
-    /// new one, if the cause is unrelated to the messages: the target ended the dialog, the lifetime ran out, the
-    /// peer's endpoint or its database's conversations are gone, the session key is lost. After an invalid body, only
-    /// that message goes to the table of unsent messages (`sql/07-sending.sql`). After any other error, all of them do.
-    /// The messages of this call are then sent on the new dialog. A message may arrive twice across such a repair when
-    /// the acknowledgement of the first delivery was lost. Messages with an [envelope](crate::client::Envelope) keep
-    /// their id, by which [`Worker::skip_repeated`](crate::client::Worker::skip_repeated) handles each once. A
-    /// transaction that was rolled back as a deadlock victim is repeated.
-    ///
-    /// A failed dialog with unread replies stays open until they are read, and the messages go on a new dialog.
-    /// They then overtake those that are pending on the old one, unless a reader repairs it within a few short
-    /// pauses.
+    /// Sends messages as [`Sender::send_all`](crate::Sender::send_all) does.
     ///
     /// # Errors
-    /// Errors that affect the whole call: no connection, no such service or contract,
-    /// [`PendingUnknown`](ErrorKind::PendingUnknown) when a dialog has ended or failed and this login may not see
-    /// what is pending on it, `PoolExhausted` when others kept the slot for longer than
-    /// [`PoolOptions::place_timeout`], and `CommitUnknown`. The last is never repeated: the messages may have been
-    /// sent. A call that a read-only replica rejects is repeated on a new connection, up to three times, and then
-    /// fails with [`Failover`](ErrorKind::Failover).
-    ///
-    /// Dropping the future leaves it unknown whether the messages were sent; a dialog whose begin was
-    /// interrupted counts as leaked.
+    /// As that function.
+    #[doc(hidden)]
     pub async fn send(
         &self,
         destination: &Destination,
@@ -269,10 +246,11 @@ impl DialogPool {
     /// target ends first. Otherwise it ends our side once the dialog's messages are delivered, and a reply that
     /// the target sends later cannot be delivered.
     ///
-    /// It repairs failed dialogs as [`send`](Self::send) does, and waits up to [`PoolOptions::close_timeout`] (default
-    /// 5 seconds) for messages in the transmission queue. A dialog with pending messages or unread replies stays open,
-    /// and so does every dialog if this login cannot see pending messages; unread replies are not an error. Dialogs to
-    /// the same destinations that a stopped program left open are closed too.
+    /// It repairs failed dialogs as [`Sender::send_all`](crate::Sender::send_all) does, and waits up to
+    /// [`PoolOptions::close_timeout`] (default 5 seconds) for messages in the transmission queue. A dialog with pending
+    /// messages or unread replies stays open, and so does every dialog if this login cannot see pending messages;
+    /// unread replies are not an error. Dialogs to the same destinations that a stopped program left open are closed
+    /// too.
     ///
     /// The pool may be used afterwards. Dialogs stay open while another running pool sends to their destination,
     /// and so do those of a [shared](PoolOptions::shared) pool. Messages on the next dialog can overtake those that
@@ -282,9 +260,9 @@ impl DialogPool {
     /// With the number of messages: [`Transient`](ErrorKind::Transient) if some are still pending, which the
     /// server keeps trying to deliver; [`MessageRefused`](ErrorKind::MessageRefused) if some were moved to
     /// `ssbroker.unsent` or stay on a failed dialog. [`PendingUnknown`](ErrorKind::PendingUnknown) if this login
-    /// cannot see pending messages and the target is in another database. [`Timeout`](ErrorKind::Timeout) if the server has not answered two
-    /// seconds after `close_timeout`. Otherwise as [`send`](Self::send). The dialogs that were
-    /// not closed stay in the pool, so it can be called again. Dropping the future does the same.
+    /// cannot see pending messages and the target is in another database. [`Timeout`](ErrorKind::Timeout) if the server
+    /// has not answered two seconds after `close_timeout`. Otherwise as [`Sender::send_all`](crate::Sender::send_all).
+    /// The dialogs that were not closed stay in the pool, so it can be called again. Dropping the future does the same.
     pub async fn close(&self) -> Result<()> {
         close(&self.shared, Selection::All, Goal::End).await
     }
@@ -299,7 +277,8 @@ impl DialogPool {
     }
 
     /// Closes the dialogs on which nothing was sent for `idle`, as [`close`](Self::close) does, for example
-    /// after a peak. It ignores dialogs that are in use, or that another running pool may use. The dialogs of a shared pool stay.
+    /// after a peak. It ignores dialogs that are in use, or that another running pool may use. The dialogs of a shared
+    /// pool stay.
     ///
     /// # Errors
     /// As [`close`](Self::close). Dropping the future stops between two dialogs.

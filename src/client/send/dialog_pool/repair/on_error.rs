@@ -59,8 +59,8 @@ impl DialogPool {
     /// later batch of that conversation.
     ///
     /// # Errors
-    /// As [`Sender::send`](crate::Sender::send) where a dialog is replaced. After an error or a cancellation, return the batch to the
-    /// queue or drop it.
+    /// As [`Sender::send_all`](crate::Sender::send_all) where a dialog is replaced. After an error or a cancellation,
+    /// return the batch to the queue or drop it.
     pub async fn on_error(&self, batch: &mut Batch, message: &Message) -> Result<Repair> {
         let cause = match &message.kind {
             MessageKind::Error(error) => Cause::error(error, &self.shared.options.also_resend),

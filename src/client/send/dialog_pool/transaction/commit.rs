@@ -2,7 +2,8 @@
 //!
 //! The dialogs of slots are shared, so a lock on one must not be held while the server waits for this client. A dialog
 //! that is missing or over is therefore begun or repaired on another connection, outside the transaction. Cases that
-//! cannot be handled that way fall back to `before_commit.rs`, which sends in the transaction and needs a separate commit.
+//! cannot be handled that way fall back to `before_commit.rs`, which sends in the transaction and needs a separate
+//! commit.
 
 use std::time::Duration;
 
@@ -121,7 +122,8 @@ impl DialogPool {
 /// Sends the messages of each slot, in the given slot order, and commits. Returns false if it did neither, in which
 /// case the caller has to do both. If it returns true, the connection has a new, empty transaction.
 ///
-/// `has_locks` says that the transaction has locked pooled dialogs already, so that another connection might wait for it.
+/// `has_locks` says that the transaction has locked pooled dialogs already, so that another connection might wait for
+/// it.
 pub(crate) async fn commit_with<T: TransactionSession>(
     transaction: &mut T,
     mut parts: Vec<SlotMessages<'_>>,
