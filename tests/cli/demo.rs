@@ -115,12 +115,12 @@ async fn a_demo_that_keeps_running_has_jobs_in_every_state_and_prints_the_addres
         "ssbroker.dead_letters WHERE reason LIKE N'%no such mailbox%'",
         "ssbroker.schedules WHERE name = N'nightly sales report' AND due > SYSUTCDATETIME()",
         "ssbroker.schedules WHERE name = N'basket of ann@example.com'",
-        "ssbroker.finished_jobs",
     ] {
         until_number(&broker, &format!("SELECT COUNT(*) FROM {rows}"), |count| count > 0).await;
     }
     let later_line = tokio::time::timeout(std::time::Duration::from_millis(100), lines.next_line()).await;
     assert!(later_line.is_err(), "{later_line:?}");
+    until_number(&broker, "SELECT COUNT(*) FROM ssbroker.finished_jobs", |count| count > 0).await;
     // What the shutdown logs depends on the work that it interrupts.
     assert!(Command::new("kill").arg(demo.id().unwrap().to_string()).status().unwrap().success());
     while within(lines.next_line()).await.unwrap().is_some() {}

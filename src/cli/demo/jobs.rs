@@ -5,22 +5,21 @@
 
 use std::time::Duration;
 
-use serde::{Deserialize, Serialize};
-use serde_json::json;
-
 use crate::Delivery;
 use crate::client::{Body, Broker, Error, HandlerError, HandlerResult, Sender};
 
 pub(super) const OBJECTS: &str = "
-    CREATE QUEUE dbo.MailQueue; CREATE SERVICE [//shop/mail] ON QUEUE dbo.MailQueue ([DEFAULT]);
-    CREATE QUEUE dbo.ReportQueue; CREATE SERVICE [//shop/reports] ON QUEUE dbo.ReportQueue ([DEFAULT]);
+    CREATE QUEUE dbo.MailQueue WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
+    CREATE SERVICE [//shop/mail] ON QUEUE dbo.MailQueue ([DEFAULT]);
+    CREATE QUEUE dbo.ReportQueue WITH POISON_MESSAGE_HANDLING (STATUS = OFF);
+    CREATE SERVICE [//shop/reports] ON QUEUE dbo.ReportQueue ([DEFAULT]);
     EXEC ssbroker.set_jobs @queue = N'dbo.MailQueue', @rate = N'120/m', @keep_seconds = 600;
     EXEC ssbroker.set_jobs @queue = N'dbo.ReportQueue', @max_running = 1, @keep_seconds = 3600;";
 
 const CUSTOMERS: [&str; 5] =
     ["ann@example.com", "bob@example.net", BUSY, "dana@example.com", "eve@example.org"];
 /// Mail to this address succeeds at its third attempt.
-const BUSY: &str = "carlos@example.org";
+const BUSY: &str = "carl@example.org";
 /// Mail to these addresses keeps waiting for a retry.
 const FULL: [&str; 2] = ["frank@example.net", "grace@example.com"];
 /// Mail to this address becomes a dead letter.
@@ -32,14 +31,9 @@ const MAIL_WORK: Duration = Duration::from_secs(5);
 const REPORT_WORK: Duration = Duration::from_secs(40);
 const HOUR: Duration = Duration::from_secs(3600);
 
-#[derive(Deserialize, Serialize)]
-struct Mail {
-    to: String,
-    subject: String,
-}
-
-fn mail(to: &str, subject: &str) -> Result<Body, Error> {
-    Body::json(&Mail { to: to.to_owned(), subject: subject.to_owned() })
+/// The body of a mail job, which ends with the address.
+fn mail(subject: &str, to: &str) -> Body {
+    Body::utf8(format!("{subject} for {to}"))
 }
 
 fn mailer(broker: &Broker) -> Sender {
@@ -49,15 +43,14 @@ fn mailer(broker: &Broker) -> Sender {
 /// Adds the first jobs and the schedules, so that no page is empty when the console opens.
 pub(super) async fn seed(broker: &Broker) -> Result<(), Error> {
     let (mailer, reports) = (mailer(broker), broker.sender("//shop/web", "//shop/reports"));
-    let report = |name: &str| Body::utf8(json!({ "report": name }).to_string());
     let mut tx = broker.begin().await?;
     for address in FULL.into_iter().chain([UNKNOWN]) {
-        tx.send(&mailer, "DEFAULT", mail(address, "Your invoice")?).await?;
+        tx.send(&mailer, "DEFAULT", mail("invoice", address)).await?;
     }
-    tx.send(&reports, "DEFAULT", report("stock")).await?;
-    reports.schedule("stock report").cron("* * * * *").save(&mut tx, "DEFAULT", report("stock")).await?;
+    tx.send(&reports, "DEFAULT", "stock report").await?;
+    reports.schedule("stock report").cron("* * * * *").save(&mut tx, "DEFAULT", "stock report").await?;
     let nightly = reports.schedule("nightly sales report").cron("0 2 * * *").time_zone("Europe/Berlin");
-    nightly.save(&mut tx, "DEFAULT", report("sales")).await?;
+    nightly.save(&mut tx, "DEFAULT", "sales report").await?;
     tx.commit().await
 }
 
@@ -72,11 +65,11 @@ pub(super) async fn run(broker: &Broker) -> Result<(), Error> {
 }
 
 async fn send_mail(delivery: Delivery) -> HandlerResult {
-    let Mail { to, .. } = delivery.json()?;
-    match to.as_str() {
-        UNKNOWN => Err(HandlerError::refuse("SMTP 550: no such mailbox")),
-        BUSY if delivery.attempt() < 3 => Err("SMTP 421: the server is busy".into()),
-        to if FULL.contains(&to) => Err("SMTP 452: the mailbox is full".into()),
+    let text = delivery.message().body.to_text()?;
+    match text.rsplit(' ').next().unwrap_or_default() {
+        UNKNOWN => Err(HandlerError::refuse("SMTP: no such mailbox")),
+        BUSY if delivery.attempt() < 3 => Err("SMTP: the server is busy".into()),
+        to if FULL.contains(&to) => Err("SMTP: the mailbox is full".into()),
         _ => {
             tokio::time::sleep(MAIL_WORK).await;
             Ok(())
@@ -89,9 +82,9 @@ async fn serve_customers(broker: &Broker) -> Result<(), Error> {
     let mailer = mailer(broker);
     for (number, customer) in (1001_u64..).zip(CUSTOMERS.into_iter().cycle()) {
         let mut tx = broker.begin().await?;
-        tx.send(&mailer, "DEFAULT", mail(customer, &format!("Receipt {number}"))?).await?;
+        tx.send(&mailer, "DEFAULT", mail(&format!("receipt {number}"), customer)).await?;
         let reminder = mailer.schedule(format!("basket of {customer}")).after(HOUR);
-        reminder.save(&mut tx, "DEFAULT", mail(customer, "Your basket is waiting")?).await?;
+        reminder.save(&mut tx, "DEFAULT", mail("reminder", customer)).await?;
         tx.commit().await?;
         tokio::time::sleep(MAIL_INTERVAL).await;
     }
