@@ -77,7 +77,8 @@ def the_pages_of_jobs_and_schedules_are_filled(page, _demo):
     open_section(page, "Schedules")
     for name in ("nightly sales report", "stock report"):
         expect(page.locator("main")).to_contain_text(name)
-    for state, text in (("Running", "Receipt"), ("Waiting", "the mailbox is full"), ("Finished", "ann@example.com")):
+    assert page.locator(".table").first.evaluate("it => it.scrollWidth <= it.clientWidth"), "the buttons cover a column"
+    for state, text in (("Running", "receipt"), ("Waiting", "the mailbox is full"), ("Finished", "ann@example.com")):
         open_section(page, "Jobs and retries")
         page.get_by_role("navigation", name="States").get_by_role("link", name=state).click()
         page.wait_for_url(f"**state={state.lower()}**")

@@ -32,11 +32,11 @@ pub(in crate::cli::console) async fn page(visit: Visit) -> Response {
     let content = html! {
         header.page {
             h1 { "Schedules" }
-            a.button.end href=(visit.link_with(&[])) { "Reload" }
+            (search_form(&visit, "Search the names", &[]))
+            a.button href=(visit.link_with(&[])) { "Reload" }
             p { "Messages that wait in the database, to be sent once or repeatedly. Times are in UTC." }
         }
         div #problems data-live { @for each in problems.take(PAGE) { (problem::card(&visit, each)) } }
-        (search_form(&visit, "Search the names", &[]))
         (loaded(&named, |entries| named_list(&visit, entries)))
         h2 { "Delayed messages without a name" }
         (loaded(&unnamed, |entries| unnamed_list(&visit, entries)))
@@ -79,17 +79,23 @@ fn named_list(visit: &Visit, entries: &Entries) -> Markup {
         let (action, label) =
             if entry.is_paused { (Action::Resume, "Resume") } else { (Action::Pause, "Pause") };
         html! {
-            th scope="row" { (printable::line(entry.name.as_deref().unwrap_or_default())) }
-            (services(entry))
-            td { (entry.repeats()) }
-            td data-label="Next run" { @if entry.is_paused { (badge(Health::Warning, "Paused")) } @else { (moment(&entry.due)) } }
-            td data-label="Last run" { @match &entry.last_sent { Some(sent) => (moment(sent)), None => "–", } }
-            td.number data-label="Skipped" { (number(entry.skipped)) }
-            td.wide { @if let Some(error) = &entry.last_error { (badge(Health::Stuck, "Failed")) " " (first_line(error)) } }
+            th.wide scope="row" {
+                (printable::line(entry.name.as_deref().unwrap_or_default()))
+                div.muted { (services(entry)) }
+                @if let Some(error) = &entry.last_error { div { (badge(Health::Stuck, "Failed")) " " (first_line(error)) } }
+            }
+            td data-label="Next run" {
+                @if entry.is_paused { (badge(Health::Warning, "Paused")) } @else { (moment(&entry.due)) }
+                div.muted { (entry.repeats()) }
+            }
+            td data-label="Last run" {
+                @match &entry.last_sent { Some(sent) => (moment(sent)), None => "–", }
+                @if entry.skipped > 0 { div.muted { (number(entry.skipped)) " skipped" } }
+            }
             td.actions { (button(visit, entry, Action::Run, "Run now")) (button(visit, entry, action, label)) (remove_link(visit, entry)) }
         }
     };
-    let headings = ["Name", "Services", "Repeats", "Next run", "Last run", "#Skipped", "Error", ACTIONS];
+    let headings = ["Schedule", "Next run", "Last run", ACTIONS];
     html! { (table(&headings, entries.shown.iter().map(row))) (pager(visit, NAMED_PAGE, entries)) }
 }
 
@@ -100,7 +106,7 @@ fn unnamed_list(visit: &Visit, entries: &Entries) -> Markup {
     let row = |entry: &Entry| {
         html! {
             th scope="row" { @if let Some(id) = &entry.id { (id) } }
-            (services(entry))
+            td { (services(entry)) }
             td { (first_line(entry.message_type.as_deref().unwrap_or_default())) }
             td data-label="Due" { (moment(&entry.due)) }
             td.wide { (entry.body_start.as_deref().unwrap_or_default()) }
@@ -112,7 +118,7 @@ fn unnamed_list(visit: &Visit, entries: &Entries) -> Markup {
 }
 
 fn services(entry: &Entry) -> Markup {
-    html! { td { (first_line(&entry.from)) " to " (first_line(&entry.to)) } }
+    html! { (first_line(&entry.from)) " to " (first_line(&entry.to)) }
 }
 
 fn button(visit: &Visit, entry: &Entry, action: Action, label: &str) -> Markup {
