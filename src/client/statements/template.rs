@@ -2,23 +2,38 @@
 //!
 //! A file marks the parts that vary as sqlcmd does, with `$(name)`. The server gets one line without comments.
 
+use std::fmt;
+use std::ops::Range;
+use std::sync::LazyLock;
+
 /// Embeds a file as a [`Template`], which is prepared at its first use. The path is relative to the calling file.
+///
+/// `name = value` fills a placeholder once, with a constant or another template. The placeholders of that template stay
+/// open.
 macro_rules! template {
-    ($path:literal) => {{
-        use $crate::client::statements::template::Template;
-        static TEMPLATE: std::sync::LazyLock<Template> =
-            std::sync::LazyLock::new(|| Template::new(include_str!($path)));
-        &*TEMPLATE
+    ($path:literal $(, $name:ident = $value:expr)* $(,)?) => {{
+        use $crate::client::statements::template::{Prepared, Template};
+        static TEMPLATE: Template = Template::new(|| {
+            Prepared::new(include_str!($path), &[$((stringify!($name), $value.to_string())),*])
+        });
+        &TEMPLATE
     }};
 }
 pub(super) use template;
 
-/// The text of a file, without comments and indentation.
-pub(super) struct Template(String);
+/// A file that is prepared at its first use.
+pub(crate) struct Template(LazyLock<Prepared>);
 
-impl Template {
-    /// The file may have `--` comments, but no string literal that spans lines.
-    pub(super) fn new(source: &str) -> Self {
+/// The text of a file without comments and indentation, and where its placeholders are.
+pub(super) struct Prepared {
+    text: String,
+    placeholders: Vec<Range<usize>>,
+}
+
+impl Prepared {
+    /// The file may have `--` comments, except on the lines of a string literal that spans lines. The line breaks of such
+    /// a literal are dropped like all others.
+    pub(super) fn new(source: &str, constants: &[(&str, String)]) -> Self {
         let mut text = String::with_capacity(source.len());
         for line in source.lines().map(|line| without_comment(line).trim()).filter(|line| !line.is_empty()) {
             if !(text.is_empty() || text.ends_with('(') || line.starts_with(')')) {
@@ -26,25 +41,57 @@ impl Template {
             }
             text.push_str(line);
         }
-        Self(text)
+        for (name, value) in constants {
+            text = text.replace(&format!("$({name})"), value);
+        }
+        let placeholder = |(at, _): (usize, &str)| Some(at..at + text[at..].find(')')? + 1);
+        let placeholders = text.match_indices("$(").filter_map(placeholder).collect();
+        Self { text, placeholders }
+    }
+}
+
+impl Template {
+    pub(super) const fn new(prepare: fn() -> Prepared) -> Self {
+        Self(LazyLock::new(prepare))
     }
 
     /// The text of a file without placeholders.
     pub(super) fn text(&self) -> &str {
-        &self.0
+        debug_assert!(self.0.placeholders.is_empty(), "a placeholder has no value in {self}");
+        &self.0.text
     }
 
-    /// Replaces each placeholder by its value. Values are not searched again, so a queue's name may look like one.
+    /// Replaces each placeholder by its value. Values are not searched again, so a queue's name may look like one. An
+    /// empty value leaves no extra space.
     pub(super) fn fill(&self, values: &[(&str, &str)]) -> String {
-        let mut text =
-            String::with_capacity(self.0.len() + values.iter().map(|(_, value)| value.len()).sum::<usize>());
-        let mut parts = self.0.split("$(");
-        text.extend(parts.next());
-        for (name, rest) in parts.filter_map(|part| part.split_once(')')) {
+        let Prepared { text: source, placeholders } = &*self.0;
+        let value_of = |placeholder: &Range<usize>| {
+            let name = &source[placeholder.start + 2..placeholder.end - 1];
             let value = values.iter().find(|(known, _)| *known == name);
-            text.extend([value.expect("every placeholder of a statement has a value").1, rest]);
+            value.expect("every placeholder of a statement has a value").1
+        };
+        let length = source.len() + placeholders.iter().map(|it| value_of(it).len()).sum::<usize>();
+        let (mut text, mut done) = (String::with_capacity(length), 0);
+        for placeholder in placeholders {
+            let (value, rest) = (value_of(placeholder), &source[placeholder.end..]);
+            text.extend([&source[done..placeholder.start], value]);
+            done = placeholder.end;
+            if text.is_empty() && rest.starts_with(' ') {
+                done += 1;
+            } else if value.is_empty()
+                && text.ends_with(' ')
+                && (rest.is_empty() || rest.starts_with([' ', ';']))
+            {
+                text.pop();
+            }
         }
-        text
+        text + &source[done..]
+    }
+}
+
+impl fmt::Display for Template {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str(&self.0.text)
     }
 }
 
@@ -59,9 +106,21 @@ mod tests {
 
     #[test]
     fn comments_and_indentation_are_dropped_and_values_stay_text() {
-        let source =
-            "-- it's a comment\r\nSELECT N'a -- b' -- $(none)\r\n\r\nFROM (\n    $(one)\n) AS $(two);\n";
-        let text = Template::new(source).fill(&[("one", "[$(two) -- x]"), ("two", "t")]);
+        let template = Template::new(|| {
+            let source =
+                "-- it's a comment\r\nSELECT N'a -- b' -- $(none)\r\n\r\nFROM (\n    $(one)\n) AS $(two);\n";
+            Prepared::new(source, &[])
+        });
+        let text = template.fill(&[("one", "[$(two) -- x]"), ("two", "t")]);
         assert_eq!(text, "SELECT N'a -- b' FROM ([$(two) -- x]) AS t;");
+    }
+
+    #[test]
+    fn a_constant_may_have_placeholders_and_an_empty_value_leaves_no_space() {
+        let template = Template::new(|| {
+            let source = "$(none)\n$(none)\nSELECT 1\n$(none)\n$(from)\n$(none);\n$(none)";
+            Prepared::new(source, &[("from", "FROM $(none)sys.$(view)".to_owned())])
+        });
+        assert_eq!(template.fill(&[("none", ""), ("view", "routes")]), "SELECT 1 FROM sys.routes;");
     }
 }
