@@ -43,7 +43,6 @@ pub(crate) mod search;
 #[cfg(feature = "cli")]
 pub(crate) mod send_procedure;
 mod sending;
-mod sending_alike;
 pub(crate) mod setup_objects;
 pub(crate) mod setup_tables;
 mod shared_pool;

@@ -52,9 +52,9 @@ impl Completion {
         let text = |text: &str| Argument::Value(SqlValue::from(text));
         self.sends = (!sends.is_empty()).then(|| {
             Statement::new(template!("sql/send_replies.sql").fill(&[
-                ("variables", VARIABLES),
-                ("read_run", READ_RUN),
-                ("send_next", SEND_NEXT),
+                ("variables", VARIABLES.text()),
+                ("read_run", READ_RUN.text()),
+                ("send_next", SEND_NEXT.text()),
                 ("conversation_is_over", &format!("{}, {}", is_over[0], is_over[1])),
                 ("keep_undelivered", &keep_undelivered()),
             ]))

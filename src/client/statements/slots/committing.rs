@@ -1,12 +1,10 @@
 //! The SENDs of a transaction together with its COMMIT, as one request.
-//!
-//! A SEND locks its dialog until the commit. In one request, no such lock waits for the client, which may be frozen.
 
 use std::time::Duration;
 
 use super::super::jobs::Completion;
-use super::super::packed::{READ_HANDLE, READ_RUN, SEND_NEXT, VARIABLES};
-use super::super::receiving::{BEFORE_HANDLING, BEFORE_RECEIVE};
+use super::super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
+use super::super::template::template;
 use super::super::{LockWait, Statement};
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
@@ -28,45 +26,43 @@ pub(crate) struct DialogSends<'m> {
 /// - `position`, `error_number` and `error_message`: this message, counted over all dialogs, was rejected. The earlier
 ///   ones are rolled back, but their dialogs stay locked.
 /// - `failure` and `error_message`: the completion of a job has failed, and everything is rolled back.
-/// - `is_committed`, after the rows of a completion. An empty transaction is then open, with the savepoints of a batch unless
-///   it was a job's, because `sp_executesql`
-///   raises error 266 if the transaction count changes.
+/// - `is_committed`, after the rows of a completion. An empty transaction is then open, with the savepoints of a batch
+///   unless it was a job's.
 pub(crate) fn send_and_commit(
     (dialogs, checks_dialogs): (&[DialogSends<'_>], bool),
     wait: Option<Duration>,
     completion: Option<&Completion>,
 ) -> Statement<'static> {
     let wait = wait.map_or(-1, |wait| i32::try_from(wait.as_millis()).unwrap_or(i32::MAX));
-    let (mut statement, mut steps) = (Statement::new(""), String::new());
+    let (mut statement, mut sends, mut complete_job) = (Statement::new(""), String::new(), String::new());
     if !dialogs.is_empty() {
-        (statement, steps) = (bind_dialogs(statement, dialogs, checks_dialogs), send_on_dialogs(wait));
+        (statement, sends) = (bind_dialogs(statement, dialogs, checks_dialogs), send_on_dialogs(wait));
     }
     if let Some(completion) = completion {
         let (bound, text) = completion.add_to(statement);
-        (statement, steps) = (bound, format!("{steps} SET LOCK_TIMEOUT {wait}; {text}"));
+        (statement, complete_job) = (bound, format!("SET LOCK_TIMEOUT {wait}; {text}"));
     }
-    let mut text = format!(
-        "SET NOCOUNT ON; IF @@TRANCOUNT <> 1 OR XACT_STATE() <> 1 RETURN; {steps} SET LOCK_TIMEOUT -1; COMMIT \
-         TRANSACTION; SELECT 1 AS is_committed; BEGIN TRANSACTION;"
-    );
-    if completion.is_none() {
-        text += &format!(" SAVE TRANSACTION {BEFORE_RECEIVE}; SAVE TRANSACTION {BEFORE_HANDLING};");
-    }
+    let savepoints = match completion {
+        None => "SAVE TRANSACTION ssb_before_receive; SAVE TRANSACTION ssb_before_handling;",
+        Some(_) => "",
+    };
+    let text = template!("sql/send_and_commit.sql").fill(&[
+        ("sends", &sends),
+        ("complete_job", &complete_job),
+        ("savepoints", savepoints),
+    ]);
     Statement { text: text.into(), ..statement }
 }
 
 fn send_on_dialogs(wait: i32) -> String {
-    let hardly_wait = LockWait::Commit.setting();
-    format!(
-        "{VARIABLES} DECLARE @is_usable bit = 1; WHILE @position < @checks BEGIN SELECT {READ_HANDLE}; IF NOT EXISTS \
-         (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state IN ('SO', \
-         'CO')) BEGIN SET @is_usable = 0; SELECT @position AS unusable; END; SET @position += 1; END; IF @is_usable = 0 \
-         RETURN; SET @position = 0; SAVE TRANSACTION ssb_before_messages; BEGIN TRY WHILE @position < @count BEGIN \
-         {READ_RUN} IF SUBSTRING(@can_move, @position + 1, 1) = 0x01 {hardly_wait}ELSE SET LOCK_TIMEOUT {wait}; WHILE \
-         @position < @run_end BEGIN {SEND_NEXT} END; END; END TRY BEGIN CATCH SELECT @position - 1 AS position, \
-         ERROR_NUMBER() AS error_number, ERROR_MESSAGE() AS error_message; IF XACT_STATE() = 1 ROLLBACK TRANSACTION \
-         ssb_before_messages; RETURN; END CATCH;"
+    template!(
+        "sql/send_on_dialogs.sql",
+        variables = VARIABLES,
+        read_run = READ_RUN,
+        send_next = SEND_NEXT,
+        hardly_wait = LockWait::Commit.setting(),
     )
+    .fill(&[("wait", &wait.to_string())])
 }
 
 fn bind_dialogs(

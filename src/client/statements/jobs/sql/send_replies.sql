@@ -1,4 +1,4 @@
--- Sends the @count messages of a job. packed.rs has the fragments that read them from @data.
+-- Sends the @count messages of a job. packed/sql has the fragments that read them from @data.
 $(variables)
 DECLARE @code int;
 WHILE @position < @count

@@ -3,6 +3,7 @@
 //! A statement that loops has one text, and so one plan, for any number of items. It also needs no parameter for
 //! each item, of which a request can have only 2,100.
 
+use super::template::{Template, template};
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 
@@ -10,20 +11,9 @@ use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 pub(super) const READ_HANDLE: &str =
     "@handle = CAST(SUBSTRING(@handles, 16 * @position + 1, 16) AS uniqueidentifier)";
 
-/// Declares what the statements below use. `@at` is the next byte of `@data`.
-pub(super) const VARIABLES: &str = "DECLARE @position int = 0, @run_end int = 0, @at int = 1, @length int, @handle \
-     uniqueidentifier, @type nvarchar(128), @body varbinary(max);";
-
-/// Reads `@handle` and `@type` if the message at `@position` starts a run. The run ends before `@run_end`.
-pub(super) const READ_RUN: &str = "IF @position = @run_end BEGIN SELECT @handle = CAST(SUBSTRING(@data, @at, 16) \
-     AS uniqueidentifier), @run_end = CAST(SUBSTRING(@data, @at + 16, 4) AS int), @length = CAST(SUBSTRING(@data, \
-     @at + 20, 4) AS int); IF @length > 0 SET @type = CAST(SUBSTRING(@data, @at + 24, @length) AS nvarchar(128)); \
-     SET @at += 24 + @length; END;";
-
-/// Advances `@position` and then sends the next body of the run. An empty body arrives as NULL (specification section
-/// 1.2). The server runs this for every message, so it has as few statements as possible.
-pub(super) const SEND_NEXT: &str = "SET @body = SUBSTRING(@data, @at + 4, CAST(SUBSTRING(@data, @at, 4) AS int)); \
-     SELECT @at += 4 + DATALENGTH(@body), @position += 1; SEND ON CONVERSATION @handle MESSAGE TYPE @type (@body);";
+pub(super) static VARIABLES: &Template = template!("sql/variables.sql");
+pub(super) static READ_RUN: &Template = template!("sql/read_run.sql");
+pub(super) static SEND_NEXT: &Template = template!("sql/send_next.sql");
 
 impl Statement<'_> {
     /// Adds `@count`, the number of items.
@@ -36,9 +26,7 @@ impl Statement<'_> {
         self.bind_binary("@handles", handles.flat_map(|handle| handle.as_uuid().to_bytes_le()).collect())
     }
 
-    /// Adds `@count` and `@data`, which has the messages in runs with the same handle and type. A run is its handle,
-    /// the position after its last message, its type and its bodies. The type, in UTF-16, and each body follow their
-    /// length. An empty type means the type of the previous run.
+    /// Adds `@count` and `@data`, in the layout that `sql/variables.sql` describes.
     pub(super) fn bind_sends(self, sends: &[(ConversationHandle, &OutgoingMessage)]) -> Self {
         let bodies: usize = sends.iter().map(|(_, message)| message.body.len() + 4).sum();
         let (mut data, mut run_end, mut last_type) = (Vec::with_capacity(bodies + 1_024), 0, None);

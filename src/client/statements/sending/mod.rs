@@ -1,13 +1,15 @@
 //! The statements for sending: BEGIN DIALOG, SEND in its three forms, END CONVERSATION, conversation timers.
-//!
-//! SEND must be the first statement or follow a semicolon, which is why a SET precedes it inside a block.
 
-use std::fmt::Write;
+mod alike;
+
+use std::borrow::Cow;
+use std::sync::OnceLock;
 
 use uuid::Uuid;
 
 use super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
-use super::{Argument, Statement, sending_alike, slots};
+use super::template::{Template, template};
+use super::{Argument, Statement, slots};
 use crate::client::values::{ContractName, ConversationHandle, OutgoingMessage, ServiceName, SqlValue};
 
 /// Everything BEGIN DIALOG takes (specification section 2.1).
@@ -143,6 +145,32 @@ pub(super) fn bind_message<'a>(statement: Statement<'a>, message: &'a OutgoingMe
 /// stays far below the limit of 2,100 parameters in a request.
 pub(crate) const SEND_SIZES: [usize; 4] = [1, 5, 20, 100];
 
+/// The part of a text that sends the messages, kept for each of [`SEND_SIZES`]. Building it for every request would
+/// take a third of a sender's time.
+pub(super) struct TextsBySize {
+    build: fn(usize) -> String,
+    texts: [OnceLock<String>; SEND_SIZES.len()],
+}
+
+impl TextsBySize {
+    pub(super) const fn new(build: fn(usize) -> String) -> Self {
+        Self { build, texts: [const { OnceLock::new() }; SEND_SIZES.len()] }
+    }
+
+    /// The smallest size that fits this many messages, and its text.
+    pub(super) fn fitting(&self, messages: usize) -> (usize, Cow<'_, str>) {
+        match SEND_SIZES.into_iter().zip(&self.texts).find(|(size, _)| *size >= messages) {
+            Some((size, text)) => (size, Cow::Borrowed(text.get_or_init(|| (self.build)(size)).as_str())),
+            None => (messages, Cow::Owned((self.build)(messages))),
+        }
+    }
+}
+
+/// One line for each message, with its number as `$(n)`.
+pub(super) fn for_each_message(template: &Template, size: usize) -> String {
+    (0..size).map(|n| template.fill(&[("n", &n.to_string())])).collect::<Vec<_>>().join("\n")
+}
+
 /// Whether a request brings its own transaction or works inside one that is already open.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Scope {
@@ -183,20 +211,17 @@ pub(crate) enum LockWait {
 impl LockWait {
     pub(super) fn setting(self) -> &'static str {
         match self {
-            Self::Commit => "SET LOCK_TIMEOUT 20; ",
-            Self::SeveralCommits => "SET LOCK_TIMEOUT 100; ",
+            Self::Commit => "SET LOCK_TIMEOUT 20;",
+            Self::SeveralCommits => "SET LOCK_TIMEOUT 100;",
             Self::Unlimited => "",
         }
     }
 }
 
-/// Sends up to 100 messages in one request, each in its own TRY, so that one failure does not hide the
-/// others.
-///
-/// Parameters: those of the opening, `@count` for the number of messages, and the type and body of each message as
-/// `@t0`, `@b0`, and so on. A NULL body means no body. If all messages have the same type and a body, one `@type`
-/// replaces the `@t` parameters. Returns one row (`position`, `error_number`, `error_message`, `transaction_state`) for
-/// each message that failed, and a final row (`rolled_back`, `conversation_handle`).
+static MIXED_TEXTS: TextsBySize =
+    TextsBySize::new(|size| for_each_message(template!("sql/batch_message.sql"), size));
+
+/// Sends up to 100 messages in one request. `sql/send_batch.sql` describes the rows that it returns.
 ///
 /// If `wait` runs out, the request fails with error 1222, or its only message does.
 pub(crate) fn send_batch<'a>(
@@ -207,132 +232,79 @@ pub(crate) fn send_batch<'a>(
     if let (Scope::Own, Opening::Existing(handle), [message]) = (scope, opening, messages)
         && !message.body.is_empty()
     {
-        return bind_message(
-            Statement::new([wait.setting(), SEND_ALONE].concat()).bind_handle("@handle", handle),
-            message,
-        );
+        let text = template!("sql/send_alone.sql").fill(&[("lock_timeout", wait.setting())]);
+        return bind_message(Statement::new(text).bind_handle("@handle", handle), message);
     }
-    let slots = SEND_SIZES.iter().copied().find(|size| *size >= messages.len()).unwrap_or(messages.len());
-    let mut text = String::with_capacity(slots * 420 + 800);
-    text.extend([wait.setting(), "SET NOCOUNT ON; DECLARE @position int;"]);
-    match scope {
-        Scope::Own => text.push_str(" BEGIN TRANSACTION;"),
-        Scope::Joined => {}
-        Scope::Guest => push_guard(&mut text, opening),
-    }
-    if let Opening::Begin(spec) = opening {
-        text.push_str(" DECLARE @handle uniqueidentifier;");
-        push_precondition(&mut text, scope, &spec.begin_text());
-    }
-    // Otherwise the first messages could time out and later ones succeed.
-    if wait != LockWait::Unlimited && messages.len() != 1 {
-        push_precondition(&mut text, scope, slots::LOCK_GROUP);
-        text.push_str(" SET LOCK_TIMEOUT -1;");
-    }
-    let are_alike = sending_alike::are_alike(messages);
-    match are_alike {
-        true => sending_alike::push_slots(&mut text, slots),
-        false => (0..slots).for_each(|slot| push_slot(&mut text, slot)),
-    }
-    push_conclusion(&mut text, scope);
-    let mut statement = Statement::new(text);
+    let (transaction, roll_back) = match scope {
+        Scope::Own => ("BEGIN TRANSACTION;", super::ROLL_BACK),
+        Scope::Joined => ("", ""),
+        Scope::Guest => (check_guest(opening), ""),
+    };
+    let begin_dialog = match opening {
+        Opening::Existing(_) => String::new(),
+        Opening::Begin(spec) => template!("sql/batch_begin_dialog.sql")
+            .fill(&[("begin_dialog", &spec.begin_text()), ("roll_back", roll_back)]),
+    };
+    let lock_dialog = match wait != LockWait::Unlimited && messages.len() != 1 {
+        true => template!("sql/batch_lock_dialog.sql", lock_group = slots::LOCK_GROUP)
+            .fill(&[("roll_back", roll_back)]),
+        false => String::new(),
+    };
+    let are_alike = alike::are_alike(messages);
+    let (slots, sends) = if are_alike { &alike::TEXTS } else { &MIXED_TEXTS }.fitting(messages.len());
+    let mut statement = Statement::new(template!("sql/send_batch.sql").fill(&[
+        ("lock_timeout", wait.setting()),
+        ("transaction", transaction),
+        ("begin_dialog", &begin_dialog),
+        ("lock_dialog", &lock_dialog),
+        ("messages", &sends),
+        ("conclusion", conclusion(scope)),
+    ]));
     statement = match opening {
         Opening::Existing(handle) => statement.bind_handle("@handle", handle),
         Opening::Begin(spec) => bind_dialog(statement, spec),
     };
     statement = statement.bind_int("@count", messages.len() as i32);
     match are_alike {
-        true => sending_alike::bind_slots(statement, messages, slots),
+        true => alike::bind_slots(statement, messages, slots),
         false => bind_slots(statement, messages, slots),
     }
 }
 
 /// Sends each message on its own conversation, and returns the same rows as [`send_batch`] does.
-///
-/// In a transaction of its own it serves unrelated callers, so it waits only 20 ms for a lock and volunteers as
-/// the victim of a deadlock. After a lock timeout it skips the following messages for that conversation, which
-/// keeps their order.
 pub(crate) fn send_each(
     scope: Scope,
     sends: &[(ConversationHandle, &OutgoingMessage)],
 ) -> Statement<'static> {
-    let begin = match scope {
+    let transaction = match scope {
         Scope::Own => "SET LOCK_TIMEOUT 20; SET DEADLOCK_PRIORITY LOW; BEGIN TRANSACTION;",
         Scope::Joined | Scope::Guest => "",
     };
-    let mut text = format!(
-        "SET NOCOUNT ON; {VARIABLES} DECLARE @locked uniqueidentifier, @state int = 1; {begin} WHILE @position < \
-         @count AND @state = 1 BEGIN {READ_RUN} IF @handle = @locked BEGIN SELECT @position AS position, 1222 AS \
-         error_number, N'The conversation is locked.' AS error_message; SELECT @at += 4 + CAST(SUBSTRING(@data, @at, \
-         4) AS int), @position += 1; END ELSE BEGIN TRY WHILE @position < @run_end BEGIN {SEND_NEXT} END; END TRY \
-         BEGIN CATCH SET @state = XACT_STATE(); IF ERROR_NUMBER() = 1222 SET @locked = @handle; SELECT @position - 1 \
-         AS position, ERROR_NUMBER() AS error_number, ERROR_MESSAGE() AS error_message; END CATCH; END;"
-    );
-    push_conclusion(&mut text, scope);
+    let text =
+        template!("sql/send_each.sql", variables = VARIABLES, read_run = READ_RUN, send_next = SEND_NEXT)
+            .fill(&[("transaction", transaction), ("conclusion", conclusion(scope))]);
     Statement::new(text).bind_sends(sends)
 }
 
-/// The most frequent batch: one message with a body, on a dialog that exists, in a transaction of its own. Four
-/// statements when all goes well. It returns the same rows as any batch, without the column `transaction_state`.
-const SEND_ALONE: &str = "BEGIN TRY BEGIN TRANSACTION; SEND ON CONVERSATION @handle MESSAGE TYPE @type (@body); \
-     END TRY BEGIN CATCH SELECT 0 AS position, ERROR_NUMBER() AS error_number, ERROR_MESSAGE() AS \
-     error_message; IF XACT_STATE() <> 1 BEGIN IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION; SELECT 1 AS \
-     rolled_back, @handle AS conversation_handle; RETURN; END; END CATCH; COMMIT TRANSACTION; SELECT 0 AS \
-     rolled_back, @handle AS conversation_handle;";
-
-/// The state is read from the catalog without a lock, because two guests that each hold a dialog would wait for each
-/// other. So an uncommitted END CONVERSATION of another session counts as ended, even though it may be rolled back.
-/// SEND would have waited for that session.
-pub(super) fn push_guard(text: &mut String, opening: Opening<'_>) {
-    let pushed = write!(text, " IF @@TRANCOUNT = 0 BEGIN SELECT {NO_TRANSACTION} AS refused; RETURN; END;");
-    debug_assert!(pushed.is_ok(), "writing to a string cannot fail");
-    if let Opening::Existing(_) = opening {
-        let pushed = write!(
-            text,
-            " IF NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE \
-             conversation_handle = @handle AND state IN ('SO', 'CO')) BEGIN SELECT {DIALOG_OVER} AS refused; \
-             RETURN; END;"
-        );
-        debug_assert!(pushed.is_ok(), "writing to a string cannot fail");
-    }
-}
-
-/// An error of these statements fails the whole request, before any message is tried.
-fn push_precondition(text: &mut String, scope: Scope, statements: &str) {
-    let undo = match scope {
-        Scope::Own => "IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION; ",
-        Scope::Joined | Scope::Guest => "",
+/// The checks of a [`Scope::Guest`] request.
+pub(super) fn check_guest(opening: Opening<'_>) -> &'static str {
+    static CHECK_DIALOG: &Template = template!("sql/check_guest_dialog.sql", dialog_over = DIALOG_OVER);
+    let checks = match opening {
+        Opening::Existing(_) => {
+            template!("sql/check_guest.sql", no_transaction = NO_TRANSACTION, check_dialog = CHECK_DIALOG)
+        }
+        Opening::Begin(_) => {
+            template!("sql/check_guest.sql", no_transaction = NO_TRANSACTION, check_dialog = "")
+        }
     };
-    text.push_str(&format!(" BEGIN TRY {statements} END TRY BEGIN CATCH {undo}THROW; END CATCH;"));
+    checks.text().trim_end()
 }
 
-fn push_slot(text: &mut String, slot: usize) {
-    let pushed = write!(
-        text,
-        "\nSET @position = {slot}; IF @position < @count BEGIN TRY IF @b{slot} IS NULL BEGIN SET @position = \
-         {slot}; SEND ON CONVERSATION @handle MESSAGE TYPE @t{slot}; END ELSE BEGIN SET @position = {slot}; \
-         SEND ON CONVERSATION @handle MESSAGE TYPE @t{slot} (@b{slot}); END; END TRY BEGIN CATCH SELECT \
-         @position AS position, ERROR_NUMBER() AS error_number, ERROR_MESSAGE() AS error_message, \
-         XACT_STATE() AS transaction_state; END CATCH;"
-    );
-    debug_assert!(pushed.is_ok(), "writing to a string cannot fail");
-}
-
-/// Appends the end of the request. A doomed transaction can only be rolled back, which the last row reports as
-/// `rolled_back`.
-fn push_conclusion(text: &mut String, scope: Scope) {
-    text.push_str(match scope {
-        Scope::Own => {
-            "\nIF XACT_STATE() = 1 BEGIN COMMIT TRANSACTION; \
-             SELECT 0 AS rolled_back, @handle AS conversation_handle; END \
-             ELSE BEGIN IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION; \
-             SELECT 1 AS rolled_back, @handle AS conversation_handle; END;"
-        }
-        Scope::Joined | Scope::Guest => {
-            "\nIF XACT_STATE() = 1 SELECT 0 AS rolled_back, @handle AS conversation_handle; \
-             ELSE SELECT 1 AS rolled_back, @handle AS conversation_handle;"
-        }
-    });
+fn conclusion(scope: Scope) -> &'static str {
+    match scope {
+        Scope::Own => template!("sql/commit_own.sql").text(),
+        Scope::Joined | Scope::Guest => template!("sql/report_joined.sql").text(),
+    }
 }
 
 fn bind_slots<'a>(

@@ -4,6 +4,7 @@
 //! connection, so a process that dies leaves nothing behind. The lock order is slot, then conversation group. A
 //! caller that already holds a group skips locked slots.
 
+use super::template::template;
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{ConversationHandle, SqlValue};
 
@@ -14,22 +15,10 @@ pub(crate) struct PlaceKey {
     pub(crate) route: i64,
 }
 
-const PLACE_COLUMNS: &str = "place, conversation_handle, sends, bytes, ISNULL(DATEDIFF_BIG(millisecond, \
-     begun, SYSUTCDATETIME()), 0) AS age";
-
 /// Inserts the missing rows for a route's slots. Safe to run from several processes at once.
 pub(crate) fn make_places<'a>(key: &'a PlaceKey, spec: &'a DialogSpec, width: usize) -> Statement<'a> {
     let contract = spec.contract.as_ref().map_or("DEFAULT", |contract| contract.as_str());
-    let statement = Statement::new(
-        "SET NOCOUNT ON; DECLARE @place int = 0; WHILE @place < @width BEGIN BEGIN TRY INSERT INTO \
-         [ssbroker].[pool_dialogs] (pool_name, route, place, from_service_name, to_service_name, \
-         contract_name) SELECT @pool, @route, @place, @from, @to, @contract WHERE NOT EXISTS (SELECT 1 FROM \
-         [ssbroker].[pool_dialogs] WHERE pool_name = @pool AND route = @route AND place = @place); END TRY \
-         BEGIN CATCH IF ERROR_NUMBER() NOT IN (2601, 2627) THROW; END CATCH; SET @place += 1; END; SELECT \
-         COUNT(*) AS places FROM [ssbroker].[pool_dialogs] WITH (NOLOCK) WHERE pool_name = @pool AND route = \
-         @route AND from_service_name = @from AND to_service_name = @to AND contract_name = @contract;",
-    );
-    bind_key(statement, key)
+    bind_key(Statement::new(template!("sql/make_slots.sql").text()), key)
         .bind_int("@width", i32::try_from(width).unwrap_or(i32::MAX))
         .bind("@from", "nvarchar(256)", Argument::Text(spec.from.as_str()))
         .bind("@to", "nvarchar(256)", Argument::Text(spec.to.as_str()))
@@ -38,19 +27,13 @@ pub(crate) fn make_places<'a>(key: &'a PlaceKey, spec: &'a DialogSpec, width: us
 
 /// Claims one slot, and waits if it is locked. Returns one row.
 pub(crate) fn claim_place(key: &PlaceKey, place: i32) -> Statement<'_> {
-    let text = format!(
-        "SELECT {PLACE_COLUMNS} FROM [ssbroker].[pool_dialogs] WITH (UPDLOCK, ROWLOCK) WHERE pool_name = \
-         @pool AND route = @route AND place = @place;"
-    );
+    let text = template!("sql/claim_slot.sql").text();
     bind_key(Statement::new(text), key).bind_int("@place", place)
 }
 
 /// Claims the first unlocked slot. One row, or none.
 pub(crate) fn claim_free_place(key: &PlaceKey, width: usize) -> Statement<'_> {
-    let text = format!(
-        "SELECT TOP (1) {PLACE_COLUMNS} FROM [ssbroker].[pool_dialogs] WITH (UPDLOCK, ROWLOCK, READPAST, \
-         READCOMMITTEDLOCK) WHERE pool_name = @pool AND route = @route AND place < @width ORDER BY place;"
-    );
+    let text = template!("sql/claim_free_slot.sql").text();
     bind_key(Statement::new(text), key).bind_int("@width", i32::try_from(width).unwrap_or(i32::MAX))
 }
 
@@ -65,12 +48,7 @@ pub(crate) fn fill_place(
 ) -> Statement<'_> {
     let count = |number: u64| Argument::Value(SqlValue::I64(i64::try_from(number).unwrap_or(i64::MAX)));
     let handle = dialog.map_or(SqlValue::Null, |handle| SqlValue::Uuid(handle.as_uuid()));
-    let statement = Statement::new(
-        "UPDATE [ssbroker].[pool_dialogs] SET conversation_handle = @handle, begun = CASE WHEN @fresh = 1 \
-         THEN SYSUTCDATETIME() ELSE begun END, sends = @sends, bytes = @bytes WHERE pool_name = @pool AND \
-         route = @route AND place = @place;",
-    );
-    bind_key(statement, key)
+    bind_key(Statement::new(template!("sql/fill_slot.sql").text()), key)
         .bind_int("@place", place)
         .bind("@handle", "uniqueidentifier", Argument::Value(handle))
         .bind_int("@fresh", i32::from(fresh))
@@ -81,14 +59,9 @@ pub(crate) fn fill_place(
 /// Claims the slot of a dialog without waiting, for a caller that holds the lock of the dialog's group. The first
 /// result set has the slot, if it was claimed. The second has `held`, the number of slots that contain the dialog.
 pub(crate) fn claim_place_of(pool: &str, dialog: ConversationHandle) -> Statement<'_> {
-    Statement::new(
-        "SELECT route, place FROM [ssbroker].[pool_dialogs] WITH (UPDLOCK, ROWLOCK, READPAST, \
-         READCOMMITTEDLOCK) WHERE pool_name = @pool AND conversation_handle = @handle; SELECT COUNT(*) AS \
-         held FROM [ssbroker].[pool_dialogs] WITH (NOLOCK) WHERE pool_name = @pool AND conversation_handle = \
-         @handle;",
-    )
-    .bind("@pool", "nvarchar(64)", Argument::Text(pool))
-    .bind_handle("@handle", dialog)
+    Statement::new(template!("sql/claim_slot_of.sql").text())
+        .bind("@pool", "nvarchar(64)", Argument::Text(pool))
+        .bind_handle("@handle", dialog)
 }
 
 fn bind_key<'a>(statement: Statement<'a>, key: &'a PlaceKey) -> Statement<'a> {

@@ -1,0 +1,12 @@
+-- Fragment of send_batch.sql: gets the dialog. An error fails the whole request, before any message is tried.
+--
+-- $(roll_back): IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION if the request began the transaction, or nothing.
+DECLARE @handle uniqueidentifier;
+BEGIN TRY
+    -- BEGIN DIALOG, or slots/sql/find_or_begin.sql for the dialog of a slot
+    $(begin_dialog)
+END TRY
+BEGIN CATCH
+    $(roll_back)
+    THROW;
+END CATCH;

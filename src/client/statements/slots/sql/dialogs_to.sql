@@ -1,0 +1,65 @@
+-- Lists the dialogs to a destination that this side has not ended, from one scan of the endpoints.
+--
+-- @to: the target service.
+-- @slots, @overflow: group ids that start like those of the destination's slots.
+-- @group: a group id that starts like those of the dialogs that a pool of an earlier version owned.
+-- $(destination_length), $(owner_length): 24 and 32, the characters of a group id up to the end of those parts.
+-- $(read_owner), $(read_destination) and $(same_destination) are files in this folder.
+SET NOCOUNT ON;
+$(read_owner)
+DECLARE @own_service int, @own_contract int, @far_instance nvarchar(128);
+DECLARE @handle uniqueidentifier;
+DECLARE @dialogs TABLE (
+    conversation_handle uniqueidentifier,
+    conversation_group_id uniqueidentifier,
+    state char(2),
+    lifetime datetime,
+    far_service nvarchar(256),
+    far_broker_instance nvarchar(128),
+    service_id int,
+    service_contract_id int
+);
+
+INSERT INTO @dialogs
+SELECT conversation_handle, conversation_group_id, state, lifetime, far_service, far_broker_instance, service_id,
+    service_contract_id
+FROM sys.conversation_endpoints WITH (NOLOCK)
+WHERE is_initiator = 1 AND far_service = @to AND state IN ('SO', 'CO', 'DI', 'ER')
+    AND (
+        LEFT(CONVERT(nchar(36), conversation_group_id), $(destination_length)) IN (
+            LEFT(CONVERT(nchar(36), @slots), $(destination_length)),
+            LEFT(CONVERT(nchar(36), @overflow), $(destination_length))
+        )
+        -- A pool of an earlier version holds this application lock for as long as it uses its dialogs.
+        OR (
+            LEFT(CONVERT(nchar(36), conversation_group_id), $(destination_length))
+                = LEFT(CONVERT(nchar(36), @group), $(destination_length))
+            AND APPLOCK_TEST(
+                N'public',
+                N'ssbroker.pool.' + LEFT(CONVERT(nchar(36), conversation_group_id), $(owner_length)),
+                N'Exclusive',
+                N'Session'
+            ) = 1
+        )
+    );
+
+IF @@ROWCOUNT > 0
+BEGIN
+    BEGIN TRANSACTION;
+    -- BEGIN DIALOG
+    $(begin_dialog)
+    $(read_destination)
+    ROLLBACK TRANSACTION;
+END;
+
+SELECT conversation_handle, conversation_group_id, state,
+    CASE
+        WHEN LEFT(CONVERT(nchar(36), conversation_group_id), $(destination_length))
+                <> LEFT(CONVERT(nchar(36), @group), $(destination_length))
+            AND RIGHT(LEFT(CONVERT(nchar(36), conversation_group_id), $(owner_length)), 8) = @owner
+        THEN 1 ELSE 0
+    END AS is_in_slot
+FROM @dialogs
+WHERE $(same_destination)
+-- The order in which find_or_begin.sql prefers them.
+ORDER BY lifetime DESC, conversation_handle;

@@ -1,0 +1,12 @@
+-- Locks the conversation group of the dialog @handle in the open transaction, and changes nothing.
+SAVE TRANSACTION ssb_before_lock;
+BEGIN TRY
+    BEGIN CONVERSATION TIMER (@handle) TIMEOUT = 1;
+END TRY
+BEGIN CATCH
+    -- Errors other than a lock timeout are left to the statements that follow.
+    IF ERROR_NUMBER() = 1222 OR XACT_STATE() <> 1
+        THROW;
+END CATCH;
+-- This removes the timer. The lock outlives the rollback (specification section 2.10).
+ROLLBACK TRANSACTION ssb_before_lock;
