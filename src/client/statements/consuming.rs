@@ -2,7 +2,7 @@
 
 use super::jobs::{HAS_JOB_COLUMNS, clear_consumer};
 use super::receiving::{JOBS, REQUEUED, RETRIES};
-use super::unsent::insert_unsent;
+use super::unsent::INSERT_UNSENT;
 use super::{Argument, ReceiveSpec, Statement, quoted_text};
 use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessage, QueueName, SqlValue};
 
@@ -132,7 +132,7 @@ pub(super) fn keep_undelivered() -> String {
          conversation that had ended or failed'; IF @kept = 1 BEGIN SELECT @to = far_service, @instance = \
          far_broker_instance FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle; {} END; \
          SELECT @kept AS kept;",
-        insert_unsent()
+        INSERT_UNSENT
     )
 }
 

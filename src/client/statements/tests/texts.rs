@@ -353,7 +353,7 @@ fn table_texts() -> Vec<String> {
     ];
     let mut texts: Vec<String> = statements.iter().map(|statement| statement.text().to_owned()).collect();
     texts.push(format!("BEGIN TRANSACTION; {}", take_cause(&queue, handle)));
-    texts.extend([PENDING_RIGHTS, NEXT_DUE].map(str::to_owned));
+    texts.extend([PENDING_RIGHTS.text(), NEXT_DUE].map(str::to_owned));
     #[cfg(feature = "cli")]
     texts.extend(job_control::examples().iter().map(|statement| statement.text().to_owned()));
     #[cfg(feature = "console")]

@@ -5,7 +5,8 @@
 //! query checks the membership first. A procedure of `sql/07-sending.sql` gives other users access.
 
 use super::guard::COUNT_PENDING;
-use super::unsent::insert_unsent;
+use super::template::{Template, template};
+use super::unsent::INSERT_UNSENT;
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{ConversationHandle, OutgoingMessage, QueueName, SqlValue};
 
@@ -15,25 +16,17 @@ pub(crate) const PENDING_PAGE: usize = 100;
 /// How many messages one RECEIVE reads to learn why a dialog is over.
 pub(crate) const CAUSE_MESSAGES: u32 = 10;
 
-const SELECT_STATUS: &str = "SELECT (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE \
-     conversation_handle = @handle) AS state, GET_TRANSMISSION_STATUS(@handle) AS transmission_status, @pending \
-     AS pending;";
-
 /// One row: `state` of the endpoint, NULL when there is none; `transmission_status`; `pending`: how many
 /// messages wait in the transmission queue, NULL when this login cannot know.
 pub(crate) fn delivery_status(handle: ConversationHandle) -> Statement<'static> {
-    Statement::look(format!(
-        "DECLARE @pending bigint; IF IS_MEMBER(N'db_owner') = 1 SELECT @pending = COUNT_BIG(*) FROM \
-         sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle; ELSE IF \
-         HAS_PERMS_BY_NAME(N'ssbroker.count_pending', N'OBJECT', N'EXECUTE') = 1 EXEC \
-         [ssbroker].[count_pending] @handle, @pending OUTPUT; {SELECT_STATUS}"
-    ))
-    .bind_handle("@handle", handle)
+    let count = template!("sql/count_all_pending.sql").text();
+    Statement::look(template!("sql/delivery_status.sql").fill(&[("count_pending", count)]))
+        .bind_handle("@handle", handle)
 }
 
 /// Like [`delivery_status`], but `pending` excludes system messages if this login can distinguish them.
 pub(crate) fn undelivered(handle: ConversationHandle) -> Statement<'static> {
-    Statement::look(format!("DECLARE @pending bigint; {COUNT_PENDING} {SELECT_STATUS}"))
+    Statement::look(template!("sql/delivery_status.sql", count_pending = COUNT_PENDING))
         .bind_handle("@handle", handle)
 }
 
@@ -62,21 +55,12 @@ pub(crate) fn group_of(handle: ConversationHandle) -> Statement<'static> {
 
 /// Whether this login may read pending messages. Returns one row: `readable` (directly), `lent` (through the procedure)
 /// and `unsent_table`, which is 1 if the table exists and this login may insert into it.
-pub(crate) const PENDING_RIGHTS: &str = "SELECT IS_MEMBER(N'db_owner') AS readable, \
-     HAS_PERMS_BY_NAME(N'ssbroker.pending_messages', N'OBJECT', N'EXECUTE') AS lent, \
-     HAS_PERMS_BY_NAME(N'ssbroker.unsent', N'OBJECT', N'INSERT') AS unsent_table;";
+pub(crate) static PENDING_RIGHTS: &Template = template!("sql/pending_permissions.sql");
 
 /// The next page of unacknowledged application messages on a conversation, for members of db_owner. The page starts
 /// after the sequence number `@after`. Rows: `message_sequence_number`, `message_type_name`, `message_body`.
-///
-/// The result must be complete and committed, so this takes locks, with a timeout (1222). After a timeout the repair
-/// is rolled back and repeated.
 pub(crate) fn pending_messages(handle: ConversationHandle, after: i64) -> Statement<'static> {
-    let text = format!(
-        "SELECT TOP ({PENDING_PAGE}) message_sequence_number, message_type_name, message_body FROM \
-         sys.transmission_queue WHERE conversation_handle = @handle AND message_sequence_number > @after AND \
-         is_conversation_error = 0 AND is_end_of_dialog = 0 ORDER BY message_sequence_number;"
-    );
+    let text = template!("sql/pending_messages.sql", page = PENDING_PAGE);
     Statement::look(text).bind_handle("@handle", handle).bind(
         "@after",
         "bigint",
@@ -95,17 +79,12 @@ pub(crate) fn pending_messages_lent(handle: ConversationHandle, after: i64) -> S
 /// know.
 pub(crate) fn count_pending(handles: &[ConversationHandle]) -> Statement<'static> {
     let names: Vec<String> = (0..handles.len()).map(|at| format!("@h{at}")).collect();
-    let lent: String = names
-        .iter()
-        .map(|name| format!(" EXEC [ssbroker].[count_pending] {name}, @one OUTPUT; SET @pending += @one;"))
-        .collect();
-    let text = format!(
-        "DECLARE @pending bigint, @one bigint; IF IS_MEMBER(N'db_owner') = 1 SELECT @pending = COUNT_BIG(*) \
-         FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle IN ({}); ELSE IF \
-         HAS_PERMS_BY_NAME(N'ssbroker.count_pending', N'OBJECT', N'EXECUTE') = 1 BEGIN SET @pending = \
-         0;{lent} END; SELECT @pending AS pending;",
-        names.join(", ")
-    );
+    let count =
+        |name: &String| format!("EXEC [ssbroker].[count_pending] {name}, @one OUTPUT; SET @pending += @one;");
+    let text = template!("sql/count_pending_of_many.sql").fill(&[
+        ("handles", &names.join(", ")),
+        ("count_each", &names.iter().map(count).collect::<Vec<_>>().join(" ")),
+    ]);
     names
         .into_iter()
         .zip(handles)
@@ -113,17 +92,9 @@ pub(crate) fn count_pending(handles: &[ConversationHandle]) -> Statement<'static
 }
 
 /// The endpoint of a conversation and the destination of its dialog. Returns one row (`state`, `is_initiator`,
-/// `from_service`, `to_service`, `broker_instance`, `contract`), or none. The broker instance is NULL unless the dialog
-/// names one or an instance has acknowledged a message.
+/// `from_service`, `to_service`, `broker_instance`, `contract`), or none.
 pub(crate) fn endpoint(handle: ConversationHandle) -> Statement<'static> {
-    Statement::look(
-        "SELECT e.state, CAST(e.is_initiator AS int) AS is_initiator, s.name AS from_service, e.far_service \
-         AS to_service, e.far_broker_instance AS broker_instance, c.name AS contract FROM \
-         sys.conversation_endpoints AS e WITH (NOLOCK) JOIN sys.services AS s WITH (NOLOCK) ON s.service_id \
-         = e.service_id JOIN sys.service_contracts AS c WITH (NOLOCK) ON c.service_contract_id = \
-         e.service_contract_id WHERE e.conversation_handle = @handle;",
-    )
-    .bind_handle("@handle", handle)
+    Statement::look(template!("sql/endpoint.sql")).bind_handle("@handle", handle)
 }
 
 /// Records a message that will not be sent in `ssbroker.unsent`.
@@ -142,7 +113,7 @@ pub(crate) fn note_unsent<'a>(
     let body =
         if message.body.is_empty() { Argument::NoBytes } else { Argument::Bytes(message.body.as_bytes()) };
     let instance = spec.broker_instance.as_deref().map_or(Argument::Value(SqlValue::Null), Argument::Text);
-    Statement::new(insert_unsent())
+    Statement::new(INSERT_UNSENT.text())
         .bind("@instance", "nvarchar(128)", instance)
         .bind("@handle", "uniqueidentifier", Argument::Value(handle))
         .bind("@sequence", "bigint", Argument::Value(sequence))
@@ -156,35 +127,25 @@ pub(crate) fn note_unsent<'a>(
 }
 
 /// The queues that this login may receive from. Rows: `schema_name`, `queue_name`.
-pub(crate) const RECEIVABLE_QUEUES: &str = "SELECT SCHEMA_NAME(schema_id) AS schema_name, name AS queue_name \
-     FROM sys.service_queues WITH (NOLOCK) WHERE is_ms_shipped = 0 AND HAS_PERMS_BY_NAME(QUOTENAME(\
-     SCHEMA_NAME(schema_id)) + N'.' + QUOTENAME(name), N'OBJECT', N'RECEIVE') = 1 ORDER BY name;";
+pub(crate) static RECEIVABLE_QUEUES: &Template = template!("sql/receivable_queues.sql");
 
 /// Whether a message of a conversation is on a queue, for a login that may only receive from it. The message
 /// stays there. One row: `found`, NULL if there is none.
 pub(crate) fn has_message(queue: &QueueName, handle: ConversationHandle) -> Statement<'static> {
-    Statement::new(format!(
-        "DECLARE @found uniqueidentifier; BEGIN TRANSACTION; SAVE TRANSACTION ssb_before_probe; BEGIN TRY \
-         RECEIVE TOP (1) @found = conversation_handle FROM {} WHERE conversation_handle = @handle; END TRY BEGIN \
-         CATCH IF XACT_STATE() = 1 COMMIT TRANSACTION; THROW; END CATCH; ROLLBACK TRANSACTION ssb_before_probe; \
-         COMMIT TRANSACTION; SELECT @found AS found;",
-        queue.quoted()
-    ))
-    .bind_handle("@handle", handle)
+    Statement::new(template!("sql/has_message.sql").fill(&[("queue", &queue.quoted())]))
+        .bind_handle("@handle", handle)
 }
 
-/// The savepoint before inspecting an ended dialog. It may be set in a batch's transaction, so it needs its own name:
-/// the server rolls back to the latest savepoint of a name, and the batch must still find its own.
+/// The savepoint that [`take_cause`] sets.
 pub(crate) const BEFORE_CAUSE: &str = "ssb_before_cause";
 
-/// Receives the messages of a dialog that has ended or failed, in the open transaction. Without a usable transaction
-/// it receives nothing, and the server reports why no savepoint can be set.
+/// Receives the messages of a dialog that has ended or failed, in the open transaction. It fails without one.
 pub(crate) fn take_cause(queue: &QueueName, handle: ConversationHandle) -> String {
-    format!(
-        "IF XACT_STATE() <> 1 SAVE TRANSACTION {0} ELSE BEGIN SAVE TRANSACTION {0}; RECEIVE TOP \
-         ({CAUSE_MESSAGES}) {1} FROM {2} WHERE conversation_handle = '{handle}'; END;",
-        BEFORE_CAUSE,
-        super::RECEIVE_COLUMNS,
-        queue.quoted()
+    template!(
+        "sql/take_cause.sql",
+        savepoint = BEFORE_CAUSE,
+        most = CAUSE_MESSAGES,
+        columns = super::RECEIVE_COLUMNS
     )
+    .fill(&[("queue", &queue.quoted()), ("handle", &handle.to_string())])
 }

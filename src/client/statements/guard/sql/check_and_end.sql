@@ -1,0 +1,30 @@
+-- Fragment: ends the conversation @handle of the queue $(queue) unless a message would be deleted, and sets @outcome.
+SAVE TRANSACTION ssb_before_end;
+BEGIN TRY
+    -- find_pending.sql, unless @pending is already known to be 0 or the caller has copied the pending messages
+    $(find_pending)
+    -- RECEIVE finds a message of one conversation by an index seek, which SELECT on a queue does not.
+    RECEIVE TOP (1) @found = conversation_handle FROM $(queue) WHERE conversation_handle = @handle;
+    IF @found IS NOT NULL
+        SET @outcome = 'unread';
+    -- If the conversation is to end only if it has finished: ELSE IF @is_finished = 0 SET @outcome = 'active';
+    $(unless_active)
+    ELSE IF ISNULL(@pending, 1) > 0
+        SET @outcome = 'pending';
+    ELSE
+    BEGIN
+        END CONVERSATION @handle;
+        SET @outcome = 'ended';
+    END;
+    -- This returns an unread message to the queue.
+    IF @outcome <> 'ended'
+        ROLLBACK TRANSACTION ssb_before_end;
+END TRY
+BEGIN CATCH
+    IF XACT_STATE() = 1
+        ROLLBACK TRANSACTION ssb_before_end;
+    -- 8426: the handle is not found, so the conversation has already ended.
+    IF ERROR_NUMBER() <> 8426
+        THROW;
+    SET @outcome = 'ended';
+END CATCH;

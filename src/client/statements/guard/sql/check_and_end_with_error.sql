@@ -1,0 +1,60 @@
+-- Fragment: like check_and_end.sql, but ends the conversation with the error @code and the description @text. Its unread
+-- messages move to the dead letters if this login can insert there. Otherwise they keep the conversation open.
+--
+-- $(is_user_message): the condition that message_type_name is not EndDialog, Error or DialogTimer.
+DECLARE @unread TABLE (
+    conversation_group_id uniqueidentifier,
+    message_sequence_number bigint,
+    service_name nvarchar(512),
+    service_contract_name nvarchar(256),
+    message_type_name nvarchar(256),
+    message_body varbinary(max)
+);
+SAVE TRANSACTION ssb_before_end;
+BEGIN TRY
+    $(find_pending)
+    DECLARE @keeps bit = ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'INSERT'), 0);
+    -- Four messages are enough to find an application message among the system messages.
+    DECLARE @most int = CASE WHEN @keeps = 1 THEN 2147483647 ELSE 4 END;
+    RECEIVE TOP (@most) conversation_group_id, message_sequence_number, service_name, service_contract_name,
+        message_type_name, message_body
+    FROM $(queue) INTO @unread
+    WHERE conversation_handle = @handle;
+    IF @keeps = 0 AND EXISTS (SELECT 1 FROM @unread WHERE $(is_user_message))
+        SET @found = @handle;
+
+    IF @found IS NOT NULL
+        SET @outcome = 'unread';
+    ELSE IF ISNULL(@pending, 1) > 0
+        SET @outcome = 'pending';
+    ELSE
+    BEGIN
+        -- END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text;
+        -- If this transaction has sent on the conversation, that would delete its messages, and follows in another one.
+        $(end_with_error)
+        IF @keeps = 1
+        BEGIN
+            INSERT INTO [ssbroker].[dead_letters] (
+                parked, queue_name, conversation_handle, attempts, cause, reason, conversation_group_id,
+                message_sequence_number, service_name, service_contract_name, message_type_name, message_body
+            )
+            SELECT SYSUTCDATETIME(), @queue, @handle, 0, N'conversation_ended',
+                LEFT(N'its conversation was ended with an error: ' + @text, 2000), conversation_group_id,
+                message_sequence_number, service_name, service_contract_name, message_type_name, message_body
+            FROM @unread
+            WHERE $(is_user_message)
+            ORDER BY message_sequence_number;
+            SET @moved = @@ROWCOUNT;
+        END;
+        SET @outcome = 'ended';
+    END;
+    IF @outcome <> 'ended'
+        ROLLBACK TRANSACTION ssb_before_end;
+END TRY
+BEGIN CATCH
+    IF XACT_STATE() = 1
+        ROLLBACK TRANSACTION ssb_before_end;
+    IF ERROR_NUMBER() <> 8426
+        THROW;
+    SET @outcome = 'ended';
+END CATCH;

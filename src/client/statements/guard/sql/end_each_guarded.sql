@@ -1,0 +1,34 @@
+-- Does what end_guarded.sql does for each of several conversations. Returns one row (position, outcome) for each
+-- conversation that stays open.
+--
+-- @count, @handles: the number of conversations, and their handles with 16 bytes each.
+-- The placeholders are those of end_guarded.sql.
+SET NOCOUNT ON;
+DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
+    @moved bigint = 0, @is_finished bit;
+$(declare_shared)
+DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint;
+
+-- An empty transmission queue, which is the usual case, saves a count for each conversation.
+IF IS_MEMBER(N'db_owner') = 1
+    IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK))
+        SET @all_pending = 0;
+
+WHILE @position < @count
+BEGIN
+    SELECT
+        @handle = CAST(SUBSTRING(@handles, 16 * @position + 1, 16) AS uniqueidentifier),
+        @outcome = 'active',
+        @state = '$(assumed_state)',
+        @sent = NULL,
+        @pending = @all_pending,
+        @found = NULL;
+    $(unless_shared)
+    $(unless_waiting)
+    BEGIN
+        $(check_and_end)
+    END;
+    IF @outcome <> 'ended'
+        SELECT @position AS position, @outcome AS outcome;
+    SET @position += 1;
+END;

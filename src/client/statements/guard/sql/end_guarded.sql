@@ -1,0 +1,31 @@
+-- Ends the conversation @handle in the open transaction, unless END CONVERSATION would delete a message.
+--
+-- Returns one row: outcome, and dead_letters, the number of unread messages that were moved. The outcome is one of:
+--     ended    the conversation has ended
+--     active   it was to end only if it had finished, and it has not
+--     unread   a message for this side has not been handled
+--     pending  a message from this side may not have been delivered
+--     shared   other senders use the dialog
+--
+-- @queue: the quoted name of the conversation's queue.
+-- $(assumed_state): the state if this login cannot see the endpoint. DI after an EndDialog message, ER after an Error
+-- message, and otherwise CO.
+SET NOCOUNT ON;
+DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
+    @moved bigint = 0, @is_finished bit;
+-- declare_shared.sql, or nothing without unless_shared.sql
+$(declare_shared)
+
+SET @state = '$(assumed_state)';
+-- read_state.sql if the conversation is to end only if it has finished, or nothing
+$(read_state)
+SET @is_finished = CASE WHEN @state IN ('DI', 'ER') THEN 1 ELSE 0 END;
+
+-- unless_shared.sql and unless_waiting.sql, or nothing. Each ends with ELSE, and so can skip the block.
+$(unless_shared)
+$(unless_waiting)
+BEGIN
+    -- check_and_end.sql or check_and_end_with_error.sql
+    $(check_and_end)
+END;
+SELECT @outcome AS outcome, @moved AS dead_letters;

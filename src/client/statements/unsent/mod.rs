@@ -1,0 +1,50 @@
+//! The statements that store, list and resend unsent messages (`sql/07-sending.sql`).
+
+use std::time::Duration;
+
+use super::template::{Template, template};
+use super::{Argument, Statement};
+use crate::client::values::{Body, SqlValue};
+
+pub(super) static INSERT_UNSENT: &Template = template!("sql/insert_unsent.sql");
+
+/// A page of unsent messages without their bodies, in the order in which they were recorded.
+pub(crate) fn list_unsent(after: i64, limit: u32) -> Statement<'static> {
+    Statement::look(template!("sql/list_unsent.sql"))
+        .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
+        .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
+}
+
+/// One unsent message with its body: one row, or none. With `lock`, it stays locked to the end of the transaction.
+/// The row has `broker_instance` only if the table has that column.
+pub(crate) fn get_unsent(id: i64, lock: bool) -> Statement<'static> {
+    let hint = if lock { " WITH (UPDLOCK, ROWLOCK)" } else { "" };
+    Statement::new(format!(
+        "SELECT *, DATALENGTH(message_body) AS body_length FROM [ssbroker].[unsent]{hint} WHERE id = @id;"
+    ))
+    .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
+}
+
+/// Replaces the body of an unsent message.
+pub(crate) fn replace_unsent_body(id: i64, body: &Body) -> Statement<'_> {
+    let body = if body.is_empty() { Argument::NoBytes } else { Argument::Bytes(body.as_bytes()) };
+    Statement::new("UPDATE [ssbroker].[unsent] SET message_body = @body WHERE id = @id;")
+        .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
+        .bind("@body", "varbinary(max)", body)
+}
+
+/// Deletes one unsent message.
+pub(crate) fn delete_unsent(id: i64) -> Statement<'static> {
+    let id = Argument::Value(SqlValue::I64(id));
+    Statement::new("DELETE FROM [ssbroker].[unsent] WHERE id = @id;").bind("@id", "bigint", id)
+}
+
+/// Deletes a bounded number of unsent messages that were recorded more than `older_than` ago.
+pub(crate) fn purge_unsent(older_than: Duration, limit: u32) -> Statement<'static> {
+    Statement::new(
+        "DELETE TOP (@limit) FROM [ssbroker].[unsent] WHERE noted <= DATEADD(second, -@age, \
+         SYSUTCDATETIME());",
+    )
+    .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
+    .bind_int("@age", i32::try_from(older_than.as_secs()).unwrap_or(i32::MAX))
+}
