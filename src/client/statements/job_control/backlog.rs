@@ -77,7 +77,7 @@ pub(crate) fn move_groups(queue: &str, groups: &[Uuid]) -> Statement<'static> {
     let receive = template!("../jobs/sql/receive_groups.sql")
         .fill(&[("header_columns", HEADER_COLUMNS), ("queue", queue)]);
     Statement::new(template!("sql/move_backlog.sql").fill(&[
-        ("received_table", RECEIVED_TABLE),
+        ("received_table", RECEIVED_TABLE.text()),
         ("receive", &receive),
         ("insert_received", &insert_received("@queue", "SYSUTCDATETIME()", &[("lost_leases", "0")])),
     ]))

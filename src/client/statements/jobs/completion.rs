@@ -1,7 +1,7 @@
 //! The steps that run before COMMIT in the request that commits a job: checking the lease, deleting the row, sending
 //! the replies and ending the conversation.
 
-use super::super::consuming::keep_undelivered;
+use super::super::consuming::KEEP_UNDELIVERED;
 use super::super::guard::{EndOptions, EndRule, end_guarded};
 use super::super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
 use super::super::template::template;
@@ -56,7 +56,7 @@ impl Completion {
                 ("read_run", READ_RUN.text()),
                 ("send_next", SEND_NEXT.text()),
                 ("conversation_is_over", &format!("{}, {}", is_over[0], is_over[1])),
-                ("keep_undelivered", &keep_undelivered()),
+                ("keep_undelivered", KEEP_UNDELIVERED.text()),
             ]))
             .bind_sends(sends)
             .bind_handle("@own", received.conversation)

@@ -248,7 +248,7 @@ fn take_jobs(queue: &QueueName, rows: Rows, is_by_name: bool) -> String {
     let (apply_limits, spend_tokens) =
         if rows.has(JobSchema::Settings) { limits(queue) } else { Default::default() };
     let parts = [
-        ("received_table", RECEIVED_TABLE),
+        ("received_table", RECEIVED_TABLE.text()),
         ("apply_limits", &apply_limits),
         ("take_due_jobs", &template!("sql/take_due_jobs.sql").fill(&leasing)),
         ("receive", &receive),

@@ -128,7 +128,7 @@ pub(crate) fn any_work_item(queue: &QueueName) -> Statement<'static> {
 pub(crate) fn adopt_waiting_rows(spec: &ReceiveSpec, from_retries: bool) -> Statement<'static> {
     let (table, due) = if from_retries { (RETRIES, "due") } else { (REQUEUED, "parked") };
     Statement::new(template!("sql/adopt_waiting_rows.sql").fill(&[
-        ("received_table", RECEIVED_TABLE),
+        ("received_table", RECEIVED_TABLE.text()),
         ("most", &MAX_ADOPTED.to_string()),
         ("waiting_rows", &spec.waiting_rows(table, LOCKING)),
         ("due", due),
@@ -147,7 +147,7 @@ pub(crate) fn lease_conversation(
     (lease, span): (Uuid, Duration),
 ) -> Statement<'static> {
     Statement::new(template!("sql/lease_conversation.sql").fill(&[
-        ("received_table", RECEIVED_TABLE),
+        ("received_table", RECEIVED_TABLE.text()),
         ("header_columns", HEADER_COLUMNS),
         ("queue", &queue.quoted()),
         ("insert_received", &insert_leased(&[])),

@@ -7,10 +7,6 @@ use super::template::{Template, template};
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 
-/// An assignment for SELECT that reads the handle at `@position`, counted from 0, into `@handle`.
-pub(super) const READ_HANDLE: &str =
-    "@handle = CAST(SUBSTRING(@handles, 16 * @position + 1, 16) AS uniqueidentifier)";
-
 pub(super) static VARIABLES: &Template = template!("sql/variables.sql");
 pub(super) static READ_RUN: &Template = template!("sql/read_run.sql");
 pub(super) static SEND_NEXT: &Template = template!("sql/send_next.sql");

@@ -10,12 +10,9 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
-use super::packed::READ_HANDLE;
+use super::template::{Template, template};
 use super::{RECEIVE_COLUMNS, Statement, quoted_text};
 use crate::client::values::{ConversationGroup, ConversationHandle, GroupMark, QueueName};
-
-/// The savepoint before RECEIVE. Rolling back to it returns the messages to the queue without counting as a rollback.
-pub(crate) const BEFORE_RECEIVE: &str = "ssb_before_receive";
 
 /// The savepoint after RECEIVE. Rolling back to it undoes a handler's work and keeps the messages received. It is set
 /// again when later work must be kept, because the server rolls back to the latest savepoint with that name.
@@ -84,11 +81,7 @@ pub(super) const RETRIES: (&str, &str) = ("retries", "");
 pub(super) const REQUEUED: (&str, &str) = ("dead_letters", " AND cause = N'requeued'");
 pub(super) const JOBS: (&str, &str) = ("work_items", " AND lost_leases IS NOT NULL");
 
-/// Declares the table variable into which messages are received.
-pub(super) const RECEIVED_TABLE: &str = "DECLARE @received TABLE (conversation_group_id uniqueidentifier, \
-     conversation_handle uniqueidentifier, message_sequence_number bigint, service_name nvarchar(512), \
-     service_contract_name nvarchar(256), message_type_name nvarchar(256), validation nchar(2), message_enqueue_time \
-     datetime, priority int, message_body varbinary(max), queuing_order bigint); ";
+pub(super) static RECEIVED_TABLE: &Template = template!("sql/received_table.sql");
 
 /// The hints of a statement that changes waiting rows, and skips those that are in flight.
 pub(super) const LOCKING: &str = "UPDLOCK, READPAST, ROWLOCK, READCOMMITTEDLOCK";
@@ -146,22 +139,18 @@ impl ReceiveSpec {
         self.with_bodies(&self.columns(), |columns, into| waiting(&self.receive(columns, into), wait))
     }
 
-    /// Takes messages of the groups or conversations in `@handles`, one after another. It takes at most the
-    /// number in `@counts` from each, at most `@left` in all, and stops after `@units` that had messages.
+    /// Takes messages of several groups or conversations, one after another.
     fn take_each(&self) -> String {
         let cut = self.body_share().map(|_| "@cut");
         self.with_bodies(&self.columns_cut_at(cut), |columns, into| {
             let receive = format!("RECEIVE TOP (@take) {columns} FROM {}{into}", self.queue.quoted());
             let receive = match self.selection {
                 Selection::Conversation(_) => format!("{receive} WHERE conversation_handle = @handle"),
-                _ => waiting(&format!("{receive} WHERE conversation_group_id = @handle"), Some(Duration::ZERO)),
+                _ => {
+                    waiting(&format!("{receive} WHERE conversation_group_id = @handle"), Some(Duration::ZERO))
+                }
             };
-            format!(
-                "DECLARE @position int = 0, @handle uniqueidentifier, @take int, @got int; WHILE @position < @count \
-                 AND @left > 0 AND @units > 0 BEGIN SELECT {READ_HANDLE}, @take = CAST(SUBSTRING(@counts, 4 * \
-                 @position + 1, 4) AS int); IF @take > @left SET @take = @left; {receive}; SET @got = @@ROWCOUNT; SET \
-                 @left -= @got; IF @got > 0 SET @units -= 1; SET @position += 1; END"
-            )
+            template!("sql/take_each.sql").fill(&[("receive", &receive)])
         })
     }
 
@@ -187,7 +176,8 @@ impl ReceiveSpec {
     fn take_named(&self, text: impl Fn(&str) -> String) -> Statement<'static> {
         let ids = match self.selection {
             Selection::WorkItem { id, lease } => {
-                return Statement::new(text(&take_work_item())).bind_lease(id, lease);
+                let take = template!("sql/take_work_item.sql", deleted_columns = deleted_columns());
+                return Statement::new(text(take.text())).bind_lease(id, lease);
             }
             Selection::Conversation(handle) => vec![handle.as_uuid()],
             _ => self.listed.iter().map(|group| group.as_uuid()).collect(),
@@ -203,28 +193,19 @@ impl ReceiveSpec {
         let into_variable =
             || receive(&format!("{HEADER_COLUMNS}, message_body, queuing_order"), " INTO @received");
         match self.bodies {
-            Bodies::UpTo(most) => format!(
-                "{}; SELECT {HEADER_COLUMNS}, CASE WHEN DATALENGTH(message_body) <= {most} THEN message_body END \
-                 AS message_body, CASE WHEN DATALENGTH(message_body) > {most} THEN CAST(DATALENGTH(message_body) \
-                 AS bigint) END AS withheld_bytes FROM @received ORDER BY queuing_order",
-                into_variable()
-            ),
+            Bodies::UpTo(most) => template!("sql/withhold_bodies.sql", header_columns = HEADER_COLUMNS)
+                .fill(&[("take", &into_variable()), ("most", &most.to_string())]),
             Bodies::Stored => self.store(&into_variable()),
             _ => receive(columns, ""),
         }
     }
 
-    /// The statement that follows the messages. It returns a result set only if a message has failed in the last
-    /// minute.
-    fn report_failures(&self) -> String {
-        if !self.reports_failures {
-            return String::new();
+    fn report_failures(&self) -> &'static str {
+        if self.reports_failures {
+            template!("sql/report_failures.sql", column = RECENT_FAILURES).text()
+        } else {
+            ""
         }
-        format!(
-            " IF OBJECT_ID(N'ssbroker.attempts', N'U') IS NOT NULL IF EXISTS (SELECT 1 FROM [ssbroker].[attempts] WITH \
-             (NOLOCK) WHERE last_attempt > DATEADD(second, -60, SYSUTCDATETIME()) AND attempts > 0) SELECT 1 AS \
-             {RECENT_FAILURES};"
-        )
     }
 
     fn takes_groups(&self) -> bool {
@@ -233,18 +214,17 @@ impl ReceiveSpec {
             && matches!(self.bodies, Bodies::All | Bodies::Within(_))
     }
 
-    /// Follows a RECEIVE, and takes one group after another, each as a result set, until a limit is reached or
-    /// nothing is ready. `@first` keeps the count of that RECEIVE.
+    /// The statements that follow a RECEIVE if the request may take several groups.
     fn take_further_groups(&self) -> String {
-        format!(
-            "DECLARE @first int = @@ROWCOUNT; DECLARE @got int = @first, @left int = {} - @first, @groups int = {}; \
-             WHILE @left > 0 AND @groups > 1 AND @got > 0 BEGIN SET @groups -= 1; RECEIVE TOP (@left) {} FROM {}; SET \
-             @got = @@ROWCOUNT; SET @left -= @got; END;",
-            self.max_messages,
-            self.max_groups,
-            self.columns(),
-            self.queue.quoted()
-        )
+        if !self.takes_groups() {
+            return String::new();
+        }
+        template!("sql/take_further_groups.sql").fill(&[
+            ("max_messages", &self.max_messages.to_string()),
+            ("max_groups", &self.max_groups.to_string()),
+            ("columns", &self.columns()),
+            ("queue", &self.queue.quoted()),
+        ])
     }
 
     /// The columns of a RECEIVE whose rows go straight to the client.
@@ -273,54 +253,35 @@ impl ReceiveSpec {
         format!("RECEIVE TOP ({}) {columns} FROM {queue}{destination}{filter}", self.max_messages)
     }
 
-    /// Deletes one row as RECEIVE does with a message: it is gone at the commit, and back after a rollback.
-    ///
-    /// Requeued dead letters of one conversation keep their order. The loop finds a due row, and takes the first
-    /// requeued row of that conversation instead. If that row is not due yet, the later rows are postponed to its due
-    /// time. The application lock skips a conversation whose first row is in flight, because this query cannot see that
-    /// row.
+    /// Takes one due retry or requeued dead letter.
     fn take_waiting_row(&self) -> String {
         let (table, due, counts) = match self.selection {
             Selection::Requeued => (REQUEUED, "parked", ""),
             _ => (RETRIES, "due", ", deleted.attempts, deleted.retries"),
         };
-        let columns = deleted_columns_of(table);
-        // A dead letter has lost its enqueue time, which distinguishes it from a scheduled retry.
         let is_requeued =
             if table == REQUEUED { "cause = N'requeued'" } else { "message_enqueue_time IS NULL" };
-        let (rows, name) = (self.waiting_rows(table, "READPAST, READCOMMITTEDLOCK"), table.0);
-        let delete = format!(
-            "DECLARE @id bigint, @handle uniqueidentifier, @is_requeued int, @due datetime2(3), @lock int, @resource \
-             nvarchar(255); DECLARE @seen TABLE (handle uniqueidentifier); WHILE 1 = 1 BEGIN SET @id = NULL; SELECT TOP \
-             (1) @id = id, @handle = conversation_handle, @is_requeued = CASE WHEN {is_requeued} THEN 1 ELSE 0 END FROM \
-             {rows} AND {due} <= SYSUTCDATETIME() AND NOT ({is_requeued} AND conversation_handle IN (SELECT handle FROM \
-             @seen)) ORDER BY {due}, id; IF @id IS NULL OR @is_requeued = 0 BREAK; INSERT INTO @seen (handle) VALUES \
-             (@handle); SET @resource = N'ssbroker.requeued.' + CONVERT(nvarchar(36), @handle); EXEC @lock = \
-             sp_getapplock @Resource = @resource, @LockMode = N'Exclusive', @LockOwner = N'Transaction', @LockTimeout = \
-             0; IF @lock < 0 CONTINUE; SET @due = NULL; SELECT TOP (1) @id = id, @due = {due} FROM {rows} AND \
-             {is_requeued} AND conversation_handle = @handle ORDER BY message_sequence_number; IF @due <= \
-             SYSUTCDATETIME() BREAK; WITH later AS (SELECT * FROM {locked} AND {is_requeued} AND conversation_handle = \
-             @handle AND {due} < @due) UPDATE later SET {due} = @due; END; WITH taken AS (SELECT * FROM \
-             [ssbroker].[{name}] WITH ({LOCKING}) WHERE id = @id AND {due} <= SYSUTCDATETIME()) DELETE FROM taken OUTPUT \
-             {columns}",
-            locked = self.waiting_rows(table, LOCKING)
-        );
-        match self.bodies {
-            Bodies::Stored => self.store(&format!("{delete}, deleted.id INTO @received")),
-            _ => format!("{delete}{counts}"),
-        }
+        let is_stored = self.bodies == Bodies::Stored;
+        let output =
+            deleted_columns_of(table) + if is_stored { ", deleted.id INTO @received" } else { counts };
+        let delete = template!("sql/take_waiting_row.sql").fill(&[
+            ("table", table.0),
+            ("due", due),
+            ("rows", &self.waiting_rows(table, "READPAST, READCOMMITTEDLOCK")),
+            ("locked_rows", &self.waiting_rows(table, LOCKING)),
+            ("is_requeued", is_requeued),
+            ("output", &output),
+        ]);
+        if is_stored { self.store(&delete) } else { delete }
     }
 
-    /// Deletes a job that is due and has no lease, as [`take_waiting_row`](Self::take_waiting_row) does.
     fn take_left_job(&self) -> String {
-        format!(
-            "DECLARE @now datetime2(3) = SYSUTCDATETIME(); WITH taken AS (SELECT TOP (1) * FROM {} AND due <= @now AND \
-             (lease IS NULL OR leased_until <= @now) AND {} = 0 ORDER BY due, id) DELETE FROM taken OUTPUT {}, \
-             deleted.attempts",
-            self.waiting_rows(JOBS, &format!("{LOCKING}, FORCESEEK")),
-            super::jobs::waits_for_conversation("[work_items]"),
-            deleted_columns()
+        template!(
+            "sql/take_left_job.sql",
+            waits_for_conversation = super::jobs::waits_for_conversation("[work_items]"),
+            deleted_columns = deleted_columns(),
         )
+        .fill(&[("locked_rows", &self.waiting_rows(JOBS, &format!("{LOCKING}, FORCESEEK")))])
     }
 
     /// The FROM and WHERE clauses for the rows of this queue that wait in a table.
@@ -333,18 +294,16 @@ impl ReceiveSpec {
         format!("[ssbroker].[{table}] WITH ({hints}) WHERE queue_name = {queue}{condition}{replies}")
     }
 
-    /// Moves what `take` has put into `@received` to the work items. The bodies do not leave the server.
+    /// Moves what `take` has put into `@received` to the work items.
     fn store(&self, take: &str) -> String {
-        format!(
-            "{take}; {}; SELECT {HEADER_COLUMNS}, CAST(NULL AS varbinary(max)) AS message_body FROM @received ORDER BY \
-             queuing_order",
-            insert_received(&quoted_text(&self.queue.quoted()), "SYSUTCDATETIME()", &[])
-        )
+        let insert = insert_received(&quoted_text(&self.queue.quoted()), "SYSUTCDATETIME()", &[]);
+        template!("sql/store_bodies.sql", header_columns = HEADER_COLUMNS)
+            .fill(&[("take", take), ("insert_received", &insert)])
     }
 
     /// The declarations, which come first because they apply to the whole batch.
     fn declarations(&self) -> &'static str {
-        if matches!(self.bodies, Bodies::UpTo(_) | Bodies::Stored) { RECEIVED_TABLE } else { "" }
+        if matches!(self.bodies, Bodies::UpTo(_) | Bodies::Stored) { RECEIVED_TABLE.text() } else { "" }
     }
 }
 
@@ -355,24 +314,17 @@ fn waiting(receive: &str, wait: Option<Duration>) -> String {
     }
 }
 
-fn take_work_item() -> String {
-    format!(
-        "DELETE w OUTPUT {}, deleted.attempts FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, FORCESEEK) WHERE id = @id \
-         AND lease = @lease",
-        deleted_columns()
-    )
-}
-
-/// Copies `@received` to the work items. The identity column preserves the order of the queue. `queue` and `due` are
-/// expressions, and `more` holds extra columns with their expressions.
+/// Copies `@received` to the work items. `queue` and `due` are expressions, and `more` holds extra columns with their
+/// expressions.
 pub(super) fn insert_received(queue: &str, due: &str, more: &[(&str, &str)]) -> String {
     let (columns, values): (String, String) =
         more.iter().map(|(column, value)| (format!("{column}, "), format!("{value}, "))).unzip();
-    format!(
-        "INSERT INTO [ssbroker].[work_items] (queue_name, stored, due, attempts, {columns}{HEADER_COLUMNS}, \
-         message_body) SELECT {queue}, SYSUTCDATETIME(), {due}, 0, {values}{HEADER_COLUMNS}, message_body FROM \
-         @received ORDER BY queuing_order"
-    )
+    template!("sql/insert_received.sql").fill(&[
+        ("queue", queue),
+        ("due", due),
+        ("columns", &(columns + HEADER_COLUMNS)),
+        ("values", &(values + HEADER_COLUMNS)),
+    ])
 }
 
 /// The columns of RECEIVE for the OUTPUT clause of a DELETE from one of the tables in which messages wait.
@@ -385,21 +337,15 @@ fn deleted_columns() -> String {
 }
 
 /// Opens a transaction unless one is open, then takes messages or waits for them. Returns one result set for each
-/// group. If there are no messages, the transaction ends immediately, so that an idle receiver holds no open
-/// transaction.
+/// group. If there are no messages, the transaction ends immediately.
 pub(crate) fn receive(spec: &ReceiveSpec, wait: Option<Duration>) -> String {
-    let count = if spec.takes_groups() {
-        &format!("{} IF @first", spec.take_further_groups())
-    } else {
-        "IF @@ROWCOUNT"
-    };
-    format!(
-        "{}IF @@TRANCOUNT = 0 BEGIN TRANSACTION; SAVE TRANSACTION {BEFORE_RECEIVE}; {}; {count} = 0 COMMIT \
-         TRANSACTION ELSE BEGIN SAVE TRANSACTION {BEFORE_HANDLING};{} END;",
-        spec.declarations(),
-        spec.take(wait),
-        spec.report_failures()
-    )
+    template!("sql/receive.sql").fill(&[
+        ("declarations", spec.declarations()),
+        ("take", &spec.take(wait)),
+        ("further_groups", &spec.take_further_groups()),
+        ("count", if spec.takes_groups() { "@first" } else { "@@ROWCOUNT" }),
+        ("report_failures", spec.report_failures()),
+    ])
 }
 
 /// Opens the transaction for [`receive_named`], unless one is open.
@@ -409,20 +355,17 @@ pub(crate) const BEGIN_RECEIVING: &str =
 /// Takes the ready messages of a named selection. It follows [`BEGIN_RECEIVING`], and leaves the transaction open.
 pub(crate) fn receive_named(spec: &ReceiveSpec) -> Statement<'static> {
     spec.take_named(|take| {
-        let (declarations, report) = (spec.declarations(), spec.report_failures());
-        format!(
-            "{declarations}IF XACT_STATE() = 1 BEGIN {take}; END; SAVE TRANSACTION {BEFORE_HANDLING};{report}"
-        )
+        template!("sql/receive_named.sql").fill(&[
+            ("declarations", spec.declarations()),
+            ("take", take),
+            ("report_failures", spec.report_failures()),
+        ])
     })
 }
 
 /// Takes further ready messages in the open transaction. Without a transaction it takes nothing.
 pub(crate) fn receive_more(spec: &ReceiveSpec) -> String {
-    format!(
-        "IF XACT_STATE() = 1 BEGIN SAVE TRANSACTION {BEFORE_HANDLING}; {}; END; SAVE TRANSACTION \
-         {BEFORE_HANDLING};",
-        spec.take(None)
-    )
+    template!("sql/receive_more.sql").fill(&[("take", &spec.take(None))])
 }
 
 /// Takes messages, or waits for some, without a transaction that outlives it.
@@ -431,30 +374,26 @@ pub(crate) fn receive_at_most_once(spec: &ReceiveSpec, wait: Duration) -> String
 }
 
 /// Commits, then takes the ready messages in a new transaction, without waiting. The first result set is that of
-/// [`COMMIT`], so it arrives even if the RECEIVE fails. Nothing is received if a transaction is still open after the
-/// commit, because the new savepoints would hide its savepoints.
+/// [`COMMIT`]. Nothing is received if a transaction is still open after the commit.
 pub(crate) fn commit_and_receive(spec: &ReceiveSpec) -> String {
-    let further = if spec.takes_groups() { &format!(" {}", spec.take_further_groups()) } else { "" };
-    commit_and(spec, &format!("{};{further}", spec.take(None)))
+    commit_and(spec, &spec.take(None), &spec.take_further_groups())
 }
 
 /// Like [`commit_and_receive`], for a named selection. The new transaction keeps the transaction count at 1.
 pub(crate) fn commit_and_receive_named(spec: &ReceiveSpec) -> Statement<'static> {
-    spec.take_named(|take| commit_and(spec, &format!("{take};")))
+    spec.take_named(|take| commit_and(spec, take, ""))
 }
 
-fn commit_and(spec: &ReceiveSpec, take: &str) -> String {
-    format!(
-        "{}IF XACT_STATE() = 1 BEGIN COMMIT TRANSACTION; SELECT @@TRANCOUNT AS open_transactions; IF \
-         @@TRANCOUNT = 0 BEGIN BEGIN TRANSACTION; SAVE TRANSACTION {BEFORE_RECEIVE}; {take} SAVE TRANSACTION \
-         {BEFORE_HANDLING}; END; END ELSE SELECT -1 AS open_transactions;",
-        spec.declarations()
-    )
+fn commit_and(spec: &ReceiveSpec, take: &str, further_groups: &str) -> String {
+    template!("sql/commit_and_receive.sql").fill(&[
+        ("declarations", spec.declarations()),
+        ("take", take),
+        ("further_groups", further_groups),
+    ])
 }
 
 /// Returns all messages to the queue and takes the first ones of these groups again, the given number for each group,
-/// in the same transaction. If that transaction cannot continue, nothing is received, and the server says why it cannot
-/// roll back to the savepoint.
+/// in the same transaction. If that transaction cannot continue, it fails and receives nothing.
 pub(crate) fn receive_fewer(spec: &ReceiveSpec, groups: &[(ConversationGroup, u32)]) -> Statement<'static> {
     let total = groups.iter().fold(0, |total: u32, (_, count)| total.saturating_add(*count));
     let spec = ReceiveSpec { max_messages: total, ..spec.clone() };
@@ -463,13 +402,8 @@ pub(crate) fn receive_fewer(spec: &ReceiveSpec, groups: &[(ConversationGroup, u3
         _ => group.as_uuid(),
     };
     let units: Vec<_> = groups.iter().map(|(group, count)| (id(*group), *count)).collect();
-    let text = format!(
-        "{}{CLOSE_NESTED} IF XACT_STATE() <> 1 ROLLBACK TRANSACTION {BEFORE_RECEIVE} ELSE BEGIN ROLLBACK \
-         TRANSACTION {BEFORE_RECEIVE}; SAVE TRANSACTION {BEFORE_RECEIVE}; {}; SAVE TRANSACTION \
-         {BEFORE_HANDLING}; END;",
-        spec.declarations(),
-        spec.take_each()
-    );
+    let text = template!("sql/receive_fewer.sql")
+        .fill(&[("declarations", spec.declarations()), ("take", &spec.take_each())]);
     spec.bind_each(text, &units, (total, u32::MAX))
 }
 
@@ -478,11 +412,8 @@ pub(crate) fn receive_fewer(spec: &ReceiveSpec, groups: &[(ConversationGroup, u3
 pub(crate) const COMMIT: &str = "IF XACT_STATE() = 1 BEGIN COMMIT TRANSACTION; SELECT @@TRANCOUNT AS \
      open_transactions; END ELSE SELECT -1 AS open_transactions;";
 
-/// Closes the transactions that a handler has begun inside ours and left open, so that ours is the one that
-/// ends.
-const CLOSE_NESTED: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TRANSACTION;";
-
-/// Returns all messages to the queue and ends the transaction.
+/// Returns all messages to the queue and ends the transaction. Like the next two, it first closes the transactions that
+/// a handler has begun inside ours and left open.
 pub(crate) const GIVE_BACK: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TRANSACTION; ROLLBACK \
      TRANSACTION ssb_before_receive; COMMIT TRANSACTION;";
 

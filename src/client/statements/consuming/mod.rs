@@ -2,6 +2,7 @@
 
 use super::jobs::{HAS_JOB_COLUMNS, clear_consumer};
 use super::receiving::{JOBS, REQUEUED, RETRIES};
+use super::template::{Template, template};
 use super::unsent::INSERT_UNSENT;
 use super::{Argument, ReceiveSpec, Statement, quoted_text};
 use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessage, QueueName, SqlValue};
@@ -9,11 +10,8 @@ use crate::client::values::{ConversationGroup, ConversationHandle, OutgoingMessa
 /// In how many milliseconds the next row that waits for this queue is due. Returns one row: `retry`,
 /// `requeued` and, with `finds_jobs`, `job`. Each is NULL if there is no such row or this login cannot use the table.
 ///
-/// Dead letters are only marked as requeued while there is no retry table, and no index finds them. So they
-/// are searched only then, or if `searches_all`.
-///
-/// With `is_ordered` it also records that the queue is no longer one of jobs. Doing so each time outlasts a consumer of
-/// jobs that stops later.
+/// Requeued dead letters are searched only if there is no retry table, or with `searches_all`. With `is_ordered` it also
+/// records that the queue is no longer one of jobs.
 pub(crate) fn next_due(
     spec: &ReceiveSpec,
     searches_all: bool,
@@ -22,21 +20,16 @@ pub(crate) fn next_due(
 ) -> Statement<'static> {
     let clear = if is_ordered && !spec.only_replies { clear_consumer(&spec.queue) } else { String::new() };
     let hints = "READPAST, READCOMMITTEDLOCK";
-    // An older table lacks a column of this query, so it is compiled only if it runs.
     let next_job = quoted_text(&format!(
         "SELECT TOP (1) @job = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), due) FROM {} ORDER BY due;",
         spec.waiting_rows(JOBS, &format!("{hints}, FORCESEEK"))
     ));
-    Statement::look(format!(
-        "DECLARE @retry bigint, @requeued bigint, @job bigint; IF HAS_PERMS_BY_NAME(N'ssbroker.retries', N'OBJECT', \
-         N'DELETE') = 1 SELECT @retry = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(due)) FROM {}; ELSE SET \
-         @all = 1; IF @all = 1 AND HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'DELETE') = 1 SELECT \
-         @requeued = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(parked)) FROM {}; IF @finds_jobs = 1 AND \
-         {HAS_JOB_COLUMNS} AND HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'DELETE') = 1 EXEC sp_executesql \
-         {next_job}, N'@job bigint OUTPUT', @job OUTPUT; {clear} SELECT @retry AS retry, @requeued AS requeued, @job AS job;",
-        spec.waiting_rows(RETRIES, hints),
-        spec.waiting_rows(REQUEUED, hints)
-    ))
+    Statement::look(template!("sql/next_due.sql", has_job_columns = HAS_JOB_COLUMNS).fill(&[
+        ("retries", &spec.waiting_rows(RETRIES, hints)),
+        ("requeued", &spec.waiting_rows(REQUEUED, hints)),
+        ("next_job", &next_job),
+        ("clear_consumer", &clear),
+    ]))
     .bind_int("@all", i32::from(searches_all))
     .bind_int("@finds_jobs", i32::from(finds_jobs))
 }
@@ -54,15 +47,16 @@ pub(crate) fn waiting_units(
     } else {
         "MAX(priority) DESC, MIN(queuing_order)"
     };
-    let (column, filter) = match within {
-        Some(_) => ("conversation_handle", " AND conversation_group_id = @group"),
+    let (unit, in_group) = match within {
+        Some(_) => ("conversation_handle", "AND conversation_group_id = @group"),
         None => ("conversation_group_id", ""),
     };
-    let statement = Statement::look(format!(
-        "SELECT TOP (@most) {column} AS id, MIN(message_sequence_number) AS first_sequence FROM {} WITH (NOLOCK) \
-         WHERE status = 1{filter} GROUP BY {column} ORDER BY {order};",
-        queue.quoted()
-    ))
+    let statement = Statement::look(template!("sql/waiting_units.sql").fill(&[
+        ("queue", &queue.quoted()),
+        ("unit", unit),
+        ("in_group", in_group),
+        ("order", order),
+    ]))
     .bind_int("@most", i32::try_from(most).unwrap_or(i32::MAX));
     within.into_iter().fold(statement, Statement::bind_group)
 }
@@ -70,14 +64,11 @@ pub(crate) fn waiting_units(
 /// Reads the facts that a consumer needs at startup. Returns one row: `detects_poison`, which is NULL if this login
 /// cannot see the queue, and `may_count`, which is 1 if it can use `ssbroker.attempts`.
 pub(crate) fn queue_facts(queue: &QueueName) -> Statement<'static> {
-    let may = ["SELECT", "INSERT", "UPDATE", "DELETE"]
-        .map(|permission| format!("HAS_PERMS_BY_NAME(N'ssbroker.attempts', N'OBJECT', N'{permission}') = 1"));
-    Statement::look(format!(
-        "SELECT (SELECT is_poison_message_handling_enabled FROM sys.service_queues WITH (NOLOCK) WHERE object_id = \
-         OBJECT_ID(@queue)) AS detects_poison, CASE WHEN {} THEN 1 ELSE 0 END AS may_count;",
-        may.join(" AND ")
-    ))
-    .bind("@queue", "nvarchar(300)", Argument::Value(SqlValue::Text(queue.quoted())))
+    Statement::look(template!("sql/queue_facts.sql")).bind(
+        "@queue",
+        "nvarchar(300)",
+        Argument::Value(SqlValue::Text(queue.quoted())),
+    )
 }
 
 /// Whether the peer has begun this conversation and has sent exactly one message on it. Returns one row if so.
@@ -97,19 +88,17 @@ pub(crate) fn finished_conversations(
     (most, skips_jobs): (usize, bool),
 ) -> Statement<'static> {
     let filter = match (within, skips_jobs) {
-        (Some(_), _) => " AND e.conversation_group_id = @group",
+        (Some(_), _) => "AND e.conversation_group_id = @group",
         (None, true) => {
-            " AND NOT EXISTS (SELECT 1 FROM [ssbroker].[work_items] AS w WITH (NOLOCK) WHERE w.conversation_handle = \
+            "AND NOT EXISTS (SELECT 1 FROM [ssbroker].[work_items] AS w WITH (NOLOCK) WHERE w.conversation_handle = \
              e.conversation_handle)"
         }
         (None, false) => "",
     };
-    let statement = Statement::look(format!(
-        "SELECT TOP (@most) e.conversation_handle FROM sys.conversation_endpoints AS e WITH (NOLOCK) JOIN \
-         sys.services AS s WITH (NOLOCK) ON s.service_id = e.service_id WHERE e.state IN ('DI', 'ER') AND \
-         s.service_queue_id = OBJECT_ID(@queue){filter};{}",
-        super::watches::resume_for(queue)
-    ))
+    let statement = Statement::look(
+        template!("sql/finished_conversations.sql")
+            .fill(&[("filter", filter), ("resume_watches", super::watches::resume_for(queue).trim_start())]),
+    )
     .bind_int("@most", i32::try_from(most).unwrap_or(i32::MAX))
     .bind("@queue", "nvarchar(300)", Argument::Value(SqlValue::Text(queue.quoted())));
     within.into_iter().fold(statement, Statement::bind_group)
@@ -125,16 +114,8 @@ pub(crate) fn waits_in_table(table: &'static str, handle: ConversationHandle) ->
 }
 
 /// The text of [`keep_undelivered_reply`].
-pub(super) fn keep_undelivered() -> String {
-    format!(
-        "DECLARE @kept int = ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.unsent', N'OBJECT', N'INSERT'), 0), @to nvarchar(256) = \
-         N'(unknown)', @instance nvarchar(128) = NULL, @sequence bigint, @reason nvarchar(3000) = N'a reply to a \
-         conversation that had ended or failed'; IF @kept = 1 BEGIN SELECT @to = far_service, @instance = \
-         far_broker_instance FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle; {} END; \
-         SELECT @kept AS kept;",
-        INSERT_UNSENT
-    )
-}
+pub(super) static KEEP_UNDELIVERED: &Template =
+    template!("sql/keep_undelivered.sql", insert_unsent = INSERT_UNSENT);
 
 /// Keeps a reply that its conversation no longer accepts in `ssbroker.unsent`, if this login can. Returns one
 /// row: `kept`, 0 if it cannot.
@@ -145,7 +126,7 @@ pub(crate) fn keep_undelivered_reply<'a>(
     code: Option<i32>,
 ) -> Statement<'a> {
     let body = if reply.body.is_empty() { Argument::NoBytes } else { Argument::Bytes(reply.body.as_bytes()) };
-    Statement::new(keep_undelivered())
+    Statement::new(KEEP_UNDELIVERED.text())
         .bind_handle("@handle", handle)
         .bind("@from", "nvarchar(256)", Argument::Text(service))
         .bind("@contract", "nvarchar(256)", Argument::Text(contract))

@@ -1,0 +1,27 @@
+-- In how many milliseconds the next row that waits for a queue is due. Each column of the one result row is NULL if there
+-- is no such row, or if this login cannot use the table.
+--
+-- @all: 1 to search the dead letters even if ssbroker.retries exists.
+-- @finds_jobs: 1 to search ssbroker.work_items too.
+-- $(retries), $(requeued): the table WITH (READPAST, READCOMMITTEDLOCK), and a WHERE clause for the rows of the queue.
+-- $(has_job_columns): the condition that ssbroker.work_items has the column lost_leases.
+DECLARE @retry bigint, @requeued bigint, @job bigint;
+
+IF HAS_PERMS_BY_NAME(N'ssbroker.retries', N'OBJECT', N'DELETE') = 1
+    SELECT @retry = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(due)) FROM $(retries);
+ELSE
+    SET @all = 1;
+
+-- Dead letters are marked as requeued only while there is no retry table, and no index finds them.
+IF @all = 1 AND HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'DELETE') = 1
+    SELECT @requeued = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), MIN(parked)) FROM $(requeued);
+
+-- An older table lacks a column of this query, so it is compiled only if it runs:
+-- SELECT TOP (1) @job = DATEDIFF_BIG(millisecond, SYSUTCDATETIME(), due) FROM the jobs of the queue ORDER BY due;
+IF @finds_jobs = 1 AND $(has_job_columns) AND HAS_PERMS_BY_NAME(N'ssbroker.work_items', N'OBJECT', N'DELETE') = 1
+    EXEC sp_executesql $(next_job), N'@job bigint OUTPUT', @job OUTPUT;
+
+-- An ordered consumer records in ssbroker.job_queues that the queue is no longer one of jobs. Doing so each time outlasts
+-- a consumer of jobs that stops later.
+$(clear_consumer)
+SELECT @retry AS retry, @requeued AS requeued, @job AS job;
