@@ -4,15 +4,17 @@
 use std::fmt::Write;
 use std::time::Duration;
 
+use super::template::{Template, template};
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, Message, SqlValue};
 
 /// The object ids of the library's message tables, with NULL for a missing table. `jobs` is NULL unless
 /// `ssbroker.work_items` has the columns for jobs.
-pub(crate) const MESSAGE_TABLES: &str = "SELECT OBJECT_ID(N'ssbroker.attempts', N'U') AS attempts, \
-     OBJECT_ID(N'ssbroker.dead_letters', N'U') AS dead_letters, OBJECT_ID(N'ssbroker.retries', N'U') AS \
-     retries, OBJECT_ID(N'ssbroker.work_items', N'U') AS work_items, OBJECT_ID(N'ssbroker.handled_messages', \
-     N'U') AS handled_messages, CAST(COL_LENGTH(N'ssbroker.work_items', N'lost_leases') AS int) AS jobs;";
+pub(crate) static MESSAGE_TABLES: &Template = template!("sql/message_tables.sql");
+
+static READ_ATTEMPTS: &Template = template!("sql/read_attempts.sql");
+static DEAD_LETTER: &Template = template!("sql/dead_letter.sql");
+static FORGET_IF_COUNTED: &Template = template!("sql/forget_if_counted.sql");
 
 /// The batch sizes for which [`open_ledger`] has a statement text. It uses the smallest size that fits the messages.
 pub(crate) const LEDGER_SIZES: [usize; 4] = [1, 8, 40, 200];
@@ -62,15 +64,9 @@ impl<'a> Statement<'a> {
     }
 }
 
-/// The row of the message that `@handle` and `@sequence` name.
-const ROW: &str = "conversation_handle = @handle AND message_sequence_number = @sequence";
-/// The columns that are read from that row. `elapsed` is in milliseconds.
-const COUNTED: &str =
-    "attempts, last_reason, DATEDIFF_BIG(millisecond, last_attempt, SYSUTCDATETIME()) AS elapsed";
-
 /// Reads how often a message has failed, and how long ago. Returns one row, or none.
 pub(crate) fn read_attempts(message: &Message) -> Statement<'static> {
-    Statement::new(format!("SELECT {COUNTED} FROM [ssbroker].[attempts] WHERE {ROW};")).bind_message(message)
+    Statement::new(READ_ATTEMPTS.text()).bind_message(message)
 }
 
 /// Reads how often each message of a conversation has failed. Returns one row for each failed message
@@ -115,35 +111,25 @@ pub(crate) fn note_uncounted(message: &Message, reason: &str) -> Statement<'stat
 }
 
 /// Adds an attempt unless the message has `limit` already, and returns its row as [`read_attempts`] does.
-///
-/// Once an attempt is counted, `last_attempt` marks the start of the retry delay. Only a counted failure may update it.
-/// Otherwise replicas that try the message early would keep it from ever becoming a dead letter.
-///
-/// A reader that counts after a rollback holds no lock on the message, so another reader may insert the row between the
-/// UPDATE and the INSERT. A range lock would block readers that count other messages.
 fn add_attempt(message: &Message, reason: &str, limit: u32, starts_delay: bool) -> Statement<'static> {
-    let update = format!(
-        "UPDATE [ssbroker].[attempts] SET attempts = attempts + CASE WHEN attempts < @limit THEN 1 ELSE 0 END, \
-         last_reason = @reason, last_attempt = CASE WHEN @starts_delay = 1 OR attempts = 0 THEN SYSUTCDATETIME() ELSE \
-         last_attempt END WHERE {ROW};"
+    let text = template!(
+        "sql/add_attempt.sql",
+        update_attempts = template!("sql/update_attempts.sql"),
+        read_attempts = READ_ATTEMPTS,
     );
-    Statement::new(format!(
-        "{update} IF @@ROWCOUNT = 0 BEGIN TRY INSERT INTO [ssbroker].[attempts] (conversation_handle, \
-         message_sequence_number, attempts, last_reason, last_attempt) VALUES (@handle, @sequence, SIGN(@limit), \
-         @reason, SYSUTCDATETIME()); END TRY BEGIN CATCH IF ERROR_NUMBER() <> 2627 THROW; {update} END \
-         CATCH; SELECT {COUNTED} FROM [ssbroker].[attempts] WHERE {ROW};"
-    ))
-    .bind_message(message)
-    .bind_count("@limit", limit)
-    .bind_count("@starts_delay", starts_delay.into())
-    .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
+    Statement::new(text.text())
+        .bind_message(message)
+        .bind_count("@limit", limit)
+        .bind_count("@starts_delay", starts_delay.into())
+        .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
 
 /// Records why an attempt that was counted in advance has failed, and starts the retry delay.
 pub(crate) fn note_reason(message: &Message, reason: &str) -> Statement<'static> {
-    Statement::new(format!(
-        "UPDATE [ssbroker].[attempts] SET last_reason = @reason, last_attempt = SYSUTCDATETIME() WHERE {ROW};"
-    ))
+    Statement::new(
+        "UPDATE [ssbroker].[attempts] SET last_reason = @reason, last_attempt = SYSUTCDATETIME() WHERE \
+         conversation_handle = @handle AND message_sequence_number = @sequence;",
+    )
     .bind_message(message)
     .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
 }
@@ -153,23 +139,12 @@ pub(crate) fn note_reason(message: &Message, reason: &str) -> Statement<'static>
 /// must not exceed the last of [`LEDGER_SIZES`].
 pub(crate) fn open_ledger(messages: &[Message]) -> Statement<'static> {
     let size = LEDGER_SIZES.into_iter().find(|size| *size >= messages.len()).unwrap_or(LEDGER_SIZES[3]);
-    let mut text = String::from(
-        "DECLARE @taken TABLE (handle uniqueidentifier, sequence bigint); \
-         INSERT INTO @taken (handle, sequence) SELECT DISTINCT v.handle, v.sequence FROM (VALUES ",
-    );
+    let mut rows = String::with_capacity(16 * size);
     for at in 0..size {
         let separator = if at == 0 { "" } else { ", " };
-        let _ = write!(text, "{separator}(@h{at}, @s{at})");
+        let _ = write!(rows, "{separator}(@h{at}, @s{at})");
     }
-    text.push_str(
-        ") AS v (handle, sequence); IF EXISTS (SELECT 1 FROM [ssbroker].[attempts] AS a JOIN @taken AS t ON \
-         a.conversation_handle = t.handle AND a.message_sequence_number = t.sequence) SELECT \
-         a.conversation_handle, a.message_sequence_number, a.attempts, a.last_reason FROM \
-         [ssbroker].[attempts] AS a JOIN @taken AS t ON a.conversation_handle = t.handle AND \
-         a.message_sequence_number = t.sequence ELSE INSERT INTO [ssbroker].[attempts] (conversation_handle, \
-         message_sequence_number, attempts, last_attempt) SELECT handle, sequence, 1, SYSUTCDATETIME() FROM \
-         @taken;",
-    );
+    let text = template!("sql/count_first_attempts.sql").fill(&[("messages", &rows)]);
     let last = messages.len() - 1;
     (0..size).fold(Statement::new(text), |statement, at| {
         let message = &messages[at.min(last)];
@@ -183,12 +158,7 @@ pub(crate) fn open_ledger(messages: &[Message]) -> Statement<'static> {
 
 /// Undoes one attempt that was counted in advance.
 pub(crate) fn uncount_attempt(message: &Message) -> Statement<'static> {
-    Statement::new(
-        "UPDATE [ssbroker].[attempts] SET attempts = attempts - 1 WHERE conversation_handle = @handle AND \
-         message_sequence_number = @sequence; DELETE FROM [ssbroker].[attempts] WHERE conversation_handle = \
-         @handle AND message_sequence_number = @sequence AND attempts <= 0;",
-    )
-    .bind_message(message)
+    Statement::new(template!("sql/uncount_attempt.sql").text()).bind_message(message)
 }
 
 /// Deletes the attempt count of a message that needs no further attempt.
@@ -221,14 +191,9 @@ pub(crate) fn prune_attempts(limit: u32, older_than: Duration) -> Statement<'sta
     .bind_count("@age", u32::try_from(older_than.as_secs()).unwrap_or(u32::MAX))
 }
 
-const INSERT_DEAD_LETTER: &str = "INSERT INTO [ssbroker].[dead_letters] (parked, queue_name, service_name, \
-     service_contract_name, message_type_name, conversation_handle, conversation_group_id, \
-     message_sequence_number, attempts, cause, reason, message_body) VALUES (SYSUTCDATETIME(), @queue, @service, \
-     @contract, @type, @handle, @group, @sequence, @attempts, @cause, @reason, @body);";
-
 /// Moves a received message to the dead letters and forgets its attempts.
 pub(crate) fn park<'a>(failed: &'a Failed, cause: &'static str) -> Statement<'a> {
-    Statement::new(format!("{INSERT_DEAD_LETTER} {FORGET_IF_COUNTED}")).bind_failed(failed).bind(
+    Statement::new(format!("{DEAD_LETTER} {FORGET_IF_COUNTED}")).bind_failed(failed).bind(
         "@cause",
         "nvarchar(32)",
         Argument::Text(cause),
@@ -237,34 +202,20 @@ pub(crate) fn park<'a>(failed: &'a Failed, cause: &'static str) -> Statement<'a>
 
 /// Moves a received message to the dead letters if this login can. Returns one row: `kept`, 0 if it cannot.
 pub(crate) fn park_if_possible<'a>(failed: &'a Failed, cause: &'static str) -> Statement<'a> {
-    Statement::new(format!(
-        "DECLARE @kept int = ISNULL(HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'INSERT'), 0); IF \
-         @kept = 1 {INSERT_DEAD_LETTER} SELECT @kept AS kept;"
-    ))
-    .bind_failed(failed)
-    .bind("@cause", "nvarchar(32)", Argument::Text(cause))
+    Statement::new(template!("sql/dead_letter_if_possible.sql", dead_letter = DEAD_LETTER).text())
+        .bind_failed(failed)
+        .bind("@cause", "nvarchar(32)", Argument::Text(cause))
 }
-
-/// A policy that ends conversations can use the retry table without the table of attempts.
-const FORGET_IF_COUNTED: &str = "IF OBJECT_ID(N'ssbroker.attempts', N'U') IS NOT NULL DELETE FROM \
-     [ssbroker].[attempts] WHERE conversation_handle = @handle AND message_sequence_number = @sequence;";
 
 /// Moves a received message to `ssbroker.retries`, due after `delay`. Its attempt count moves from `ssbroker.attempts`
 /// into the new row.
 pub(crate) fn schedule_retry(failed: &Failed, delay: Duration) -> Statement<'_> {
-    Statement::new(format!(
-        "INSERT INTO [ssbroker].[retries] (queue_name, due, attempts, retries, last_reason, \
-         conversation_group_id, conversation_handle, message_sequence_number, service_name, \
-         service_contract_name, message_type_name, validation, message_enqueue_time, priority, message_body) \
-         VALUES (@queue, DATEADD(millisecond, @delay, SYSUTCDATETIME()), @attempts, @retries, @reason, \
-         @group, @handle, @sequence, @service, @contract, @type, N'N', @enqueued, @priority, @body); \
-         {FORGET_IF_COUNTED}"
-    ))
-    .bind_failed(failed)
-    .bind_count("@retries", failed.retries)
-    .bind_millis("@delay", delay)
-    .bind("@enqueued", "datetime2(3)", Argument::Value(failed.message.enqueued_at.into()))
-    .bind_int("@priority", failed.message.priority)
+    Statement::new(template!("sql/schedule_retry.sql", forget_if_counted = FORGET_IF_COUNTED).text())
+        .bind_failed(failed)
+        .bind_count("@retries", failed.retries)
+        .bind_millis("@delay", delay)
+        .bind("@enqueued", "datetime2(3)", Argument::Value(failed.message.enqueued_at.into()))
+        .bind_int("@priority", failed.message.priority)
 }
 
 /// Sets the counts and the next due time of a message that stays in the retries.
@@ -274,16 +225,12 @@ pub(crate) fn defer_retry(
     reason: &str,
     delay: Duration,
 ) -> Statement<'static> {
-    Statement::new(
-        "UPDATE [ssbroker].[retries] SET due = DATEADD(millisecond, @delay, SYSUTCDATETIME()), attempts = \
-         @attempts, retries = @retries, last_reason = @reason WHERE conversation_handle = @handle AND \
-         message_sequence_number = @sequence;",
-    )
-    .bind_message(message)
-    .bind_count("@attempts", attempts)
-    .bind_count("@retries", retries)
-    .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
-    .bind_millis("@delay", delay)
+    Statement::new(template!("sql/defer_retry.sql").text())
+        .bind_message(message)
+        .bind_count("@attempts", attempts)
+        .bind_count("@retries", retries)
+        .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
+        .bind_millis("@delay", delay)
 }
 
 /// Sets the attempts and the next due time of a job that an ordered consumer has tried.
@@ -293,15 +240,11 @@ pub(crate) fn defer_left_job(
     reason: &str,
     delay: Duration,
 ) -> Statement<'static> {
-    Statement::new(format!(
-        "UPDATE w SET due = DATEADD(millisecond, @delay, SYSUTCDATETIME()), attempts = @attempts, last_reason = @reason, \
-         lease = NULL, leased_until = NULL FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, \
-         FORCESEEK) WHERE {ROW};"
-    ))
-    .bind_message(message)
-    .bind_count("@attempts", attempts)
-    .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
-    .bind_millis("@delay", delay)
+    Statement::new(template!("sql/defer_left_job.sql").text())
+        .bind_message(message)
+        .bind_count("@attempts", attempts)
+        .bind("@reason", "nvarchar(2000)", Argument::Value(reason.into()))
+        .bind_millis("@delay", delay)
 }
 
 /// Defers a requeued dead letter. The column `parked` holds the time at which such a row is due.

@@ -6,6 +6,7 @@
 
 use super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
 use super::sending::{bind_dialog, bind_message};
+use super::template::template;
 use super::{Argument, DialogSpec, Statement, group_locks};
 use crate::client::values::{
     Body, ConversationGroup, ConversationHandle, GroupMark, OutgoingMessage, QueueName, ServiceName, SqlValue,
@@ -31,20 +32,11 @@ pub(crate) fn request<'a>(
     message: &'a OutgoingMessage,
     remembered: Option<Remembered<'a>>,
 ) -> Statement<'a> {
-    let body = if message.body.is_empty() { "" } else { " (@body)" };
-    let remember = if remembered.is_some() {
-        " INSERT INTO [ssbroker].[waiters] (conversation_handle, requester, note, created, deadline, \
-         is_ended) VALUES (@handle, @requester, @note, SYSUTCDATETIME(), DATEADD(second, @seconds, \
-         SYSUTCDATETIME()), 0);"
-    } else {
-        ""
-    };
-    let text = format!(
-        "SET NOCOUNT ON; DECLARE @handle uniqueidentifier; BEGIN TRY BEGIN TRANSACTION; {} SEND ON \
-         CONVERSATION @handle MESSAGE TYPE @type{body};{remember} COMMIT TRANSACTION; END TRY BEGIN CATCH IF \
-         @@TRANCOUNT > 0 ROLLBACK TRANSACTION; THROW; END CATCH; SELECT @handle AS conversation_handle;",
-        spec.begin_text()
-    );
+    let text = template!("sql/request.sql").fill(&[
+        ("begin_dialog", &spec.begin_text()),
+        ("body", if message.body.is_empty() { "" } else { "(@body)" }),
+        ("remember", if remembered.is_some() { template!("sql/remember_request.sql").text() } else { "" }),
+    ]);
     let statement = bind_message(bind_dialog(Statement::new(text), spec), message);
     let Some(Remembered { requester, note, timeout_seconds }) = remembered else { return statement };
     let note = note.map_or(Argument::Value(SqlValue::Null), Argument::Text);
@@ -60,13 +52,9 @@ pub(crate) const MOST_SHARED_REQUESTS: usize = 500;
 /// Begins a dialog for each message and sends it, all or nothing. One row: `conversation_handles`, with 16 bytes
 /// for each message.
 pub(crate) fn requests<'a>(spec: &'a DialogSpec, messages: &[&OutgoingMessage]) -> Statement<'a> {
-    let text = format!(
-        "SET NOCOUNT ON; {VARIABLES} DECLARE @handles varbinary(8000) = 0x; BEGIN TRY BEGIN TRANSACTION; WHILE \
-         @position < @count BEGIN {READ_RUN} {} {SEND_NEXT} SET @handles += CAST(@handle AS \
-         binary(16)); END; COMMIT TRANSACTION; END TRY BEGIN CATCH IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION; \
-         THROW; END CATCH; SELECT @handles AS conversation_handles;",
-        spec.begin_text()
-    );
+    let text =
+        template!("sql/requests.sql", variables = VARIABLES, read_run = READ_RUN, send_next = SEND_NEXT)
+            .fill(&[("begin_dialog", &spec.begin_text())]);
     let no_dialog_yet = ConversationHandle::from_uuid(uuid::Uuid::nil());
     let sends: Vec<_> = messages.iter().map(|message| (no_dialog_yet, *message)).collect();
     bind_dialog(Statement::new(text), spec).bind_sends(&sends)
@@ -87,18 +75,12 @@ pub(crate) fn store_reply(
 ) -> Statement<'static> {
     let body =
         if body.is_empty() { Argument::NoBytes } else { Argument::Value(SqlValue::from(body.as_bytes())) };
-    Statement::new(
-        "SET NOCOUNT ON; DECLARE @stored int; UPDATE [ssbroker].[waiters] SET message_sequence_number = \
-         @sequence, is_ended = @ended WHERE conversation_handle = @handle; SET @stored = @@ROWCOUNT; IF \
-         @stored > 0 INSERT INTO [ssbroker].[waiter_messages] (conversation_handle, message_sequence_number, \
-         message_type_name, message_body) VALUES (@handle, @sequence, @type, @body); SELECT @stored AS \
-         stored;",
-    )
-    .bind_handle("@handle", handle)
-    .bind("@sequence", "bigint", Argument::Value(SqlValue::I64(sequence)))
-    .bind("@type", "nvarchar(256)", Argument::Value(SqlValue::from(message_type)))
-    .bind("@body", "varbinary(max)", body)
-    .bind("@ended", "bit", Argument::Value(SqlValue::Bool(ended)))
+    Statement::new(template!("sql/store_reply.sql").text())
+        .bind_handle("@handle", handle)
+        .bind("@sequence", "bigint", Argument::Value(SqlValue::I64(sequence)))
+        .bind("@type", "nvarchar(256)", Argument::Value(SqlValue::from(message_type)))
+        .bind("@body", "varbinary(max)", body)
+        .bind("@ended", "bit", Argument::Value(SqlValue::Bool(ended)))
 }
 
 /// Records that the conversation of a request has ended, and its error, with code 0 for no error. Returns one row:
@@ -116,13 +98,7 @@ pub(crate) fn conclude_request(handle: ConversationHandle, code: i32, text: &str
 /// Reads the state of a request. Returns one row for each stored message, in order. Without messages it returns one row
 /// whose message columns are NULL, and if the request is not remembered it returns no row.
 pub(crate) fn read_request(handle: ConversationHandle) -> Statement<'static> {
-    Statement::new(
-        "SELECT m.message_sequence_number, m.message_type_name, m.message_body, w.is_ended, w.error_code, \
-         w.error_text FROM [ssbroker].[waiters] AS w LEFT JOIN [ssbroker].[waiter_messages] AS m ON \
-         m.conversation_handle = w.conversation_handle WHERE w.conversation_handle = @handle ORDER BY \
-         m.message_sequence_number;",
-    )
-    .bind_handle("@handle", handle)
+    Statement::new(template!("sql/read_request.sql").text()).bind_handle("@handle", handle)
 }
 
 /// Deletes a request unless its conversation has ended or a message has arrived after sequence number `seen` (-1 if
@@ -130,7 +106,7 @@ pub(crate) fn read_request(handle: ConversationHandle) -> Statement<'static> {
 pub(crate) fn give_up_waiting(handle: ConversationHandle, seen: i64) -> Statement<'static> {
     forget(
         handle,
-        " AND is_ended = 0 AND (message_sequence_number IS NULL OR message_sequence_number <= @seen)",
+        "AND is_ended = 0 AND (message_sequence_number IS NULL OR message_sequence_number <= @seen)",
     )
     .bind("@seen", "bigint", Argument::Value(SqlValue::I64(seen)))
 }
@@ -140,41 +116,28 @@ pub(crate) fn forget_request(handle: ConversationHandle) -> Statement<'static> {
     forget(handle, "")
 }
 
-/// Atomically deletes a request and its stored messages if the extra condition `further` holds. An error rolls back any
+/// Atomically deletes a request and its stored messages if the extra condition holds. An error rolls back any
 /// open transaction.
-fn forget(handle: ConversationHandle, further: &str) -> Statement<'static> {
-    Statement::new(format!(
-        "SET NOCOUNT ON; DECLARE @forgotten int; BEGIN TRY BEGIN TRANSACTION; DELETE FROM \
-         [ssbroker].[waiters] WHERE conversation_handle = @handle{further}; SET @forgotten = @@ROWCOUNT; IF \
-         @forgotten > 0 DELETE FROM [ssbroker].[waiter_messages] WHERE conversation_handle = @handle; COMMIT \
-         TRANSACTION; END TRY BEGIN CATCH IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION; THROW; END CATCH; SELECT \
-         @forgotten AS forgotten;"
-    ))
-    .bind_handle("@handle", handle)
+fn forget(handle: ConversationHandle, unless_answered: &str) -> Statement<'static> {
+    Statement::new(template!("sql/forget_request.sql").fill(&[("unless_answered", unless_answered)]))
+        .bind_handle("@handle", handle)
 }
 
 /// Deletes up to `most` requests whose deadline passed more than `older_than_seconds` ago, with their stored messages.
 /// Returns one row: `forgotten`.
 pub(crate) fn forget_old_requests(older_than_seconds: i32, most: i32) -> Statement<'static> {
-    Statement::new(
-        "SET NOCOUNT ON; DECLARE @old TABLE (handle uniqueidentifier); BEGIN TRY BEGIN TRANSACTION; DELETE \
-         TOP (@most) FROM [ssbroker].[waiters] OUTPUT deleted.conversation_handle INTO @old WHERE deadline < \
-         DATEADD(second, -@seconds, SYSUTCDATETIME()); DELETE FROM [ssbroker].[waiter_messages] WHERE \
-         conversation_handle IN (SELECT handle FROM @old); COMMIT TRANSACTION; END TRY BEGIN CATCH IF \
-         @@TRANCOUNT > 0 ROLLBACK TRANSACTION; THROW; END CATCH; SELECT COUNT(*) AS forgotten FROM @old;",
-    )
-    .bind_int("@most", most)
-    .bind_int("@seconds", older_than_seconds)
+    Statement::new(template!("sql/forget_old_requests.sql").text())
+        .bind_int("@most", most)
+        .bind_int("@seconds", older_than_seconds)
 }
 
 /// The requests of a requester that are not settled, the oldest first.
 pub(crate) fn unfinished_requests(requester: &str) -> Statement<'_> {
-    Statement::new(
-        "SELECT conversation_handle, note, created, deadline, CASE WHEN message_sequence_number IS NULL AND \
-         is_ended = 0 THEN 0 ELSE 1 END AS is_answered FROM [ssbroker].[waiters] WHERE requester = \
-         @requester ORDER BY created;",
+    Statement::new(template!("sql/unfinished_requests.sql").text()).bind(
+        "@requester",
+        "nvarchar(128)",
+        Argument::Text(requester),
     )
-    .bind("@requester", "nvarchar(128)", Argument::Text(requester))
 }
 
 /// Whether a message is still in the queue. Returns one row: `messages`. It waits for a transaction that is receiving
@@ -231,26 +194,22 @@ pub(crate) fn adoptable_conversations<'a>(
     let group = "CONVERT(char(36), q.conversation_group_id)";
     let marked: Vec<String> =
         adoption.marks.iter().map(|mark| format!("{group} LIKE '{}%'", mark.sql_prefix())).collect();
-    let is_held = group_locks::is_held("q.conversation_group_id");
-    let mut conditions = vec![format!("(({}) AND NOT ({is_held}))", marked.join(" OR "))];
-    if adoption.takes_unmarked {
-        conditions.push(format!(
-            "({group} NOT LIKE '{}%' AND EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) \
-             WHERE e.conversation_handle = q.conversation_handle AND e.is_initiator = 1))",
-            GroupMark::SQL_PREFIX
-        ));
-    }
-    if !attached.is_empty() {
-        let handles: Vec<String> = attached.iter().map(|handle| format!("'{handle}'")).collect();
-        conditions.push(format!("q.conversation_handle IN ({})", handles.join(", ")));
-    }
-    Statement::look(format!(
-        "SELECT TOP (200) q.conversation_handle, q.conversation_group_id FROM (SELECT DISTINCT conversation_handle, \
-         conversation_group_id FROM {} WITH (NOLOCK) WHERE status = 1 AND service_name = @service AND \
-         conversation_group_id <> @group) AS q WHERE {};",
-        queue.quoted(),
-        conditions.join(" OR ")
-    ))
+    let unmarked = template!("sql/or_unmarked.sql", mark = GroupMark::SQL_PREFIX);
+    let handles: Vec<String> = attached.iter().map(|handle| format!("'{handle}'")).collect();
+    let or_attached = match attached {
+        [] => String::new(),
+        _ => format!("OR q.conversation_handle IN ({})", handles.join(", ")),
+    };
+    let text = template!(
+        "sql/adoptable_conversations.sql",
+        is_held = group_locks::is_held("q.conversation_group_id")
+    );
+    Statement::look(text.fill(&[
+        ("queue", &queue.quoted()),
+        ("is_marked", &marked.join(" OR ")),
+        ("or_unmarked", if adoption.takes_unmarked { unmarked.text() } else { "" }),
+        ("or_attached", &or_attached),
+    ]))
     .bind("@service", "nvarchar(512)", Argument::Text(service.as_str()))
     .bind_group(own)
 }
