@@ -2,31 +2,26 @@
 
 use std::time::Duration;
 
+use super::template::template;
 use super::{Argument, Statement};
 use crate::client::values::{Body, SqlValue};
 
 /// A page of dead letters without their bodies, oldest first. `@queue` NULL means every queue.
 pub(crate) fn list_dead_letters(queue: Option<&str>, after: i64, limit: u32) -> Statement<'_> {
-    Statement::look(
-        "SELECT TOP (@limit) id, parked, queue_name, service_name, service_contract_name, message_type_name, \
-         conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason, \
-         DATALENGTH(message_body) AS body_length FROM [ssbroker].[dead_letters] WITH (READPAST, \
-         READCOMMITTEDLOCK) WHERE id > @after AND (@queue IS NULL OR queue_name = @queue) ORDER BY id;",
-    )
-    .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
-    .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
-    .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
+    Statement::look(template!("sql/list_dead_letters.sql"))
+        .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
+        .bind("@after", "bigint", Argument::Value(SqlValue::I64(after)))
+        .bind("@queue", "nvarchar(300)", queue.map_or(Argument::Value(SqlValue::Null), Argument::Text))
 }
 
 /// One dead letter with its body: one row, or none. With `lock`, it stays locked to the end of the transaction.
 pub(crate) fn get_dead_letter(id: i64, lock: bool) -> Statement<'static> {
-    let hint = if lock { " WITH (UPDLOCK, ROWLOCK)" } else { "" };
-    Statement::new(format!(
-        "SELECT id, parked, queue_name, service_name, service_contract_name, message_type_name, \
-         conversation_handle, conversation_group_id, message_sequence_number, attempts, cause, reason, \
-         DATALENGTH(message_body) AS body_length, message_body FROM [ssbroker].[dead_letters]{hint} WHERE id = @id;",
-    ))
-    .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
+    let hints = if lock { "WITH (UPDLOCK, ROWLOCK)" } else { "" };
+    Statement::new(template!("sql/get_dead_letter.sql").fill(&[("hints", hints)])).bind(
+        "@id",
+        "bigint",
+        Argument::Value(SqlValue::I64(id)),
+    )
 }
 
 /// Replaces the body of a dead letter.
@@ -47,14 +42,9 @@ pub(crate) fn discard_dead_letter(id: i64, spares_requeued: bool) -> Statement<'
     .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 
-/// A watch must become stale when one of its events is deleted. So a procedure of `sql/17-watches.sql` takes the place of
-/// `delete` where it exists, and reports the same row count. A login that may not delete gets the server's own error.
+/// Runs `delete`, or the procedure that takes its place in a database with watches.
 fn discard(arguments: &str, delete: &str) -> String {
-    format!(
-        "IF HAS_PERMS_BY_NAME(N'ssbroker_internal.delete_dead_letters', N'OBJECT', N'EXECUTE') = 1 AND \
-         HAS_PERMS_BY_NAME(N'ssbroker.dead_letters', N'OBJECT', N'DELETE') = 1 BEGIN SET NOCOUNT ON; EXEC \
-         [ssbroker_internal].[delete_dead_letters] {arguments}; END ELSE {delete}"
-    )
+    template!("sql/discard.sql").fill(&[("arguments", arguments), ("delete", delete)])
 }
 
 /// Deletes one dead letter that has been sent again.
@@ -74,18 +64,11 @@ pub(crate) fn hand_back_dead_letter(id: i64) -> Statement<'static> {
 
 /// Like `hand_back_dead_letter`, with a custom condition that selects the row by `@id`.
 pub(super) fn hand_back_where(row: &str, id: i64) -> Statement<'static> {
-    Statement::new(format!(
-        "IF OBJECT_ID(N'ssbroker.retries', N'U') IS NULL UPDATE [ssbroker].[dead_letters] SET cause = \
-         N'requeued', parked = SYSUTCDATETIME() WHERE {row}; ELSE \
-         DELETE FROM [ssbroker].[dead_letters] OUTPUT deleted.queue_name, SYSUTCDATETIME(), 0, 0, \
-         deleted.reason, deleted.conversation_group_id, deleted.conversation_handle, \
-         deleted.message_sequence_number, deleted.service_name, deleted.service_contract_name, \
-         deleted.message_type_name, N'N', 5, deleted.message_body INTO [ssbroker].[retries] (queue_name, \
-         due, attempts, retries, last_reason, conversation_group_id, conversation_handle, \
-         message_sequence_number, service_name, service_contract_name, message_type_name, validation, \
-         priority, message_body) WHERE {row};",
-    ))
-    .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
+    Statement::new(template!("sql/requeue.sql").fill(&[("row", row)])).bind(
+        "@id",
+        "bigint",
+        Argument::Value(SqlValue::I64(id)),
+    )
 }
 
 /// Deletes a bounded number of dead letters that are older than `older_than`. A requeued one waits for its consumer.

@@ -4,6 +4,7 @@
 //! changes nothing if another session has requeued or edited the row since.
 
 use super::job_control::changes::JobChange;
+use super::template::template;
 use super::{Argument, Statement};
 use crate::client::values::{Body, SqlValue};
 
@@ -50,14 +51,9 @@ pub(crate) fn newest(table: StoredTable, before: i64, limit: u32) -> Statement<'
         }
         StoredTable::Unsent => "noted, from_service_name, to_service_name, contract_name, error_code",
     };
-    Statement::look(format!(
-        "SELECT TOP (@limit) id, {columns}, message_type_name, conversation_handle, message_sequence_number, reason, \
-         DATALENGTH(message_body) AS body_length FROM {} WITH (READPAST, READCOMMITTEDLOCK) WHERE id < @before ORDER \
-         BY id DESC;",
-        table.name()
-    ))
-    .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
-    .bind("@before", "bigint", bigint(before))
+    Statement::look(template!("sql/newest.sql").fill(&[("table", table.name()), ("columns", columns)]))
+        .bind_int("@limit", i32::try_from(limit).unwrap_or(i32::MAX))
+        .bind("@before", "bigint", bigint(before))
 }
 
 /// The `id` and the `start` of the body of these rows. There must be at least one.
@@ -86,16 +82,11 @@ pub(crate) fn requeue(id: i64) -> Statement<'static> {
     super::dead_letters::hand_back_where(StoredTable::DeadLetters.row(), id)
 }
 
-/// Replaces a body that is still `old`. The length is compared too, because `=` ignores trailing zero bytes.
+/// Replaces a body that is still `old`.
 pub(crate) fn replace_body<'a>(table: StoredTable, id: i64, old: &'a Body, new: &'a Body) -> Statement<'a> {
     let bytes =
         |body: &'a Body| if body.is_empty() { Argument::NoBytes } else { Argument::Bytes(body.as_bytes()) };
-    let text = format!(
-        "UPDATE {} SET message_body = @new WHERE {} AND ISNULL(message_body, 0x) = ISNULL(@old, 0x) AND \
-         ISNULL(DATALENGTH(message_body), 0) = ISNULL(DATALENGTH(@old), 0);",
-        table.name(),
-        table.row()
-    );
+    let text = template!("sql/replace_body.sql").fill(&[("table", table.name()), ("row", table.row())]);
     Statement::new(text).bind("@id", "bigint", bigint(id)).bind("@old", "varbinary(max)", bytes(old)).bind(
         "@new",
         "varbinary(max)",
@@ -122,15 +113,7 @@ pub(crate) fn change_retry(id: i64, change: JobChange) -> Statement<'static> {
         return with_id(text.to_owned(), id);
     }
     let (cause, reason) = change.cause_and_reason();
-    let text = format!(
-        "DELETE w OUTPUT SYSUTCDATETIME(), deleted.queue_name, deleted.service_name, deleted.service_contract_name, \
-         deleted.message_type_name, deleted.conversation_handle, deleted.conversation_group_id, \
-         deleted.message_sequence_number, deleted.attempts + deleted.retries, N'{cause}', LEFT(N'{reason}' + ISNULL(N'; \
-         its last error: ' + deleted.last_reason, N''), 2000), deleted.message_body INTO [ssbroker].[dead_letters] \
-         (parked, queue_name, service_name, service_contract_name, message_type_name, conversation_handle, \
-         conversation_group_id, message_sequence_number, attempts, cause, reason, message_body) FROM \
-         [ssbroker].[retries] AS w WITH (READPAST, READCOMMITTEDLOCK, FORCESEEK) WHERE id = @id;"
-    );
+    let text = template!("sql/dead_letter_retry.sql").fill(&[("cause", cause), ("reason", reason)]);
     with_id(text, id)
 }
 

@@ -1,5 +1,6 @@
 //! The statements for delayed messages (`sql/08-delayed-messages.sql`).
 
+use super::template::template;
 use super::{Argument, DialogSpec, Statement};
 use crate::client::values::{OutgoingMessage, SqlDateTime, SqlValue};
 
@@ -28,11 +29,7 @@ pub(crate) fn delay<'a>(
         }
         Due::At(_) => "@due",
     };
-    let text = format!(
-        "INSERT INTO [ssbroker].[delayed_messages] (due, from_service_name, to_service_name, contract_name, \
-         broker_instance, order_key, message_type_name, message_body) VALUES ({moment}, @from, @to, \
-         @contract, @instance, @key, @type, @body);"
-    );
+    let text = template!("sql/delay.sql").fill(&[("due", moment)]);
     let statement = match due {
         Due::After { seconds, milliseconds } => {
             Statement::new(text).bind_int("@seconds", seconds).bind_int("@milliseconds", milliseconds)
@@ -81,15 +78,10 @@ pub(crate) enum DuePage<'a> {
     OldestOf(&'a DialogSpec, Option<&'a str>),
 }
 
-/// Takes messages that are due, in the open transaction. A second pump waits here for the first, so that no message
-/// is sent twice. The time is rounded as `due` is, so that a message without a delay is due at once.
+/// Takes messages that are due, in the open transaction.
 pub(crate) fn due_messages(page: DuePage<'_>) -> Statement<'_> {
-    let select = |rest: &str| {
-        Statement::new(format!(
-            "SELECT TOP ({DUE_PAGE}) id, from_service_name, to_service_name, contract_name, broker_instance, \
-             order_key, message_type_name, message_body FROM [ssbroker].[delayed_messages] WITH (UPDLOCK, \
-             ROWLOCK) WHERE due <= CAST(SYSUTCDATETIME() AS datetime2(3)) {rest};"
-        ))
+    let select = |order: &str| {
+        Statement::new(template!("sql/due_messages.sql", page = DUE_PAGE).fill(&[("order", order)]))
     };
     match page {
         DuePage::Oldest => select("ORDER BY due, id"),

@@ -1,0 +1,21 @@
+-- Hands a dead letter back to the consumer of its queue.
+--
+-- $(row): id = @id. The console adds that the row has not been requeued already.
+
+-- Without the retry table, the row stays and is marked. Its column parked then holds the time at which it is due.
+IF OBJECT_ID(N'ssbroker.retries', N'U') IS NULL
+    UPDATE [ssbroker].[dead_letters]
+    SET cause = N'requeued', parked = SYSUTCDATETIME()
+    WHERE $(row);
+ELSE
+    -- The retry is due immediately, with its attempts reset.
+    DELETE FROM [ssbroker].[dead_letters]
+    OUTPUT deleted.queue_name, SYSUTCDATETIME(), 0, 0, deleted.reason, deleted.conversation_group_id,
+        deleted.conversation_handle, deleted.message_sequence_number, deleted.service_name,
+        deleted.service_contract_name, deleted.message_type_name, N'N', 5, deleted.message_body
+    INTO [ssbroker].[retries] (
+        queue_name, due, attempts, retries, last_reason, conversation_group_id,
+        conversation_handle, message_sequence_number, service_name,
+        service_contract_name, message_type_name, validation, priority, message_body
+    )
+    WHERE $(row);
