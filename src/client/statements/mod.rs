@@ -3,7 +3,8 @@
 //! Statements have a few fixed shapes, so that the server caches few plans. Values and message type names are
 //! parameters, and service and contract names are quoted identifiers (`values/names.rs`). A test checks every
 //! statement with Microsoft's T-SQL parser. This file has the statement type and the statements about the connection.
-//! The other files are named after their subjects, and `template.rs` reads those that are kept as `.sql` files.
+//! The other files are named after their subjects, and `template.rs` reads the long statements, which are `.sql` files.
+//! `README.md` in this folder is the guide to those.
 //! This module only builds statements, and never sends them.
 
 #[cfg(feature = "activator")]

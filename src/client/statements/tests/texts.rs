@@ -113,7 +113,25 @@ pub(super) fn every_text() -> Vec<String> {
     texts.extend(snapshot_texts());
     #[cfg(feature = "cli")]
     texts.extend(search_texts());
+    texts.extend(variant_texts());
     texts
+}
+
+/// The values of placeholders that the other examples lack.
+fn variant_texts() -> Vec<String> {
+    let (queue, body, service) = (QueueName::new("dbo.q").unwrap(), message(b"x"), spec().from);
+    let Message { conversation: handle, group, .. } = received();
+    let adoption = Adoption { marks: &[crate::client::values::GroupMark::Requests], takes_unmarked: false };
+    let of_watch = QueueName::in_schema(watches::WATCH_SCHEMA, "q").unwrap();
+    let statements = [
+        send_batch(Scope::Own, (Opening::Existing(handle), LockWait::SeveralCommits), &[&body, &body]),
+        guard::end_each_guarded(&queue, &[handle], &guard::EndRule::PeerEnded, None),
+        consuming::finished_conversations(&of_watch, None, (9, false)),
+        adoptable_conversations((&queue, &service, group), adoption, &[]),
+        due_messages(DuePage::Newest),
+    ];
+    let groups = receive(&ReceiveSpec { max_groups: 8, ..ReceiveSpec::new(queue.clone()) }, None);
+    statements.iter().map(|statement| statement.text().to_owned()).chain([groups]).collect()
 }
 
 #[cfg(feature = "cli")]
