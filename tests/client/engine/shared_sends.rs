@@ -158,6 +158,16 @@ async fn rejected_empty_large_and_several_messages_keep_their_places_among_the_o
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_shared_request_can_end_with_empty_bodies_or_have_no_others() {
+    for texts in [["", "", "", ""], ["a", "b", "", ""]] {
+        let shop = shop(NO_TABLES).await;
+        send_concurrently(&shop, &shop.default_sender().key("one"), texts.map(String::from).into(), None)
+            .await;
+        assert_eq!(shop.waiting().await, texts);
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn dialogs_that_have_failed_are_replaced_without_loss_or_reordering() {
     let (shop, embedded) = emulated_shop(NO_TABLES).await;
     let sender = shop.default_sender();

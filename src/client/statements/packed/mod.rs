@@ -22,22 +22,27 @@ impl Statement<'_> {
         self.bind_binary("@handles", handles.flat_map(|handle| handle.as_uuid().to_bytes_le()).collect())
     }
 
-    /// Adds `@count` and `@data`, in the layout that `sql/variables.sql` describes.
+    /// Adds `@count`, `@runs`, `@spans` and `@bodies`, which `sql/variables.sql` describes.
     pub(super) fn bind_sends(self, sends: &[(ConversationHandle, &OutgoingMessage)]) -> Self {
-        let bodies: usize = sends.iter().map(|(_, message)| message.body.len() + 4).sum();
-        let (mut data, mut run_end, mut last_type) = (Vec::with_capacity(bodies + 1_024), 0, None);
+        let (mut runs, mut run_end, mut last_type) = (Vec::with_capacity(1_024), 0, None);
         for run in
             sends.chunk_by(|left, right| (left.0, &left.1.message_type) == (right.0, &right.1.message_type))
         {
             let (handle, message_type) = (run[0].0, run[0].1.message_type.as_str());
             let name = if last_type.replace(message_type) == Some(message_type) { "" } else { message_type };
             run_end += run.len();
-            data.extend(handle.as_uuid().to_bytes_le());
-            data.extend(int(run_end));
-            append(&mut data, &name.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>());
-            run.iter().for_each(|(_, message)| append(&mut data, message.body.as_bytes()));
+            runs.extend(handle.as_uuid().to_bytes_le());
+            runs.extend(int(run_end));
+            append(&mut runs, &name.encode_utf16().flat_map(u16::to_le_bytes).collect::<Vec<_>>());
         }
-        self.bind_length(sends.len()).bind_binary("@data", data)
+        let mut spans = Vec::with_capacity(8 * sends.len());
+        let mut bodies = Vec::with_capacity(sends.iter().map(|(_, message)| message.body.len()).sum());
+        for (_, message) in sends {
+            spans.extend([int(bodies.len() + 1), int(message.body.len())].as_flattened());
+            bodies.extend_from_slice(message.body.as_bytes());
+        }
+        let statement = self.bind_length(sends.len()).bind_binary("@runs", runs);
+        statement.bind_binary("@spans", spans).bind_binary("@bodies", bodies)
     }
 
     pub(super) fn bind_binary(self, name: &'static str, bytes: Vec<u8>) -> Self {

@@ -1,6 +1,6 @@
--- Sends the @count messages of a job. packed/sql has the fragments that read them from @data.
+-- Sends the @count messages of a job. packed/sql has the fragments that read them.
 $(variables)
-DECLARE @code int;
+DECLARE @code int, @body varbinary(max);
 WHILE @position < @count
 BEGIN
     $(read_run)
@@ -12,6 +12,12 @@ BEGIN
         SET @code = ERROR_NUMBER();
         IF @handle <> @own OR XACT_STATE() <> 1 OR @code NOT IN ($(conversation_is_over))
             THROW;
+        -- The same expression as in send_next.sql.
+        SET @body = SUBSTRING(
+            @bodies,
+            CAST(SUBSTRING(@spans, 8 * @position - 7, 4) AS int),
+            CAST(SUBSTRING(@spans, 8 * @position - 3, 4) AS int)
+        );
         $(keep_undelivered)
     END CATCH;
 END;

@@ -1,7 +1,7 @@
 -- Begins a dialog for each of up to 500 messages and sends it, all or nothing. Returns one row: conversation_handles,
 -- with 16 bytes for each message.
 --
--- @count, @data: the messages. $(variables), $(read_run) and $(send_next) are the files in packed/sql that read them.
+-- $(variables), $(read_run), $(send_next): the files in packed/sql that read the @count messages from the parameters.
 SET NOCOUNT ON;
 $(variables)
 DECLARE @handles varbinary(8000) = 0x;

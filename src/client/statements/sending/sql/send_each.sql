@@ -1,6 +1,6 @@
 -- Sends each message on its own conversation. It returns the rows of send_batch.sql, without transaction_state.
 --
--- @count, @data: the messages. $(variables), $(read_run) and $(send_next) are the files in packed/sql that read them.
+-- $(variables), $(read_run), $(send_next): the files in packed/sql that read the @count messages from the parameters.
 SET NOCOUNT ON;
 $(variables)
 DECLARE @locked uniqueidentifier, @state int = 1;
@@ -14,7 +14,7 @@ BEGIN
     IF @handle = @locked
     BEGIN
         SELECT @position AS position, 1222 AS error_number, N'The conversation is locked.' AS error_message;
-        SELECT @at += 4 + CAST(SUBSTRING(@data, @at, 4) AS int), @position += 1;
+        SET @position += 1;
     END
     ELSE
     BEGIN TRY

@@ -1,6 +1,6 @@
 -- Fragment of send_and_commit.sql: sends all messages in their order, or sends none and ends the request.
 --
--- @count, @data: the messages. $(variables), $(read_run) and $(send_next) are the files in packed/sql that read them.
+-- $(variables), $(read_run), $(send_next): the files in packed/sql that read the @count messages from the parameters.
 -- @checks, @handles: how many dialogs are checked first, and their handles with 16 bytes each.
 -- @can_move: one byte for each message, 0x01 if it can use another dialog.
 -- $(wait): how many milliseconds the other messages wait for a locked dialog, or -1.
