@@ -102,9 +102,7 @@ pub(crate) use sending::{
     conversation_timer, end_conversation, end_with_error, send, send_batch, send_each, send_on,
 };
 pub(crate) use setup_objects::enable_queue;
-pub(crate) use shared_pool::{
-    PlaceKey, claim_free_place, claim_place, claim_place_of, fill_place, make_places,
-};
+pub(crate) use shared_pool::{SlotKey, claim_free_slot, claim_slot, claim_slot_of, create_slots, fill_slot};
 pub(crate) use unsent::{delete_unsent, get_unsent, list_unsent, purge_unsent, replace_unsent_body};
 
 use super::values::{ConversationGroup, ConversationHandle, ServiceName, SqlValue};

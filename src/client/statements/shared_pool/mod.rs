@@ -10,15 +10,15 @@ use crate::client::values::{ConversationHandle, SqlValue};
 
 /// Identifies the slots of one pool for one route.
 #[derive(Clone, Debug)]
-pub(crate) struct PlaceKey {
+pub(crate) struct SlotKey {
     pub(crate) pool: String,
     pub(crate) route: i64,
 }
 
 /// Inserts the missing rows for a route's slots. Safe to run from several processes at once.
-pub(crate) fn make_places<'a>(key: &'a PlaceKey, spec: &'a DialogSpec, width: usize) -> Statement<'a> {
+pub(crate) fn create_slots<'a>(key: &'a SlotKey, spec: &'a DialogSpec, width: usize) -> Statement<'a> {
     let contract = spec.contract.as_ref().map_or("DEFAULT", |contract| contract.as_str());
-    bind_key(Statement::new(template!("sql/make_slots.sql").text()), key)
+    bind_key(Statement::new(template!("sql/create_slots.sql").text()), key)
         .bind_int("@width", i32::try_from(width).unwrap_or(i32::MAX))
         .bind("@from", "nvarchar(256)", Argument::Text(spec.from.as_str()))
         .bind("@to", "nvarchar(256)", Argument::Text(spec.to.as_str()))
@@ -26,21 +26,21 @@ pub(crate) fn make_places<'a>(key: &'a PlaceKey, spec: &'a DialogSpec, width: us
 }
 
 /// Claims one slot, and waits if it is locked. Returns one row.
-pub(crate) fn claim_place(key: &PlaceKey, place: i32) -> Statement<'_> {
+pub(crate) fn claim_slot(key: &SlotKey, slot: i32) -> Statement<'_> {
     let text = template!("sql/claim_slot.sql").text();
-    bind_key(Statement::new(text), key).bind_int("@place", place)
+    bind_key(Statement::new(text), key).bind_int("@place", slot)
 }
 
 /// Claims the first unlocked slot. One row, or none.
-pub(crate) fn claim_free_place(key: &PlaceKey, width: usize) -> Statement<'_> {
+pub(crate) fn claim_free_slot(key: &SlotKey, width: usize) -> Statement<'_> {
     let text = template!("sql/claim_free_slot.sql").text();
     bind_key(Statement::new(text), key).bind_int("@width", i32::try_from(width).unwrap_or(i32::MAX))
 }
 
 /// Records the new dialog of a claimed slot. `fresh` means that the dialog was begun in this transaction.
-pub(crate) fn fill_place(
-    key: &PlaceKey,
-    place: i32,
+pub(crate) fn fill_slot(
+    key: &SlotKey,
+    slot: i32,
     dialog: Option<ConversationHandle>,
     fresh: bool,
     sends: u64,
@@ -49,7 +49,7 @@ pub(crate) fn fill_place(
     let count = |number: u64| Argument::Value(SqlValue::I64(i64::try_from(number).unwrap_or(i64::MAX)));
     let handle = dialog.map_or(SqlValue::Null, |handle| SqlValue::Uuid(handle.as_uuid()));
     bind_key(Statement::new(template!("sql/fill_slot.sql").text()), key)
-        .bind_int("@place", place)
+        .bind_int("@place", slot)
         .bind("@handle", "uniqueidentifier", Argument::Value(handle))
         .bind_int("@fresh", i32::from(fresh))
         .bind("@sends", "bigint", count(sends))
@@ -58,13 +58,13 @@ pub(crate) fn fill_place(
 
 /// Claims the slot of a dialog without waiting, for a caller that holds the lock of the dialog's group. The first
 /// result set has the slot, if it was claimed. The second has `held`, the number of slots that contain the dialog.
-pub(crate) fn claim_place_of(pool: &str, dialog: ConversationHandle) -> Statement<'_> {
+pub(crate) fn claim_slot_of(pool: &str, dialog: ConversationHandle) -> Statement<'_> {
     Statement::new(template!("sql/claim_slot_of.sql").text())
         .bind("@pool", "nvarchar(64)", Argument::Text(pool))
         .bind_handle("@handle", dialog)
 }
 
-fn bind_key<'a>(statement: Statement<'a>, key: &'a PlaceKey) -> Statement<'a> {
+fn bind_key<'a>(statement: Statement<'a>, key: &'a SlotKey) -> Statement<'a> {
     statement.bind("@pool", "nvarchar(64)", Argument::Text(&key.pool)).bind(
         "@route",
         "bigint",

@@ -337,7 +337,7 @@ fn table_texts() -> Vec<String> {
     let (full, plain) = (spec(), plain_spec());
     let body = message(b"x");
     let identified = (uuid::Uuid::from_u128(5), message(b"x"));
-    let key = PlaceKey { pool: "pool".into(), route: 7 };
+    let key = SlotKey { pool: "pool".into(), route: 7 };
     let moment = std::time::SystemTime::UNIX_EPOCH.into();
     let no_body = Body::empty();
     let statements = [
@@ -348,11 +348,11 @@ fn table_texts() -> Vec<String> {
         endpoint(handle),
         note_unsent(&full, Some((handle, 3)), &body, Some(-8489), "reason"),
         note_unsent(&plain, None, &body, None, "reason"),
-        make_places(&key, &full, 4),
-        claim_place(&key, 1),
-        claim_free_place(&key, 4),
-        fill_place(&key, 1, Some(handle), true, 1, 2),
-        claim_place_of("pool", handle),
+        create_slots(&key, &full, 4),
+        claim_slot(&key, 1),
+        claim_free_slot(&key, 4),
+        fill_slot(&key, 1, Some(handle), true, 1, 2),
+        claim_slot_of("pool", handle),
         send_once(Scope::Joined, handle, &[&identified]),
         send_once(Scope::Guest, handle, &[&identified]),
         prune_sent(60, 1_000),

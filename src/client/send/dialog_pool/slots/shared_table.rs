@@ -14,20 +14,20 @@ use crate::client::conversation::outcome::SendOutcome;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_below};
 use crate::client::send::dialog_pool::{Destination, MAX_ATTEMPTS, Pool, Route, Sent, pause};
-use crate::client::statements::{self, DialogSpec, PlaceKey, Scope};
+use crate::client::statements::{self, DialogSpec, Scope, SlotKey};
 use crate::client::values::{ConversationHandle, OutgoingMessage, Row};
 
 /// The rows of one destination.
 pub(crate) struct SharedTable<'a> {
     pool: &'a Pool,
     destination: &'a Destination,
-    key: PlaceKey,
+    key: SlotKey,
     spec: DialogSpec,
 }
 
 /// A slot claimed by the open transaction.
 pub(crate) struct ClaimedSlot {
-    key: PlaceKey,
+    key: SlotKey,
     slot: i32,
 }
 
@@ -37,7 +37,7 @@ pub(crate) struct HeldByAnother;
 impl<'a> SharedTable<'a> {
     /// Returns `None` unless the pool is shared.
     pub(crate) fn of(pool: &'a Pool, destination: &'a Destination) -> Option<Self> {
-        let key = PlaceKey { pool: pool.options.shared.clone()?, route: destination.route.number() };
+        let key = SlotKey { pool: pool.options.shared.clone()?, route: destination.route.number() };
         Some(Self { pool, destination, key, spec: destination.route.spec(&pool.options) })
     }
 
@@ -84,7 +84,7 @@ impl<'a> SharedTable<'a> {
             let (dialog, (sends, bytes)) = (slot.dialog(), slot.usage());
             self.pool.state().dialogs.note_claimed(row, dialog);
             session
-                .execute(&statements::fill_place(&self.key, index, dialog, dialog != before, sends, bytes))
+                .execute(&statements::fill_slot(&self.key, index, dialog, dialog != before, sends, bytes))
                 .await?;
         }
         Ok(sent)
@@ -96,7 +96,7 @@ impl<'a> SharedTable<'a> {
         let wanted = match self.destination.order_key() {
             Some(order_key) => slot_of_key(order_key, width),
             None => {
-                let free = session.execute(&statements::claim_free_place(key, width)).await?;
+                let free = session.execute(&statements::claim_free_slot(key, width)).await?;
                 if let Some(row) = free.first_row() {
                     return read_slot(row);
                 }
@@ -104,7 +104,7 @@ impl<'a> SharedTable<'a> {
             }
         };
         let claimed =
-            session.execute(&statements::claim_place(key, i32::try_from(wanted).unwrap_or(i32::MAX))).await?;
+            session.execute(&statements::claim_slot(key, i32::try_from(wanted).unwrap_or(i32::MAX))).await?;
         claimed.first_row().ok_or_else(|| missing_rows(key)).and_then(read_slot)
     }
 
@@ -114,7 +114,7 @@ impl<'a> SharedTable<'a> {
         if self.pool.state().routes_with_rows.get(route).is_some() {
             return Ok(());
         }
-        let made = session.execute(&statements::make_places(&self.key, &self.spec, width)).await;
+        let made = session.execute(&statements::create_slots(&self.key, &self.spec, width)).await;
         let made = made.map_err(|error| {
             error.during("preparing the table ssbroker.pool_dialogs of sql/06-shared-pool.sql")
         })?;
@@ -136,10 +136,10 @@ impl ClaimedSlot {
         pool: &str,
         dialog: ConversationHandle,
     ) -> Result<std::result::Result<Option<Self>, HeldByAnother>> {
-        let results = session.execute(&statements::claim_place_of(pool, dialog)).await?;
+        let results = session.execute(&statements::claim_slot_of(pool, dialog)).await?;
         let mut firsts = results.into_sets().into_iter().map(|set| set.into_rows().into_iter().next());
         if let Some(row) = firsts.next().flatten() {
-            let key = PlaceKey { pool: pool.to_owned(), route: row.get("route")? };
+            let key = SlotKey { pool: pool.to_owned(), route: row.get("route")? };
             return Ok(Ok(Some(Self { key, slot: row.get("place")? })));
         }
         let held = firsts.next().flatten().map_or(Ok(0), |row| row.get::<i32>("held"))?;
@@ -164,7 +164,7 @@ impl ClaimedSlot {
         dialog: Option<ConversationHandle>,
         sends: u64,
     ) -> Result<()> {
-        let filled = statements::fill_place(&self.key, self.slot, dialog, true, sends, 0);
+        let filled = statements::fill_slot(&self.key, self.slot, dialog, true, sends, 0);
         session.execute(&filled).await.map(drop)
     }
 }
@@ -183,7 +183,7 @@ fn read_slot(row: &Row) -> Result<(i32, Slot)> {
 
 /// The error for a width below the table's. A different width would map a key to a different slot, and its messages
 /// would lose their order.
-fn too_narrow(key: &PlaceKey, rows: i32, width: usize) -> Error {
+fn too_narrow(key: &SlotKey, rows: i32, width: usize) -> Error {
     let pool = &key.pool;
     Error::config(format!(
         "pool {pool} was made with a width of {rows}, not {width}: give all its processes the same, or \
@@ -191,7 +191,7 @@ fn too_narrow(key: &PlaceKey, rows: i32, width: usize) -> Error {
     ))
 }
 
-fn missing_rows(key: &PlaceKey) -> Error {
+fn missing_rows(key: &SlotKey) -> Error {
     Error::new(
         ErrorKind::ObjectMissing,
         format!(
