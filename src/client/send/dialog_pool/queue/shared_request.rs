@@ -99,7 +99,7 @@ impl QueueTask {
     /// Gives out the turns, and returns the calls that share a request with the slots that they need.
     fn start_round(&mut self) -> (SharedCalls, Leases) {
         let slots = self.pool.state().routes.slots(&self.queue.route);
-        // The lock keeps other tasks from seeing the slots that are leased only for a look.
+        // The lock keeps other tasks from seeing the slots that are leased only to read their state.
         let mut state = self.queue.state();
         let mut leases: Leases = slots.lease_free().collect();
         let states: Vec<_> = leases.iter().map(|lease| self.state_of(lease.as_ref())).collect();
