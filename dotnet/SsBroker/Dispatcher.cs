@@ -121,9 +121,14 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
         }
         catch (Exception error)
         {
-            return new(StatusCodes.Status500InternalServerError, $"{error.GetType().Name}: {error.Message}", Error: error);
+            // An exception such as DbUpdateException only points to its inner exception.
+            var cause = error.GetBaseException();
+            var reason = cause == error ? Describe(error) : $"{Describe(error)} ---> {Describe(cause)}";
+            return new(StatusCodes.Status500InternalServerError, reason, Error: error);
         }
     }
+
+    private static string Describe(Exception error) => $"{error.GetType().Name}: {error.Message}";
 
     /// <summary>ASP.NET Core continues the trace by itself, unless the application has neither a logger nor a listener.</summary>
     private static Activity? ContinueTrace(IHeaderDictionary headers) =>

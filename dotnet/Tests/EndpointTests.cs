@@ -113,6 +113,8 @@ internal static class EndpointTests
         {
             error = new TaskCanceledException("slow");
             Equal(new(500, null, "TaskCanceledException: slow"), await site.PostAsync(body));
+            error = new InvalidOperationException("not saved", new IOException("wrapper", new TimeoutException("slow")));
+            Equal(new(500, null, "InvalidOperationException: not saved ---> TimeoutException: slow"), await site.PostAsync(body));
             error = new RejectJobException("kein\r\nKunde in Köln");
             Equal(new(422, "dead", "kein\r\nKunde in Köln"), await site.PostAsync(body));
             error = new PostponeJobException(TimeSpan.FromSeconds(1.5));
