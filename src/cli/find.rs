@@ -6,6 +6,7 @@ use super::environment::Environment;
 use super::exit::{CliError, ExitStatus};
 use super::inspect::show;
 use super::preview::{preview, readable_start};
+use super::schedule::change::DelayedId;
 use super::server::ServerArguments;
 use super::terminal;
 use crate::activator::{BodyFields, Content, Decoding, rfc3339};
@@ -47,6 +48,8 @@ struct Line<'a> {
     queue: Option<&'a str>,
     service: &'a str,
     id: Option<i64>,
+    /// What `schedule remove --id` takes.
+    delayed_id: Option<DelayedId>,
     name: Option<&'a str>,
     state: Option<&'a str>,
     error: Option<&'a str>,
@@ -66,12 +69,14 @@ impl<'a> Line<'a> {
 
     fn of(message: &'a FoundMessage) -> Self {
         let start = message.is_body_cut.then(|| readable_start(&message.body));
+        let delayed_id = DelayedId::of(message);
         Self {
             message,
             place: message.place(),
             queue: message.queue.as_deref(),
             service: &message.service,
-            id: message.id,
+            id: message.id.filter(|_| delayed_id.is_none()),
+            delayed_id,
             name: message.name.as_deref(),
             state: message.state.as_deref(),
             error: message.error.as_deref(),
@@ -88,10 +93,11 @@ impl<'a> Line<'a> {
     fn cells(&self) -> [String; 6] {
         let seconds = |time: &String| time.get(..19).unwrap_or(time).replace('T', " ");
         let due = self.due.as_ref().map(|due| format!("due {}", seconds(due)));
+        let delayed_id = self.delayed_id.as_ref().map(DelayedId::to_string);
         [
             Some(self.place.to_owned()),
             Some(self.queue.unwrap_or(self.service).to_owned()),
-            self.id.map(|id| id.to_string()).or(self.name.map(str::to_owned)),
+            self.id.map(|id| id.to_string()).or(delayed_id).or(self.name.map(str::to_owned)),
             self.state.map(str::to_owned),
             due.or(self.since.as_ref().map(seconds)),
             Some(preview(&self.message.body)),

@@ -110,6 +110,9 @@ async fn a_text_is_found_in_every_place_and_encoding_beside_an_open_transaction(
     assert_eq!((matches(&ended), &*ended.err), (expected.map(str::to_owned).to_vec(), ""));
     let queues = Vec::from_iter(lines(&ended).iter().map(|line| line["queue"] == "[dbo].[OrderQueue]"));
     assert_eq!(queues, [true, true, true, false, false, true, true, true, true, true]);
+    let delayed: Vec<_> =
+        lines(&ended).iter().filter_map(|line| Some(line["delayed_id"].as_str()?[..4].to_owned())).collect();
+    assert_eq!(delayed, ["sql-", "lib-"]);
     for (text, count) in [("größe", 2), ("5%", 1), ("ANN", 0), ("carol", 0), ("'; --", 0)] {
         assert_eq!(lines(&server.run(&["find", text, "--json"]).await).len(), count, "{text}");
     }

@@ -102,7 +102,8 @@ async fn dead_letters_are_listed_by_filter_shown_given_back_and_removed() {
     assert!(top.out.contains("kept: 2 by ssbroker dlq"), "{top:?}");
     let preview = server.run(&["dlq", "requeue", "--all"]).await;
     assert_eq!(preview.err.trim(), "would requeue 2; add --yes to confirm");
-    assert_eq!(server.run(&["dlq", "requeue", "1"]).await.code, Some(0));
+    let requeued = server.run(&["dlq", "requeue", "1"]).await;
+    assert_eq!((requeued.code, requeued.err.trim()), (Some(0), "dead letter 1 requeued"));
     let retries = server.run(&["retries", "--json"]).await;
     assert_eq!(serde_json::from_str::<Value>(retries.out.trim()).unwrap()["type"], "//shop/new");
     let purged = server.run(&["dlq", "purge", "--older-than=0s", "--yes"]).await;

@@ -110,7 +110,7 @@ fn report_incoming(report: &mut Report, queue: &str, incoming: Incoming) {
         (
             incoming.delayed,
             "delayed message",
-            "`ssbroker schedule list` shows them, and `schedule remove` removes one",
+            "`ssbroker find` or `ssbroker schedule list` shows them, and `schedule remove` removes one",
         ),
         (
             incoming.pending,

@@ -69,7 +69,8 @@ pub(super) async fn list(
     let nothing = match is_history {
         true => "no finished job; a queue has a history only after `ssbroker jobs set QUEUE --keep 1d`",
         false => {
-            "no job; `ssbroker find` and `ssbroker peek` show the messages that are still in their queue"
+            "no job; `ssbroker peek` shows the messages that are still in their queue, `ssbroker dlq list` the failed \
+             ones, and `ssbroker find` searches both"
         }
     };
     let status = print(&found.items, arguments.json, nothing);

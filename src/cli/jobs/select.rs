@@ -133,7 +133,7 @@ async fn dry_run(
 ) -> Result<ExitStatus, CliError> {
     let jobs = broker.list_jobs(selection, None, LISTED, BodyPart::Start).await?;
     let count: u64 = broker.group_jobs(selection, false, u32::MAX).await?.iter().map(|it| it.count).sum();
-    list::print(&jobs, false, "no job in the table matches")?;
+    list::print(&jobs, false, "no job that has left its queue matches")?;
     unreached.notes.iter().for_each(terminal::remark);
     unreached.failures.iter().for_each(|failure| terminal::remark(terminal::chain(failure)));
     let verb = if change == JobChange::Run { "run" } else { "cancel" };

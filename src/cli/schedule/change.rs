@@ -4,6 +4,7 @@ use std::fmt;
 use std::str::FromStr;
 
 use crate::cli::exit::CliError;
+use crate::client::inspect::search::{FoundMessage, Source};
 use crate::client::{Broker, Error, ErrorKind, SqlValue, explain_schedule_error};
 
 /// Each of these statements returns one row, whose `outcome` is NULL if nothing waits there.
@@ -36,6 +37,18 @@ impl Action {
 pub(in crate::cli) struct DelayedId {
     pub(super) source: String,
     pub(super) number: i64,
+}
+
+impl DelayedId {
+    /// Returns `None` unless the message is a delayed one without a name.
+    pub(in crate::cli) fn of(message: &FoundMessage) -> Option<Self> {
+        let source = match message.source {
+            Source::DelayedBySql => "sql",
+            Source::DelayedByLibrary => "lib",
+            _ => return None,
+        };
+        Some(Self { source: source.to_owned(), number: message.id? })
+    }
 }
 
 impl FromStr for DelayedId {

@@ -208,6 +208,7 @@ async fn requeue(arguments: &RequeueArguments, environment: &Environment) -> Res
             if !requeue_one(&broker, *id, arguments.from.as_deref()).await? {
                 return Err(missing(*id));
             }
+            terminal::remark(format_args!("dead letter {id} requeued"));
         }
         return Ok(ExitStatus::Done);
     }

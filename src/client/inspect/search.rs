@@ -18,7 +18,7 @@ const NO_SUCH_OBJECT: u32 = 208;
 #[derive(Debug)]
 pub(crate) struct FoundMessage {
     pub(crate) source: Source,
-    /// Its number as a job, retry, dead letter or unsent message.
+    /// Its number as a job, retry, dead letter, unsent message or delayed message.
     pub(crate) id: Option<i64>,
     /// The name of its schedule.
     pub(crate) name: Option<String>,

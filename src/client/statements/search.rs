@@ -58,7 +58,8 @@ impl Source {
                 "name, {TO}, due, last_error AS error, CASE WHEN is_paused = 1 THEN N'paused' WHEN cron IS NOT NULL THEN \
                  N'recurring' END AS state"
             ),
-            Self::DelayedBySql | Self::DelayedByLibrary => format!("{TO}, due"),
+            Self::DelayedBySql => format!("number AS id, {TO}, due"),
+            Self::DelayedByLibrary => format!("id, {TO}, due"),
             Self::PumpLog => format!("{TO}, stored AS since, N'waiting for the pump' AS state"),
             Self::Transmission => {
                 format!("{TO}, {IN_DIALOG}, enqueue_time AS since, transmission_status AS error")
