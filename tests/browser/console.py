@@ -3,11 +3,12 @@
 
 usage: console.py PROGRAM CHROMIUM [FOLDER]
 
-With FOLDER, it also saves pictures of the pages there. One of them is docs/images/console.png.
+With FOLDER, it also saves pictures of the pages there. docs/images/console.png is jobs-and-retries.png.
 `.ci/install browser` installs Playwright.
 """
 
 import os
+import re
 import subprocess
 import sys
 import tempfile
@@ -80,7 +81,7 @@ def the_pages_of_jobs_and_schedules_are_filled(page, _demo):
     assert page.locator(".table").first.evaluate("it => it.scrollWidth <= it.clientWidth"), "the buttons cover a column"
     for state, text in (("Running", "receipt"), ("Waiting", "the mailbox is full"), ("Finished", "ann@example.com")):
         open_section(page, "Jobs and retries")
-        page.get_by_role("navigation", name="States").get_by_role("link", name=state).click()
+        page.get_by_role("navigation", name="States").get_by_role("link", name=re.compile(f"^{state}")).click()
         page.wait_for_url(f"**state={state.lower()}**")
         reload_until(page, text)
 
