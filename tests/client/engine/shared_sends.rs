@@ -73,9 +73,9 @@ async fn a_busy_destination_has_several_requests_in_flight_but_one_for_each_key(
         let finished = finished_beside_a_slow_request(256, keys).await;
         assert!((150..256).contains(&finished), "{finished} with keys {keys:?}");
     }
-    // Only the first few calls may send by themselves.
-    assert!(finished_beside_a_slow_request(256, Some(1)).await <= 1);
-    assert!(finished_beside_a_slow_request(64, None).await <= 4);
+    // One key, or up to 64 calls, share one request. Only a call that has sent by itself finishes early.
+    assert_eq!(finished_beside_a_slow_request(256, Some(1)).await, 1);
+    assert_eq!(finished_beside_a_slow_request(64, None).await, 0);
 }
 
 #[tokio::test(start_paused = true)]
