@@ -79,6 +79,8 @@ pub(crate) use values::counted;
 pub(crate) use values::quote;
 #[cfg(feature = "activator")]
 pub(crate) use values::{MessageKey, Text, detect, redeclare_encoding, retry_after};
+#[cfg(feature = "emulator")]
+pub(crate) use work::AnyHandler;
 #[cfg(all(test, feature = "activator"))]
 pub(crate) use work::settings_of_mode;
 #[cfg(feature = "activator")]

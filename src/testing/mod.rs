@@ -147,9 +147,10 @@ impl TestBroker {
         let before = conversation::waiting(self).await?;
         let decision = match job_attempt {
             Some(attempt) => {
-                Box::pin(single_message::handle_job(self, queue, (sides.target, attempt), handler)).await?
+                Box::pin(single_message::handle_job(self, queue, (sides.target, attempt), Box::new(handler)))
+                    .await?
             }
-            None => single_message::handle(self, queue, sides.target, handler).await?,
+            None => single_message::handle(self, queue, sides.target, Box::new(handler)).await?,
         };
         let mut after = conversation::waiting(self).await?;
         after.retain(|(key, _)| before.iter().all(|(earlier, _)| earlier != key));

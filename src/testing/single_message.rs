@@ -8,13 +8,13 @@ use crate::client::engine::{
     Consumer, DeliveryRef, Engine, EngineSettings, FailedAttempt, FailureKind, JobReader, Leasing, Outcome,
     Reader, Reading, RetryRule, Source, call_handler,
 };
-use crate::client::{Broker, ConversationHandle, Error, ErrorKind, Handler, QueueName, Result};
+use crate::client::{AnyHandler, Broker, ConversationHandle, Error, ErrorKind, QueueName, Result};
 
 /// How long to wait for a message that is in the queue already.
 const WAIT: Duration = Duration::from_secs(1);
 
-struct OneCall<H> {
-    handler: H,
+struct OneCall {
+    handler: Box<dyn AnyHandler>,
     /// The kind of the handler's own failure.
     kind: Option<FailureKind>,
     /// `None` while the message has neither succeeded nor failed.
@@ -27,7 +27,7 @@ pub(super) async fn handle(
     broker: &Broker,
     queue: QueueName,
     conversation: ConversationHandle,
-    handler: impl Handler,
+    handler: Box<dyn AnyHandler>,
 ) -> Result<Decision> {
     let source = Source::Conversation(conversation);
     let settings = EngineSettings { source, takes_requeued: false, ..EngineSettings::new(queue.clone()) };
@@ -55,7 +55,7 @@ pub(super) async fn handle_job(
     broker: &Broker,
     queue: QueueName,
     (conversation, attempt): (ConversationHandle, u32),
-    handler: impl Handler,
+    handler: Box<dyn AnyHandler>,
 ) -> Result<Decision> {
     let settings = EngineSettings {
         retries: RetryRule::for_jobs(),
@@ -81,7 +81,7 @@ fn taken_by_another(queue: &QueueName) -> Error {
     Error::new(ErrorKind::Handler, format!("another reader of {} has taken the message", queue.quoted()))
 }
 
-impl<H: Handler> Consumer for OneCall<H> {
+impl Consumer for OneCall {
     async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
         let handled = call_handler(None, self.handler.handle(delivery)).await;
         self.kind = handled.as_ref().err().map(|failure| failure.kind);

@@ -25,17 +25,17 @@ use crate::client::statements::{self, group_locks};
 use crate::client::values::{
     Backoff, ConversationGroup, ConversationHandle, Message, MessageKind, QueueName,
 };
-use crate::client::work::{Handler, call_hook};
+use crate::client::work::AnyHandler;
 
 /// The longest that the reader waits for requests that are being sent.
 const HEAD_START: Duration = Duration::from_micros(500);
 
-pub(super) struct Dispatcher<H> {
+pub(super) struct Dispatcher {
     pub(super) sessions: SessionPool,
     pub(super) queue: QueueName,
     pub(super) group: ConversationGroup,
     pub(super) waiters: Arc<Waiters>,
-    pub(super) recovery: H,
+    pub(super) recovery: Box<dyn AnyHandler>,
     /// Whether requests are remembered in the table.
     pub(super) remembers: bool,
     /// Whether it serves `Broker::request`, whose callers cannot attach to a conversation again.
@@ -68,7 +68,7 @@ struct Claimed {
     outcome: Option<Outcome>,
 }
 
-impl<H: Handler> Consumer for Dispatcher<H> {
+impl Consumer for Dispatcher {
     /// A reply can arrive before its sender has learned the conversation handle. The batch then returns to the queue
     /// until the requests that are being sent have finished, because they need the lock on the group.
     async fn begin(&mut self, messages: &[Message]) -> usize {
@@ -164,7 +164,7 @@ impl<H: Handler> Consumer for Dispatcher<H> {
     }
 }
 
-impl<H: Handler> Dispatcher<H> {
+impl Dispatcher {
     /// Releases the waiters of a batch that was interrupted.
     pub(super) fn forget_batch(&mut self) {
         std::mem::take(&mut self.batch)
@@ -201,7 +201,7 @@ impl<H: Handler> Dispatcher<H> {
             _ => {}
         }
         if !message.is_user_message() {
-            return call_hook(&self.recovery, delivery).await;
+            return self.recovery.call_hook(delivery).await;
         }
         self.recovery.handle(delivery).await?;
         self.batch.recovered.push(position);

@@ -1,31 +1,24 @@
 //! Keeps the task of a requester's reader running. The task ends with its runtime, but a broker in a `static` outlives
 //! the runtime.
 
-use std::pin::Pin;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use tokio::sync::Mutex;
+
 use super::reply_reader::ReplyReader;
 use super::waiters::Waiters;
-use crate::client::work::Handler;
-
-type Reading = Pin<Box<dyn Future<Output = ()> + Send>>;
 
 pub(super) struct ReaderTask {
-    read: Box<dyn Fn() -> Reading + Send + Sync>,
+    reader: Arc<Mutex<ReplyReader>>,
     is_running: Arc<AtomicBool>,
     waiters: Arc<Waiters>,
 }
 
 impl ReaderTask {
-    pub(super) fn new(reader: ReplyReader<impl Handler>) -> Self {
-        let (waiters, reader) =
-            (Arc::clone(&reader.dispatcher.waiters), Arc::new(tokio::sync::Mutex::new(reader)));
-        let read = move || {
-            let reader = Arc::clone(&reader);
-            Box::pin(async move { reader.lock().await.run().await }) as Reading
-        };
-        Self { read: Box::new(read), is_running: Arc::default(), waiters }
+    pub(super) fn new(reader: ReplyReader) -> Self {
+        let waiters = Arc::clone(&reader.dispatcher.waiters);
+        Self { reader: Arc::new(Mutex::new(reader)), is_running: Arc::default(), waiters }
     }
 
     /// Spawns the task in the current runtime, unless it is running.
@@ -35,9 +28,9 @@ impl ReaderTask {
         }
         let running =
             Running { is_running: Arc::clone(&self.is_running), waiters: Arc::clone(&self.waiters) };
-        let reading = (self.read)();
+        let reader = Arc::clone(&self.reader);
         tokio::spawn(async move {
-            reading.await;
+            reader.lock().await.run().await;
             drop(running);
         });
     }

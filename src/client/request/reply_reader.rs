@@ -13,19 +13,18 @@ use crate::client::receive::Batch;
 use crate::client::runtime::{HashMap, Instant};
 use crate::client::statements::{self, Adoption, Selection};
 use crate::client::values::{Backoff, ConversationGroup, ConversationHandle, GroupMark, ServiceName};
-use crate::client::work::Handler;
 
 /// The longest pause between searches while a caller waits on an attached conversation.
 const WHILE_ATTACHED: Duration = Duration::from_millis(250);
 /// The most attached conversations in one search.
 const MOST_ATTACHED: usize = 500;
 
-pub(super) struct ReplyReader<H> {
+pub(super) struct ReplyReader {
     /// The first reader. The requester opens it, so that its caller gets any error, and the loop then takes it from
     /// this field.
     pub(super) opened: Option<Reader>,
     pub(super) engine: Arc<Engine>,
-    pub(super) dispatcher: Dispatcher<H>,
+    pub(super) dispatcher: Dispatcher,
     pub(super) service: ServiceName,
     pub(super) adoption: Adoption,
     pub(super) absences: AbsentRequesters,
@@ -43,7 +42,7 @@ pub(super) struct Progress {
     has_batch_failed: bool,
 }
 
-impl<H: Handler> ReplyReader<H> {
+impl ReplyReader {
     /// Reads until the requester is dropped or its broker is closed. It can be called again if its future was dropped.
     pub(super) async fn run(&mut self) {
         let (stop, sessions) = (self.dispatcher.stop.clone(), self.dispatcher.sessions.clone());
@@ -64,7 +63,7 @@ impl<H: Handler> ReplyReader<H> {
     }
 }
 
-impl<H: Handler> Host for ReplyReader<H> {
+impl Host for ReplyReader {
     async fn open(&mut self) -> Result<Reader> {
         match self.opened.take() {
             Some(reader) => Ok(reader),
@@ -114,7 +113,7 @@ impl<H: Handler> Host for ReplyReader<H> {
     }
 }
 
-impl<H: Handler> ReplyReader<H> {
+impl ReplyReader {
     /// Offers the reader the conversations to take over. Returns whether there were any, and the longest pause before
     /// the next search.
     async fn search(&mut self, reader: &mut Reader) -> (bool, Duration) {

@@ -113,7 +113,7 @@ impl<H: Handler> RequesterBuilder<H> {
                 queue: queue.clone(),
                 group,
                 waiters: Arc::clone(&waiters),
-                recovery: self.handler,
+                recovery: Box::new(self.handler),
                 remembers: self.remembered_as.is_some(),
                 is_plain,
                 stop: stop.clone(),

@@ -6,7 +6,7 @@ use std::pin::Pin;
 
 use crate::client::engine::DeliveryRef;
 use crate::client::engine::HandlerError;
-use crate::client::values::ErrorBody;
+use crate::client::values::{ErrorBody, MessageKind};
 
 /// Handles the messages of a queue.
 ///
@@ -55,6 +55,32 @@ pub trait Handler: Send + Sync + 'static {
 
 /// The future a handler closure returns.
 pub type Handling<'a> = Pin<Box<dyn Future<Output = Result<(), HandlerError>> + Send + 'a>>;
+
+/// A handler of any type. The delivery engine calls handlers through this trait, so that it is compiled once and not for
+/// each handler of a program.
+pub(crate) trait AnyHandler: Send + Sync {
+    fn handle<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a>;
+
+    /// Calls the hook for a system message.
+    fn call_hook<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a>;
+}
+
+impl<H: Handler> AnyHandler for H {
+    fn handle<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a> {
+        Box::pin(Handler::handle(self, delivery))
+    }
+
+    fn call_hook<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a> {
+        Box::pin(async move {
+            match &delivery.message.kind {
+                MessageKind::EndDialog => self.on_end(delivery).await,
+                MessageKind::Error(error) => self.on_error(delivery, error).await,
+                MessageKind::DialogTimer => self.on_timer(delivery).await,
+                MessageKind::User => Ok(()),
+            }
+        })
+    }
+}
 
 /// A handler made of a closure; see [`handler_fn`].
 #[derive(Clone, Copy, Debug)]

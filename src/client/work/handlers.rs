@@ -7,7 +7,6 @@ use tracing::Instrument as _;
 use super::circuit_breaker::Breaker;
 use super::control::Control;
 use super::handled_messages::is_repeated;
-use super::handler::Handler;
 use super::reader::Duty;
 use super::routes::Routes;
 use super::settings::Settings;
@@ -21,20 +20,20 @@ use crate::client::telemetry;
 use crate::client::values::Message;
 
 /// The handlers of a worker, which all its readers share.
-pub(super) struct Handlers<H> {
-    routes: Routes<H>,
+pub(super) struct Handlers {
+    routes: Routes,
     settings: Settings,
     breaker: Option<Breaker>,
     control: Arc<Control>,
 }
 
-impl<H: Handler, R: Reading> Duty<R> for Arc<Handlers<H>> {
+impl<R: Reading> Duty<R> for Arc<Handlers> {
     async fn process(&mut self, reader: &mut R, work: R::Work) -> Result<()> {
         reader.process(work, &mut &**self).await
     }
 }
 
-impl<H: Handler> Consumer for &Handlers<H> {
+impl Consumer for &Handlers {
     fn is_stopping(&self) -> bool {
         self.control.stop.is_cancelled()
     }
@@ -77,8 +76,8 @@ impl<H: Handler> Consumer for &Handlers<H> {
     }
 }
 
-impl<H: Handler> Handlers<H> {
-    pub(super) fn new(routes: Routes<H>, settings: Settings, control: Arc<Control>) -> Self {
+impl Handlers {
+    pub(super) fn new(routes: Routes, settings: Settings, control: Arc<Control>) -> Self {
         Self { routes, settings, breaker: settings.breaker.map(Breaker::new), control }
     }
 

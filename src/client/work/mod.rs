@@ -39,13 +39,13 @@ pub use control::WorkerHandle;
 pub use dead_letters::{DeadLetter, DeadLetters};
 pub use delivery::{Delivery as OwnedDelivery, HandlerResult};
 pub(crate) use handled_messages::forget_handled;
+pub(crate) use handler::AnyHandler;
 pub use handler::{Handler, HandlerFn, Handling, handler_fn};
 pub use long_worker::{LongHandler, LongWorker, WorkItem};
 pub(crate) use needed_tables::verify_tables;
 #[cfg(feature = "activator")]
 pub(crate) use needed_tables::{JOB_TABLES, as_in_catalog};
 pub use routes::UnknownType;
-pub(crate) use routes::call_hook;
 #[cfg(all(test, feature = "activator"))]
 pub(crate) use settings::settings_of_mode;
 pub(crate) use settings::{DEFAULT_READERS, DEFAULT_SHUTDOWN_BUDGET};

@@ -1,16 +1,14 @@
 //! Selects the handler for a message: the handler for its service, the handler for its type, or the worker's main
 //! handler.
 
-use std::sync::Arc;
-
-use super::handler::{Handler, Handling};
+use super::handler::{AnyHandler, Handler};
 use crate::client::conversation::{Ending, guard::EndReport};
 use crate::client::engine::DeliveryRef;
 use crate::client::engine::{EndRequest, HandlerError};
 use crate::client::error::Error;
 use crate::client::runtime::HashMap;
 use crate::client::send::{DialogPool, Repair};
-use crate::client::values::{MessageKind, MessageTypeName, ServiceName};
+use crate::client::values::{MessageTypeName, ServiceName};
 
 /// What to do with messages of a type that has no handler. Use it as a worker's main handler.
 ///
@@ -59,56 +57,25 @@ impl Handler for UnknownType {
     }
 }
 
-/// A type-erased handler.
-trait AnyHandler: Send + Sync {
-    fn handle<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a>;
-
-    /// Calls the hook for a system message.
-    fn call_hook<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a>;
-}
-
-impl<H: Handler> AnyHandler for H {
-    fn handle<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a> {
-        Box::pin(Handler::handle(self, delivery))
-    }
-
-    fn call_hook<'a>(&'a self, delivery: &'a mut DeliveryRef<'_>) -> Handling<'a> {
-        Box::pin(call_hook(self, delivery))
-    }
-}
-
-/// Calls the hook for a system message.
-pub(crate) async fn call_hook<H: Handler>(
-    handler: &H,
-    delivery: &mut DeliveryRef<'_>,
-) -> Result<(), HandlerError> {
-    match &delivery.message.kind {
-        MessageKind::EndDialog => handler.on_end(delivery).await,
-        MessageKind::Error(error) => handler.on_error(delivery, error).await,
-        MessageKind::DialogTimer => handler.on_timer(delivery).await,
-        MessageKind::User => Ok(()),
-    }
-}
-
 /// The handlers of a worker, and the pool whose dialogs it repairs.
-pub(super) struct Routes<H> {
-    main: H,
-    by_type: HashMap<String, Arc<dyn AnyHandler>>,
-    by_service: HashMap<String, Arc<dyn AnyHandler>>,
+pub(super) struct Routes {
+    main: Box<dyn AnyHandler>,
+    by_type: HashMap<String, Box<dyn AnyHandler>>,
+    by_service: HashMap<String, Box<dyn AnyHandler>>,
     pool: Option<DialogPool>,
 }
 
-impl<H: Handler> Routes<H> {
-    pub(super) fn new(main: H) -> Self {
+impl Routes {
+    pub(super) fn new(main: Box<dyn AnyHandler>) -> Self {
         Self { main, by_type: HashMap::default(), by_service: HashMap::default(), pool: None }
     }
 
     pub(super) fn add(&mut self, message_type: &MessageTypeName, handler: impl Handler) {
-        self.by_type.insert(message_type.as_str().to_owned(), Arc::new(handler));
+        self.by_type.insert(message_type.as_str().to_owned(), Box::new(handler));
     }
 
     pub(super) fn add_service(&mut self, service: &ServiceName, handler: impl Handler) {
-        self.by_service.insert(service.as_str().to_owned(), Arc::new(handler));
+        self.by_service.insert(service.as_str().to_owned(), Box::new(handler));
     }
 
     pub(super) fn set_pool(&mut self, pool: DialogPool) {
@@ -124,20 +91,15 @@ impl<H: Handler> Routes<H> {
         let message = delivery.message;
         let at_service = self.by_service.get(&message.service);
         if message.is_user_message() {
-            return match at_service.or_else(|| self.by_type.get(&message.message_type)) {
-                Some(handler) => handler.handle(delivery).await,
-                None => self.main.handle(delivery).await,
-            };
+            let routed = at_service.or_else(|| self.by_type.get(&message.message_type));
+            return routed.unwrap_or(&self.main).handle(delivery).await;
         }
         if message.ends_conversation()
             && self.pool.as_ref().is_some_and(|pool| pool.is_in_use(message.conversation))
         {
             return Err(HandlerError::not_now(IN_HAND));
         }
-        match at_service {
-            Some(handler) => handler.call_hook(delivery).await,
-            None => call_hook(&self.main, delivery).await,
-        }
+        at_service.unwrap_or(&self.main).call_hook(delivery).await
     }
 
     /// Ends a conversation. If there is a pool, the pool repairs the dialogs that this side began. Returns `None` if a

@@ -4,6 +4,7 @@
 //! (`reader.rs`) and supervises them (`tasks.rs`). Its settings are in `settings.rs`.
 
 use std::future::Future;
+use std::marker::PhantomData;
 use std::sync::Arc;
 
 use super::control::{Control, WorkerHandle};
@@ -41,15 +42,17 @@ use crate::client::values::QueueName;
 pub struct Worker<H> {
     sessions: SessionPool,
     queue: Result<QueueName>,
-    pub(super) routes: Routes<H>,
+    pub(super) routes: Routes,
     pub(super) settings: Settings,
     control: Arc<Control>,
+    /// The type of the main handler, which `routes` holds.
+    handler: PhantomData<H>,
 }
 
 impl<H: Handler> Worker<H> {
     pub(crate) fn new(sessions: SessionPool, queue: Result<QueueName>, handler: H) -> Self {
-        let (routes, control) = (Routes::new(handler), Arc::new(Control::new()));
-        Self { sessions, queue, routes, settings: Settings::default(), control }
+        let (routes, control) = (Routes::new(Box::new(handler)), Arc::new(Control::new()));
+        Self { sessions, queue, routes, settings: Settings::default(), control, handler: PhantomData }
     }
 
     /// Returns a handle to pause, resume or stop this worker while it runs, and to read its statistics.
@@ -90,7 +93,7 @@ impl<H: Handler> Worker<H> {
     /// # Ok(()) }
     /// ```
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
-        let Self { sessions, queue, routes, settings, control } = self;
+        let Self { sessions, queue, routes, settings, control, .. } = self;
         settings.check()?;
         if settings.runs_jobs && routes.has_pool() {
             return Err(Error::config("`repairs` needs an ordered worker, so it cannot be used with `jobs`"));
