@@ -102,6 +102,23 @@ async fn the_end_dialog_message_waits_for_the_jobs_and_a_late_reply_is_kept() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn each_late_reply_of_a_job_is_kept_with_its_own_body() {
+    const REPLIES: [&str; 3] = ["first", "", "the third"];
+    let shop = Shop::start(&Table::ALL).await;
+    shop.run("DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' WITH ENCRYPTION = OFF;
+        SEND ON CONVERSATION @h (0x01); END CONVERSATION @h").await;
+    let answer = async |delivery: Delivery| {
+        for body in REPLIES {
+            delivery.reply("DEFAULT", body.as_bytes().to_vec()).await?;
+        }
+        Ok(())
+    };
+    drain(shop.admin.worker(QUEUE, answer).jobs(4)).await;
+    let kept = "SELECT ISNULL(CAST(message_body AS varchar(20)), '') FROM ssbroker.unsent ORDER BY id";
+    assert_eq!(shop.texts(kept).await, REPLIES);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_late_reply_is_resent_to_the_database_that_asked() {
     for runs_jobs in [false, true] {
         let shop = Shop::start(&Table::ALL).await;

@@ -3,7 +3,7 @@
 
 use super::super::consuming::KEEP_UNDELIVERED;
 use super::super::guard::{EndOptions, EndRule, end_guarded};
-use super::super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
+use super::super::packed::{BODY, READ_RUN, SEND_NEXT, VARIABLES};
 use super::super::template::template;
 use super::super::{Argument, Statement};
 use super::LeaseKey;
@@ -55,6 +55,7 @@ impl Completion {
                 ("variables", VARIABLES.text()),
                 ("read_run", READ_RUN.text()),
                 ("send_next", SEND_NEXT.text()),
+                ("body", BODY.text()),
                 ("conversation_is_over", &format!("{}, {}", is_over[0], is_over[1])),
                 ("keep_undelivered", KEEP_UNDELIVERED.text()),
             ]))

@@ -9,7 +9,8 @@ use crate::client::values::{ConversationHandle, OutgoingMessage, SqlValue};
 
 pub(super) static VARIABLES: &Template = template!("sql/variables.sql");
 pub(super) static READ_RUN: &Template = template!("sql/read_run.sql");
-pub(super) static SEND_NEXT: &Template = template!("sql/send_next.sql");
+pub(super) static BODY: &Template = template!("sql/body.sql");
+pub(super) static SEND_NEXT: &Template = template!("sql/send_next.sql", body = BODY);
 
 impl Statement<'_> {
     /// Adds `@count`, the number of items.

@@ -12,12 +12,7 @@ BEGIN
         SET @code = ERROR_NUMBER();
         IF @handle <> @own OR XACT_STATE() <> 1 OR @code NOT IN ($(conversation_is_over))
             THROW;
-        -- The same expression as in send_next.sql.
-        SET @body = SUBSTRING(
-            @bodies,
-            CAST(SUBSTRING(@spans, 8 * @position - 7, 4) AS int),
-            CAST(SUBSTRING(@spans, 8 * @position - 3, 4) AS int)
-        );
+        SET @body = $(body);
         $(keep_undelivered)
     END CATCH;
 END;

@@ -1,10 +1,4 @@
 -- Fragment: advances @position, and then sends the next body of the run. An empty body arrives as NULL.
 -- The server runs this for every message, so it has as few statements as possible, and copies no body to a variable.
 SET @position += 1;
-SEND ON CONVERSATION @handle MESSAGE TYPE @type (
-    SUBSTRING(
-        @bodies,
-        CAST(SUBSTRING(@spans, 8 * @position - 7, 4) AS int),
-        CAST(SUBSTRING(@spans, 8 * @position - 3, 4) AS int)
-    )
-);
+SEND ON CONVERSATION @handle MESSAGE TYPE @type ($(body));
