@@ -180,18 +180,17 @@ fn application(table: &mut Table<'_>, report: &mut Report) -> RawApplication {
         process,
         environment: table.variables(report, "env"),
         pass_connection: table.boolean(report, "pass_connection"),
-        reenable: table.table(report, "reenable").map(|table| reenable(table, report)),
+        reenable: table.nested(report, "reenable", reenable),
     };
     table.finish(report);
     application
 }
 
-fn reenable(mut table: Table<'_>, report: &mut Report) -> Located<RawReenable> {
+fn reenable(table: &mut Table<'_>, report: &mut Report) -> Located<RawReenable> {
     let reenable = RawReenable {
         after: table.parsed(report, "after", parse_duration),
         at_most: table.number(report, "at_most", 1, 1000),
     };
-    table.finish(report);
     Located { value: reenable, line: table.line() }
 }
 

@@ -22,56 +22,48 @@ pub(super) fn read(app: &mut Table<'_>, report: &mut Report) -> RawProcess {
         umask: app.parsed(report, "umask", parse_umask),
         timeout: app.parsed(report, "timeout", parse_duration),
         stop_grace: app.parsed(report, "stop_grace", parse_duration),
-        hang: app.table(report, "hang").map(|table| hang(table, report)).unwrap_or_default(),
-        backoff: app.table(report, "backoff").map(|table| backoff(table, report)).unwrap_or_default(),
+        hang: app.nested(report, "hang", hang).unwrap_or_default(),
+        backoff: app.nested(report, "backoff", backoff).unwrap_or_default(),
         rate: app.parsed(report, "rate", parse_rate),
-        limits: app.table(report, "limits").map(|table| limits(table, report)).unwrap_or_default(),
-        feed: app.table(report, "feed").map(|table| feed(table, report)),
-        http: app.table(report, "http").map(|table| http(table, report)),
+        limits: app.nested(report, "limits", limits).unwrap_or_default(),
+        feed: app.nested(report, "feed", feed),
+        http: app.nested(report, "http", http),
     }
 }
 
-fn hang(mut table: Table<'_>, report: &mut Report) -> RawHang {
-    let hang =
-        RawHang { after: table.parsed(report, "after", parse_duration), end: table.boolean(report, "end") };
-    table.finish(report);
-    hang
+fn hang(table: &mut Table<'_>, report: &mut Report) -> RawHang {
+    RawHang { after: table.parsed(report, "after", parse_duration), end: table.boolean(report, "end") }
 }
 
-fn backoff(mut table: Table<'_>, report: &mut Report) -> RawBackoff {
-    let backoff = RawBackoff {
+fn backoff(table: &mut Table<'_>, report: &mut Report) -> RawBackoff {
+    RawBackoff {
         first: table.parsed(report, "first", parse_duration),
         max: table.parsed(report, "max", parse_duration),
         reset_after: table.parsed(report, "reset_after", parse_duration),
         give_up_after: table.number(report, "give_up_after", 0, 1_000_000),
-    };
-    table.finish(report);
-    backoff
+    }
 }
 
-fn limits(mut table: Table<'_>, report: &mut Report) -> RawLimits {
-    let limits = RawLimits {
+fn limits(table: &mut Table<'_>, report: &mut Report) -> RawLimits {
+    RawLimits {
         memory: table.parsed(report, "memory", parse_size),
         cpu: table.parsed(report, "cpu", parse_duration),
         files: table.number(report, "files", 16, i32::MAX.unsigned_abs()),
-    };
-    table.finish(report);
-    limits
+    }
 }
 
-fn feed(mut table: Table<'_>, report: &mut Report) -> Located<RawFeed> {
+fn feed(table: &mut Table<'_>, report: &mut Report) -> Located<RawFeed> {
     let feed = RawFeed {
         system: table.boolean(report, "system"),
         file_above: table.parsed(report, "file_above", parse_size),
         idle: table.parsed(report, "idle", parse_duration),
         restart_after: table.number(report, "restart_after", 0, 1_000_000_000),
-        ..delivery(&mut table, report)
+        ..delivery(table, report)
     };
-    table.finish(report);
     Located { value: feed, line: table.line() }
 }
 
-fn http(mut table: Table<'_>, report: &mut Report) -> Located<RawHttp> {
+fn http(table: &mut Table<'_>, report: &mut Report) -> Located<RawHttp> {
     let http = RawHttp {
         url: table.required(report, "url", Table::string),
         secrets: table.one_or_more_strings(report, "secret"),
@@ -81,9 +73,8 @@ fn http(mut table: Table<'_>, report: &mut Report) -> Located<RawHttp> {
         timeout: table.parsed(report, "timeout", parse_duration),
         reply: table.string(report, "reply"),
         max_response: table.parsed(report, "max_response", parse_size),
-        delivery: delivery(&mut table, report),
+        delivery: delivery(table, report),
     };
-    table.finish(report);
     Located { value: http, line: table.line() }
 }
 

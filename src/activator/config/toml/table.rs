@@ -2,6 +2,8 @@
 //!
 //! It is independent of the configuration's keys.
 
+use std::path::Path;
+
 use super::super::fault::Report;
 use super::super::raw::Located;
 use crate::activator::text::LineIndex;
@@ -19,12 +21,21 @@ pub(super) struct Table<'t> {
     line: u32,
     /// Every key that has been requested. All other keys are unknown.
     known: Vec<&'static str>,
+    /// The keys of the tables that may be nested in this one, each with the key of its table.
+    nested_keys: Vec<(&'static str, &'static str)>,
 }
 
 impl<'t> Table<'t> {
     /// The whole document.
     pub(super) fn root(content: &'t DeTable<'t>, lines: &'t LineIndex) -> Self {
-        Self { content, lines, name: "the file".to_owned(), line: 1, known: Vec::new() }
+        Self {
+            content,
+            lines,
+            name: "the file".to_owned(),
+            line: 1,
+            known: Vec::new(),
+            nested_keys: Vec::new(),
+        }
     }
 
     /// The line on which the table begins.
@@ -198,6 +209,25 @@ impl<'t> Table<'t> {
         }
     }
 
+    /// Reads a table inside this one with `read`, and reports its unknown keys.
+    pub(super) fn nested<T>(
+        &mut self,
+        report: &mut Report,
+        key: &'static str,
+        read: fn(&mut Table<'_>, &mut Report) -> T,
+    ) -> Option<T> {
+        // Reading an empty table shows which keys it takes, so that `finish` can say where a misplaced key belongs.
+        let no_keys = DeTable::new();
+        let mut empty = Table::root(&no_keys, self.lines);
+        read(&mut empty, &mut Report::new(Path::new("")));
+        self.nested_keys.extend(empty.known.into_iter().map(|known| (known, key)));
+
+        let mut table = self.table(report, key)?;
+        let value = read(&mut table, report);
+        table.finish(report);
+        Some(value)
+    }
+
     /// The tables of an array such as `[[app]]`. Empty if the key is absent.
     pub(super) fn tables(&mut self, report: &mut Report, key: &'static str) -> Vec<Table<'t>> {
         let Some(value) = self.take(key) else { return Vec::new() };
@@ -222,14 +252,22 @@ impl<'t> Table<'t> {
         for key in self.content.keys() {
             let name = key.get_ref().as_ref();
             if !self.known.contains(&name) {
-                let hint = match nearest(name, self.known.iter().copied()) {
-                    Some(known) => format!("; did you mean '{known}'?"),
-                    None => String::new(),
-                };
                 let line = self.lines.line(key.span().start);
-                report.deviation(line, format!("'{name}' is not a key of {}{hint}", self.name));
+                report.deviation(line, format!("'{name}' is not a key of {}{}", self.name, self.hint(name)));
             }
         }
+    }
+
+    /// Names the nested tables that take an unknown key, or else a known key that resembles it.
+    fn hint(&self, unknown: &str) -> String {
+        let parent = self.name.trim_matches(['[', ']']);
+        let nested = self.nested_keys.iter().filter(|(key, _)| *key == unknown);
+        let tables: Vec<_> = nested.map(|(_, table)| format!("[{parent}.{table}]")).collect();
+        if !tables.is_empty() {
+            return format!("; it belongs in {}", tables.join(" or "));
+        }
+        let similar = nearest(unknown, self.known.iter().copied());
+        similar.map(|known| format!("; did you mean '{known}'?")).unwrap_or_default()
     }
 
     fn take(&mut self, key: &'static str) -> Option<&'t Spanned<DeValue<'t>>> {
@@ -242,7 +280,7 @@ impl<'t> Table<'t> {
     }
 
     fn inner(&self, content: &'t DeTable<'t>, name: String, line: u32) -> Table<'t> {
-        Table { content, lines: self.lines, name, line, known: Vec::new() }
+        Table { content, lines: self.lines, name, line, known: Vec::new(), nested_keys: Vec::new() }
     }
 
     fn wrong_type<T>(

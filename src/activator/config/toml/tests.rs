@@ -83,6 +83,18 @@ fn unknown_keys_name_the_nearest_known_one() {
 }
 
 #[test]
+fn a_misplaced_key_names_the_tables_that_take_it() {
+    for (line, key, tables) in [
+        ("attempts = 3", "attempts", "[app.feed] or [app.http]"),
+        ("secret = \"hunter2\"", "secret", "[app.http]"),
+        ("memory = \"1GiB\"", "memory", "[app.limits]"),
+        ("after = \"1m\"", "after", "[app.hang] or [app.reenable]"),
+    ] {
+        assert_eq!(one_fault(line), format!("'{key}' is not a key of [[app]]; it belongs in {tables}"));
+    }
+}
+
+#[test]
 fn a_table_of_runs_lies_where_a_notification_service_is_listened_on() {
     let with = |service: &str, more: &str| {
         let loaded = parsed(&format!("[history]\ntable = \"{service}\"\n{NOTIFICATION}{more}{APP}"));
