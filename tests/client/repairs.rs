@@ -10,6 +10,7 @@ use ssbroker::client::{
     Body, Broker, DialogPool, ErrorKind, MessageTypeName, OutgoingMessage, PoisonAction, PoisonPolicy,
     PoolOptions, QueueName, Repair, handler_fn, server_codes,
 };
+use ssbroker_emulator::{Fault, Trigger};
 use tokio::sync::{Notify, watch};
 use tokio_util::sync::CancellationToken;
 
@@ -399,11 +400,30 @@ pub(super) async fn failed_with_a_reply(stage: &Stage, options: PoolOptions) -> 
     pool
 }
 
-/// While senders try again and again, a worker gets the replies of a failed dialog and repairs it.
 #[tokio::test(start_paused = true)]
 async fn senders_that_keep_trying_do_not_keep_a_worker_from_repairing_their_dialog() {
     let stage = Arc::new(Stage::start().await);
     let pool = failed_with_a_reply(&stage, PoolOptions::default().width(1)).await;
+    assert_a_worker_repairs_before_senders_continue(stage, pool).await;
+}
+
+/// The transaction continues on a new dialog, but its rollback puts the failed one back into the pool's table.
+#[tokio::test(start_paused = true)]
+async fn a_shared_pool_still_waits_for_the_repair_after_a_rollback() {
+    let stage = Arc::new(Stage::start().await);
+    let pool = failed_with_a_reply(&stage, PoolOptions::default().width(1).shared("test")).await;
+    let objects = &stage.objects;
+    let sender = pool.sender(&*objects.initiator, &*objects.target).contract(&*objects.contract).key("k");
+    let mut transaction = objects.broker.begin().await.unwrap();
+    transaction.send(&sender, &*objects.request, Body::utf8("rolled back")).await.unwrap();
+    stage.backend.embedded.emulator.faults().plan(Trigger::commit(), Fault::Deadlock);
+    transaction.commit().await.unwrap_err();
+    assert_eq!(pool.stats().failed, 1, "the transaction has met the failed dialog");
+    assert_a_worker_repairs_before_senders_continue(stage, pool).await;
+}
+
+/// While senders try again and again, a worker gets the replies of a failed dialog and repairs it.
+async fn assert_a_worker_repairs_before_senders_continue(stage: Arc<Stage>, pool: DialogPool) {
     let mut senders = tokio::task::JoinSet::new();
     for number in 2..5 {
         let (stage, pool) = (Arc::clone(&stage), pool.clone());

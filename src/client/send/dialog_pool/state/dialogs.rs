@@ -282,10 +282,9 @@ impl Dialogs {
             }
             self.others.push_back(gone);
         }
-        // A row has a retired dialog if the transaction that retired it was rolled back.
-        if let Some(dialog) =
-            dialog.filter(|it| self.records.get(it).is_none_or(|it| it.is(Standing::Retiring)))
-        {
+        // A row has such a dialog if the transaction that retired or replaced it was rolled back.
+        let is_restored = |record: &Record| record.is(Standing::Retiring) || record.is(Standing::Unread);
+        if let Some(dialog) = dialog.filter(|it| self.records.get(it).is_none_or(is_restored)) {
             self.set(dialog, Some(Record::InUse));
         }
     }
