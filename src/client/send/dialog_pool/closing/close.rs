@@ -125,6 +125,7 @@ impl Closing<'_> {
         }
         let routes = pool.state().routes.select(only);
         for (route, hash, _) in routes {
+            let Some(hash) = hash else { continue };
             let mut ends = Ends::None;
             if self.goal == Goal::End {
                 pool.state().routes.deactivate(&route);

@@ -106,10 +106,11 @@ impl Routes {
         })
     }
 
-    /// One route or all that calls have started to use, each with its destination hash and its slots.
-    pub(crate) fn select(&self, only: Option<&Route>) -> Vec<(Route, u32, Arc<Slots>)> {
+    /// One route or all, each with its destination hash and its slots. A route lacks the hash if it was forgotten while a
+    /// call was starting to use it, but its slots may still have dialogs.
+    pub(crate) fn select(&self, only: Option<&Route>) -> Vec<(Route, Option<u32>, Arc<Slots>)> {
         let wanted = self.records.iter().filter(|(route, _)| only.is_none_or(|only| only == *route));
-        wanted.filter_map(|(route, it)| Some((route.clone(), it.hash?, Arc::clone(&it.slots)))).collect()
+        wanted.map(|(route, it)| (route.clone(), it.hash, Arc::clone(&it.slots))).collect()
     }
 
     pub(crate) fn deactivate(&mut self, route: &Route) {
@@ -154,5 +155,22 @@ impl Routes {
     pub(crate) fn forget(&mut self, route: &Route) -> Option<u32> {
         self.has_forgotten = true;
         self.records.remove(route)?.hash
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::Destination;
+
+    #[test]
+    fn closing_finds_the_slots_of_a_route_that_was_forgotten_during_a_call() {
+        let (mut routes, destination) = (Routes::new(1), Destination::new("web", "orders").unwrap());
+        routes.start(&destination.route, 7);
+        routes.forget(&destination.route);
+        let slots = routes.slots(&destination.route);
+        for only in [None, Some(&destination.route)] {
+            assert!(routes.select(only).iter().any(|(.., selected)| Arc::ptr_eq(selected, &slots)));
+        }
     }
 }
