@@ -11,6 +11,7 @@ mod copy;
 mod migrations;
 mod world;
 
+use std::ops::Range;
 use std::time::{Duration, UNIX_EPOCH};
 
 use super::definition::Capture;
@@ -20,6 +21,9 @@ use migrations::Migration;
 use world::World;
 
 const SEEDS: u64 = 200;
+/// The seeds of the default tests. They start with each kind of migration in each mode.
+const QUICK: u64 = 60;
+const _: () = assert!(2 * Migration::ALL.len() as u64 <= QUICK);
 /// This many consecutive seeds share an emulator for each mode, because installing the scripts takes time.
 const BLOCK: u64 = 20;
 /// Virtual time starts on 1 January 2030.
@@ -101,7 +105,7 @@ fn run_block(capture: Capture, rule: Rule, first: u64, last: u64) {
 }
 
 /// Even seeds start with a trigger, and odd ones with change tracking.
-fn run(capture: Capture, parity: u64) {
+fn run(capture: Capture, parity: u64, seeds: Range<u64>) {
     let setting = |name: &str| std::env::var(name).ok().map(|value| value.parse::<u64>().unwrap());
     if let Some(seed) = setting("SSBROKER_SIM_SEED") {
         if seed % 2 == parity {
@@ -112,9 +116,9 @@ fn run(capture: Capture, parity: u64) {
     #[allow(clippy::disallowed_methods, reason = "the length of a long run is real time")]
     let now = std::time::Instant::now;
     let until = now() + Duration::from_secs(60 * setting("SSBROKER_SIM_MINUTES").unwrap_or(0));
-    let start = setting("SSBROKER_SIM_FIRST_SEED").unwrap_or(0) / BLOCK * BLOCK;
+    let start = setting("SSBROKER_SIM_FIRST_SEED").unwrap_or(seeds.start) / BLOCK * BLOCK;
     let mut next = start;
-    while next < SEEDS || now() < until {
+    while next < seeds.end || now() < until {
         run_block(capture, Rule::ComparesSeq, next + parity, next + BLOCK - 1);
         next += BLOCK;
         println!("{}: the seeds from {start} to {} pass", capture.word(), next - 1);
@@ -123,12 +127,19 @@ fn run(capture: Capture, parity: u64) {
 
 #[test]
 fn a_trigger_watch_survives_migrations() {
-    run(Capture::Trigger, 0);
+    run(Capture::Trigger, 0, 0..QUICK);
 }
 
 #[test]
 fn a_tracking_watch_survives_migrations() {
-    run(Capture::Tracking, 1);
+    run(Capture::Tracking, 1, 0..QUICK);
+}
+
+#[test]
+#[ignore = "slow"]
+fn further_seeds_leave_no_wrong_copy_behind_a_healthy_watch() {
+    run(Capture::Trigger, 0, QUICK..SEEDS);
+    run(Capture::Tracking, 1, QUICK..SEEDS);
 }
 
 /// Shows that the simulation detects the damage from a late event. In some seeds such a copy is wrong before any requeue.
