@@ -1,4 +1,9 @@
-//! Runs the scripts of a folder, one broker for each.
+//! Golden scripts of the embedded broker: `testscripts/<area>/<name>`, each on a broker of its own with a
+//! clock the script moves.
+//!
+//! A script says what several sessions do and what each of them sees; the syntax is that of the crate `goldenscript`,
+//! the commands are those of `commands.rs`. `UPDATE_GOLDENFILES=1` writes what the emulator answers into the
+//! scripts: read the difference against the specification before it is kept.
 
 mod client;
 mod commands;
@@ -16,7 +21,7 @@ use commands::Script;
 const FIXTURES: &str = "fixtures";
 
 /// Runs every script of that folder and fails with the names of those whose output differs.
-pub(crate) fn run_area(area: &str) {
+fn run_area(area: &str) {
     let failed: Vec<String> = entries(&root().join(area))
         .into_iter()
         .filter(|script| {
@@ -29,7 +34,7 @@ pub(crate) fn run_area(area: &str) {
 }
 
 /// Names of the folders that hold scripts, sorted.
-pub(crate) fn areas() -> Vec<String> {
+fn areas() -> Vec<String> {
     entries(&root()).iter().map(|folder| name(folder)).filter(|folder| folder != FIXTURES).collect()
 }
 
@@ -56,3 +61,20 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
 fn name(path: &Path) -> String {
     path.file_name().expect("listed paths have names").to_string_lossy().into_owned()
 }
+
+/// One test for each folder of scripts, and one that no folder is left out.
+macro_rules! areas {
+    ($($area:ident)*) => {
+        $(#[test]
+        fn $area() {
+            run_area(stringify!($area));
+        })*
+
+        #[test]
+        fn every_folder_of_scripts_is_run() {
+            assert_eq!(areas(), [$(stringify!($area)),*]);
+        }
+    };
+}
+
+areas! { activation catalog ddl delivery dialogs permissions poison receive send transactions tsql waiting }
