@@ -1,4 +1,5 @@
-//! The only integration test binary. Each folder covers one subject, and `support` has the shared helpers.
+//! The integration tests, except the client's, which are in `client_main.rs`. Each folder covers one subject, and
+//! `support` has the shared helpers.
 //!
 //! Tests that start shell scripts, read `/proc` or create Unix sockets run only on Unix. Each folder's module marks
 //! those files.
@@ -13,8 +14,15 @@ mod activator;
 mod architecture;
 #[cfg(test)]
 mod cli;
+/// The fixtures that this program shares with the client's tests.
 #[cfg(test)]
-mod client;
+#[allow(dead_code, reason = "the client's tests use the rest")]
+mod client {
+    pub(crate) mod fake_server;
+    pub(crate) mod objects;
+    #[path = "../../samples/soak/soaks/mod.rs"]
+    pub(crate) mod soaks;
+}
 #[cfg(test)]
 mod conformance;
 #[cfg(test)]

@@ -1,8 +1,8 @@
 //! `activator check --live` reports each missing permission, missing object and mismatch with a name, a fix and an exit
 //! code.
 
-use crate::client::several_addresses::Twofold;
 use crate::support::Embedded;
+use crate::support::twofold::Twofold;
 use ssbroker::client::Broker;
 use std::path::{Path, PathBuf};
 use std::process::Output;

@@ -158,7 +158,7 @@ async fn inspecting_queues_scans_the_endpoints_once_for_each_notification_servic
         )
         .await
         .unwrap();
-    let count = |text| crate::pump::quiet::count_statements(&server.emulator.faults(), text);
+    let count = |text| crate::support::count_statements(&server.emulator.faults(), text);
     // Only the first matching fault counts a statement.
     let (seeks, scans) = (count("conversation_handle = @known"), count("far_service = @service"));
     for queue in ["dbo.A", "dbo.B", "dbo.A"] {

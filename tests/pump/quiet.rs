@@ -2,11 +2,12 @@
 
 use std::time::Duration;
 
-use ssbroker_emulator::{Fault, Faults, PlannedFault, Trigger};
+use ssbroker_emulator::{Fault, Faults, Trigger};
 use tokio::time::sleep;
 
 use super::dialogs::end_all;
 use super::stage::{Stage, send};
+pub(super) use crate::support::count_statements;
 use crate::support::{Embedded, InDatabase};
 
 const KEY: &str = ", @key = N'k'";
@@ -15,11 +16,6 @@ async fn stage_with_faults() -> (Stage, Faults) {
     let server = InDatabase::create(Embedded::start().await, "Shop").await;
     let faults = server.embedded.emulator.faults();
     (Stage::on(server).await, faults)
-}
-
-/// Counts the statements that contain this text.
-pub(crate) fn count_statements(faults: &Faults, text: &str) -> PlannedFault {
-    faults.plan(Trigger::statement().containing(text).always(), Fault::Delay(Duration::ZERO))
 }
 
 #[tokio::test(start_paused = true)]

@@ -4,6 +4,8 @@
 //! kit follows the test's runtime. Under `#[tokio::test(start_paused = true)]`, the emulator runs on virtual time and
 //! connection strings lead to it in memory. Otherwise it uses the machine's clock and TCP.
 
+#![allow(dead_code, unused_imports, reason = "each of the two test programs uses a part")]
+
 mod link;
 mod log;
 mod named_server;
@@ -11,24 +13,28 @@ mod servers;
 #[cfg(unix)]
 pub(crate) mod signals;
 mod time;
-#[cfg(unix)]
+pub(crate) mod twofold;
+#[cfg(all(unix, feature = "cli"))]
 mod unprivileged;
 mod wait;
 
 use std::borrow::Borrow;
 use std::io::Write;
 use std::sync::{Arc, Once};
+use std::time::Duration;
 
 use ssbroker::Broker;
 use ssbroker_emulator::value::Timestamp;
-use ssbroker_emulator::{Clock, Emulator, EmulatorBuilder, ManualClock};
+use ssbroker_emulator::{
+    Clock, Emulator, EmulatorBuilder, Fault, Faults, ManualClock, PlannedFault, Trigger,
+};
 
 pub(crate) use link::{Link, Loss, Transfer};
 pub(crate) use log::Log;
 pub(crate) use named_server::{NamedServer, OwnDatabase};
 pub(crate) use servers::linked_servers;
 pub(crate) use time::{in_real_time, is_paused};
-#[cfg(unix)]
+#[cfg(all(unix, feature = "cli"))]
 pub(crate) use unprivileged::Unprivileged;
 pub(crate) use wait::{DEADLINE, eventually, poll, until, until_number, within};
 
@@ -186,4 +192,9 @@ pub(crate) async fn run_script(broker: &Broker, script: &str) {
     for batch in script.split("\nGO\n").filter(|batch| !batch.trim().is_empty()) {
         broker.batch(batch).await.unwrap();
     }
+}
+
+/// Counts the statements that contain this text.
+pub(crate) fn count_statements(faults: &Faults, text: &str) -> PlannedFault {
+    faults.plan(Trigger::statement().containing(text).always(), Fault::Delay(Duration::ZERO))
 }

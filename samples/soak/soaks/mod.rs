@@ -2,11 +2,15 @@
 //!
 //! The tests run them too, with small budgets.
 
+#![cfg_attr(test, allow(dead_code, reason = "each test program runs some of them"))]
+
 pub(crate) mod commands;
 pub(crate) mod drops;
 pub(crate) mod failover;
 pub(crate) mod leaks;
+#[cfg(feature = "activator")]
 pub(crate) mod limits;
+#[cfg(feature = "activator")]
 pub(crate) mod pair;
 pub(crate) mod poison;
 pub(crate) mod proxy;
