@@ -40,7 +40,7 @@ jobs:
         if: startsWith(matrix.name, 'windows')
         run: echo "RUSTFLAGS=-C target-feature=+crt-static" >> "$GITHUB_ENV"
       - name: Program
-        run: cargo build --profile dist --locked
+        run: cargo build --package ssbroker --profile dist --locked
       - name: Demo
         run: target/dist/ssbroker demo --messages 1000
       - name: Service of Windows

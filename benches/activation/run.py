@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Compares the activator with supervisord and circus, in one run on one machine: ratios are what counts.
 
-    cargo build --profile dist && benches/activation/run.py target/dist/ssbroker [--places 100]
+    cargo build --package ssbroker --profile dist && benches/activation/run.py target/dist/ssbroker [--places 100]
 
 Goals D1 to D3, with a native child that writes down when its main begins:
 
