@@ -68,7 +68,7 @@ impl<H: RequestHandler, W: AsyncWrite + Unpin + Send> Executor<H, W> {
     async fn answer(&mut self, message: Message, cancel: CancellationToken) -> io::Result<()> {
         count(&self.counters.requests);
         self.reset(message.status).await;
-        if !cancel.is_cancelled() {
+        if !cancel.is_cancelled() && !self.reply.is_fatal() {
             self.execute(message, &cancel).await;
         }
         if self.reply.is_cut() {

@@ -183,11 +183,12 @@ impl Core {
         self.collect_wakes();
     }
 
-    /// Resets a session for its next user: rolls back unless `keep_transaction`, ends impersonation, restores
-    /// settings and the database it was opened in.
+    /// Resets a session for its next user: rolls back unless `keep_transaction`, and restores the settings and the
+    /// database it was opened in. As SQL Server is documented to do, it keeps the isolation level, and ends a session
+    /// that impersonates somebody.
     ///
     /// # Errors
-    /// 596 when it was killed; 4060 when its database cannot be entered any more.
+    /// 596 when it was killed or impersonates somebody; 4060 when its database cannot be entered any more.
     pub fn reset_session(
         &mut self,
         call: &Call,
@@ -195,6 +196,10 @@ impl Core {
         keep_transaction: bool,
     ) -> Result<(), SqlError> {
         self.raise_pending_abort(call)?;
+        if self.context_depth(call.session) > 0 {
+            self.kill_session(call.session, call.now);
+            return Err(errors::killed());
+        }
         if keep_transaction {
             self.cancel_wait(call.session);
         } else {
@@ -203,11 +208,9 @@ impl Core {
         self.release_session_locks(call.session);
         self.drop_temporary_tables(call.session, call.now);
         let session = self.session_mut(call.session);
-        session.contexts.truncate(1);
         session.open_keys.clear();
         session.info.lock_timeout = None;
         session.settings = SessionSettings::default();
-        session.info.isolation = IsolationLevel::ReadCommitted;
         let (login, login_name) = (session.info.login, Arc::clone(&session.info.login_name));
         let principal = self
             .enter(Some(login), &login_name, home, Some(call.session))

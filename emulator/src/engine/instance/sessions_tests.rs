@@ -155,13 +155,22 @@ fn an_impersonated_login_is_reverted_where_it_began() {
 #[test]
 fn a_reset_session_is_as_new() {
     let mut core = core();
-    with_ann(&mut core);
     let one = session(&mut core);
     core.begin(&call(one)).unwrap();
     core.set_lock_timeout(one, Some(std::time::Duration::ZERO));
     core.use_database(&call(one), "master").unwrap();
-    core.execute_as_login(&call(one), "ann").unwrap();
     core.reset_session(&call(one), DB, false).unwrap();
     assert_eq!((core.trancount(one), core.context_depth(one)), (0, 0));
     assert_eq!((core.session(one).database, core.session(one).lock_timeout), (DB, None));
+}
+
+#[test]
+fn a_reset_ends_a_session_that_impersonates() {
+    let mut core = core();
+    with_ann(&mut core);
+    let one = session(&mut core);
+    core.use_database(&call(one), "master").unwrap();
+    core.execute_as_login(&call(one), "ann").unwrap();
+    assert_eq!(core.reset_session(&call(one), DB, true).unwrap_err().number, 596);
+    assert!(core.is_killed(one));
 }

@@ -11,16 +11,18 @@ use crate::output::{Change, Event};
 
 impl Execution<'_> {
     /// Resets the session for its next user: rolls back unless the transaction is kept, restores options and database,
-    /// and discards prepared statements. The client is notified if the database changes.
+    /// and discards prepared statements. The isolation level stays. The client is notified if the database changes.
     ///
     /// # Errors
-    /// Errors from switching back to the initial database.
+    /// 596 if the session impersonates somebody, and errors from switching back to the initial database.
     pub(in crate::interpreter) fn reset(&mut self, keep_transaction: bool) -> Result<(), Stop> {
         let old = self.database_name();
         let home = self.state.home;
         self.engine(|core, call| core.reset_session(call, home, keep_transaction))?;
         self.notice_lost_transaction();
+        let isolation = self.state.options.isolation;
         self.state.options = Options::default();
+        self.state.options.isolation = isolation;
         self.state.prepared.clear();
         self.state.context = Arc::default();
         self.state.context_info = None;

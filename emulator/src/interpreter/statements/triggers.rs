@@ -129,7 +129,10 @@ pub(in crate::interpreter) async fn fire(
     let outcome = run_all(execution, changes, count).await;
     match &outcome {
         Ok(()) if own => {
-            execution.engine(|core, call| core.commit(call).map(drop))?;
+            // The client knows the transaction if a trigger has ended the statement's own and has begun another.
+            if let Some(descriptor) = execution.engine(|core, call| core.commit(call))? {
+                execution.transaction_committed(descriptor);
+            }
         }
         Ok(()) => {}
         Err(Stop::Error(_)) if !own => execution.doom_if(true),

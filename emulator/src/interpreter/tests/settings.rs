@@ -66,3 +66,13 @@ async fn a_reset_rolls_back_and_restores_options_and_database() {
     client.session.reset(true, &mut sink).await;
     assert_eq!(client.run("SELECT @@TRANCOUNT").await, ["1"]);
 }
+
+#[tokio::test]
+async fn a_reset_keeps_the_isolation_level() {
+    let mut client = Server::start().client();
+    client.run("SET TRANSACTION ISOLATION LEVEL SERIALIZABLE").await;
+    client.session.reset(false, &mut Collected::default()).await;
+    let level = "SELECT transaction_isolation_level FROM sys.dm_exec_sessions WHERE session_id = @@SPID";
+    assert_eq!(client.run(level).await, ["4"]);
+    assert_eq!(client.run(&format!("SET NOCOUNT ON; {level}")).await, ["4"]);
+}
