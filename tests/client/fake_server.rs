@@ -86,6 +86,7 @@ pub(crate) enum Ending {
     /// Repeats the last part endlessly.
     Repeats,
     /// Forwards all traffic to and from the real server.
+    #[allow(dead_code, reason = "only the activator's tests use it")]
     Forwards(SocketAddr),
 }
 
