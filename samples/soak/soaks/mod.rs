@@ -6,6 +6,7 @@
 
 pub(crate) mod commands;
 pub(crate) mod drops;
+#[cfg(feature = "activator")]
 pub(crate) mod failover;
 pub(crate) mod leaks;
 #[cfg(feature = "activator")]
