@@ -94,24 +94,8 @@ impl<H: Handler> Worker<H> {
     /// ```
     pub async fn run(self, shutdown: impl Future<Output = ()>) -> Result<StopReason> {
         let Self { sessions, queue, routes, settings, control, .. } = self;
-        settings.check()?;
-        if settings.runs_jobs && routes.has_pool() {
-            return Err(Error::config("`repairs` needs an ordered worker, so it cannot be used with `jobs`"));
-        }
-        let (for_engine, needed_tables) = (settings.for_engine(queue?), settings.needed_tables());
-        let handlers = Arc::new(Handlers::new(routes, settings, Arc::clone(&control)));
-        let worker = Arc::new(Running { sessions, settings, control, for_engine, needed_tables });
-        let mut tasks = Tasks::default();
-        for _ in 0..settings.readers {
-            let (worker, handlers) = (Arc::clone(&worker), Arc::clone(&handlers));
-            match settings.runs_jobs {
-                true => tasks.readers.spawn(read_queue::<JobReader>(worker, handlers)),
-                false => tasks.readers.spawn(read_queue::<Reader>(worker, handlers)),
-            };
-        }
-        tasks.cleanups.spawn(Arc::clone(&worker).clean_up());
-        tasks.cleanups.spawn(Arc::clone(&worker).report_hanging_handlers());
-        supervise(tasks, &worker.control, settings.shutdown_budget, shutdown).await
+        let tasks = spawn_tasks(sessions, queue, routes, settings, Arc::clone(&control))?;
+        supervise(tasks, &control, settings.shutdown_budget, shutdown).await
     }
 
     /// Like [`run`](Worker::run), until a future of any kind is ready, such as `tokio::signal::ctrl_c()`.
@@ -150,4 +134,32 @@ impl<H: Handler> Worker<H> {
     pub async fn run_forever(self) -> Result<StopReason> {
         self.run(std::future::pending()).await
     }
+}
+
+/// Checks the settings and starts the tasks. This is not generic, so it is compiled once and not for each handler.
+fn spawn_tasks(
+    sessions: SessionPool,
+    queue: Result<QueueName>,
+    routes: Routes,
+    settings: Settings,
+    control: Arc<Control>,
+) -> Result<Tasks> {
+    settings.check()?;
+    if settings.runs_jobs && routes.has_pool() {
+        return Err(Error::config("`repairs` needs an ordered worker, so it cannot be used with `jobs`"));
+    }
+    let (for_engine, needed_tables) = (settings.for_engine(queue?), settings.needed_tables());
+    let handlers = Arc::new(Handlers::new(routes, settings, Arc::clone(&control)));
+    let worker = Arc::new(Running { sessions, settings, control, for_engine, needed_tables });
+    let mut tasks = Tasks::default();
+    for _ in 0..settings.readers {
+        let (worker, handlers) = (Arc::clone(&worker), Arc::clone(&handlers));
+        match settings.runs_jobs {
+            true => tasks.readers.spawn(read_queue::<JobReader>(worker, handlers)),
+            false => tasks.readers.spawn(read_queue::<Reader>(worker, handlers)),
+        };
+    }
+    tasks.cleanups.spawn(Arc::clone(&worker).clean_up());
+    tasks.cleanups.spawn(Arc::clone(&worker).report_hanging_handlers());
+    Ok(tasks)
 }

@@ -10,7 +10,8 @@ use super::super::handled_messages::is_repeated;
 use super::super::reader::Duty;
 use super::super::running::Running;
 use super::super::settings::Settings;
-use super::{LongHandler, WorkItem};
+use super::WorkItem;
+use super::any_handler::{AnyLongHandler, Worked};
 use crate::client::engine::{
     Consumer, DeliveryRef, Engine, FailedAttempt, Job, JobReader, Reading as _, TimeLimit, call_handler,
 };
@@ -20,24 +21,23 @@ use crate::client::statements::Selection;
 use crate::client::telemetry;
 use crate::client::values::MessageKind;
 
-pub(super) struct ItemWorker<H> {
+pub(super) struct ItemWorker {
     worker: Arc<Running>,
-    handler: Arc<H>,
+    handler: Arc<dyn AnyLongHandler>,
     /// For the completing transactions only.
     receiver: Option<Receiver>,
 }
 
 /// The consumer for one item, whose work has ended.
-struct Completion<'a, H: LongHandler> {
-    handler: &'a H,
+struct Completion<'a> {
     settings: &'a Settings,
     control: &'a Control,
     /// The result of the work; `None` for an EndDialog or Error message, which needs none.
-    worked: Option<Result<H::Output, FailedAttempt>>,
+    worked: Option<Result<Box<dyn Worked>, FailedAttempt>>,
 }
 
-impl<H: LongHandler> ItemWorker<H> {
-    pub(super) fn new(worker: &Arc<Running>, handler: &Arc<H>) -> Self {
+impl ItemWorker {
+    pub(super) fn new(worker: &Arc<Running>, handler: &Arc<dyn AnyLongHandler>) -> Self {
         Self { worker: Arc::clone(worker), handler: Arc::clone(handler), receiver: None }
     }
 
@@ -59,7 +59,7 @@ impl<H: LongHandler> ItemWorker<H> {
     }
 }
 
-impl<H: LongHandler> Duty<JobReader> for ItemWorker<H> {
+impl Duty<JobReader> for ItemWorker {
     async fn open(&mut self, engine: &Engine) -> Result<()> {
         self.receiver(engine).await.map(drop)
     }
@@ -74,7 +74,7 @@ impl<H: LongHandler> Duty<JobReader> for ItemWorker<H> {
     }
 }
 
-impl<H: LongHandler> ItemWorker<H> {
+impl ItemWorker {
     /// Dropping the lease, as in a shutdown, frees the item without counting the attempt.
     async fn work_on(&mut self, reader: &JobReader, Job { row, lease }: Job) -> Result<()> {
         let (engine, worker, handler) =
@@ -113,7 +113,7 @@ impl<H: LongHandler> ItemWorker<H> {
                 engine.note_lost_lease(row.key.0);
                 return Ok(());
             };
-            let mut completion = Completion { handler: &*handler, settings, control, worked };
+            let mut completion = Completion { settings, control, worked };
             engine.process(sessions, batch, &mut completion).await.map(drop)
         };
         let completed: Result<()> = completed.await;
@@ -125,9 +125,9 @@ impl<H: LongHandler> ItemWorker<H> {
     }
 }
 
-impl<H: LongHandler> Consumer for Completion<'_, H> {
+impl Consumer for Completion<'_> {
     async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
-        let Some(output) = self.worked.take().transpose()? else {
+        let Some(worked) = self.worked.take().transpose()? else {
             if let MessageKind::Error(error) = &delivery.message.kind {
                 let conversation = delivery.message.conversation;
                 tracing::warn!(%conversation, code = error.code, text = error.description, "a conversation failed");
@@ -139,6 +139,6 @@ impl<H: LongHandler> Consumer for Completion<'_, H> {
         }
         let span = telemetry::handle_span(&delivery.scope.queue, delivery.message);
         let _running = self.control.handlers.begin(delivery.message);
-        call_handler(None, self.handler.complete(output, delivery).instrument(span)).await
+        call_handler(None, worked.complete(delivery).instrument(span)).await
     }
 }

@@ -5,6 +5,7 @@
 //! extends. If the holder dies, the lease expires and another worker takes over the item. `storing.rs` fills the table,
 //! and `items.rs` processes it. Leases work as they do for jobs (`engine/jobs`).
 
+mod any_handler;
 mod items;
 mod storing;
 
@@ -24,6 +25,7 @@ use crate::client::engine::{HandlerError, PoisonAction, PoisonPolicy};
 use crate::client::error::Result;
 use crate::client::values::{Message, QueueName};
 
+use any_handler::AnyLongHandler;
 use items::ItemWorker;
 use storing::Storer;
 
@@ -192,13 +194,19 @@ impl<H: LongHandler> LongWorker<H> {
         needed_tables.extend(settings.remembers_handled.map(|_| "handled_messages"));
         let for_engine = settings.for_long_worker(queue?, lease);
         let worker = Arc::new(Running { sessions, settings, control, for_engine, needed_tables });
-        let (mut tasks, handler) = (Tasks::default(), Arc::new(handler));
-        tasks.readers.spawn(read_queue(Arc::clone(&worker), Storer(Arc::clone(&worker))));
-        for _ in 0..settings.readers {
-            tasks.helpers.spawn(read_queue(Arc::clone(&worker), ItemWorker::new(&worker, &handler)));
-        }
-        tasks.cleanups.spawn(Arc::clone(&worker).clean_up());
-        tasks.cleanups.spawn(Arc::clone(&worker).report_hanging_handlers());
+        let tasks = spawn_tasks(&worker, Arc::new(handler));
         supervise(tasks, &worker.control, settings.shutdown_budget, shutdown).await
     }
+}
+
+/// Starts the tasks. This is not generic, so it is compiled once and not for each handler.
+fn spawn_tasks(worker: &Arc<Running>, handler: Arc<dyn AnyLongHandler>) -> Tasks {
+    let mut tasks = Tasks::default();
+    tasks.readers.spawn(read_queue(Arc::clone(worker), Storer(Arc::clone(worker))));
+    for _ in 0..worker.settings.readers {
+        tasks.helpers.spawn(read_queue(Arc::clone(worker), ItemWorker::new(worker, &handler)));
+    }
+    tasks.cleanups.spawn(Arc::clone(worker).clean_up());
+    tasks.cleanups.spawn(Arc::clone(worker).report_hanging_handlers());
+    tasks
 }
