@@ -5,6 +5,9 @@
 pub(super) mod backlog;
 pub(super) mod change;
 pub(super) mod list;
+#[cfg(test)]
+#[cfg(feature = "emulator")]
+mod pause_tests;
 mod select;
 pub(super) mod settings;
 

@@ -2,7 +2,7 @@
 
 #![cfg_attr(not(feature = "console"), allow(dead_code, reason = "only the console uses some of it"))]
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use crate::client::error::Result;
@@ -153,7 +153,12 @@ pub(crate) struct Incoming {
 pub(crate) struct Activity {
     waiting: BTreeSet<String>,
     leases: BTreeSet<String>,
-    received: BTreeSet<String>,
+    /// The conversation and the sequence number of the first messages in the queue.
+    queued: Vec<(ConversationHandle, i64)>,
+    /// How many messages have arrived on each open conversation.
+    open: BTreeMap<ConversationHandle, i64>,
+    /// The target's conversations that either side has ended.
+    ended: BTreeSet<ConversationHandle>,
     /// The running jobs of consumers that do not record a start, and so do not know a pause either.
     pub(crate) old_leases: usize,
 }
@@ -164,12 +169,26 @@ impl Activity {
         for row in rows {
             let kind: String = row.get("kind")?;
             activity.old_leases += usize::from(kind == "old lease");
-            let items = match kind.as_str() {
-                "waiting" => &mut activity.waiting,
-                "received" => &mut activity.received,
-                _ => &mut activity.leases,
-            };
-            items.insert(row.get("item")?);
+            match kind.as_str() {
+                "open" => {
+                    activity.open.insert(row.get("conversation_handle")?, row.get("receive_sequence")?);
+                }
+                "ended" => {
+                    activity.ended.insert(row.get("conversation_handle")?);
+                }
+                "message" => {
+                    activity.waiting.insert(row.get("item")?);
+                    activity
+                        .queued
+                        .push((row.get("conversation_handle")?, row.get("message_sequence_number")?));
+                }
+                "job" => {
+                    activity.waiting.insert(row.get("item")?);
+                }
+                _ => {
+                    activity.leases.insert(row.get("item")?);
+                }
+            }
         }
         Ok(activity)
     }
@@ -180,10 +199,34 @@ impl Activity {
 
     /// Whether a consumer has taken a message or a job since the earlier sample.
     pub(crate) fn has_starts_since(&self, earlier: &Self) -> bool {
-        // A sample of conversations has no order, so one that is cut says nothing.
-        let is_comparable = earlier.received.len() < JOB_BATCH as usize;
-        !earlier.waiting.is_subset(&self.waiting)
+        let lacks_an_arrival = is_complete(self.queued.len())
+            && self.arrivals_since(earlier).iter().any(|message| !self.queued.contains(message));
+        lacks_an_arrival
+            || !earlier.waiting.is_subset(&self.waiting)
             || !self.leases.is_subset(&earlier.leases)
-            || (is_comparable && !self.received.is_subset(&earlier.received))
     }
+
+    /// The first message of each conversation that is known to have arrived after the earlier sample.
+    fn arrivals_since(&self, earlier: &Self) -> Vec<(ConversationHandle, i64)> {
+        // Conversations are sampled in no order, so one that a cut sample lacks need not be new.
+        let knew_all_open = is_complete(earlier.open.len());
+        let mut arrivals = Vec::new();
+        for (&conversation, &count) in &self.open {
+            match earlier.open.get(&conversation) {
+                Some(&before) if before < count => arrivals.push((conversation, before)),
+                None if knew_all_open => arrivals.push((conversation, 0)),
+                _ => {}
+            }
+        }
+        if knew_all_open && is_complete(earlier.ended.len()) {
+            let new = self.ended.difference(&earlier.ended).filter(|it| !earlier.open.contains_key(it));
+            arrivals.extend(new.map(|&conversation| (conversation, 0)));
+        }
+        arrivals
+    }
+}
+
+/// Whether a query of the sample has returned all its rows.
+fn is_complete(rows: usize) -> bool {
+    rows < JOB_BATCH as usize
 }

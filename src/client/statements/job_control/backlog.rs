@@ -103,7 +103,7 @@ pub(crate) fn count_incoming(
     searching(containing, query).bind_queue_name(queue)
 }
 
-/// Rows with a `kind` and an `item`.
+/// Rows with a `kind`, which decides their other columns.
 pub(crate) fn sample_activity(queue: &str) -> Statement<'static> {
     Statement::look(template!("sql/sample_activity.sql").fill(&[
         ("queue", queue),
