@@ -1,6 +1,7 @@
 //! Runs the commands of `samples/activated` and `docs/activator/migration.md` as printed, block by block.
 
 use super::daemon::{program, signal, within};
+use crate::activator::endpoint::ReservedPort;
 use ssbroker::client::{Broker, Message};
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -14,6 +15,7 @@ const PORT: &str = "14330";
 struct Place {
     root: TempDir,
     port: String,
+    _reserved: ReservedPort,
     /// The variables that earlier blocks exported, so that all blocks behave as if they ran in one shell.
     exports: String,
 }
@@ -24,9 +26,9 @@ impl Place {
         for folder in ["samples/activated", "samples/python", "sql"] {
             copy(&from.join(folder), &root.path().join(folder));
         }
-        // The port is free now. If another process takes it first, the block that needs it fails.
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
-        Self { root, port: port.to_string(), exports: String::new() }
+        let reserved = ReservedPort::new();
+        let port = reserved.address().port();
+        Self { root, port: port.to_string(), _reserved: reserved, exports: String::new() }
     }
 
     fn folder(&self) -> PathBuf {

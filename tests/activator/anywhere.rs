@@ -2,6 +2,7 @@
 //! tree. The handlers here are emulators, which exit cleanly when asked.
 
 use super::daemon::{Daemon, config, eventually, outcomes, program};
+use crate::activator::endpoint::ReservedPort;
 use ssbroker::activator::launch::Outcome;
 use std::net::TcpListener;
 use tempfile::TempDir;
@@ -39,7 +40,8 @@ async fn a_handler_that_is_asked_to_end_ends_by_itself() {
 async fn what_a_handler_has_started_ends_with_it() {
     let folder = TempDir::new().unwrap();
     let ready = folder.path().join("ready.pem");
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let reserved = ReservedPort::new();
+    let address = reserved.address();
     let child = [
         program().display().to_string(),
         format!("emulator --listen {address} --certificate {}", ready.display()),

@@ -162,16 +162,21 @@ impl Endpoint {
 }
 
 /// A port for a server in another process, such as the pages of an activator.
-pub(crate) struct ReservedPort(TcpSocket);
+pub(crate) struct ReservedPort {
+    address: SocketAddr,
+    _socket: Option<TcpSocket>,
+}
 
 impl ReservedPort {
-    /// A socket that does not listen keeps the port from other tests, and lets that server bind it.
+    /// A socket that does not listen keeps the port from other tests, and lets that server bind it. Only Linux
+    /// allows the latter, so elsewhere the port is merely free.
     pub(crate) fn new() -> Self {
-        Self(bind(([127, 0, 0, 1], 0).into()))
+        let socket = bind(([127, 0, 0, 1], 0).into());
+        Self { address: socket.local_addr().unwrap(), _socket: cfg!(target_os = "linux").then_some(socket) }
     }
 
     pub(crate) fn address(&self) -> SocketAddr {
-        self.0.local_addr().unwrap()
+        self.address
     }
 
     /// The whole response, with its head.

@@ -2,6 +2,7 @@
 
 use super::daemon::{Daemon, NO_RELAUNCH, config, outcomes, parse, pids, program, shell, within};
 use super::site::{order, status, until};
+use crate::activator::endpoint::ReservedPort;
 use ssbroker::activator::control::{self, Answer, Request, socket_path};
 use ssbroker::activator::launch::Outcome;
 use ssbroker::activator::{Activator, Milestone, Record};
@@ -163,8 +164,8 @@ async fn the_socket_is_private_goes_with_the_daemon_and_survives_nonsense() {
 #[tokio::test(flavor = "multi_thread")]
 async fn metrics_health_and_readiness_are_served() {
     let state = TempDir::new().unwrap();
-    // The port is free now. If another process takes it first, the daemon reports that and the test fails.
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let reserved = ReservedPort::new();
+    let port = reserved.address().port();
     let text = format!(
         "[state]\ndir = {:?}\n[metrics]\nlisten = \"127.0.0.1:{port}\"\n[[notification]]\nname = \"//n\"\n\
          connection = \"server=tcp:127.0.0.1,1;user id=a;password=b\"\n{}",
@@ -200,7 +201,8 @@ async fn metrics_health_and_readiness_are_served() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_crash_loop_stands_in_status_metrics_and_readiness_with_the_time_of_the_next_launch() {
     let state = TempDir::new().unwrap();
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let reserved = ReservedPort::new();
+    let port = reserved.address().port();
     let apps = shell("orders", "exit 5", "backoff = { first = \"1s\" }");
     let text =
         format!("{}\n[metrics]\nlisten = \"127.0.0.1:{port}\"\n", super::daemon::text(state.path(), &apps));

@@ -4,6 +4,7 @@
 use super::daemon::{eventually, program, shell};
 use super::operation::{cli, get};
 use super::site::{Site, config_text};
+use crate::activator::endpoint::ReservedPort;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
@@ -47,13 +48,12 @@ async fn says(port: u16, path: &str, what: &str) -> String {
         .unwrap_or_else(|_| panic!("{path} does not say {what:?}"))
 }
 
-fn free_port() -> u16 {
-    std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
-}
-
 #[tokio::test(flavor = "multi_thread")]
 async fn one_that_stands_by_says_so_everywhere_starts_nothing_and_takes_over_what_is_handed_to_it() {
-    let (folder, site, port) = (TempDir::new().unwrap(), Site::new(&["Orders"]).await, free_port());
+    let folder = TempDir::new().unwrap();
+    let site = Site::new(&["Orders"]).await;
+    let reserved = ReservedPort::new();
+    let port = reserved.address().port();
     let text = |apps: &str| {
         let connection = site.embedded.emulator.connection_string("Sales");
         let head = format!(

@@ -3,6 +3,7 @@
 use super::daemon::{program, signal};
 use super::operation::get;
 use super::site::config_text;
+use crate::activator::endpoint::ReservedPort;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Stdio};
@@ -14,14 +15,14 @@ pub(super) const FINISH_ALL: &str = r#"while read -r line; do case $line in '{"i
 /// Dropping it kills the activator.
 pub(super) struct Process {
     folder: TempDir,
-    port: u16,
+    port: ReservedPort,
     child: Option<Child>,
 }
 
 impl Process {
     /// Writes the configuration and starts nothing. `rest` follows the notification service `//notify`.
     pub(super) fn configured(connection: &str, rest: &str) -> Self {
-        let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+        let port = ReservedPort::new();
         let process = Self { folder: TempDir::new().unwrap(), port, child: None };
         process.configure(connection, rest);
         process
@@ -34,7 +35,7 @@ impl Process {
     }
 
     pub(super) fn configure(&self, connection: &str, rest: &str) {
-        let metrics = format!("[metrics]\nlisten = \"127.0.0.1:{}\"\n", self.port);
+        let metrics = format!("[metrics]\nlisten = \"127.0.0.1:{}\"\n", self.port.address().port());
         self.replace("activator.toml", &(metrics + &config_text(self.state(), connection, rest)));
     }
 
@@ -86,7 +87,7 @@ impl Process {
     /// Waits until the head and body of a page meet a condition, and returns them.
     pub(super) async fn page(&self, path: &str, holds: impl Fn(&str) -> bool) -> String {
         crate::support::eventually(|| async {
-            let page = get(self.port, path).await;
+            let page = get(self.port.address().port(), path).await;
             if holds(&page) { Ok(page) } else { Err(format!("{page}\n{}", self.log())) }
         })
         .await

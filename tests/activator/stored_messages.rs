@@ -3,6 +3,7 @@
 use super::daemon::{pids, shell};
 use super::operation::get;
 use super::site::{Site, cured, login, status, until, warning};
+use crate::activator::endpoint::ReservedPort;
 use crate::support::run_script;
 use std::path::Path;
 use tempfile::TempDir;
@@ -45,7 +46,8 @@ fn feed(queue: &str) -> String {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_dead_letter_warning_follows_the_rows_of_the_queue_for_any_kind_of_handler() {
     let (state, site) = (TempDir::new().unwrap(), Site::new(&["Orders", "Returns"]).await);
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let reserved = ReservedPort::new();
+    let port = reserved.address().port();
     let apps = shell("Orders", "exit 0", "") + &shell("Returns", "exit 0", "");
     let _daemon = site.daemon(state.path(), &format!("{apps}[metrics]\nlisten = \"127.0.0.1:{port}\"\n"));
     assert_eq!(warnings(state.path()).await, [""; 0], "a missing table is no problem");

@@ -2,12 +2,14 @@
 
 use std::cell::RefCell;
 use std::fs;
-use std::net::{TcpListener, UdpSocket};
+use std::net::UdpSocket;
 use std::path::{Path, PathBuf};
 use std::process::{Child, Command, Output, Stdio};
 use std::time::{Duration, Instant};
 
 use tempfile::TempDir;
+
+use crate::activator::endpoint::ReservedPort;
 
 pub(super) const REALM: &str = "CORP.EXAMPLE";
 /// The password of the account `orders`.
@@ -21,6 +23,7 @@ fn packages() -> PathBuf {
 pub(super) struct Domain {
     folder: TempDir,
     packages: PathBuf,
+    port: ReservedPort,
     kdc: RefCell<Option<Child>>,
 }
 
@@ -33,8 +36,9 @@ impl Domain {
             crate::support::skip("no KDC is installed (packages krb5-kdc, krb5-admin-server and krb5-user)");
             return None;
         }
-        let domain = Self { folder: TempDir::new().unwrap(), packages, kdc: RefCell::default() };
-        domain.configure(free_port());
+        let domain =
+            Self { folder: TempDir::new().unwrap(), packages, port: reserve_port(), kdc: RefCell::default() };
+        domain.configure(domain.port.address().port());
         domain.succeeds("kdb5_util", &["create", "-s", "-r", REALM, "-P", "master"]);
         domain.administer(&[
             &format!("addprinc -pw {PASSWORD} orders"),
@@ -175,11 +179,10 @@ pub(super) fn expect_success(output: &Output) {
 }
 
 /// A port that is free for both protocols.
-fn free_port() -> u16 {
+fn reserve_port() -> ReservedPort {
     loop {
-        let listener = TcpListener::bind("127.0.0.1:0").unwrap();
-        let port = listener.local_addr().unwrap().port();
-        if UdpSocket::bind(("127.0.0.1", port)).is_ok() {
+        let port = ReservedPort::new();
+        if UdpSocket::bind(port.address()).is_ok() {
             return port;
         }
     }

@@ -6,6 +6,7 @@ mod operation;
 use super::daemon::program;
 use super::shared_queue;
 use super::site::Site;
+use crate::activator::endpoint::ReservedPort;
 use crate::support::DEADLINE;
 use client::ExternalScalerClient;
 use ssbroker::activator::scaler;
@@ -179,7 +180,8 @@ async fn the_manifest_for_keda_and_its_page_wake_a_deployment() {
     for statement in page.split("```sql\n").nth(1).unwrap().split("```").next().unwrap().split(';') {
         site.run(statement).await;
     }
-    let port = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port();
+    let reserved = ReservedPort::new();
+    let port = reserved.address().port();
     let (arguments, metadata) = manifest();
     let address = format!("127.0.0.1:{port}");
     let mut program = tokio::process::Command::new(program());

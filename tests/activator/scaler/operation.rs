@@ -3,6 +3,7 @@
 use super::client::ExternalScalerClient;
 use super::{next, object, scaler};
 use crate::activator::daemon::{program, within};
+use crate::activator::endpoint::ReservedPort;
 use crate::activator::site::{Site, login};
 use ssbroker::activator::scaler::protocol::{GetMetricsRequest, ScaledObjectRef};
 use ssbroker::client::QueueName;
@@ -64,7 +65,8 @@ async fn the_scaler_reads_a_rotated_password_file_and_needs_only_select_on_the_q
     site.run("GRANT SELECT, VIEW DEFINITION ON dbo.Orders TO ea;").await;
     site.send("Orders", 1).await;
     std::fs::write(folder.path().join("password"), "Secret-456\n").unwrap();
-    let address = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().to_string();
+    let reserved = ReservedPort::new();
+    let address = reserved.address().to_string();
     let mut command = tokio::process::Command::new(program());
     command.args(["scaler", "--listen", &address]).env("SSBROKER_CONNECTION", connection);
     command.current_dir(folder.path()).stderr(std::process::Stdio::null());
