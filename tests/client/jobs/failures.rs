@@ -25,9 +25,14 @@ async fn the_delay_doubles_up_to_15_minutes_and_a_day_of_failures_makes_a_dead_l
         assert!((longest / 2..longest + seconds(2)).contains(&delay), "{delay:?} after {failures} failures");
     }
     assert_eq!(calls.attempts(), Vec::from_iter(1..=calls.all().len() as u32));
-    shop.run("UPDATE ssbroker.work_items SET first_failed = DATEADD(hour, -22, first_failed)").await;
-    sleep(HOUR - seconds(5)).await;
+    // Each idle second costs a poll, so the test skips to an attempt a minute before the day is over, and then to the next.
+    let before = calls.all().len();
+    let retry_now = "UPDATE ssbroker.work_items SET due = SYSUTCDATETIME()";
+    shop.run(&format!("{retry_now}, first_failed = DATEADD(minute, 1 - 23 * 60, first_failed)")).await;
+    sleep(seconds(65)).await;
+    assert!(calls.all().len() > before);
     assert_eq!(shop.count(DEAD).await, 0);
+    shop.run(retry_now).await;
     shop.expect(DEAD, 1, HOUR / 3).await;
     let attempts = calls.all().len() as u32;
     assert_eq!(shop.letters().await, [("attempts".into(), attempts, "the mail server is down".into())]);

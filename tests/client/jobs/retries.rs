@@ -113,7 +113,7 @@ async fn a_job_that_has_failed_for_a_day_still_gets_ten_attempts() {
     let _worker = spawn(shop.admin.worker(QUEUE, async |_: Delivery| Err("it is bad".into())).jobs(2));
     shop.expect(&format!("{JOBS} WHERE attempts = 1"), 1, seconds(1)).await;
     shop.run("UPDATE ssbroker.work_items SET first_failed = DATEADD(day, -3, first_failed)").await;
-    sleep(HOUR / 3).await;
+    shop.expect(DEAD, 1, HOUR / 3).await;
     assert_eq!(shop.letters().await, [("attempts".into(), 10, "it is bad".into())]);
 }
 
