@@ -11,6 +11,7 @@ mod activator_service;
 mod at_server;
 mod bench;
 mod body_text;
+mod collations;
 mod connection_strings;
 mod console;
 #[cfg(unix)]

@@ -1,48 +1,27 @@
-//! The client, the activator and the scripts work in case-sensitive and binary databases.
+//! The client works in case-sensitive and binary databases.
 //!
-//! A few tests of each run again in a child process with `SSBROKER_TEST_COLLATION`. Set that variable yourself to
+//! A few tests run again in a child process with `SSBROKER_TEST_COLLATION`. Set that variable yourself to
 //! run any other test the same way.
-
-use std::process::Command;
 
 use ssbroker::client::Broker;
 
-use crate::support::{Backend, Embedded};
+use crate::support::{Backend, Embedded, rerun};
 
-const TESTS: [&str; 9] = [
+const TESTS: [&str; 4] = [
     "client::collations::the_test_database_has_the_collation_that_is_asked_for",
     "client::dead_letters::a_letter_that_is_handed_back_goes_through_the_handler_on_its_old_conversation",
     "client::delayed::a_refused_delayed_message_goes_to_the_unsent_table_and_does_not_hold_up_the_others",
     "client::shared_pools::a_process_that_starts_later_goes_on_with_the_dialogs_of_those_before",
-    "cli::scripts::every_script_runs_twice_and_the_tear_down_leaves_nothing",
-    "cli::messages::a_message_goes_out_is_seen_and_is_received_once",
-    "cli::queues::queues_are_listed_for_people_and_for_scripts",
-    "cli::doctor::a_healthy_database_exits_0_and_a_broken_one_1_with_the_cure",
-    "activator::polling::a_feed_works_when_no_event_notification_was_ever_created",
 ];
-
-fn run_with(collation: &str) {
-    // The activator's tests need Unix.
-    let tests: Vec<_> = TESTS.iter().filter(|name| cfg!(unix) || !name.starts_with("activator::")).collect();
-    let output = Command::new(std::env::current_exe().unwrap())
-        .args(["--exact", "--test-threads=1"])
-        .args(&tests)
-        .env("SSBROKER_TEST_COLLATION", collation)
-        .env_remove("SSBROKER_TEST_SERVER")
-        .output()
-        .unwrap();
-    let report = String::from_utf8_lossy(&output.stdout);
-    assert!(report.contains(&format!("ok. {} passed", tests.len())), "{report}");
-}
 
 #[test]
 fn the_product_works_in_a_case_sensitive_database() {
-    run_with("Latin1_General_CS_AS");
+    rerun::with_collation(&TESTS, "Latin1_General_CS_AS");
 }
 
 #[test]
 fn the_product_works_in_a_binary_database() {
-    run_with("Latin1_General_BIN2");
+    rerun::with_collation(&TESTS, "Latin1_General_BIN2");
 }
 
 #[tokio::test(start_paused = true)]

@@ -167,3 +167,11 @@ async fn inspecting_queues_scans_the_endpoints_once_for_each_notification_servic
     }
     assert_eq!((seeks.struck(), scans.struck()), (3, 1));
 }
+
+#[cfg(unix)]
+#[tokio::test(flavor = "multi_thread")]
+#[ignore = "slow"]
+async fn the_script_for_real_servers_runs_the_clients_tests() {
+    let said = crate::support::rerun::as_on_a_real_server(&["client::receiving"]).await;
+    assert!(said.contains("test client::receiving::"), "{said}");
+}

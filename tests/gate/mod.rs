@@ -1,5 +1,7 @@
 //! The gate's summary: it lists the checks that did not run, and fails for them under CI.
 
+mod features;
+
 use std::fs;
 use std::process::Command;
 

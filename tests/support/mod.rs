@@ -9,6 +9,7 @@
 mod link;
 mod log;
 mod named_server;
+pub(crate) mod rerun;
 mod servers;
 #[cfg(unix)]
 pub(crate) mod signals;

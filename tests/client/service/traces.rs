@@ -25,6 +25,7 @@ impl Recorder {
         let subscriber = tracing_subscriber::registry()
             .with(
                 Targets::new()
+                    .with_target(module_path!(), Level::INFO)
                     .with_target("ssbroker", Level::INFO)
                     .with_target("ssbroker_emulator", Level::ERROR),
             )
