@@ -39,6 +39,8 @@ pub(crate) struct QueueState {
     pub(crate) calls: WaitingCalls<Caller>,
     /// How many tasks send for this queue.
     pub(crate) tasks: usize,
+    /// How many further tasks wait for a slow response.
+    pub(crate) slow_tasks: usize,
 }
 
 /// The queue entry of a waiting call.
@@ -93,7 +95,8 @@ pub(crate) async fn admit(
 
 impl CallQueue {
     pub(crate) fn new(route: Route, width: usize) -> Self {
-        let state = QueueState { calls: WaitingCalls::new(width, random_below(width)), tasks: 0 };
+        let state =
+            QueueState { calls: WaitingCalls::new(width, random_below(width)), tasks: 0, slow_tasks: 0 };
         let (room, (entrance, changed)) = (Arc::new(Semaphore::new(MAX_WAITING_BYTES)), Default::default());
         Self { route, state: Mutex::new(state), entrance, room, changed }
     }

@@ -1,18 +1,20 @@
 //! The tasks that send the waiting messages of many calls in one request and one transaction.
 //!
 //! Each task has one request in flight. A task starts another if enough calls are left waiting, and all but the last
-//! stop when there is too little to do.
+//! stop when there is too little to do. A task does not count while its request is slow, so the other dialogs go on.
 //!
 //! A task only sends on dialogs that are open and free. A call whose dialog turns out to be locked or over returns to
 //! the queue and gets a turn, in which `send.rs` waits for the dialog or repairs it. Without a key, it uses
 //! another dialog instead of waiting.
 
+use std::pin::pin;
 use std::sync::Arc;
+use std::time::Duration;
 
 use tokio::sync::oneshot;
 
 use super::call_queue::{Admission, CallQueue, Caller, QueueState, Turn};
-use super::waiting_calls::{Call, Round, SlotState};
+use super::waiting_calls::{Call, MAX_REQUESTS, Round, SlotState};
 use crate::client::connect::{PooledSession, Session};
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
@@ -20,6 +22,9 @@ use crate::client::error::{Error, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::dialog_pool::{Lease, Pool, slots::Decision};
 use crate::client::statements::Scope;
+
+/// After this long, the calls for other dialogs no longer wait for a request.
+const SLOW_REQUEST: Duration = Duration::from_millis(250);
 
 /// The calls of one request, each with its number in the queue and its slot.
 type SharedCalls = Vec<(u64, usize, Call<Caller>)>;
@@ -136,9 +141,39 @@ impl QueueTask {
         }
     }
 
+    /// Waits for a response, and leaves the queue to other tasks if it is slow.
+    async fn await_response<T>(&self, request: impl Future<Output = T>) -> T {
+        let mut request = pin!(request);
+        loop {
+            if let Ok(response) = tokio::time::timeout(SLOW_REQUEST, &mut request).await {
+                return response;
+            }
+            if let Some(_slow) = self.step_aside() {
+                return request.await;
+            }
+        }
+    }
+
+    /// Returns `None` if so many requests are slow that the server is probably the cause.
+    fn step_aside(&self) -> Option<SlowTask<'_>> {
+        let mut state = self.queue.state();
+        if state.slow_tasks + 1 >= MAX_REQUESTS {
+            return None;
+        }
+        state.slow_tasks += 1;
+        if state.calls.is_empty() {
+            state.tasks -= 1;
+        } else {
+            drop(state);
+            // The new task takes over this one's place in the count.
+            start(Arc::clone(&self.pool), Arc::clone(&self.queue));
+        }
+        Some(SlowTask(&self.queue))
+    }
+
     /// Returns the outcomes for the callers. The other calls have failed or are back in the queue.
     async fn send(&self, session: &mut Session, calls: SharedCalls, mut leases: Leases) -> Answers {
-        let outcomes = match request(session, &calls, &leases).await {
+        let outcomes = match self.await_response(request(session, &calls, &leases)).await {
             Ok(Some(answer)) if !answer.rolled_back => answer.outcomes,
             // Nothing was sent. Each call retries by itself to find out whether it caused the error.
             Ok(_) => {
@@ -192,6 +227,17 @@ impl Drop for QueueTask {
             state.calls.remove_all();
             self.queue.changed.notify_one();
         }
+    }
+}
+
+/// A task counts again when this is dropped.
+struct SlowTask<'q>(&'q CallQueue);
+
+impl Drop for SlowTask<'_> {
+    fn drop(&mut self) {
+        let mut state = self.0.state();
+        state.slow_tasks -= 1;
+        state.tasks += 1;
     }
 }
 

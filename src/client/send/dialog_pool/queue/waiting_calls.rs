@@ -13,8 +13,8 @@ use crate::client::send::dialog_pool::slots::Room;
 
 /// This many calls may send by themselves at once before further ones wait for a shared request.
 const MAX_DIRECT: usize = 4;
-/// The most shared requests that are in flight at once.
-const MAX_REQUESTS: usize = 4;
+/// The most shared requests that are in flight at once, apart from slow ones.
+pub(super) const MAX_REQUESTS: usize = 4;
 /// Up to this many calls share one request. Smaller requests would cost more than their overlap gains.
 const CALLS_PER_REQUEST: usize = 64;
 
@@ -96,7 +96,7 @@ impl<T> WaitingCalls<T> {
     /// Starts a turn for a call that has just arrived, unless it should wait.
     pub(crate) fn try_start_turn(&mut self, slot: Option<usize>, can_share: bool) -> bool {
         let may_start = self.is_empty()
-            && slot.is_none_or(|slot| self.turns[slot] == 0)
+            && slot.is_none_or(|slot| self.turns[slot] + self.in_flight[slot] == 0)
             && (!can_share || self.all_turns < MAX_DIRECT);
         if may_start {
             self.start_turn(slot);
