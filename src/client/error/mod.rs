@@ -28,8 +28,9 @@ pub type Result<T, E = Error> = std::result::Result<T, E>;
 
 /// Any failure of the client.
 ///
-/// `Display` is one line: what was attempted, the server's number and meaning, and what to do. The server's
-/// full text and other causes follow in [`source`](StdError::source). Clones share the cause.
+/// `Display` is one line: what was attempted, the server's number and meaning, and what to do. For an error that
+/// THROW or RAISERROR has raised, and for one of syntax or a name, it has the server's own text. Other texts can quote
+/// a row, so they follow in [`source`](StdError::source), as do other causes. Clones share the cause.
 #[derive(Clone)]
 pub struct Error {
     inner: Box<Inner>,
@@ -40,6 +41,8 @@ struct Inner {
     kind: ErrorKind,
     text: String,
     server: Option<ServerError>,
+    /// The source in place of `server` if `Display` has its text, so that a chain of errors shows that once.
+    shown: Option<ServerError>,
     conversation: Option<ConversationHandle>,
     body: Option<Body>,
     cause: Option<Arc<dyn StdError + Send + Sync>>,
@@ -63,7 +66,9 @@ impl Error {
     }
 
     fn of(kind: ErrorKind, text: String, server: Option<ServerError>) -> Self {
+        let shown = server.as_ref().filter(|server| server.has_printable_text() && explain(server).is_none());
         let inner = Inner {
+            shown: shown.map(ServerError::as_shown),
             kind,
             text,
             server,
@@ -179,7 +184,8 @@ impl Error {
         self.inner.conversation
     }
 
-    /// The body that [`Message::read_body`](super::Message::read_body) could not read, byte for byte.
+    /// The body that [`Message::read_body`](super::Message::read_body) could not read, byte for byte. For
+    /// [`ErrorKind::Handler`], the body of a message that has left its queue and could not be dead-lettered.
     #[must_use]
     pub fn body(&self) -> Option<&Body> {
         self.inner.body.as_ref()
@@ -264,18 +270,28 @@ impl fmt::Display for Error {
         if !text.is_empty() {
             write!(f, "{text}: ")?;
         }
-        if let Some(explanation) = missing_table::explain(server).or_else(|| denied::explain(server)) {
+        if let Some(explanation) = explain(server) {
             return f.write_str(&explanation);
         }
-        match server_codes::lookup(server.number) {
-            Some(code) => {
-                let advice =
-                    self.advice().map_or("check whether it took effect before repeating it", Advice::text);
-                write!(f, "{} (server error {}); {advice}", code.meaning, code.number)
-            }
-            None => write!(f, "server error {}", server.number),
+        let code = server_codes::lookup(server.number);
+        let meaning = match code {
+            _ if self.inner.shown.is_some() => one_line(&server.message),
+            Some(code) => code.meaning.to_owned(),
+            None => return write!(f, "server error {}", server.number),
+        };
+        write!(f, "{meaning} (server error {})", server.number)?;
+        if code.is_some() && !server.is_user_defined() {
+            let advice =
+                self.advice().map_or("check whether it took effect before repeating it", Advice::text);
+            write!(f, "; {advice}")?;
         }
+        Ok(())
     }
+}
+
+/// The library's own text for a server error whose fix it knows.
+fn explain(error: &ServerError) -> Option<String> {
+    missing_table::explain(error).or_else(|| denied::explain(error))
 }
 
 impl fmt::Debug for Error {
@@ -300,7 +316,7 @@ impl From<Infallible> for Error {
 
 impl StdError for Error {
     fn source(&self) -> Option<&(dyn StdError + 'static)> {
-        if let Some(server) = &self.inner.server {
+        if let Some(server) = self.inner.shown.as_ref().or(self.server()) {
             return Some(server);
         }
         self.inner.cause.as_deref().map(|cause| cause as &(dyn StdError + 'static))
