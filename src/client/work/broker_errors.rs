@@ -32,10 +32,12 @@ pub enum WhenBrokerChanges {
 /// The pauses while an operator has to fix something.
 const UNAVAILABLE_BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(2));
 
-/// Chooses the reaction to an error, given the `earlier` errors.
+/// Chooses the reaction to an error, given the `earlier` errors of its reader. `has_started` says whether any reader
+/// of the worker has read the queue.
 pub(super) fn reaction(
     error: &Error,
     earlier: ErrorRun,
+    has_started: bool,
     unavailable: WhenUnavailable,
     changed: WhenBrokerChanges,
 ) -> Reaction {
@@ -46,6 +48,16 @@ pub(super) fn reaction(
         ErrorKind::QueueDisabled | ErrorKind::ObjectMissing | ErrorKind::BrokerDisabled
             if earlier.has_worked && unavailable == WhenUnavailable::Wait =>
         {
+            Reaction::Retry(UNAVAILABLE_BACKOFF)
+        }
+        ErrorKind::QueueDisabled
+        | ErrorKind::ObjectMissing
+        | ErrorKind::BrokerDisabled
+        | ErrorKind::PermissionDenied
+        | ErrorKind::LoginFailed
+        | ErrorKind::Unsupported => Reaction::Fail,
+        // The same statements have worked before, and no list covers all that a server can run out of.
+        kind if has_started && (error.server().is_some() || kind == ErrorKind::TransactionDoomed) => {
             Reaction::Retry(UNAVAILABLE_BACKOFF)
         }
         _ => Reaction::Fail,
@@ -59,7 +71,7 @@ mod tests {
 
     fn react(earlier: ErrorRun, number: u32) -> Reaction {
         let error = Error::from_server(ServerError::new(number, "text"));
-        reaction(&error, earlier, WhenUnavailable::Wait, WhenBrokerChanges::GoOn)
+        reaction(&error, earlier, earlier.has_worked, WhenUnavailable::Wait, WhenBrokerChanges::GoOn)
     }
 
     #[test]
@@ -70,8 +82,16 @@ mod tests {
         }
         assert_eq!(react(ErrorRun::NONE, 229), Reaction::Fail);
         let missing = Error::from_server(ServerError::new(208, "text"));
-        let stop = reaction(&missing, ErrorRun::NONE, WhenUnavailable::Stop, WhenBrokerChanges::GoOn);
+        let stop = reaction(&missing, ErrorRun::NONE, true, WhenUnavailable::Stop, WhenBrokerChanges::GoOn);
         assert_eq!(stop, Reaction::Fail);
+    }
+
+    #[test]
+    fn an_unknown_server_error_ends_only_a_worker_that_has_not_started() {
+        for number in [1101, 8645, 823, 50001] {
+            assert!(matches!(react(ErrorRun::NONE, number), Reaction::Retry(_)), "{number}");
+        }
+        assert_eq!(react(ErrorRun::default(), 207), Reaction::Fail);
     }
 
     /// An error from a secondary replica neither counts against a message nor stops the worker, and the pauses stay
@@ -89,7 +109,7 @@ mod tests {
     #[test]
     fn another_broker_ends_a_worker_that_wants_it_so() {
         let error = Error::new(ErrorKind::BrokerChanged, "another broker answers");
-        let react = |changed| reaction(&error, ErrorRun::NONE, WhenUnavailable::Wait, changed);
+        let react = |changed| reaction(&error, ErrorRun::NONE, true, WhenUnavailable::Wait, changed);
         assert_eq!(react(WhenBrokerChanges::Stop), Reaction::Fail);
         assert!(matches!(react(WhenBrokerChanges::GoOn), Reaction::Retry(_)));
     }

@@ -94,6 +94,8 @@ pub(super) struct Control {
     pub(super) stop: CancellationToken,
     /// Signals that running handlers must be cancelled.
     pub(super) cut: CancellationToken,
+    /// Whether any reader has found the queue readable.
+    pub(super) has_read_queue: AtomicBool,
     /// Signals that the queue is drained, so helper tasks exit when they have nothing left to do.
     pub(super) drained: CancellationToken,
     pub(super) paused: watch::Sender<bool>,
@@ -112,6 +114,7 @@ impl Control {
         Self {
             stop: CancellationToken::new(),
             cut: CancellationToken::new(),
+            has_read_queue: AtomicBool::new(false),
             drained: CancellationToken::new(),
             paused: watch::Sender::new(false),
             activity: Mutex::new(Activity { in_flight: 0, last: Instant::now(), next_check: None }),

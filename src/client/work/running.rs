@@ -78,7 +78,9 @@ impl Running {
     /// logged, once for all readers.
     pub(super) fn react(&self, error: &Error, earlier: ErrorRun) -> Reaction {
         count(&self.control.counters.troubles);
-        let reaction = reaction(error, earlier, self.settings.unavailable, self.settings.broker_changes);
+        let has_started = self.control.has_read_queue.load(Ordering::Relaxed);
+        let reaction =
+            reaction(error, earlier, has_started, self.settings.unavailable, self.settings.broker_changes);
         if reaction != Reaction::Fail
             && earlier.count == 0
             && !self.control.is_retrying.swap(true, Ordering::Relaxed)
@@ -89,6 +91,7 @@ impl Running {
     }
 
     pub(super) fn recovered(&self, errors: ErrorRun) {
+        self.control.has_read_queue.store(true, Ordering::Relaxed);
         self.control.restart_idle_time();
         if errors.count > 0 && self.control.is_retrying.swap(false, Ordering::Relaxed) {
             tracing::info!(errors = errors.count, "the worker resumes after an error");

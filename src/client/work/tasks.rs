@@ -75,6 +75,11 @@ pub(super) async fn supervise(
     tokio::select! {
         biased;
         outcome = tasks.ended(control) => {
+            if let Err(error) = &outcome {
+                // A worker that was spawned has no caller to see the error.
+                let queue = control.engine.get().map(|engine| &*engine.queue);
+                tracing::error!(queue, %error, "the worker stops because of an error");
+            }
             stop_others(tasks, control).await;
             return outcome;
         }
@@ -89,8 +94,12 @@ pub(super) async fn supervise(
         "handlers did not finish in time and are cancelled; their messages return to the queue"
     );
     control.cut.cancel();
-    if let Ok(outcome) = tokio::time::timeout(GIVING_BACK, tasks.ended(control)).await {
-        outcome?;
+    match tokio::time::timeout(GIVING_BACK, tasks.ended(control)).await {
+        Ok(outcome) => _ = outcome?,
+        Err(_elapsed) => tracing::warn!(
+            "the server has not taken back all messages within {GIVING_BACK:?}; it rolls them back when their \
+             connections close, which can disable a queue with poison message handling"
+        ),
     }
     Ok(StopReason::Shutdown)
 }

@@ -77,8 +77,9 @@ impl<H: Handler> Worker<H> {
     /// # Errors
     /// [`ErrorKind::Handler`](crate::ErrorKind::Handler) for a message that can be neither handled nor dead-lettered;
     /// it stays on the queue. [`ErrorKind::Config`](crate::ErrorKind::Config) for settings that contradict each other.
-    /// Otherwise the first error that retrying does not fix: the queue is disabled or missing at startup, a permission
-    /// or a table is missing, or the login is rejected. Messages in flight return to the queue.
+    /// Otherwise an error that retrying does not fix: the queue is disabled or missing at startup, a permission or a
+    /// table is missing, or the login is rejected. Once the worker has read its queue, it retries after any other server
+    /// error. The error is also logged, and messages in flight return to the queue.
     ///
     /// # Cancellation
     /// Dropping the future cancels the handlers, and their messages return to the queue. Attempts that `with_ledger`
