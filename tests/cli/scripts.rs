@@ -145,3 +145,13 @@ fn the_t_sql_of_the_recipes_passes_microsofts_parser() {
     ]);
     assert_sql_2016(&texts.join("\nGO\n"));
 }
+
+#[tokio::test]
+async fn a_script_that_leaves_its_transaction_open_fails() {
+    let server = super::at_server::AtServer::start("CREATE TABLE dbo.Notes (n int)").await;
+    let script = "BEGIN TRANSACTION\nGO\nINSERT INTO dbo.Notes VALUES (1)\nGO\n";
+    let open = server.run_with(&["setup", "run", "-"], script.as_bytes()).await;
+    assert!(open.err.contains("has left a transaction open"), "{open:?}");
+    server.run_with(&["setup", "run", "-"], format!("{script}COMMIT").as_bytes()).await;
+    assert_eq!(server.batch("SELECT n FROM dbo.Notes").await.into_rows().len(), 1);
+}

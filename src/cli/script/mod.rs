@@ -76,6 +76,9 @@ pub(super) async fn run_in(
             }
         }
     }
+    if session.in_transaction() {
+        session.require_committed(Ok(())).await.map_err(|error| error.in_script(name))?;
+    }
     match failed {
         0 => Ok(()),
         _ => Err(CliError::not_well(format!("{name}: {failed} batches failed"))),

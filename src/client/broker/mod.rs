@@ -25,11 +25,11 @@ use std::sync::Arc;
 
 use super::connect::{BrokerInstance, BrokerOptions, PooledSession, SessionPool, instance_of};
 use super::conversation;
-use super::error::{Error, Result, server_codes};
+use super::error::{Error, Result};
 use super::limits::Limits;
 use super::on_demand::OpenedOnDemand;
 use super::send::Executor;
-use super::statements::{self, Statement};
+use super::statements::Statement;
 use super::values::{QueueName, Results, ServiceName, SqlValue};
 
 /// A connection to the Service Broker of one database.
@@ -90,10 +90,9 @@ impl Broker {
     /// Runs one of the caller's own statements, with the values as `@P1`, `@P2`, ..., on a connection of the
     /// pool.
     ///
-    /// The statement runs in `sp_executesql`, so it must end any transaction that it begins. Otherwise the server
-    /// raises error 266 and the connection is discarded. The server restores SET options afterwards. The connection
-    /// is closed after a statement that names session state: application locks, session context, opened keys and
-    /// cursors. If your procedure takes a session lock, it must release it.
+    /// The statement runs in `sp_executesql`. If it succeeds, its work is committed. A transaction that it leaves open,
+    /// itself or through a procedure or trigger, is rolled back, and the call fails. The connection is reset
+    /// afterwards, so SET options, session context and session locks do not outlast the call.
     ///
     /// # Errors
     /// Server errors; [`ErrorKind::CommitUnknown`](crate::ErrorKind::CommitUnknown) when the response was
@@ -111,21 +110,12 @@ impl Broker {
     /// # Ok(()) }
     /// ```
     pub async fn execute(&self, sql: &str, values: &[SqlValue]) -> Result<Results> {
-        let mut session = self.session().await?;
-        if statements::may_outlive_statement(sql) {
-            session.mark_altered();
-        }
-        let answer = session.execute(&Statement::with_values(sql, values)).await;
-        answer.map_err(|error| {
-            if error.server_number() == Some(server_codes::TRANSACTION_COUNT_MISMATCH) {
-                session.condemn();
-            }
-            error.into_commit_outcome()
-        })
+        self.session().await?.run_user_statement(&Statement::with_values(sql, values)).await
     }
 
     /// Runs a plain batch, for example from a set-up script. It must not contain `GO`, which only client tools
-    /// understand. A transaction that it leaves open is rolled back.
+    /// understand. A transaction that it leaves open is rolled back. That is an error, except for a dry run: a batch
+    /// that starts with `BEGIN TRANSACTION` and has no `COMMIT`.
     ///
     /// After a batch that may change its session (`SET`, `USE`, `EXECUTE`, temporary tables and the like) the
     /// connection is closed, so that the next borrower does not inherit that: in a loop use
@@ -143,16 +133,7 @@ impl Broker {
     /// # Ok(()) }
     /// ```
     pub async fn batch(&self, sql: &str) -> Result<Results> {
-        let mut session = self.session().await?;
-        if statements::may_alter_session(sql) {
-            session.mark_altered();
-        }
-        let answer = session.batch(sql).await;
-        if session.is_clean() {
-            // The batch has run by now, so a lost connection must not invite the caller to repeat it.
-            session.rollback_if_open().await.map_err(Error::into_commit_outcome)?;
-        }
-        answer.map_err(Error::into_commit_outcome)
+        self.session().await?.run_user_batch(sql).await
     }
 
     /// Returns the broker instance of the connection. Compare its identifier with an earlier one to

@@ -9,6 +9,7 @@ mod entra;
 mod instance;
 mod known_conversations;
 mod options;
+mod pooled_session;
 mod session;
 mod session_pool;
 mod transport;
@@ -24,9 +25,10 @@ pub(crate) use options::with_setting;
 pub use options::{BrokerOptions, DEFAULT_PORT, Encryption, TokenProvider};
 #[cfg(feature = "activator")]
 pub(crate) use options::{embed_value, expects_access_token, may_contain_secret};
-pub(crate) use session::{Arrival, Connection, Guest, Response, Session};
+pub(crate) use pooled_session::PooledSession;
+pub(crate) use session::{Arrival, CANCEL_TIMEOUT, Connection, Guest, RESET_AFTER_IDLE, Response, Session};
 #[cfg(feature = "cli")]
 pub(crate) use session::{BatchOutput, OutputListener};
-pub(crate) use session_pool::{PooledSession, SessionPool};
+pub(crate) use session_pool::SessionPool;
 pub use transport::{Connector, Transport};
 pub(crate) use validations::Validations;

@@ -1,21 +1,22 @@
 //! The pool of connections for short work, and dedicated connections for receivers.
 //!
 //! A session that is not clean, has a transaction open, or may have had its settings changed is discarded when it comes
-//! back. After a failover all older sessions are discarded. The pool is independent of what the sessions are used for.
+//! back. One that has run a user's SQL is reset. After a failover all older sessions are discarded.
+//! The pool is independent of what the sessions are used for.
 
-use std::ops::{Deref, DerefMut};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use bb8::{ManageConnection, PooledConnection, RunError};
+use bb8::{ManageConnection, RunError};
 use futures_util::FutureExt as _;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, broadcast};
+use tokio::sync::{Semaphore, broadcast};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::AbortOnDropHandle;
 
 use super::disruptions::Disruptions;
 use super::known_conversations::KnownConversations;
 use super::options::BrokerOptions;
+use super::pooled_session::{PooledSession, SessionCell};
 use super::session::{RequestCounter, Session};
 use super::validations::Validations;
 use crate::client::error::{Error, ErrorKind, Result};
@@ -26,66 +27,11 @@ use crate::client::{statements, telemetry};
 /// How many detached sessions a pool allows for each of its own.
 const DETACHED_PER_CONNECTION: usize = 10;
 
-/// A borrowed session, which returns to the pool when dropped.
-#[derive(Debug)]
-pub(crate) struct PooledSession {
-    /// Declared first, so that it is back in the pool before the next caller gets its turn.
-    loan: Loan,
-    _permit: OwnedSemaphorePermit,
-    detached: Arc<Semaphore>,
-}
-
-#[derive(Debug)]
-enum Loan {
-    /// Only [`PooledSession::detach`] takes the session out.
-    Pooled(PooledConnection<'static, SessionManager>),
-    Detached(Session),
-}
-
-impl PooledSession {
-    /// Takes the session out of the pool before a long wait, so that other callers get a connection in its place.
-    /// It is closed when it is dropped.
-    ///
-    /// # Errors
-    /// `PoolExhausted` if too many sessions are detached already.
-    pub(crate) fn detach(&mut self) -> Result<()> {
-        let Loan::Pooled(pooled) = &mut self.loan else { return Ok(()) };
-        let permit = Arc::clone(&self.detached).try_acquire_owned().map_err(|_none_left| {
-            let text = "too many calls are waiting for locked dialogs; find the long transaction with `ssbroker waits`";
-            Error::new(ErrorKind::PoolExhausted, text)
-        })?;
-        if let Some(session) = pooled.take() {
-            (self.loan, self._permit) = (Loan::Detached(session), permit);
-        }
-        Ok(())
-    }
-}
-
-impl Deref for PooledSession {
-    type Target = Session;
-
-    fn deref(&self) -> &Session {
-        match &self.loan {
-            Loan::Pooled(pooled) => pooled.as_ref().expect("only `detach` takes the session"),
-            Loan::Detached(session) => session,
-        }
-    }
-}
-
-impl DerefMut for PooledSession {
-    fn deref_mut(&mut self) -> &mut Session {
-        match &mut self.loan {
-            Loan::Pooled(pooled) => pooled.as_mut().expect("only `detach` takes the session"),
-            Loan::Detached(session) => session,
-        }
-    }
-}
-
 /// A session that was idle for longer gets a health check before it is lent. Checking every time would double the round
 /// trips of a single send.
 const CHECK_AFTER_IDLE: Duration = Duration::from_secs(5);
 /// The timeout of that health check.
-const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
+pub(super) const CHECK_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The pool. Clones share it.
 #[derive(Clone, Debug)]
@@ -214,7 +160,7 @@ impl SessionPool {
     pub(crate) async fn prove(&self) -> Result<()> {
         let session = self.dedicated().await?;
         // If the pool is already full, the session is simply closed.
-        drop(self.connections()?.add(Some(session)));
+        drop(self.connections()?.add(cell_of(session)));
         Ok(())
     }
 
@@ -244,8 +190,14 @@ impl SessionPool {
         connections: &bb8::Pool<SessionManager>,
     ) -> Result<PooledSession, RunError<Error>> {
         let turn = Arc::clone(&self.0.turns).acquire_owned().await.map_err(|_closed| closed())?;
-        let loan = Loan::Pooled(connections.get_owned().await?);
-        Ok(PooledSession { loan, _permit: turn, detached: Arc::clone(&self.0.detached) })
+        loop {
+            let cell = connections.get_owned().await?;
+            let session = Arc::clone(&cell).lock_owned().await;
+            // A failed reset may have closed the session since it was checked.
+            if session.is_some() {
+                return Ok(PooledSession::new(session, cell, turn, Arc::clone(&self.0.detached)));
+            }
+        }
     }
 
     /// How many more sessions could be lent without waiting for one to come back.
@@ -293,6 +245,10 @@ impl SessionPool {
             format!("all {most} connections of the pool stayed in use for {limit:?}: raise 'Max Pool Size'");
         Error::new(ErrorKind::PoolExhausted, text)
     }
+}
+
+fn cell_of(session: Session) -> Arc<SessionCell> {
+    Arc::new(SessionCell::new(Some(session)))
 }
 
 fn closed() -> Error {
@@ -355,21 +311,21 @@ impl SessionManager {
 }
 
 impl ManageConnection for SessionManager {
-    /// `None` once the session is detached.
-    type Connection = Option<Session>;
+    type Connection = Arc<SessionCell>;
     type Error = Error;
 
-    async fn connect(&self) -> Result<Option<Session>> {
+    async fn connect(&self) -> Result<Arc<SessionCell>> {
         let outcome = connect_patiently(self).await;
         if let Err(error) = &outcome {
             // Sending fails only if no caller is waiting.
             let _ = self.report.send(error.clone());
         }
-        outcome.map(Some)
+        outcome.map(cell_of)
     }
 
-    async fn is_valid(&self, session: &mut Option<Session>) -> Result<()> {
-        let session = session.as_mut().ok_or_else(closed)?;
+    async fn is_valid(&self, cell: &mut Arc<SessionCell>) -> Result<()> {
+        let mut place = cell.lock().await;
+        let session = place.as_mut().filter(|session| session.is_clean()).ok_or_else(closed)?;
         if tokio::task::unconstrained(session.closed()).now_or_never().is_some() {
             let error = Error::new(ErrorKind::ConnectionLost, "an idle connection was closed");
             self.disruptions.note(&error);
@@ -386,19 +342,26 @@ impl ManageConnection for SessionManager {
             return Err(Error::new(ErrorKind::Failover, "the connection was opened before a failover"));
         }
         let used = session.last_used();
-        if used.elapsed() < CHECK_AFTER_IDLE && !self.disruptions.has_lost_one_since(used) {
+        let is_trusted = used.elapsed() < CHECK_AFTER_IDLE && !self.disruptions.has_lost_one_since(used);
+        if is_trusted && !session.has_user_state() {
             return Ok(());
         }
-        match tokio::time::timeout(CHECK_TIMEOUT, session.batch(statements::SESSION_CHECK)).await {
-            Ok(answer) => answer.map(drop),
+        let check = async {
+            session.clear_user_state().await;
+            if is_trusted && session.is_clean() {
+                return Ok(());
+            }
+            session.batch(statements::SESSION_CHECK).await.map(drop)
+        };
+        match tokio::time::timeout(CHECK_TIMEOUT, Box::pin(check)).await {
+            Ok(checked) => checked,
             Err(_elapsed) => Err(Error::new(ErrorKind::Timeout, "an idle connection did not answer")),
         }
     }
 
-    fn has_broken(&self, session: &mut Option<Session>) -> bool {
-        session
-            .as_ref()
-            .is_none_or(|session| !session.is_clean() || session.in_transaction() || session.is_altered())
+    fn has_broken(&self, cell: &mut Arc<SessionCell>) -> bool {
+        // If a reset has the lock, `is_valid` sees its outcome.
+        cell.try_lock().is_ok_and(|place| place.as_ref().is_none_or(|session| !session.is_clean()))
     }
 }
 

@@ -5,8 +5,10 @@ use std::time::Duration;
 
 use uuid::Uuid;
 
+use super::batch_run::COMMITTED_BY_HANDLER;
 use super::effects::{Action, Effects};
 use super::failure::read_noted;
+use super::failure::{FailedAttempt, FailureKind};
 use super::replies::{AcceptedReplies, Reply};
 use super::time_limit::{Stopwatch, TimeLimit};
 use crate::client::conversation::{self, guard::EndRule};
@@ -48,6 +50,12 @@ pub(crate) struct MessageScope {
 }
 
 impl MessageScope {
+    /// The failure of a job whose own SQL has committed. It is final, because each attempt would store that work again.
+    pub(crate) fn committed_job(&self) -> Option<FailedAttempt> {
+        let has_committed = self.is_job && self.transaction.is_committed_by_user();
+        has_committed.then(|| FailedAttempt::new(FailureKind::Refused, COMMITTED_BY_HANDLER))
+    }
+
     /// A limit for the handler's own time.
     pub(crate) fn time_limit(&self, length: Duration) -> TimeLimit {
         TimeLimit { length, excluded: self.connection_wait.clone() }

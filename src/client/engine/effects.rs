@@ -211,6 +211,11 @@ impl Effects {
         lock(&self.0).last_writer.is_some_and(|last| last >= position)
     }
 
+    /// The position whose action was the last to reach the server.
+    pub(super) fn last_to_run(&self) -> Option<usize> {
+        lock(&self.0).session_user
+    }
+
     /// Whether a handler has run a statement, or has sent on another conversation.
     pub(super) fn has_run_statements(&self) -> bool {
         lock(&self.0).runs_statements
@@ -313,7 +318,7 @@ impl Effects {
                     effects.isolate(session, position, (deferred, &action)).await?;
                     let earlier_user = lock(&effects.0).session_user.replace(position);
                     if earlier_user != Some(position) {
-                        session.clear_handler_state().await;
+                        session.clear_user_state().await;
                     }
                     let result = effects.apply(session, deferred, &action).await;
                     lock(&effects.0).ends_with_transient = result.as_ref().is_err_and(is_transient);
@@ -441,8 +446,7 @@ impl Action {
     async fn run(&self, session: &mut Session) -> Result<(Results, Option<Undelivered>)> {
         let undelivered = match self {
             Self::Run(statement) => {
-                session.note_handler_statement(statement);
-                return Ok((session.execute(statement).await?, None));
+                return Ok((session.run_user_statement_in_transaction(statement).await?, None));
             }
             Self::Store(statement) => return Ok((session.execute(statement).await?, None)),
             Self::Send(conversation, message) => {

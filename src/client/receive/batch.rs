@@ -150,7 +150,11 @@ impl Batch {
     /// # Ok(()) }
     /// ```
     pub async fn execute(&mut self, sql: impl Into<String>, values: &[SqlValue]) -> Result<Results> {
-        self.run(Statement::with_values(&sql.into(), values).into_owned()).await
+        let statement = Statement::with_values(&sql.into(), values).into_owned();
+        self.on_session(move |session| {
+            Box::pin(async move { session.run_user_statement_in_transaction(&statement).await })
+        })
+        .await
     }
 
     /// Sends a message on a conversation, usually a reply on [`Message::conversation`]. It is sent at the

@@ -18,7 +18,7 @@ use super::connection::ReceiverConnection;
 use super::overdue::noticed;
 use super::received::Received;
 use super::receiver::Times;
-use crate::client::connect::{Arrival, Session};
+use crate::client::connect::{Arrival, CANCEL_TIMEOUT, RESET_AFTER_IDLE, Session};
 use crate::client::error::{Error, ErrorKind, Result, server_codes};
 use crate::client::statements::{self, ReceiveSpec, Selection};
 use crate::client::telemetry::{self, BatchOutcome};
@@ -41,9 +41,6 @@ pub(super) enum Waiting {
 /// A batch that is open for longer causes a warning in the log, because its transaction holds locks that others wait
 /// for.
 const LONG_OUT: Duration = Duration::from_secs(30);
-
-/// How long a stopped receiver waits for the server to cancel its RECEIVE.
-const CANCELLING: Duration = Duration::from_secs(2);
 
 /// Messages whose caller was cancelled, kept for the next caller with the same selection.
 struct Held {
@@ -98,22 +95,34 @@ impl ReceiverTask {
     /// server disables a queue after five rollbacks in a row: one shutdown of five readers is enough.
     async fn cancel(&mut self) {
         let Some(session) = self.connection.session() else { return };
-        let _ = tokio::time::timeout(CANCELLING, session.cancel_and_run(statements::GIVE_BACK)).await;
+        let _ = tokio::time::timeout(CANCEL_TIMEOUT, session.cancel_and_run(statements::GIVE_BACK)).await;
     }
 
     /// The next caller. Messages that no caller asks for return to the queue after the hold time.
     async fn next_ask(&mut self, asks: &mut mpsc::Receiver<Ask>, held: &mut Option<Held>) -> Option<Ask> {
         if held.is_none() {
-            return asks.recv().await;
+            return self.next_of(asks).await;
         }
         match tokio::time::timeout(self.times.hold, asks.recv()).await {
             Ok(ask) => ask,
             Err(_elapsed) => {
                 *held = None;
                 self.give_back().await;
-                asks.recv().await
+                self.next_of(asks).await
             }
         }
+    }
+
+    /// Waits for the next command. If that takes long, a pending reset is sent, so that an earlier handler's session
+    /// locks are freed.
+    async fn next_of<T>(&mut self, commands: &mut mpsc::Receiver<T>) -> Option<T> {
+        if let Some(session) = self.connection.session().filter(|session| session.has_pending_reset()) {
+            match tokio::time::timeout(RESET_AFTER_IDLE, commands.recv()).await {
+                Ok(command) => return command,
+                Err(_elapsed) => session.send_pending_reset().await,
+            }
+        }
+        commands.recv().await
     }
 
     /// Returns the held messages if they match the requested selection. Otherwise they return to the queue.
@@ -235,7 +244,7 @@ impl ReceiverTask {
 
     /// Runs the commands of a batch until it is committed or returned. A batch that is dropped returns to the queue.
     async fn serve(&mut self, orders: &mut mpsc::Receiver<Order>) -> Served {
-        while let Some(order) = orders.recv().await {
+        while let Some(order) = self.next_of(orders).await {
             match order {
                 Order::Run(job) => self.run_job(job).await,
                 Order::Commit { outcome, answer } => {
@@ -265,6 +274,11 @@ impl ReceiverTask {
                 session.set_request_timeout(statement.or(usual));
                 job(Ok(session)).await;
                 session.set_request_timeout(usual);
+                if session.has_timed_out() && session.is_clean() {
+                    // The server has cancelled the statement. Handlers that wait for one lock time out together, so
+                    // only closing their connections could disable the queue.
+                    self.cancel().await;
+                }
             }
             None => job(Err(lost())).await,
         }
@@ -331,7 +345,7 @@ impl ReceiverTask {
             Ok(()) => {
                 telemetry::batch_decided(self.connection.queue(), meaning);
                 if let Some(session) = self.connection.session() {
-                    session.clear_handler_state().await;
+                    session.clear_user_state().await;
                 }
                 Ok(())
             }
@@ -357,8 +371,9 @@ impl ReceiverTask {
     /// does not count towards disabling the queue.
     async fn close(&mut self) -> BatchOutcome {
         let Some(session) = self.connection.session() else { return BatchOutcome::RolledBack };
-        session.clear_handler_state().await;
-        let Err(error) = session.batch(statements::GIVE_BACK).await else { return BatchOutcome::GivenBack };
+        let given_back = session.batch(statements::GIVE_BACK).await;
+        session.clear_user_state().await;
+        let Err(error) = given_back else { return BatchOutcome::GivenBack };
         if error.is_connection_lost() {
             self.connection.lose(&error);
         } else if error.server_number() != Some(server_codes::NO_TRANSACTION_TO_ROLL_BACK) {

@@ -49,10 +49,11 @@ impl Transaction {
     ) -> Result<T> {
         let (answer, result) = oneshot::channel();
         let state = Arc::clone(&self.state);
+        let cancellation = state.cancellation();
         let job: Job = Box::new(move |session| {
             Box::pin(async move {
                 let done = match session {
-                    Ok(session) => state.work_in(session, work).await,
+                    Ok(session) => state.work_in(session, cancellation, work).await,
                     Err(lost) => Err(lost),
                 };
                 let _ = answer.send(done);
@@ -67,6 +68,16 @@ impl Transaction {
     /// Whether the server has ended the transaction, as far as the requests so far have shown.
     pub(crate) fn is_over(&self) -> bool {
         self.state.is_over()
+    }
+
+    /// Whether a user's statement has committed the transaction, and with it the RECEIVE.
+    pub(crate) fn is_committed_by_user(&self) -> bool {
+        self.state.is_committed_by_user()
+    }
+
+    /// Cancels the user's statements that are running or waiting. The caller must undo their work.
+    pub(crate) fn cancel_statements(&self) {
+        self.state.cancel_statements();
     }
 
     pub(super) fn state(&self) -> &TransactionState {

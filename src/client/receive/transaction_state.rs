@@ -3,16 +3,21 @@
 //! Some errors end the transaction on the server. Any later statement would then commit by itself, so it is not sent.
 
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, PoisonError};
+
+use tokio_util::sync::CancellationToken;
 
 use super::batch::Work;
 use crate::client::connect::Session;
 use crate::client::error::{Error, ErrorKind, Result};
 
-/// The state of a batch's transaction. Only a server error or a timeout can change it.
+/// The state of a batch's transaction. Only an error or a timeout can change it.
 #[derive(Debug, Default)]
 pub(super) struct TransactionState {
     is_over: AtomicBool,
     has_timed_out: AtomicBool,
+    is_committed_by_user: AtomicBool,
+    cancellation: Mutex<CancellationToken>,
 }
 
 impl TransactionState {
@@ -26,10 +31,25 @@ impl TransactionState {
         self.has_timed_out.load(Ordering::Acquire)
     }
 
+    /// Whether it has ended because a user's statement has committed it.
+    pub(super) fn is_committed_by_user(&self) -> bool {
+        self.is_committed_by_user.load(Ordering::Acquire)
+    }
+
+    /// The token that cancels the statements which are requested now.
+    pub(super) fn cancellation(&self) -> CancellationToken {
+        self.cancellation.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(super) fn cancel_statements(&self) {
+        std::mem::take(&mut *self.cancellation.lock().unwrap_or_else(PoisonError::into_inner)).cancel();
+    }
+
     /// Runs `work` unless the transaction has ended, and afterwards checks whether it has.
     pub(super) async fn work_in<T>(
         &self,
         session: &mut Session,
+        cancellation: CancellationToken,
         work: impl for<'s> FnOnce(&'s mut Session) -> Work<'s, Result<T>>,
     ) -> Result<T> {
         if self.is_over() && session.is_clean() {
@@ -37,7 +57,12 @@ impl TransactionState {
             return Err(Error::new(ErrorKind::TransactionDoomed, text));
         }
         session.take_refused();
+        session.set_cancellation(Some(cancellation));
         let done = work(session).await;
+        session.set_cancellation(None);
+        if session.take_committed_by_user() {
+            self.is_committed_by_user.store(true, Ordering::Release);
+        }
         if session.has_timed_out() {
             self.has_timed_out.store(true, Ordering::Release);
             self.is_over.store(true, Ordering::Release);

@@ -119,10 +119,7 @@ impl Reply {
     }
 
     async fn use_up(&self, session: &mut Session, sql: &str, values: &[SqlValue]) -> Result<Results> {
-        if statements::may_outlive_statement(sql) {
-            session.mark_altered();
-        }
-        let results = session.execute(&Statement::with_values(sql, values)).await?;
+        let results = session.run_user_statement_in_transaction(&Statement::with_values(sql, values)).await?;
         if self.is_remembered {
             let forgotten = session.execute(&statements::forget_request(self.conversation)).await?;
             check_forgotten(remembered::count(&forgotten, "forgotten")?)?;

@@ -6,7 +6,8 @@ use super::dialog_pool::{DialogHold, MAX_ATTEMPTS};
 use super::sender::Sender;
 use super::staged::{Sent, Staged, send_staged};
 use crate::client::connect::{PooledSession, Session, SessionPool};
-use crate::client::error::{Error, ErrorKind, Result, server_codes};
+use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::statements::isolation::{self, IsolationLevel};
 use crate::client::statements::{self, Statement};
 use crate::client::values::{Body, MessageTypeName, Results, SqlValue};
 
@@ -22,6 +23,11 @@ use crate::client::values::{Body, MessageTypeName, Results, SqlValue};
 /// # Ok(()) }
 /// ```
 ///
+/// # Isolation level and session state
+/// The level is READ COMMITTED, until you execute `SET TRANSACTION ISOLATION LEVEL` by itself. SNAPSHOT has to be set
+/// first. Other SET options and temporary tables last for one call. Session context and session locks last until the
+/// transaction has ended, and its connection is reset.
+///
 /// # Concurrency
 /// An open transaction holds no dialog, because [`commit`](Self::commit) sends the messages. Transactions can
 /// therefore use any keys in any order. Messages with the same key arrive in the order of their commits, also
@@ -35,6 +41,7 @@ pub struct Transaction {
     /// `None` only while it is dropped.
     session: Option<PooledSession>,
     staged: Vec<Staged>,
+    has_statements: bool,
     state: State,
 }
 
@@ -53,7 +60,14 @@ impl Transaction {
         loop {
             let mut session = sessions.get().await?;
             match session.begin().await {
-                Ok(()) => return Ok(Self { session: Some(session), staged: Vec::new(), state: State::Open }),
+                Ok(()) => {
+                    return Ok(Self {
+                        session: Some(session),
+                        staged: Vec::new(),
+                        has_statements: false,
+                        state: State::Open,
+                    });
+                }
                 // An idle connection may have been lost. Nothing has happened yet, so another one can be tried.
                 Err(error) if error.is_connection_lost() && attempt < MAX_ATTEMPTS => attempt += 1,
                 Err(error) => return Err(error.during("beginning a transaction")),
@@ -68,8 +82,8 @@ impl Transaction {
     ///
     /// # Errors
     /// Server and connection errors. Most server errors, such as a duplicate key, undo only the statement, and the
-    /// transaction can go on. Others, such as a deadlock, end it. Every later call then fails with
-    /// [`ErrorKind::TransactionDoomed`].
+    /// transaction can go on. Others, such as a deadlock, end it. So does a statement that commits, rolls back or leaves
+    /// a nested transaction open. Every later call then fails with [`ErrorKind::TransactionDoomed`].
     pub async fn execute(&mut self, sql: impl AsRef<str>, values: &[SqlValue]) -> Result<Results> {
         let sql = sql.as_ref();
         self.start_call()?;
@@ -77,12 +91,17 @@ impl Transaction {
             let text = "a rollback to a savepoint cannot undo `send`; send after the last such rollback";
             return Err(self.fail(Error::config(text)));
         }
+        let is_first = !std::mem::replace(&mut self.has_statements, true);
+        let level = isolation::requested_by(sql);
         let session = self.session();
-        if statements::may_outlive_statement(sql) {
-            session.mark_altered();
-        }
-        match session.execute(&Statement::with_values(sql, values)).await {
-            Err(error) if !can_go_on(session, &error).await => Err(self.fail(error)),
+        let results = if is_first && level == Some(IsolationLevel::Snapshot) {
+            session.restart_as_snapshot().await.map(|()| Results::default())
+        } else {
+            session.run_user_statement_in_transaction(&Statement::with_values(sql, values)).await
+        };
+        match results {
+            // The transaction must not go on at another level than its author has asked for.
+            Err(error) if level.is_some() || !session.can_commit().await => Err(self.fail(error)),
             results => {
                 self.state = State::Open;
                 results
@@ -140,8 +159,11 @@ impl Transaction {
         let staged: Vec<&Staged> = staged.iter().collect();
         let session = self.session();
         match send_staged(session, &staged, &[]).await.map_err(|not_sent| not_sent.error)? {
-            // This only ends the empty transaction that follows the commit.
-            Sent::Committed => roll_back(session).await,
+            // This only ends the empty transaction that follows the commit, and carries the reset.
+            Sent::Committed => {
+                session.clear_user_state().await;
+                roll_back(session).await;
+            }
             Sent::Open(holds) => {
                 session.commit().await?;
                 holds.into_iter().for_each(DialogHold::committed);
@@ -175,13 +197,6 @@ impl Transaction {
     }
 }
 
-/// Whether the transaction has survived the error of a statement.
-async fn can_go_on(session: &mut Session, error: &Error) -> bool {
-    error.server_number() != Some(server_codes::TRANSACTION_COUNT_MISMATCH)
-        && session.is_clean()
-        && session.has_usable_transaction().await
-}
-
 /// If this does not succeed, the pool closes the connection, which rolls back as well.
 async fn roll_back(session: &mut Session) {
     if session.is_clean() && session.rollback_if_open().await.is_err() {
@@ -191,7 +206,7 @@ async fn roll_back(session: &mut Session) {
 
 impl Drop for Transaction {
     fn drop(&mut self) {
-        let open = self.session.take().filter(|session| session.is_clean() && session.in_transaction());
+        let open = self.session.take_if(|session| session.in_transaction());
         if let (Some(mut session), Ok(runtime)) = (open, tokio::runtime::Handle::try_current()) {
             runtime.spawn(async move { roll_back(&mut session).await });
         }

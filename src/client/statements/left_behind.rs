@@ -1,17 +1,22 @@
-//! Detects whether a caller's batch may leave state on its connection: settings, another current database, an identity,
-//! a temporary table, a cursor or a session lock.
+//! Reads from a user's SQL what the server does not report, such as whether a batch alters its session in a way that a
+//! reset may not undo.
 //!
-//! This is a keyword search, not a parser: a keyword counts anywhere, even in a comment or as the SET of an UPDATE. A
-//! false positive costs a connection, whereas a miss would affect the connection's next user.
+//! These are keyword searches, not a parser: a keyword counts anywhere, even in a comment or as the SET of an UPDATE.
 
 /// Words of statements that change a session, or run code that may.
-const ALTERING: &[&str] =
-    &["SET", "USE", "EXEC", "EXECUTE", "REVERT", "DBCC", "CURSOR", "OPEN", "SETUSER", "KILL", "RECONFIGURE"];
-
-/// Keywords that leave state on the connection even from within `sp_executesql`: session locks and values, open keys,
-/// global cursors and trace flags. Settings, database and identity are restored by the server when `sp_executesql`
-/// ends.
-const OUTLIVING: &[&str] = &["SP_GETAPPLOCK", "SP_SET_SESSION_CONTEXT", "CONTEXT_INFO", "OPEN", "DBCC"];
+const ALTERING: &[&str] = &[
+    "SET",
+    "USE",
+    "EXEC",
+    "EXECUTE",
+    "REVERT",
+    "DBCC",
+    "CURSOR",
+    "DECRYPTION",
+    "SETUSER",
+    "KILL",
+    "RECONFIGURE",
+];
 
 /// Words that a batch may begin with; any other first word is the name of a procedure.
 const BEGINNINGS: &[&str] = &[
@@ -60,29 +65,19 @@ pub(crate) fn may_alter_session(batch: &str) -> bool {
     !is_one_of(first, BEGINNINGS) || words.any(|word| is_one_of(word, ALTERING))
 }
 
-/// Whether a statement with parameters may leave state on the connection. The effects of procedures that it calls are
-/// not detected.
-pub(crate) fn may_outlive_statement(sql: &str) -> bool {
-    let mut words = sql.split(|c: char| !(c.is_alphanumeric() || c == '_'));
-    words.any(|word| OUTLIVING.iter().any(|known| word.eq_ignore_ascii_case(known)))
-}
-
-/// Whether a handler's statement may leave state on the connection, itself or through a procedure. The effects of
-/// triggers are not detected.
-pub(crate) fn may_leave_state(sql: &str) -> bool {
-    runs_procedure_or(sql, OUTLIVING)
+/// Whether a batch starts with BEGIN TRANSACTION and has no COMMIT, so that its author expects the rollback.
+pub(crate) fn is_dry_run(batch: &str) -> bool {
+    let batch = batch.to_ascii_uppercase();
+    let words: Vec<&str> =
+        batch.split(|c: char| !(c.is_alphanumeric() || c == '_')).filter(|word| !word.is_empty()).collect();
+    matches!(words[..], ["BEGIN", "TRAN" | "TRANSACTION", ..]) && !words.contains(&"COMMIT")
 }
 
 /// Whether a statement may send a message, itself or through a procedure. Sends from triggers are not detected.
 pub(crate) fn may_send(sql: &str) -> bool {
-    runs_procedure_or(sql, &["SEND"])
-}
-
-/// Whether a statement may call a procedure, or has one of these keywords.
-fn runs_procedure_or(sql: &str, keywords: &[&str]) -> bool {
     let mut words = sql.split(|c: char| !(c.is_alphanumeric() || c == '_')).filter(|word| !word.is_empty());
     let is_one_of = |word: &str, list: &[&str]| list.iter().any(|known| word.eq_ignore_ascii_case(known));
-    let matches = |word| is_one_of(word, keywords) || is_one_of(word, &["EXEC", "EXECUTE"]);
+    let matches = |word| is_one_of(word, &["SEND", "EXEC", "EXECUTE"]);
     words.next().is_some_and(|first| matches(first) || !is_one_of(first, BEGINNINGS)) || words.any(matches)
 }
 
@@ -123,18 +118,17 @@ mod tests {
     }
 
     #[test]
-    fn c120_what_a_statement_leaves_behind_is_found_and_settings_are_let_pass() {
-        assert!(may_outlive_statement("EXEC [sys].[sp_getapplock] @P1, N'Exclusive', N'Session'"));
-        assert!(may_outlive_statement("exec sp_set_session_context N'k', @P1"));
-        assert!(may_outlive_statement("OPEN SYMMETRIC KEY k DECRYPTION BY PASSWORD = 'p'"));
-        assert!(!may_outlive_statement("SET LANGUAGE German; EXEC p; SELECT opened FROM t"));
+    fn only_a_batch_that_begins_and_never_commits_is_a_dry_run() {
+        assert!(is_dry_run(" begin tran; DELETE t"));
+        assert!(!is_dry_run("BEGIN TRANSACTION; DELETE t; COMMIT"));
+        assert!(!is_dry_run("INSERT t VALUES ('BEGIN TRAN')"));
     }
 
     #[test]
     fn what_stays_within_its_batch_is_let_pass() {
         for batch in [
             "",
-            "SELECT offset FROM t",
+            "SELECT offset FROM t WHERE status = 'open'",
             "CREATE QUEUE [q]; CREATE SERVICE [s] ON QUEUE [q]",
             "DECLARE @h uniqueidentifier; BEGIN DIALOG @h FROM SERVICE [a] TO SERVICE 'b'; SEND ON \
              CONVERSATION @h ('x')",

@@ -22,6 +22,7 @@ pub(crate) mod guard;
 mod handled_messages;
 mod handler_runs;
 pub(crate) mod inspect;
+pub(crate) mod isolation;
 #[cfg(feature = "cli")]
 pub(crate) mod job_control;
 pub(crate) mod jobs;
@@ -75,9 +76,7 @@ pub(crate) use handled_messages::{forget_handled, note_handled};
 pub(crate) use handler_runs::{forget_runs, keep_run};
 pub(crate) use jobs::{ItemOrder, release_work_item};
 pub(crate) use leases::{release_lease, renew_lease, see_lease, take_lease};
-pub(crate) use left_behind::{
-    may_alter_session, may_leave_state, may_outlive_statement, may_send, rolls_back_earlier_work,
-};
+pub(crate) use left_behind::{is_dry_run, may_alter_session, may_send, rolls_back_earlier_work};
 pub(crate) use once::{prune_sent, send_once};
 #[cfg(feature = "cli")]
 pub(crate) use pending::unread_counts;
@@ -258,13 +257,15 @@ impl<'a> Statement<'a> {
 /// How long a read waits for a lock, in milliseconds. `sp_executesql` restores the option at its end.
 const PATIENCE: &str = "SET LOCK_TIMEOUT 2000; ";
 
-/// Sent once on every new connection to override the server's defaults. An error in one statement must not abort the
-/// batch, and statements must report their row counts.
-pub(crate) const SESSION_SETTINGS: &str = "SET XACT_ABORT, NOCOUNT OFF;";
+/// Overrides the server's defaults on a new or reset connection. An error in one statement must not abort the batch,
+/// statements must report their row counts, and they must not begin a transaction. Returns one row: `differences` is 0
+/// if the session had these settings already.
+pub(crate) const SESSION_SETTINGS: &str = "SELECT @@OPTIONS & (2 | 512 | 16384) AS differences; \
+     SET IMPLICIT_TRANSACTIONS OFF; SET XACT_ABORT, NOCOUNT OFF;";
 
-/// Repeats [`SESSION_SETTINGS`] after a reset. Returns one row: `differences` is 0 if they are the server's defaults.
-pub(crate) const SETTINGS_AFTER_RESET: &str =
-    "SELECT @@OPTIONS & (512 | 16384) AS differences; SET XACT_ABORT, NOCOUNT OFF;";
+/// Rolls back what a user's SQL has left open. Returns one row: `open_transactions`, the count before that.
+pub(crate) const END_LEFT_TRANSACTION: &str =
+    "SELECT @@TRANCOUNT AS open_transactions; IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION;";
 
 /// Checks a pooled connection that was idle, and rolls back any transaction that its last user left open.
 pub(crate) const SESSION_CHECK: &str = "IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION;";

@@ -57,6 +57,7 @@ impl Consumer for &Handlers {
             }
         };
         drop(active);
+        let handled = delivery.scope.committed_job().map_or(handled, Err);
         if let Err(failure) = &handled {
             telemetry::record_failure(&span, failure.kind);
         }

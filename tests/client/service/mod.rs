@@ -13,6 +13,7 @@ mod streams;
 mod test_helpers;
 mod traces;
 mod transactions;
+mod user_sql;
 mod values;
 
 use ssbroker::client::{DialogPool, PoolOptions, QueueSettings, SentBy, Topology, Validation};

@@ -17,9 +17,12 @@ mod kerberos;
 mod log_in;
 mod own_account;
 mod reset;
+mod response_watch;
 mod socket;
 mod stream;
 mod token_inquiry;
+mod transactions;
+mod user_sql;
 
 use std::future::Future;
 use std::sync::Arc;
@@ -28,13 +31,14 @@ use std::time::Duration;
 
 use tiberius::Client;
 use tokio_util::compat::Compat;
+use tokio_util::sync::CancellationToken;
 
 use super::disruptions::Disruptions;
 use super::options::{BrokerOptions, Login};
 use super::validations::Validations;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
-use crate::client::statements::{self, Statement};
+use crate::client::statements::{Statement, isolation::IsolationLevel};
 use crate::client::telemetry;
 use crate::client::values::{Message, Results};
 use direct::{Direct, Request};
@@ -46,6 +50,8 @@ pub(crate) use batch_output::{BatchOutput, OutputListener};
 pub(crate) use callers_connection::Guest;
 #[cfg(feature = "cli")]
 pub(crate) use own_account::LOGS_IN_BY_ITSELF;
+pub(crate) use reset::RESET_AFTER_IDLE;
+pub(crate) use user_sql::CANCEL_TIMEOUT;
 
 type Driver = Client<Compat<Stream>>;
 
@@ -148,7 +154,12 @@ pub(crate) struct Session {
     direct: Option<Direct>,
     stream: Stream,
     state: State,
-    in_transaction: bool,
+    /// The level that the session has on the server.
+    isolation: IsolationLevel,
+    /// The level that the current user has chosen for their statements.
+    user_isolation: IsolationLevel,
+    cancellation: Option<CancellationToken>,
+    was_committed_by_user: bool,
     is_altered: bool,
     was_refused: bool,
     has_timed_out: bool,
@@ -167,10 +178,7 @@ pub(crate) struct Session {
 
 impl std::fmt::Debug for Session {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Session")
-            .field("state", &self.state)
-            .field("in_transaction", &self.in_transaction)
-            .finish()
+        f.debug_struct("Session").field("state", &self.state).finish()
     }
 }
 
@@ -204,7 +212,10 @@ impl Session {
             direct: options.direct_requests.then(|| Direct::new(stream.clone())),
             stream,
             state: State::Clean,
-            in_transaction: false,
+            isolation: IsolationLevel::default(),
+            user_isolation: IsolationLevel::default(),
+            cancellation: None,
+            was_committed_by_user: false,
             is_altered: false,
             was_refused: false,
             has_timed_out: false,
@@ -219,10 +230,7 @@ impl Session {
             opened: Instant::now(),
             last_used: Instant::now(),
         };
-        session
-            .batch(statements::SESSION_SETTINGS)
-            .await
-            .map_err(|error| error.during("applying session settings"))?;
+        session.apply_settings().await.map_err(|error| error.during("applying session settings"))?;
         if let Some(statement) = &options.session_setup {
             session.batch(statement).await?;
         }
@@ -252,7 +260,7 @@ impl Session {
         std::mem::take(&mut self.was_refused)
     }
 
-    /// Whether the session is unusable because a request timed out.
+    /// Whether a request has timed out, so that the session must be closed.
     pub(crate) fn has_timed_out(&self) -> bool {
         self.has_timed_out
     }
@@ -260,11 +268,6 @@ impl Session {
     /// Whether the last response was read to its end and the connection has not failed.
     pub(crate) fn is_clean(&self) -> bool {
         self.state == State::Clean
-    }
-
-    /// Whether a transaction begun with [`begin`](Session::begin) is still open.
-    pub(crate) fn in_transaction(&self) -> bool {
-        self.in_transaction
     }
 
     /// Shares failovers, losses and what it learns about message types with the other connections of its pool.
@@ -303,9 +306,9 @@ impl Session {
         self.is_altered = true;
     }
 
-    /// Whether a caller's batch that may have changed its settings ran on it.
-    pub(crate) fn is_altered(&self) -> bool {
-        self.is_altered
+    /// Whether another borrower may get this session.
+    pub(super) fn is_reusable(&mut self) -> bool {
+        !self.in_transaction() && self.is_clean() && !self.is_altered && !self.has_timed_out
     }
 
     /// Makes `arrival` track the responses to later batches.
@@ -371,50 +374,10 @@ impl Session {
         }
     }
 
-    /// Begins a transaction by a transaction-manager request.
-    pub(crate) async fn begin(&mut self) -> Result<()> {
-        let timeout = self.start_with_driver().await?;
-        let outcome = bounded(timeout, driver_requests::acknowledged(self.driver.begin_transaction())).await;
-        self.finish(outcome)?.into_results()?;
-        self.in_transaction = true;
-        Ok(())
-    }
-
-    /// Checks whether a transaction is open and not doomed. Returns false if the check fails.
-    pub(crate) async fn has_usable_transaction(&mut self) -> bool {
-        let state = self.batch(statements::TRANSACTION_STATE).await;
-        state.is_ok_and(|results| results.first_row().and_then(|row| row.get::<i32>("state").ok()) == Some(1))
-    }
-
-    /// Sets a savepoint.
-    pub(crate) async fn save(&mut self, savepoint: &str) -> Result<()> {
-        self.batch(&statements::save_transaction(savepoint)).await.map(drop)
-    }
-
-    /// Commits. When the answer is lost the error is `CommitUnknown`.
-    pub(crate) async fn commit(&mut self) -> Result<()> {
-        let timeout = self.start_with_driver().await?;
-        let outcome = bounded(timeout, driver_requests::acknowledged(self.driver.commit_transaction())).await;
-        let committed = self.finish(outcome).and_then(Response::into_results);
-        committed.map_err(Error::into_commit_outcome)?;
-        self.in_transaction = false;
-        Ok(())
-    }
-
-    /// Rolls back if the server still has a transaction open for us; it may have ended one by itself.
-    pub(crate) async fn rollback_if_open(&mut self) -> Result<()> {
-        self.batch(statements::SESSION_CHECK).await?;
-        self.in_transaction = false;
-        Ok(())
-    }
-
-    /// Rolls back to a savepoint; the transaction and its conversation group locks stay.
-    pub(crate) async fn rollback_to(&mut self, savepoint: &str) -> Result<()> {
-        self.batch(&statements::rollback_to(savepoint)).await.map(drop)
-    }
-
     async fn run_directly(&mut self, request: Request<'_>) -> Result<Response> {
-        let (timeout, driver) = (self.start()?, &mut self.driver);
+        self.use_isolation(IsolationLevel::default()).await?;
+        let timeout = self.start()?;
+        let driver = &mut self.driver;
         let outcome = match &mut self.direct {
             Some(direct) => bounded(timeout, direct.run(request, driver, &self.arrival)).await,
             None => bounded(timeout, request.through(driver, &self.arrival)).await,
@@ -423,11 +386,22 @@ impl Session {
     }
 
     async fn start_with_driver(&mut self) -> Result<Option<Timeout>> {
+        self.start_at(IsolationLevel::default()).await
+    }
+
+    /// Prepares a request through the driver, at this isolation level.
+    async fn start_at(&mut self, level: IsolationLevel) -> Result<Option<Timeout>> {
+        self.use_isolation(level).await?;
         let timeout = self.start()?;
-        if let Some(direct) = &mut self.direct {
-            direct.hand_back(&mut self.driver).await?;
-        }
+        self.hand_back().await?;
         Ok(timeout)
+    }
+
+    async fn hand_back(&mut self) -> Result<()> {
+        match &mut self.direct {
+            Some(direct) => direct.hand_back(&mut self.driver).await,
+            None => Ok(()),
+        }
     }
 
     /// Marks the session busy before anything is written.
@@ -447,6 +421,7 @@ impl Session {
     /// Decides what the end of a request means for the connection.
     fn finish(&mut self, outcome: Result<Response>) -> Result<Response> {
         self.state = State::Clean;
+        let outcome = outcome.and_then(|response| self.reset.check(response));
         match &outcome {
             Ok(Response { error: Some(error), .. }) | Err(error) if error.is_connection_lost() => {
                 self.discard(error);

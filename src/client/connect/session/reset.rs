@@ -1,17 +1,29 @@
-//! Clears the state that a handler may have left on a session, such as `SESSION_CONTEXT` or a session lock.
+//! Clears the state that a user's SQL may have left on a session, such as `SESSION_CONTEXT` or a session lock.
 //!
 //! A flag in the header of a request makes the server reset the session first, and keep its transaction (MS-TDS
 //! 2.2.3.1.2, RESETCONNECTIONSKIPTRAN). So a reset needs no request of its own. This is documented, not measured.
+//!
+//! A reset keeps the isolation level, which `transactions.rs` restores.
 
-use super::Session;
-use crate::client::error::Result;
-use crate::client::statements::{self, Statement, group_locks};
+use std::time::Duration;
+
+use super::{Response, Session};
+use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::statements::{self, group_locks, isolation::IsolationLevel};
 use crate::client::values::ConversationGroup;
+
+/// How long a reset waits for a request to travel with. After that it gets its own, which frees the session's locks.
+pub(crate) const RESET_AFTER_IDLE: Duration = Duration::from_millis(200);
+
+/// The error of a reset after the collation of the database or a default of the login has changed.
+const STATE_DIFFERS_FROM_LOGIN: u32 = 4021;
 
 /// Whether a session needs a reset, and what has to be restored after one.
 #[derive(Debug, Default)]
 pub(super) struct Reset {
     is_needed: bool,
+    /// Whether the next response is that of a request with the flag.
+    is_requested: bool,
     /// Whether the session impersonates a user. The server would answer a reset by closing the connection.
     is_impossible: bool,
     /// Whether the server's defaults are known to equal the library's session settings.
@@ -23,6 +35,22 @@ impl Reset {
     pub(super) fn new(is_impersonating: bool) -> Self {
         Self { is_impossible: is_impersonating, ..Self::default() }
     }
+
+    /// Checks a response for a failed reset. The server repeats the login, and ends the session if that fails, as
+    /// after a change of the password. A new connection may still work.
+    pub(super) fn check(&mut self, mut response: Response) -> Result<Response> {
+        let was_requested = std::mem::take(&mut self.is_requested);
+        let is_from_login = |error: &Error| {
+            error.kind() == ErrorKind::LoginFailed || error.server_number() == Some(STATE_DIFFERS_FROM_LOGIN)
+        };
+        match response.error.take_if(|error| was_requested && is_from_login(error)) {
+            Some(error) => {
+                Err(Error::new(ErrorKind::ConnectionLost, "the server could not reset the connection")
+                    .with_cause(error))
+            }
+            None => Ok(response),
+        }
+    }
 }
 
 impl Session {
@@ -32,31 +60,59 @@ impl Session {
         self.execute(&group_locks::hold_group(group)).await.map(drop)
     }
 
-    /// Records that a handler runs this statement.
-    pub(crate) fn note_handler_statement(&mut self, statement: &Statement<'_>) {
-        self.reset.is_needed = self.reset.is_needed || statements::may_leave_state(statement.text());
+    /// Applies the library's session settings, and notes whether a reset would undo them.
+    pub(super) async fn apply_settings(&mut self) -> Result<()> {
+        let results = self.batch(statements::SESSION_SETTINGS).await?;
+        let differences = results.first_row().and_then(|row| row.get::<i32>("differences").ok());
+        self.reset.keeps_settings = differences == Some(0);
+        Ok(())
     }
 
-    /// Makes the next request start on a clean session, if a handler may have left state. The session is unusable if
-    /// its own settings cannot be restored.
-    pub(crate) async fn clear_handler_state(&mut self) {
-        if std::mem::take(&mut self.reset.is_needed) && !self.reset.is_impossible && self.is_clean() {
+    pub(super) fn note_user_sql(&mut self) {
+        if self.reset.is_impossible {
+            self.mark_altered();
+        } else {
+            self.reset.is_needed = true;
+        }
+    }
+
+    /// Whether a user's SQL has run since the server last reset the session.
+    pub(crate) fn has_user_state(&self) -> bool {
+        self.reset.is_needed || self.reset.is_requested
+    }
+
+    /// Whether a reset is waiting for the next request.
+    pub(crate) fn has_pending_reset(&self) -> bool {
+        self.reset.is_requested && self.is_clean()
+    }
+
+    /// Makes the next request start on a clean session, if a user's SQL has run. The session is unusable if its own
+    /// settings cannot be restored.
+    pub(crate) async fn clear_user_state(&mut self) {
+        self.user_isolation = IsolationLevel::default();
+        if std::mem::take(&mut self.reset.is_needed) && self.is_clean() {
             self.stream.reset_with_next_request();
-            if Box::pin(self.restore()).await.is_err() {
+            self.reset.is_requested = true;
+            if self.restore().await.is_err() {
                 self.condemn();
             }
         }
     }
 
-    /// With the usual defaults of a server, only the first reset of a session sends a request.
-    async fn restore(&mut self) -> Result<()> {
-        if let Some(group) = self.reset.held_group {
-            self.hold_group(group).await?;
+    /// Sends a pending reset in a request of its own. The session is unusable if that fails.
+    pub(crate) async fn send_pending_reset(&mut self) {
+        if self.has_pending_reset() && self.apply_settings().await.is_err() {
+            self.condemn();
         }
+    }
+
+    /// With the usual defaults of a server, this sends no request.
+    async fn restore(&mut self) -> Result<()> {
         if !self.reset.keeps_settings {
-            let results = self.batch(statements::SETTINGS_AFTER_RESET).await?;
-            let differences = results.first_row().map(|row| row.get::<i32>("differences")).transpose()?;
-            self.reset.keeps_settings = differences == Some(0);
+            Box::pin(self.apply_settings()).await?;
+        }
+        if let Some(group) = self.reset.held_group {
+            Box::pin(self.hold_group(group)).await?;
         }
         Ok(())
     }

@@ -13,6 +13,7 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio_rustls::client::TlsStream;
 
 use super::handshake::Tunnel;
+use super::response_watch::ResponseWatch;
 use crate::client::connect::transport::Socket;
 use crate::client::runtime::Instant;
 
@@ -40,10 +41,30 @@ struct StreamState {
     allowance: Option<usize>,
     /// How many bytes are still to be written before the status that asks for a reset, if one is due.
     reset_after: Option<usize>,
+    watch: Option<ResponseWatch>,
     last_transfer: Instant,
 }
 
 impl StreamState {
+    fn read(&mut self, cx: &mut Context<'_>, target: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        let carrier = Pin::new(&mut self.carrier);
+        let Some(watch) = &mut self.watch else { return carrier.poll_read(cx, target) };
+        watch.is_awaited = true;
+        let before = target.filled().len();
+        if watch.is_cancelled {
+            // If the driver read beyond its response, it would take the acknowledgement for its next one.
+            let length = watch.bytes_to_boundary().min(target.remaining());
+            let mut part = ReadBuf::new(target.initialize_unfilled_to(length));
+            ready!(carrier.poll_read(cx, &mut part))?;
+            let read = part.filled().len();
+            target.advance(read);
+        } else {
+            ready!(carrier.poll_read(cx, target))?;
+        }
+        watch.observe(&target.filled()[before..]);
+        Poll::Ready(Ok(()))
+    }
+
     fn write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let mut bytes = Cow::Borrowed(bytes);
         if let Some(at) = self.reset_after.filter(|at| *at < bytes.len()) {
@@ -86,6 +107,7 @@ impl Stream {
             overheard: Vec::new(),
             allowance: None,
             reset_after: None,
+            watch: None,
             last_transfer: Instant::now(),
         })))
     }
@@ -93,6 +115,23 @@ impl Stream {
     /// Makes the next request ask the server to reset the session. Call this only between requests.
     pub(super) fn reset_with_next_request(&self) {
         self.shared().reset_after = Some(STATUS);
+    }
+
+    /// Shows the next response to a watch, and returns the previous watch. Call this only between requests.
+    pub(super) fn set_watch(&self, watch: Option<ResponseWatch>) -> Option<ResponseWatch> {
+        std::mem::replace(&mut self.shared().watch, watch)
+    }
+
+    /// Prepares the cancellation of the watched request. Returns false if a part of it has yet to be written.
+    pub(super) fn begin_cancelling(&self) -> bool {
+        let mut shared = self.shared();
+        let Some(watch) = &mut shared.watch else { return false };
+        watch.is_cancelled = true;
+        watch.is_awaited
+    }
+
+    pub(super) fn is_cancellation_acknowledged(&self) -> bool {
+        self.shared().watch.as_ref().is_some_and(ResponseWatch::is_acknowledged)
     }
 
     /// The time since bytes were last sent or received.
@@ -142,7 +181,7 @@ impl AsyncRead for Stream {
         let this = &mut *self.shared();
         let Some(packet) = this.answers.front_mut() else {
             let before = target.filled().len();
-            ready!(Pin::new(&mut this.carrier).poll_read(cx, target))?;
+            ready!(this.read(cx, target))?;
             this.last_transfer = Instant::now();
             if let Some(allowance) = &mut this.allowance {
                 let left = allowance.checked_sub(target.filled().len() - before);
@@ -171,7 +210,12 @@ impl AsyncWrite for Stream {
     }
 
     fn poll_flush(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.shared().carrier).poll_flush(cx)
+        let this = &mut *self.shared();
+        if !this.answers.is_empty() {
+            // The output of a replay is discarded, so it never waits for the transport.
+            return Poll::Ready(Ok(()));
+        }
+        Pin::new(&mut this.carrier).poll_flush(cx)
     }
 
     fn poll_shutdown(self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {

@@ -7,7 +7,7 @@
 //! 4. `settle.rs` returns the unhandled messages to the queue, undoes the work of the failed one, carries the
 //!    verdict out and sends the deferred replies.
 //! 5. `end.rs` ends the conversations that are finished. All of that is committed together, and
-//!    `abandon.rs` takes over if the transaction is lost.
+//!    `abandon.rs` takes over if the transaction is lost, or `salvage.rs` if a handler has committed it.
 
 mod abandon;
 mod admit;
@@ -15,6 +15,7 @@ mod attempts;
 mod end;
 mod fail;
 mod forward;
+mod salvage;
 mod settle;
 
 use std::sync::Arc;
@@ -36,6 +37,7 @@ use crate::client::values::Message;
 pub(super) use admit::is_from_queue;
 use end::Ended;
 use fail::Failure;
+pub(super) use salvage::COMMITTED_BY_HANDLER;
 
 /// How long a message waits when its consumer cannot handle it at this moment.
 const NOT_NOW: Duration = Duration::from_millis(20);
@@ -137,6 +139,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         mut batch: Batch,
         plan_next: impl FnOnce(Measured, &[Message]) -> Option<NextBatch>,
     ) -> Result<Prefetch> {
+        let transaction = batch.transaction();
         let settled = async {
             let admitted = self.admit(&mut batch).await?;
             let begun = Instant::now();
@@ -146,6 +149,9 @@ impl<C: Consumer> BatchRun<'_, C> {
         };
         let time = match settled.await {
             Ok(time) => time,
+            Err(_) if transaction.is_committed_by_user() => {
+                return Box::pin(self.salvage()).await.map(|()| Prefetch::Skipped);
+            }
             Err(error) => return self.abandon(batch, error).await.map(|()| Prefetch::Skipped),
         };
         let largest_body = self.messages.iter().map(|message| message.body.len()).max().unwrap_or(0);
@@ -173,6 +179,9 @@ impl<C: Consumer> BatchRun<'_, C> {
                     self.engine.end_due_conversations(self.sessions).await;
                 }
                 Ok(next)
+            }
+            Err(_) if transaction.is_committed_by_user() => {
+                Box::pin(self.salvage()).await.map(|()| Prefetch::Skipped)
             }
             Err(error) => self.commit_failed(error).await.map(|()| Prefetch::Skipped),
         }
@@ -215,6 +224,11 @@ impl<C: Consumer> BatchRun<'_, C> {
                 break;
             }
             self.handled += 1;
+        }
+        if failed.is_some() && self.consumer.is_stopping() {
+            // The statement of a cancelled handler may wait for a lock until the process exits. That would count as a
+            // rollback, and five of them disable the queue.
+            scope.transaction.cancel_statements();
         }
         self.consumer.after_handlers(&self.effects).await;
         if !self.note_statements(batch).await? {

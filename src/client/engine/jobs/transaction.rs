@@ -124,7 +124,7 @@ impl Connections {
 
 /// The pool closes a connection that still has a transaction, and the server then rolls that back.
 async fn roll_back(mut session: PooledSession) {
-    session.clear_handler_state().await;
+    session.clear_user_state().await;
     if session.is_clean() {
         let _ = session.rollback_if_open().await;
     }
@@ -169,7 +169,7 @@ impl<'a> JobTransaction<'a> {
     /// Keeps the empty transaction that follows the commit for the next job.
     pub(super) async fn committed(&mut self) {
         let Some((mut session, _permit)) = self.open.take() else { return };
-        session.clear_handler_state().await;
+        session.clear_user_state().await;
         if session.is_clean() {
             lock(&self.connections.empty).push((session, Instant::now()));
             self.connections.has_empty.notify_one();

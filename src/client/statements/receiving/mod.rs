@@ -426,9 +426,9 @@ pub(crate) const GIVE_BACK_AND_GO_ON: &str = "WHILE XACT_STATE() = 1 AND @@TRANC
 pub(crate) const UNDO_HANDLING: &str = "WHILE XACT_STATE() = 1 AND @@TRANCOUNT > 1 COMMIT TRANSACTION; \
      ROLLBACK TRANSACTION ssb_before_handling; SAVE TRANSACTION ssb_before_handling;";
 
-/// Whether a usable transaction is open. Returns one row: `state`, which is 1 if so, 0 without a transaction, and -1 if
-/// it can only be rolled back.
-pub(crate) const TRANSACTION_STATE: &str = "SELECT CAST(XACT_STATE() AS int) AS state;";
+/// Returns one row: `usable_transactions`, which is the transaction count, or 0 if the transaction is doomed.
+pub(crate) const TRANSACTION_STATE: &str =
+    "SELECT CASE XACT_STATE() WHEN 1 THEN @@TRANCOUNT ELSE 0 END AS usable_transactions;";
 
 /// Rolls back any open transaction.
 pub(crate) const ROLL_BACK: &str = "IF @@TRANCOUNT > 0 ROLLBACK TRANSACTION;";

@@ -133,7 +133,7 @@ fn is_last_done(payload: &mut Payload<'_>) -> Option<bool> {
 }
 
 /// Whether a message ends with the DONE token that acknowledges a cancellation (MS-TDS 2.2.7.6).
-pub(super) fn acknowledges_attention(message: &[u8]) -> bool {
+pub(in super::super) fn acknowledges_attention(message: &[u8]) -> bool {
     const ATTENTION: u8 = 0x20;
     matches!(message.last_chunk::<13>(), Some([0xFD, status, ..]) if status & ATTENTION != 0)
 }

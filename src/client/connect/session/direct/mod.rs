@@ -16,6 +16,7 @@ mod tests;
 
 use std::io;
 
+use futures_util::FutureExt as _;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use super::handshake::packets::{ANSWER, HEADER, packets, read_message};
@@ -25,6 +26,7 @@ use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::values::Message;
 use payload::Progress;
 
+pub(super) use answer::acknowledges_attention;
 pub(super) use request::Request;
 
 /// A response is buffered completely before it is parsed, so a longer one is left to the driver.
@@ -37,10 +39,17 @@ const READ: usize = 2 << 10;
 const LARGEST_PACKET: usize = 32 << 10;
 
 /// The type of the packet that cancels a request (MS-TDS 2.2.1.7).
-const ATTENTION: u8 = 0x06;
+pub(super) const ATTENTION: u8 = 0x06;
 
 /// The transaction descriptor that every request carries (MS-TDS 2.2.5.3.2). It is all zeros if no transaction is open.
-type Descriptor = [u8; 8];
+pub(super) type Descriptor = [u8; 8];
+
+/// The descriptor that the driver would send next. It makes a request that never reaches the server, and never waits.
+pub(super) fn transaction_of(driver: &mut Driver, stream: &Stream) -> Option<Descriptor> {
+    stream.replay(packets(ANSWER, &answer::NOTHING));
+    driver_requests::batch(driver, "", &Arrival::default()).now_or_never()?.ok()?;
+    request::headers_of(&stream.overheard()).map(|(_, transaction)| transaction)
+}
 
 /// The state for sending requests on one connection without the driver.
 pub(super) struct Direct {
@@ -99,6 +108,11 @@ impl Direct {
         Ok(answer.into_response())
     }
 
+    /// The current transaction descriptor, unless only the driver knows it.
+    pub(super) fn transaction(&self) -> Option<Descriptor> {
+        self.transaction
+    }
+
     /// Whether a request was abandoned while its answer was awaited here rather than by the driver.
     pub(super) fn is_reading(&self) -> bool {
         self.is_reading
@@ -115,7 +129,7 @@ impl Direct {
         loop {
             let (_, message) = read_message(&mut wire).await.map_err(driver_errors::lost)?;
             self.rehearse(driver, "", &message).await?;
-            if answer::acknowledges_attention(&message) {
+            if acknowledges_attention(&message) {
                 return Ok(());
             }
         }

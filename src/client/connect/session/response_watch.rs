@@ -1,0 +1,108 @@
+//! Finds two things in a response that the driver reads but does not report: whether a transaction ended by a commit,
+//! and whether the server has acknowledged a cancellation. No I/O.
+
+use super::direct::{Descriptor, acknowledges_attention};
+use super::handshake::packets::HEADER;
+
+/// An ENVCHANGE token of type 9, "commit transaction", up to the descriptor (MS-TDS 2.2.7.9).
+const COMMITTED: [u8; 6] = [0xE3, 11, 0, 9, 0, 8];
+const TOKEN_LENGTH: usize = COMMITTED.len() + size_of::<Descriptor>();
+
+/// Follows the packets of one response.
+#[derive(Debug, Default)]
+pub(super) struct ResponseWatch {
+    transaction: Descriptor,
+    /// The part of the next packet's header that has arrived.
+    header: Vec<u8>,
+    /// How much of the current packet's content has yet to arrive.
+    content_left: usize,
+    /// The end of the content so far, because a token can span packets.
+    tail: Vec<u8>,
+    has_commit: bool,
+    /// Whether the driver has written its whole request and waits for the response.
+    pub(super) is_awaited: bool,
+    pub(super) is_cancelled: bool,
+}
+
+impl ResponseWatch {
+    pub(super) fn new(transaction: Descriptor) -> Self {
+        Self { transaction, ..Self::default() }
+    }
+
+    /// How many bytes complete the current header or packet. This is never 0.
+    pub(super) fn bytes_to_boundary(&self) -> usize {
+        if self.content_left > 0 { self.content_left } else { HEADER - self.header.len() }
+    }
+
+    pub(super) fn observe(&mut self, mut bytes: &[u8]) {
+        while !bytes.is_empty() {
+            let (part, rest) = bytes.split_at(self.bytes_to_boundary().min(bytes.len()));
+            if self.content_left > 0 {
+                self.observe_content(part);
+            } else {
+                self.observe_header(part);
+            }
+            bytes = rest;
+        }
+    }
+
+    /// Whether the response has the token that reports the commit. A row could hold the same bytes, so this says
+    /// only how the transaction has ended, not that it has.
+    pub(super) fn has_commit(&self) -> bool {
+        self.has_commit
+    }
+
+    /// Whether the message that has just ended acknowledges a cancellation.
+    pub(super) fn is_acknowledged(&self) -> bool {
+        acknowledges_attention(&self.tail)
+    }
+
+    fn observe_header(&mut self, part: &[u8]) {
+        self.header.extend_from_slice(part);
+        if self.header.len() == HEADER {
+            let length = u16::from_be_bytes([self.header[2], self.header[3]]);
+            self.content_left = usize::from(length).saturating_sub(HEADER);
+            self.header.clear();
+        }
+    }
+
+    fn observe_content(&mut self, part: &[u8]) {
+        self.content_left -= part.len();
+        self.tail.extend_from_slice(part);
+        let is_commit = |token: &[u8]| token.starts_with(&COMMITTED) && token.ends_with(&self.transaction);
+        self.has_commit |= self.tail.windows(TOKEN_LENGTH).any(is_commit);
+        self.tail.drain(..self.tail.len().saturating_sub(TOKEN_LENGTH));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::handshake::packets::{ANSWER, packets};
+    use super::*;
+
+    const OURS: Descriptor = [7, 0, 0, 0, 52, 0, 0, 0];
+
+    fn has_commit(content: &[u8], read_size: usize) -> bool {
+        let mut watch = ResponseWatch::new(OURS);
+        for read in packets(ANSWER, content).concat().chunks(read_size) {
+            watch.observe(read);
+        }
+        watch.has_commit()
+    }
+
+    #[test]
+    fn a_commit_is_found_wherever_packets_and_reads_split_it() {
+        for before in 4070..4092 {
+            let content = [&vec![1; before][..], &COMMITTED, &OURS, &[2; 20]].concat();
+            for read_size in [5, 4099, 9000] {
+                assert!(has_commit(&content, read_size), "{before}, {read_size}");
+            }
+        }
+    }
+
+    #[test]
+    fn a_rollback_and_the_commit_of_another_transaction_do_not_count() {
+        let rolled_back = [0xE3, 11, 0, 10, 0, 8];
+        assert!(!has_commit(&[&rolled_back[..], &OURS, &COMMITTED, &[8; 8]].concat(), 100));
+    }
+}

@@ -1,0 +1,194 @@
+//! Runs SQL that a user has written. Such SQL reaches a connection that others share only through this file.
+//!
+//! A procedure or trigger can do anything to a transaction, and the first error of a response need not show it. The
+//! server, however, reports each transaction that begins or ends, under a descriptor of its own (MS-TDS 2.2.7.9;
+//! documented, not measured). So a statement succeeds only if the descriptor is the same afterwards.
+
+use std::future::Future;
+use std::time::Duration;
+
+use tokio::io::AsyncWriteExt;
+use tokio_util::sync::CancellationToken;
+
+use super::direct::{ATTENTION, Descriptor};
+use super::handshake::packets::{packets, read_message};
+use super::response_watch::ResponseWatch;
+use super::stream::Stream;
+use super::{Response, Session, driver_errors, driver_requests, within};
+use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::statements::isolation::{self, IsolationLevel};
+use crate::client::statements::{self, Statement};
+use crate::client::values::Results;
+
+/// How long the server may take to cancel a request.
+pub(crate) const CANCEL_TIMEOUT: Duration = Duration::from_secs(2);
+
+impl Session {
+    /// Runs a user's statement outside a transaction. If it succeeds, its work is committed.
+    pub(crate) async fn run_user_statement(&mut self, statement: &Statement<'_>) -> Result<Results> {
+        self.note_user_sql();
+        let results = self.execute(statement).await;
+        // `sp_executesql` raises an error if the count changes, except under IMPLICIT_TRANSACTIONS.
+        if results.is_ok() && !self.in_transaction() {
+            return results;
+        }
+        self.require_committed(results).await.map_err(Error::into_commit_outcome)
+    }
+
+    /// Like [`run_user_statement`](Self::run_user_statement), for a plain batch.
+    pub(crate) async fn run_user_batch(&mut self, sql: &str) -> Result<Results> {
+        self.note_user_sql();
+        if statements::may_alter_session(sql) {
+            self.mark_altered();
+        }
+        let results = match self.batch(sql).await {
+            Ok(results) if statements::is_dry_run(sql) => self.rollback_if_open().await.map(|()| results),
+            results => self.require_committed(results).await,
+        };
+        // The batch has run by now, so a lost connection must not invite the caller to repeat it.
+        results.map_err(Error::into_commit_outcome)
+    }
+
+    /// Rolls back what a user's SQL has left open, and turns its success into an error in that case.
+    pub(crate) async fn require_committed<T>(&mut self, outcome: Result<T>) -> Result<T> {
+        let was_reported = self.in_transaction();
+        let ended = self.batch(statements::END_LEFT_TRANSACTION).await;
+        if ended.is_err() {
+            self.condemn();
+        }
+        let value = outcome?;
+        // There is no row after SET NOEXEC ON and the like.
+        let count = ended?.first_row().map(|row| row.get::<i32>("open_transactions")).transpose()?;
+        if count.map_or(was_reported, |count| count > 0) {
+            let text = "the SQL has left a transaction open, so its work was rolled back; look for a missing COMMIT, \
+                        also in the procedures and triggers that it runs";
+            return Err(Error::new(ErrorKind::TransactionDoomed, text));
+        }
+        Ok(value)
+    }
+
+    /// Runs a user's statement in the open transaction. If it succeeds, that transaction is still open, with the same
+    /// count. If it has ended the transaction, none is open afterwards, so that no commit can succeed.
+    pub(crate) async fn run_user_statement_in_transaction(
+        &mut self,
+        statement: &Statement<'_>,
+    ) -> Result<Results> {
+        self.note_user_sql();
+        if let Some(level) = isolation::requested_by(statement.text()) {
+            return self.choose_isolation(level).await.map(|()| Results::default());
+        }
+        let before = self.transaction();
+        let results = Box::pin(self.execute_watched(statement, before.unwrap_or_default())).await;
+        let has_commit = self.stream.set_watch(None).is_some_and(|watch| watch.has_commit());
+        if self.is_clean() && self.transaction() == before {
+            return results;
+        }
+        self.was_refused = true;
+        self.was_committed_by_user = has_commit;
+        if self.in_transaction() && self.rollback_if_open().await.is_err() {
+            self.condemn();
+        }
+        Err(ended_by_statement(results.err(), has_commit))
+    }
+
+    /// Whether a user's statement has committed the library's transaction since the last call of this method.
+    pub(crate) fn take_committed_by_user(&mut self) -> bool {
+        std::mem::take(&mut self.was_committed_by_user)
+    }
+
+    /// With a token, the server is asked to cancel a user's statement if that token is cancelled or the statement times
+    /// out. The transaction then stays open with a part of the statement's work, which the caller must undo.
+    pub(crate) fn set_cancellation(&mut self, cancellation: Option<CancellationToken>) {
+        self.cancellation = cancellation;
+    }
+
+    /// Replaces the open transaction, which must be empty, with one at the level SNAPSHOT.
+    pub(crate) async fn restart_as_snapshot(&mut self) -> Result<()> {
+        self.rollback_if_open().await?;
+        self.note_user_sql();
+        self.user_isolation = IsolationLevel::Snapshot;
+        self.begin_at(IsolationLevel::Snapshot).await
+    }
+
+    async fn choose_isolation(&mut self, level: IsolationLevel) -> Result<()> {
+        if level == IsolationLevel::Snapshot && self.user_isolation != level {
+            return Err(Error::config(
+                "a transaction that has begun cannot change to SNAPSHOT; set that level in the first statement after \
+                 `Broker::begin`",
+            ));
+        }
+        self.use_isolation(level).await?;
+        self.user_isolation = level;
+        Ok(())
+    }
+
+    async fn execute_watched(
+        &mut self,
+        statement: &Statement<'_>,
+        transaction: Descriptor,
+    ) -> Result<Results> {
+        let cancellation = self.cancellation.clone();
+        if cancellation.as_ref().is_some_and(CancellationToken::is_cancelled) {
+            return Err(cancelled());
+        }
+        let timeout = self.start_at(self.user_isolation).await?;
+        self.stream.set_watch(Some(ResponseWatch::new(transaction)));
+        let mut request = Box::pin(driver_requests::execute(&mut self.driver, statement));
+        let response = within(timeout, &mut request);
+        let outcome = match &cancellation {
+            Some(token) => token.run_until_cancelled(response).await.unwrap_or_else(|| Err(cancelled())),
+            None => response.await,
+        };
+        let is_running =
+            matches!(outcome.as_ref().map_err(Error::kind), Err(ErrorKind::Timeout | ErrorKind::Closed));
+        if !is_running || cancellation.is_none() {
+            drop(request);
+            return self.finish(outcome)?.into_results();
+        }
+        let Ok(Ok(response)) =
+            tokio::time::timeout(CANCEL_TIMEOUT, cancel(self.stream.clone(), request)).await
+        else {
+            return self.finish(outcome)?.into_results();
+        };
+        self.finish(Ok(response))?;
+        self.was_refused = true;
+        self.has_timed_out = outcome.as_ref().is_err_and(|error| error.kind() == ErrorKind::Timeout);
+        outcome?.into_results()
+    }
+}
+
+/// Asks the server to stop a request, and reads up to its acknowledgement, so that the connection stays usable.
+async fn cancel(mut stream: Stream, request: impl Future<Output = Result<Response>>) -> Result<Response> {
+    if !stream.begin_cancelling() {
+        return Err(cancelled());
+    }
+    stream.write_all(&packets(ATTENTION, &[]).concat()).await.map_err(driver_errors::lost)?;
+    stream.flush().await.map_err(driver_errors::lost)?;
+    let response = request.await?;
+    // The driver stops after one message, and the acknowledgement can be a second one.
+    while !stream.is_cancellation_acknowledged() {
+        read_message(&mut stream).await.map_err(driver_errors::lost)?;
+    }
+    Ok(response)
+}
+
+fn cancelled() -> Error {
+    Error::new(ErrorKind::Closed, "a shutdown has cancelled the statement")
+}
+
+/// The error of a statement that has ended its caller's transaction, given the error that it has raised itself.
+fn ended_by_statement(raised: Option<Error>, has_committed: bool) -> Error {
+    const COMMITTED: &str =
+        "the statement has committed its caller's transaction, so the work up to there is stored";
+    const ROLLED_BACK: &str = "the statement has rolled back its caller's transaction";
+    match raised {
+        None if has_committed => Error::new(ErrorKind::TransactionDoomed, COMMITTED),
+        None => Error::new(ErrorKind::TransactionDoomed, ROLLED_BACK),
+        // Repeating the transaction would store that work twice.
+        Some(error) if has_committed && error.is_retryable() => {
+            Error::new(ErrorKind::TransactionDoomed, COMMITTED).with_cause(error)
+        }
+        Some(error) if has_committed => error.during(COMMITTED),
+        Some(error) => error,
+    }
+}

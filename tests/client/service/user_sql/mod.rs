@@ -1,0 +1,14 @@
+//! What a user's own SQL can and cannot do to other work. `tests/delivery/procedures.rs` is the simulation of that.
+
+mod errors;
+mod isolation;
+mod sessions;
+mod workers;
+
+use ssbroker::client::Results;
+
+use super::super::shared_dialogs::{STORE, Shop};
+
+fn number(results: ssbroker::Result<Results>) -> i32 {
+    results.unwrap().first_row().unwrap().get(0).unwrap()
+}
