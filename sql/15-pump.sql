@@ -10,7 +10,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id IN (OBJECT_ID(N'ssbroker_internal.relay'), OBJECT_ID(N'ssbroker_internal.pump'))
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 004')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 005')
 BEGIN
     PRINT N'Skipped sql/15-pump.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -841,7 +841,7 @@ GO
 -- One pass over the committed rows of the log. @is_busy says that more may be waiting.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
 BEGIN
-    -- ssbroker schema version 004
+    -- ssbroker schema version 005
     SET NOCOUNT ON;
     DECLARE @rows [ssbroker_internal].[log_rows];
     DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int;
@@ -893,7 +893,7 @@ GO
 -- The activated procedure. Every message on its queue only wakes it. It keeps a timer running, as a safety net.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
-    -- ssbroker schema version 004
+    -- ssbroker schema version 005
     SET NOCOUNT ON;
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;

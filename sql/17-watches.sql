@@ -11,7 +11,7 @@
 SET LOCK_TIMEOUT 5000;
 -- The script does nothing where a later version has run, so that a rollback of your program keeps the newer objects.
 IF EXISTS (SELECT 1 FROM sys.sql_modules WHERE object_id = OBJECT_ID(N'ssbroker_internal.read_watches')
-    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 004')
+    AND SUBSTRING(definition, NULLIF(CHARINDEX(N'-- ssbroker schema version ', definition), 0), 30) > N'-- ssbroker schema version 005')
 BEGIN
     PRINT N'Skipped sql/17-watches.sql, because the database has a later version of its objects.';
     SET NOEXEC ON;
@@ -848,7 +848,7 @@ GO
 -- @is_polling that there is such a watch, or a fence.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_watches] @is_busy bit OUTPUT, @is_polling bit OUTPUT AS
 BEGIN
-    -- ssbroker schema version 004
+    -- ssbroker schema version 005
     SET NOCOUNT ON;
     SET @is_busy = 0;
     EXEC [ssbroker_internal].[pass_fences] @is_busy OUTPUT, @is_polling OUTPUT;

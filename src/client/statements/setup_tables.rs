@@ -27,7 +27,7 @@ pub(crate) const ROLES_SCRIPT: &str = include_str!("../../../sql/18-roles.sql");
 /// a comment. A table would be unreliable, because a test suite may empty it and an older script silently replaces
 /// procedures.
 #[cfg(feature = "json")]
-pub(crate) const SCHEMA_VERSION: i32 = 4;
+pub(crate) const SCHEMA_VERSION: i32 = 5;
 
 /// The schema versions of those procedures in a database, for the ones that this login may read. Rows: `name`,
 /// `version`.

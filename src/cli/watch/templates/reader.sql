@@ -23,7 +23,7 @@ FROM (SELECT r.*, ROW_NUMBER() OVER (ORDER BY {{ position_order|sql }}) AS posit
 CREATE OR ALTER PROCEDURE {{ names.reader|sql }} @is_backfill bit, @rows bigint OUTPUT, @only_locks bit = 0
 WITH EXECUTE AS {{ names.user|text }} AS
 BEGIN
-    -- ssbroker schema version 004
+    -- ssbroker schema version 005
     -- fingerprint {{ fingerprint|word }}
     SET NOCOUNT ON;
     DECLARE @name nvarchar(100) = {{ name|text }}, @id int, @step int, @done bigint, @since bigint, @begun bigint;
