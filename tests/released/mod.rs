@@ -3,9 +3,9 @@
 //! `api` uses every public item of that version, the other files are programs as its documentation taught to write them.
 //! `written` holds what its program and its library wrote. None of it is changed to suit a later version.
 //!
-//! `leases_and_snapshots` (2d4904c), `pump_and_watches` (b631b5d9), `subscribers_and_console` (002fba74) and
-//! `jobs_and_servers` (0021b412) add the same checks for later releases. They share the code in `release`. `upgrades` starts
-//! from the objects of each release.
+//! `leases_and_snapshots` (2d4904c), `pump_and_watches` (b631b5d9), `subscribers_and_console` (002fba74),
+//! `jobs_and_servers` (0021b412) and `schedules_and_history` (21f36eab) add the same checks for later releases. They share
+//! the code in `release`. `upgrades` starts from the objects of each release.
 
 mod api;
 #[cfg(unix)]
@@ -17,6 +17,7 @@ mod leases_and_snapshots;
 mod pump_and_watches;
 mod release;
 mod samples;
+mod schedules_and_history;
 mod shop;
 #[cfg(unix)]
 mod state_folder;

@@ -10,7 +10,7 @@ use tokio::io::DuplexStream;
 use tokio::time::{Instant, timeout};
 use tokio_util::compat::{Compat, TokioAsyncWriteCompatExt};
 
-use super::{jobs_and_servers, pump_and_watches, subscribers_and_console};
+use super::{jobs_and_servers, pump_and_watches, schedules_and_history, subscribers_and_console};
 use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase, run_script};
 
@@ -116,8 +116,17 @@ async fn run_beside_locks<'a>(server: &InDatabase, script: &'a str) -> Vec<&'a s
 
 #[tokio::test(start_paused = true)]
 async fn an_upgrade_from_version_3_ends_with_the_objects_of_a_new_installation() {
-    let (upgraded, fresh) =
-        (restore(&jobs_and_servers::SCRIPTS).await, restore(&jobs_and_servers::SCRIPTS[..1]).await);
+    assert_upgrade_equals_installation(&jobs_and_servers::SCRIPTS).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upgrade_from_version_4_ends_with_the_objects_of_a_new_installation() {
+    assert_upgrade_equals_installation(&schedules_and_history::SCRIPTS).await;
+}
+
+async fn assert_upgrade_equals_installation(scripts: &[&str]) {
+    let upgraded = restore(scripts).await;
+    let fresh = restore(&scripts[..1]).await;
     upgraded.succeed(&UPGRADE).await;
     fresh.install().await;
     for command in [

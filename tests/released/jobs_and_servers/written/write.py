@@ -52,14 +52,17 @@ def has_jobs(count: int, condition: str) -> bool:
     return rows(f"SELECT COUNT(*) FROM ssbroker.work_items WITH (NOLOCK) WHERE {condition}") == [[str(count)]]
 
 
-def write_scripts() -> None:
-    SHARED[1].write_text(run("setup", "print", "tables"))
+def write_scripts(written: Path) -> list[Path]:
+    """Returns the scripts in the order in which they run."""
+    scripts = [written / path.relative_to(HERE) for path in [*SHARED, *WATCHES]]
+    scripts[1].write_text(run("setup", "print", "tables"))
     # A watch's script repeats the shared objects, which stand between the batches that take and release a lock.
-    shared = "\nGO\n".join(SHARED[1].read_text().split("\nGO\n")[1:-2]) + "\nGO\n"
-    with server(SHARED):
-        for path, command in WATCHES.items():
+    shared = "\nGO\n".join(scripts[1].read_text().split("\nGO\n")[1:-2]) + "\nGO\n"
+    with server(scripts[:2]):
+        for path, command in zip(scripts[2:], WATCHES.values(), strict=True):
             path.write_text(run(*command.split()).replace(shared, ""))
             run(*command.split(), "--yes")
+    return scripts
 
 
 def write_rows() -> None:
@@ -91,7 +94,7 @@ def write_snapshot() -> None:
 
 def main() -> None:
     write_options(HERE)
-    write_scripts()
+    write_scripts(HERE)
     with server([*SHARED, *WATCHES]):
         write_state_folder(HERE)
     with server([*SHARED, *WATCHES]):

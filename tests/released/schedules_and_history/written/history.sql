@@ -1,0 +1,2 @@
+INSERT INTO ssbroker.finished_jobs (id, queue_name, finished, started, stored, message_enqueue_time, attempts, host, process_id, service_name, message_type_name, conversation_handle, message_sequence_number, body_length, message_body)
+VALUES (1000, N'[dbo].[Mails]', DATEADD(millisecond, -159, SYSUTCDATETIME()), DATEADD(millisecond, -189, SYSUTCDATETIME()), DATEADD(millisecond, -176, SYSUTCDATETIME()), DATEADD(millisecond, -1207, SYSUTCDATETIME()), 1, N'vm', 20969, N'//Mails', N'DEFAULT', N'1A2151E6-DEF5-499A-B42B-DE9DF07A9D00', 0, 16, 0x660069006E0069007300680065006400);
