@@ -381,16 +381,17 @@ BEGIN
     IF ISNULL(@state, 'CD') IN ('CD', 'DO') RETURN;
     DECLARE @queue nvarchar(600), @has_unread bit, @error nvarchar(max), @code int, @reason nvarchar(max);
     EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
-    -- The pump discards the replies to its own service.
-    IF @has_unread = 1 AND ISNULL(@queue, N'') <> N'[ssbroker_internal].[pump_queue]'
-    BEGIN
-        SET @is_ended = 0;
-        RETURN;
-    END;
     -- The methods of xml would need QUOTED_IDENTIFIER, which sqlcmd turns off.
     SET @code = TRY_CAST(SUBSTRING(@error, CHARINDEX(N'<Code>', @error) + 6,
         ABS(CHARINDEX(N'</Code>', @error) - CHARINDEX(N'<Code>', @error) - 6)) AS int);
     SET @reason = REPLACE(SUBSTRING(@error, CHARINDEX(N'<Description>', @error) + 13, 3000), N'</Description></Error>', N'');
+    -- The pump discards the replies to its own service.
+    IF @has_unread = 1 AND ISNULL(@queue, N'') <> N'[ssbroker_internal].[pump_queue]'
+    BEGIN
+        IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
+        SET @is_ended = 0;
+        RETURN;
+    END;
 
     DECLARE @pending TABLE (position bigint NOT NULL, type nvarchar(256) NOT NULL, body varbinary(max) NULL);
     INSERT INTO @pending SELECT message_sequence_number, message_type_name, message_body FROM sys.transmission_queue
@@ -419,6 +420,7 @@ BEGIN
         FROM @pending AS p CROSS JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
         WHERE d.conversation_handle = @handle AND p.position > @rejected;
     END;
+    IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
     END CONVERSATION @handle;
 END;
 GO

@@ -49,7 +49,8 @@ GO
 -- service. @problem is NULL if the message can be sent.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_message]
     @from nvarchar(4000), @to nvarchar(4000), @queue nvarchar(600), @is_denied bit, @text nvarchar(max), @body varbinary(max) OUTPUT,
-    @contract nvarchar(4000) OUTPUT, @type nvarchar(4000) OUTPUT, @after_seconds int, @problem nvarchar(2048) OUTPUT
+    @contract nvarchar(4000) OUTPUT, @type nvarchar(4000) OUTPUT, @after_seconds int, @problem nvarchar(2048) OUTPUT,
+    @key nvarchar(4000) = NULL
 AS
 BEGIN
     SET NOCOUNT ON;
@@ -109,7 +110,7 @@ BEGIN
     IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
     EXEC [ssbroker_internal].[check_message] @from, @to, @queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
-        @after_seconds, @problem OUTPUT;
+        @after_seconds, @problem OUTPUT, @key;
     IF @problem IS NOT NULL
     BEGIN
         -- THROW reads a percent sign as a format specification.
