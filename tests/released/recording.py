@@ -27,9 +27,11 @@ def sql(batch: str) -> str:
 def options(command: list[str]) -> list[str]:
     """Returns a line for this command and for each of its options and subcommands, taken from the short help."""
     text = re.sub(r"\n {10,}", " ", run(*command, "-h"))
+    # A line of an example can start with an option too.
+    described = text.partition("\nExample")[0]
     name = " ".join(["ssbroker", *command])
     lines = [name]
-    for short, long, value, rest in re.findall(r"^ +(?:(-\w), )?(--[\w-]+)( <.*?>)?(.*)", text, re.MULTILINE):
+    for short, long, value, rest in re.findall(r"^ +(?:(-\w), )?(--[\w-]+)( <.*?>)?(.*)", described, re.MULTILINE):
         if long not in ("--help", "--version"):
             words = [short, long, "VALUE" if value else ""]
             for label in ("default", "possible values"):
