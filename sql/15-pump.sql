@@ -1,5 +1,6 @@
 -- The pump: an activated procedure that sends the rows of a log in order, and repairs and recycles its dialogs. ssbroker.send
 -- and watches write that log, because a SEND locks its dialog until the commit and would make their callers wait for each other.
+-- A target is shared or separate (see target_rule). Each message to a separate target has a dialog of its own.
 --
 -- Run it after 07-sending.sql and 08-delayed-messages.sql, as a member of db_owner. Needs SQL Server 2016 SP1 or later. Nobody
 -- needs a permission on the schema ssbroker_internal. The procedures execute as the user ssbroker_pump, which has no login and
@@ -94,12 +95,15 @@ GO
 -- The lanes 0 to 15 carry the messages with a key, and only the pump sends on them. These are the other lanes, and the special
 -- hold_id. The numbers are stored in rows, so they must not change.
 CREATE OR ALTER VIEW [ssbroker_internal].[codes] AS
-SELECT -1 AS wake_lane, -- Callers share its dialogs to wake the pump.
+SELECT 16 AS unordered_lane, -- This lane and the 15 above it carry the rows of the log that have no key.
+    -1 AS wake_lane, -- Callers share its dialogs to wake the pump.
     -2 AS timer_lane, -- Its dialog has the pump's timer.
     -3 AS fence_lane, -- Its rows are not sent. The later rows of their route wait until the earlier ones have been consumed.
     -4 AS schedule_lane, -- Its dialog carries the runs of one recurring schedule.
     -10 AS unkeyed_lane, -- Callers share the dialogs of this lane and of the 15 below it for messages without a key.
-    -1 AS fence_hold; -- The hold_id of a fence that the pump has seen.
+    -1 AS fence_hold, -- The hold_id of a fence that the pump has seen.
+    -- The reason of a lane that await_receive holds.
+    N'A message with a key waits until a separate target has received the previous one; see ssbroker.set_target.' AS awaits_receive;
 GO
 -- Nobody sends on a retired dialog. `sent` is the dialog's send_sequence as of the time `used`.
 IF OBJECT_ID(N'ssbroker_internal.dialogs', N'U') IS NULL
@@ -129,6 +133,55 @@ IF OBJECT_ID(N'ssbroker_internal.close_attempts', N'U') IS NULL
         is_open bit NOT NULL,
         delay_seconds int NOT NULL,
         retry_at datetime2(3) NOT NULL
+    );
+GO
+-- The dialogs that carry one message each. There can be very many, so the pump checks each only at check_at. The next message of
+-- the lane waits for a dialog with is_awaited.
+IF OBJECT_ID(N'ssbroker_internal.separate_dialogs', N'U') IS NULL
+BEGIN
+    CREATE TABLE [ssbroker_internal].[separate_dialogs] (
+        conversation_handle uniqueidentifier NOT NULL CONSTRAINT [pk_separate_dialogs] PRIMARY KEY,
+        conversation_id uniqueidentifier NOT NULL,
+        route binary(32) NOT NULL,
+        lane int NOT NULL,
+        from_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        to_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        contract_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        broker_instance nvarchar(128) NULL,
+        is_awaited bit NOT NULL,
+        begun datetime2(3) NOT NULL,
+        check_at datetime2(3) NOT NULL,
+        INDEX [ix_separate_dialogs_check] (check_at),
+        INDEX [ix_separate_dialogs_awaited] (is_awaited, route, lane)
+    );
+    ALTER TABLE [ssbroker_internal].[separate_dialogs] SET (LOCK_ESCALATION = DISABLE);
+END;
+GO
+-- Shared dialogs that other code has ended, with one example of each kind. Rows are never updated, so that senders cannot wait
+-- for each other here.
+IF OBJECT_ID(N'ssbroker_internal.foreign_ends', N'U') IS NULL
+    CREATE TABLE [ssbroker_internal].[foreign_ends] (
+        to_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        id uniqueidentifier NOT NULL,
+        from_service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL,
+        may_have_lost bit NOT NULL,
+        had_keys bit NOT NULL,
+        noted datetime2(3) NOT NULL,
+        CONSTRAINT [pk_foreign_ends] PRIMARY KEY (to_service_name, id)
+    );
+GO
+-- The initiators of shared dialogs whose end says nothing new about their target.
+IF OBJECT_ID(N'ssbroker_internal.explained_ends', N'U') IS NULL
+    CREATE TABLE [ssbroker_internal].[explained_ends] (
+        conversation_handle uniqueidentifier NOT NULL CONSTRAINT [pk_explained_ends] PRIMARY KEY,
+        noted datetime2(3) NOT NULL
+    );
+GO
+-- `setting` is 'shared' or 'separate' from ssbroker.set_target, or 'exempt' from an upgrade.
+IF OBJECT_ID(N'ssbroker_internal.targets', N'U') IS NULL
+    CREATE TABLE [ssbroker_internal].[targets] (
+        service_name nvarchar(256) COLLATE Latin1_General_BIN2 NOT NULL CONSTRAINT [pk_targets] PRIMARY KEY,
+        setting varchar(10) NOT NULL
     );
 GO
 -- The rows of the log that one step of the pump passes to the next.
@@ -219,6 +272,127 @@ BEGIN
     RETURN CASE WHEN @service = N'//ssbroker/pump' OR @service LIKE N'//ssbroker/watch/%' THEN 1 ELSE 0 END;
 END;
 GO
+-- The upgrade to version 5 exempts a target with an activation procedure if it has consumed two messages of a dialog that is still
+-- open. This runs only before the rule exists.
+IF OBJECT_ID(N'ssbroker_internal.pump', N'P') IS NOT NULL AND OBJECT_ID(N'ssbroker_internal.target_rule', N'FN') IS NULL
+BEGIN
+    INSERT INTO [ssbroker_internal].[explained_ends] (conversation_handle, noted)
+    SELECT DISTINCT conversation_handle, SYSUTCDATETIME() FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+    WHERE is_retired = 1 AND conversation_handle NOT IN (SELECT conversation_handle FROM [ssbroker_internal].[explained_ends]);
+    DECLARE @service nvarchar(256), @service_id int, @queue nvarchar(600), @sql nvarchar(max);
+    DECLARE activated CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT s.name, s.service_id, QUOTENAME(SCHEMA_NAME(q.schema_id)) + N'.' + QUOTENAME(q.name)
+        FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id
+        WHERE q.activation_procedure IS NOT NULL AND [ssbroker_internal].[is_reserved](s.name) = 0
+            AND s.service_id IN (SELECT service_id FROM sys.service_contract_usages);
+    OPEN activated;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM activated INTO @service, @service_id, @queue;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        -- The endpoints are read before the queue, so that a message that arrives in between does not count as consumed.
+        -- The statuses 0 and 3 are retained copies.
+        SET @sql = N'
+            DECLARE @reused TABLE (handle uniqueidentifier NOT NULL);
+            INSERT INTO @reused SELECT conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE service_id = @service_id AND is_initiator = 0 AND state = ''CO'' AND receive_sequence >= 2;
+            DELETE FROM @reused WHERE handle IN (SELECT conversation_handle FROM ' + @queue + N' WITH (NOLOCK)
+                WHERE message_sequence_number IN (0, 1) AND status NOT IN (0, 3));
+            IF EXISTS (SELECT 1 FROM @reused AS r JOIN sys.conversation_endpoints AS e WITH (NOLOCK)
+                    ON e.conversation_handle = r.handle WHERE e.state = ''CO'')
+                AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WHERE service_name = @service)
+                INSERT INTO [ssbroker_internal].[targets] (service_name, setting) VALUES (@service, ''exempt'');';
+        EXEC sp_executesql @sql, N'@service nvarchar(256), @service_id int', @service, @service_id;
+        IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WHERE service_name = @service)
+            PRINT CONCAT(N'The target ', @service, N' becomes separate, because it has an activation procedure. See ssbroker.set_target.');
+    END;
+END;
+GO
+-- Whether dialogs to this service stay in this database, where the pump can see their target.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[is_local] (@service nvarchar(256), @instance nvarchar(128)) RETURNS bit AS
+BEGIN
+    IF NOT EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = @service) RETURN 0;
+    DECLARE @own nvarchar(128) = (SELECT CAST(service_broker_guid AS nvarchar(36)) FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID());
+    IF @instance IS NOT NULL RETURN CASE WHEN UPPER(@instance) IN (N'CURRENT DATABASE', @own) THEN 1 ELSE 0 END;
+    RETURN CASE WHEN EXISTS (SELECT 1 FROM sys.routes WITH (NOLOCK)
+        WHERE remote_service_name = @service AND (UPPER(address) <> N'LOCAL' OR UPPER(broker_instance) <> @own)) THEN 0 ELSE 1 END;
+END;
+GO
+CREATE OR ALTER FUNCTION [ssbroker_internal].[activation_procedure] (@service nvarchar(256)) RETURNS nvarchar(776) AS
+BEGIN
+    DECLARE @queue int = (SELECT service_queue_id FROM sys.services WITH (NOLOCK) WHERE name = @service);
+    RETURN (SELECT activation_procedure FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @queue);
+END;
+GO
+-- Whether a target is shared or separate, and why. Many hand-written targets end the conversation after each message, which deletes
+-- the rest of a shared dialog. The first line that applies decides. It takes no locks, because every sender calls it.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[target_rule] (@service nvarchar(256)) RETURNS varchar(30) AS
+BEGIN
+    DECLARE @setting varchar(10) = (SELECT setting FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE service_name = @service);
+    IF @setting IN ('shared', 'separate') RETURN @setting + ' by setting';
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) WHERE to_service_name = @service) RETURN 'separate by end';
+    IF @setting = 'exempt' RETURN 'shared by upgrade';
+    IF [ssbroker_internal].[activation_procedure](@service) IS NOT NULL RETURN 'separate by procedure';
+    RETURN 'shared by default';
+END;
+GO
+-- The rule does not apply to watches, or to recurring schedules, which have routes of their own.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[follows_rule] (
+    @route binary(32), @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128)
+) RETURNS bit AS
+BEGIN
+    RETURN CASE WHEN [ssbroker_internal].[is_reserved](@to) = 0 AND @route = [ssbroker_internal].[route_of](@from, @to, @contract, @instance)
+        THEN 1 ELSE 0 END;
+END;
+GO
+-- Why a message with a key cannot be sent to this target, or NULL.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[key_problem] (@to nvarchar(256), @instance nvarchar(128)) RETURNS nvarchar(600) AS
+BEGIN
+    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[targets] WITH (NOLOCK) WHERE service_name = @to AND setting = 'separate') RETURN NULL;
+    IF [ssbroker_internal].[is_local](@to, @instance) = 1 RETURN NULL;
+    RETURN CONCAT(N'a key cannot keep its order, because "', @to, N'" is set to separate dialogs and is outside this database; ',
+        N'send without a key, or change that with ssbroker.set_target');
+END;
+GO
+-- Records that the end of this shared dialog must not make its target separate.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[explain_end] @handle uniqueidentifier AS
+BEGIN
+    SET NOCOUNT ON;
+    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[explained_ends] WITH (NOLOCK) WHERE conversation_handle = @handle)
+        INSERT INTO [ssbroker_internal].[explained_ends] WITH (ROWLOCK) (conversation_handle, noted) VALUES (@handle, SYSUTCDATETIME());
+END;
+GO
+-- Makes a target separate if other code has ended this shared dialog, which is over. @is_foreign_error says whether its Error
+-- message is an application's or -8462, and is NULL without one. @may_have_lost stays NULL if the end does not count.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_end]
+    @handle uniqueidentifier, @conversation uniqueidentifier, @from nvarchar(256), @to nvarchar(256), @is_foreign_error bit,
+    @had_keys bit, @may_have_lost bit = NULL OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    SET @may_have_lost = NULL;
+    IF @is_foreign_error = 0 OR EXISTS (SELECT 1 FROM [ssbroker_internal].[explained_ends] WITH (NOLOCK) WHERE conversation_handle = @handle) RETURN;
+    DECLARE @state char(2), @sent bigint, @target_state char(2), @arrived bigint;
+    SELECT @state = state, @sent = send_sequence FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    -- An EndDialog message has a sequence number too.
+    SELECT @target_state = state, @arrived = receive_sequence - CASE WHEN state = 'DI' THEN 1 ELSE 0 END
+    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0;
+    -- The broker fails the target's side if it rejects a later body, and the initiator then gets -8462.
+    IF @target_state = 'ER' RETURN;
+    IF @state = 'ER' AND @is_foreign_error IS NULL AND ISNULL(@target_state, '') NOT IN ('CD', 'DO') RETURN;
+    -- Our side also vanishes with its service, and when one of ssbroker's consumers has handled an error of the broker.
+    IF @state IS NULL
+        IF NOT EXISTS (SELECT 1 FROM sys.services WITH (NOLOCK) WHERE name = @from) OR EXISTS (SELECT 1 FROM [ssbroker].[unsent] WITH (NOLOCK)
+            WHERE conversation_handle = @handle AND error_code < 0 AND error_code <> -8462) RETURN;
+    -- Pending messages are sent again. No counter shows how many of the others the target has read.
+    SET @sent -= (SELECT COUNT(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle);
+    SET @may_have_lost = CASE WHEN ISNULL(@sent, @arrived) <= 1 THEN 0 ELSE 1 END;
+    IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK)
+        WHERE to_service_name = @to AND from_service_name = @from AND may_have_lost = @may_have_lost AND had_keys = @had_keys)
+        INSERT INTO [ssbroker_internal].[foreign_ends] WITH (ROWLOCK) (to_service_name, id, from_service_name, may_have_lost, had_keys, noted)
+        VALUES (@to, NEWID(), @from, @may_have_lost, @had_keys, SYSUTCDATETIME());
+END;
+GO
 -- Reserves @count consecutive numbers. NEXT VALUE FOR would fail under a caller's SET ROWCOUNT.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[take_numbers] @count bigint, @first bigint OUTPUT AS
 BEGIN
@@ -236,11 +410,12 @@ AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @route binary(32) = [ssbroker_internal].[route_of](@from, @to, @contract, @instance),
-        @hash binary(32) = HASHBYTES('SHA2_256', ISNULL(@key, CAST(NEWID() AS nvarchar(36)))), @number bigint;
+        @hash binary(32) = HASHBYTES('SHA2_256', ISNULL(@key, CAST(NEWID() AS nvarchar(36)))), @number bigint, @first_lane int = 0;
+    IF @key IS NULL SELECT @first_lane = unordered_lane FROM [ssbroker_internal].[codes];
     EXEC [ssbroker_internal].[take_numbers] 1, @number OUTPUT;
     INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
         broker_instance, message_type_name, message_body)
-    VALUES (@number, @route, CAST(SUBSTRING(@hash, 1, 1) AS int) % 16, @from, @to, @contract, @instance, @type, @body);
+    VALUES (@number, @route, @first_lane + CAST(SUBSTRING(@hash, 1, 1) AS int) % 16, @from, @to, @contract, @instance, @type, @body);
 END;
 GO
 -- A recurring schedule has a route of its own, which does not follow from the services.
@@ -335,7 +510,69 @@ BEGIN
     BEGIN TRANSACTION;
     EXEC [ssbroker_internal].[claim_dialog] N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', @lane, @handle OUTPUT, @is_new OUTPUT;
     BEGIN CONVERSATION TIMER (@handle) TIMEOUT = @seconds;
+    -- No target can end the timer's dialog. Whatever did, such as NEW_BROKER or a restore, has ended the other dialogs too.
+    IF @is_new = 1 AND EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE lane = @lane AND is_retired = 1)
+        INSERT INTO [ssbroker_internal].[explained_ends] WITH (ROWLOCK) (conversation_handle, noted)
+        SELECT DISTINCT d.conversation_handle, SYSUTCDATETIME() FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+        WHERE NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+                WHERE e.conversation_handle = d.conversation_handle AND e.state IN ('SO', 'CO', 'DI'))
+            AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[explained_ends] AS x WITH (NOLOCK) WHERE x.conversation_handle = d.conversation_handle);
     COMMIT;
+END;
+GO
+-- Leaves it to the pump to end a new dialog that carries one message. @lane is NULL for a message without a key.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[track_separate]
+    @handle uniqueidentifier, @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @lane int
+AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @unordered_lane int, @timer_lane int, @timer uniqueidentifier,
+        @own_route binary(32) = [ssbroker_internal].[route_of](N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', NULL);
+    SELECT @unordered_lane = unordered_lane, @timer_lane = timer_lane FROM [ssbroker_internal].[codes];
+    INSERT INTO [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK) (conversation_handle, conversation_id, route, lane, from_service_name,
+        to_service_name, contract_name, broker_instance, is_awaited, begun, check_at)
+    SELECT @handle, conversation_id, [ssbroker_internal].[route_of](@from, @to, @contract, @instance), ISNULL(@lane, @unordered_lane), @from,
+        @to, @contract, @instance, CASE WHEN @lane < @unordered_lane THEN 1 ELSE 0 END, @now, DATEADD(second, 1, @now)
+    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    -- Waking the pump costs a second message, and its timer is soon enough.
+    SELECT @timer = conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route = @own_route AND lane = @timer_lane AND is_retired = 0;
+    IF @timer IS NOT NULL
+        IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @timer AND state = 'SO') RETURN;
+    EXEC [ssbroker].[wake_pump];
+END;
+GO
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[begin_separate]
+    @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128), @lane int, @handle uniqueidentifier OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    IF @instance IS NULL
+        BEGIN DIALOG @handle FROM SERVICE @from TO SERVICE @to ON CONTRACT @contract WITH ENCRYPTION = OFF;
+    ELSE
+        BEGIN DIALOG @handle FROM SERVICE @from TO SERVICE @to, @instance ON CONTRACT @contract WITH ENCRYPTION = OFF;
+    EXEC [ssbroker_internal].[track_separate] @handle, @from, @to, @contract, @instance, @lane;
+END;
+GO
+-- Where a shared or separate dialog leads, and the lane of the log to which its messages return.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[destination_of] (@handle uniqueidentifier) RETURNS TABLE AS RETURN
+    SELECT d.route, CASE WHEN d.lane <= c.unkeyed_lane THEN c.unordered_lane WHEN d.lane < 0 THEN 0 ELSE d.lane END AS lane,
+        d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance
+    FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) CROSS JOIN [ssbroker_internal].[codes] AS c WHERE d.conversation_handle = @handle
+    UNION ALL
+    SELECT route, lane, from_service_name, to_service_name, contract_name, broker_instance
+    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+GO
+-- Whether the target of a working dialog was in this database, and has vanished. END CONVERSATION WITH CLEANUP does that, and
+-- sends nothing to the initiator.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[is_abandoned] (@handle uniqueidentifier, @conversation uniqueidentifier) RETURNS bit AS
+BEGIN
+    IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0) RETURN 0;
+    DECLARE @own nvarchar(128) = (SELECT CAST(service_broker_guid AS nvarchar(36)) FROM sys.databases WITH (NOLOCK) WHERE database_id = DB_ID());
+    IF NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND state = 'CO' AND UPPER(far_broker_instance) = @own) RETURN 0;
+    IF EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle) RETURN 0;
+    -- This read waits for an END that is not committed. It also finds a target whose first message has just arrived.
+    RETURN CASE WHEN EXISTS (SELECT 1 FROM sys.conversation_endpoints WHERE conversation_id = @conversation AND is_initiator = 0) THEN 0 ELSE 1 END;
 END;
 GO
 -- The pump takes this lock as 'Shared' wherever it sends or closes a dialog, so that 'Exclusive' pauses it for one transaction.
@@ -400,7 +637,7 @@ BEGIN
     DECLARE @first bigint = (SELECT MIN(position) FROM @pending), @last bigint = (SELECT MAX(position) FROM @pending);
     -- The messages up to this position are not sent again.
     DECLARE @rejected bigint = CASE
-        WHEN @state = 'DI' OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
+        WHEN @state IN ('DI', 'CO') OR @code > 0 OR @queue = N'[ssbroker_internal].[pump_queue]' THEN -1
         WHEN @code IN (-8489, -8462, -9719, -9720, -28052) THEN -1 -- lifetime, lost endpoint, restore, lost session key
         WHEN @code IN (-9615, -8430) THEN @first -- an invalid body
         ELSE @last END;
@@ -410,18 +647,18 @@ BEGIN
             contract_name, broker_instance, message_type_name, error_code, reason, message_body)
         SELECT SYSUTCDATETIME(), @handle, p.position, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance,
             p.type, @code, ISNULL(@reason, N'the conversation failed for an unknown reason'), p.body
-        FROM @pending AS p CROSS JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
-        WHERE d.conversation_handle = @handle AND p.position <= @rejected ORDER BY p.position;
+        FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position <= @rejected ORDER BY p.position;
         DECLARE @front bigint = ISNULL((SELECT MIN(number) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0), 0);
         INSERT INTO [ssbroker_internal].[outgoing] WITH (ROWLOCK) (number, route, lane, from_service_name, to_service_name, contract_name,
             broker_instance, message_type_name, message_body)
-        SELECT @front - 1 - (@last - p.position), d.route, CASE WHEN d.lane < 0 THEN 0 ELSE d.lane END, d.from_service_name,
+        SELECT @front - 1 - (@last - p.position), d.route, d.lane, d.from_service_name,
             d.to_service_name, d.contract_name, d.broker_instance, p.type, p.body
-        FROM @pending AS p CROSS JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
-        WHERE d.conversation_handle = @handle AND p.position > @rejected;
+        FROM @pending AS p CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d WHERE p.position > @rejected;
     END;
     IF OBJECT_ID(N'ssbroker_internal.note_rejected_run', N'P') IS NOT NULL EXEC [ssbroker_internal].[note_rejected_run] @handle, @code, @reason;
-    END CONVERSATION @handle;
+    -- A dialog that is over in this state is abandoned, so nobody would acknowledge its end.
+    IF @state = 'CO' END CONVERSATION @handle WITH CLEANUP;
+    ELSE END CONVERSATION @handle;
 END;
 GO
 -- Ends the target's side of a dialog, if that is in this database and has nothing unread. With @requeue, its unread messages return
@@ -461,12 +698,59 @@ BEGIN
                 broker_instance, message_type_name, message_body)
             SELECT @front - 1 - (@last - u.position), d.route, d.lane, d.from_service_name, d.to_service_name, d.contract_name,
                 d.broker_instance, u.type, u.body
-            FROM @unread AS u CROSS JOIN [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
-            WHERE d.conversation_handle = @handle AND u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';';
+            FROM @unread AS u CROSS JOIN [ssbroker_internal].[destination_of](@handle) AS d
+            WHERE u.type NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';';
         EXEC sp_executesql @sql, N'@handle uniqueidentifier, @target uniqueidentifier', @handle, @target;
     END;
     END CONVERSATION @target;
     SET @is_ended = 1;
+END;
+GO
+-- Whether the target, in this database, has committed the RECEIVE of every message on this dialog. Call it in a transaction. A
+-- reader that is working on a message causes a lock timeout.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_received] @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    SET LOCK_TIMEOUT 0;
+    SET @is_received = 0;
+    IF EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK)
+        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0) RETURN;
+    DECLARE @target uniqueidentifier, @state char(2), @queue nvarchar(600), @has_unread bit = 0, @error nvarchar(max);
+    SELECT @target = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0;
+    BEGIN TRY
+        -- These reads wait for an END that is not committed.
+        IF @target IS NULL
+            SELECT @target = conversation_handle FROM sys.conversation_endpoints WHERE conversation_id = @conversation AND is_initiator = 0;
+        IF @target IS NOT NULL SELECT @state = state FROM sys.conversation_endpoints WHERE conversation_handle = @target;
+        IF @state NOT IN ('CD', 'DO') EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
+        -- A long worker commits its RECEIVE before the work, and keeps the order only within a conversation group. Older versions of
+        -- this table lack the column that tells its rows from jobs.
+        IF @has_unread = 0 AND COL_LENGTH(N'ssbroker.work_items', N'lost_leases') IS NOT NULL
+            EXEC sp_executesql N'SELECT @found = COUNT(*) FROM [ssbroker].[work_items] WITH (NOLOCK)
+                WHERE conversation_handle = @target AND lost_leases IS NULL;', N'@target uniqueidentifier, @found bit OUTPUT',
+                @target, @has_unread OUTPUT;
+        SET @is_received = 1 - @has_unread;
+    END TRY
+    BEGIN CATCH
+        -- 8426: the target has just ended the conversation.
+        IF ERROR_NUMBER() NOT IN (1222, 8426) OR XACT_STATE() <> 1 THROW;
+    END CATCH;
+END;
+GO
+-- Calls learn_from_end once for a shared dialog of the pump that is over. Call it in a transaction.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_dialog] @handle uniqueidentifier, @conversation uniqueidentifier AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @from nvarchar(256), @to nvarchar(256), @had_keys bit, @queue nvarchar(600), @has_unread bit, @error nvarchar(max);
+    SELECT @from = d.from_service_name, @to = d.to_service_name, @had_keys = CASE WHEN d.lane < c.unordered_lane THEN 1 ELSE 0 END
+    FROM [ssbroker_internal].[destination_of](@handle) AS d CROSS JOIN [ssbroker_internal].[codes] AS c
+    WHERE [ssbroker_internal].[follows_rule](d.route, d.from_service_name, d.to_service_name, d.contract_name, d.broker_instance) = 1;
+    IF @to IS NULL RETURN;
+    IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'ER')
+        EXEC [ssbroker_internal].[check_unread] @handle, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
+    DECLARE @is_foreign_error bit = CASE WHEN @error LIKE N'%<Code>-8462<%' OR @error NOT LIKE N'%<Code>-%' THEN 1 WHEN @error IS NOT NULL THEN 0 END;
+    EXEC [ssbroker_internal].[learn_from_end] @handle, @conversation, @from, @to, @is_foreign_error, @had_keys;
+    EXEC [ssbroker_internal].[explain_end] @handle;
 END;
 GO
 -- Takes a dialog out of use without deleting a message. A working dialog is ended by its target first, and by us in a later call.
@@ -481,14 +765,19 @@ BEGIN
         SELECT @conversation = conversation_id, @requeue = CASE WHEN lane >= 0 THEN 1 ELSE 0 END
         FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, UPDLOCK, READPAST, READCOMMITTEDLOCK) WHERE conversation_handle = @handle;
         IF @conversation IS NOT NULL AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
-            WHERE conversation_handle = @handle AND state IN ('SO', 'CO'))
+            WHERE conversation_handle = @handle AND state IN ('SO', 'CO')) AND [ssbroker_internal].[is_abandoned](@handle, @conversation) = 0
         BEGIN
             IF NOT EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle)
                 EXEC [ssbroker_internal].[end_target] @handle, @conversation, 0, @target_ended OUTPUT;
-            IF @target_ended = 1 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1 WHERE conversation_handle = @handle;
+            IF @target_ended = 1
+            BEGIN
+                UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET is_retired = 1 WHERE conversation_handle = @handle;
+                EXEC [ssbroker_internal].[explain_end] @handle;
+            END;
         END
         ELSE IF @conversation IS NOT NULL
         BEGIN
+            EXEC [ssbroker_internal].[learn_from_dialog] @handle, @conversation;
             -- Delivered messages stay where they are if their sender no longer exists.
             IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) JOIN sys.services AS s
                 ON s.name = d.from_service_name COLLATE Latin1_General_BIN2 WHERE d.conversation_handle = @handle) SET @requeue = 0;
@@ -536,22 +825,25 @@ BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
     DECLARE @handle uniqueidentifier, @lane int, @known bigint, @used datetime2(3), @sent bigint, @now datetime2(3) = SYSUTCDATETIME(),
-        @timer_lane int, @schedule_lane int;
+        @timer_lane int, @schedule_lane int, @conversation uniqueidentifier;
     SELECT @timer_lane = timer_lane, @schedule_lane = schedule_lane FROM [ssbroker_internal].[codes];
     DECLARE @idle_since datetime2(3) = DATEADD(minute, -10, @now);
     -- Schedules that run together become idle together, and closing all their dialogs at once would hold up the log. So each stays
     -- for up to 510 more seconds, by the first byte of its route.
     DECLARE all_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT conversation_handle, lane, sent, IIF(lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(route, 1, 1) AS int), used), used)
+        SELECT conversation_handle, conversation_id, lane, sent,
+            IIF(lane = @schedule_lane, DATEADD(second, 2 * CAST(SUBSTRING(route, 1, 1) AS int), used), used)
         FROM [ssbroker_internal].[dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK);
     OPEN all_dialogs;
     WHILE 1 = 1
     BEGIN
-        FETCH NEXT FROM all_dialogs INTO @handle, @lane, @known, @used;
+        FETCH NEXT FROM all_dialogs INTO @handle, @conversation, @lane, @known, @used;
         IF @@FETCH_STATUS <> 0 BREAK;
         BEGIN TRY
             SET @sent = (SELECT send_sequence FROM sys.conversation_endpoints WITH (NOLOCK)
                 WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
+            IF @sent > 0 AND @lane <> @schedule_lane
+                IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 1 SET @sent = NULL;
             IF @sent <> @known
                 UPDATE [ssbroker_internal].[dialogs] WITH (ROWLOCK) SET sent = @sent, used = @now WHERE conversation_handle = @handle;
             ELSE IF @sent IS NULL
@@ -568,6 +860,87 @@ BEGIN
     DELETE a FROM [ssbroker_internal].[close_attempts] AS a WHERE NOT EXISTS (
         SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
         WHERE d.conversation_handle = a.conversation_handle AND (a.is_open = 0 OR d.used < @idle_since));
+    DELETE x FROM [ssbroker_internal].[explained_ends] AS x WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE x.noted < @idle_since
+        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) WHERE d.conversation_handle = x.conversation_handle)
+        AND NOT EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = x.conversation_handle);
+END;
+GO
+-- Like close_dialog, for a separate dialog. Its target gets ten minutes to end it. @is_closed says that nothing is left of it.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[close_separate] @handle uniqueidentifier, @is_closed bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @conversation uniqueidentifier, @is_awaited bit, @is_idle bit, @initiator_ended bit = 0, @target_ended bit, @is_received bit = 1,
+        @state char(2) = (SELECT state FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle);
+    SELECT @conversation = conversation_id, @is_awaited = is_awaited, @is_idle = IIF(begun < DATEADD(minute, -10, SYSUTCDATETIME()), 1, 0)
+    FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    DECLARE @is_over bit = CASE WHEN @state = 'CO' THEN [ssbroker_internal].[is_abandoned](@handle, @conversation) ELSE 1 END,
+        -- A target reads an Error message first, and its END would then delete the message.
+        @requeue bit = CASE WHEN @state = 'ER' THEN 1 ELSE 0 END;
+    SET @is_closed = 0;
+    IF @is_over = 0 AND @is_idle = 0 RETURN;
+    BEGIN TRANSACTION;
+    SAVE TRANSACTION before_ending;
+    BEGIN TRY
+        EXEC [ssbroker_internal].[lock_pump] 'Shared';
+        IF @is_over = 1 EXEC [ssbroker_internal].[end_initiator] @handle, @initiator_ended OUTPUT;
+        IF @is_idle = 1 OR @requeue = 1
+            EXEC [ssbroker_internal].[end_target] @handle, @conversation, @requeue, @target_ended OUTPUT;
+        ELSE IF EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
+            WHERE conversation_id = @conversation AND is_initiator = 0 AND state NOT IN ('CD', 'DO'))
+            SET @target_ended = 0;
+        IF @is_awaited = 1 AND @initiator_ended = 1 EXEC [ssbroker_internal].[check_received] @handle, @conversation, @is_received OUTPUT;
+        IF @initiator_ended = 1 AND ISNULL(@target_ended, 1) = 1 AND @is_received = 1
+        BEGIN
+            DELETE s FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+            SET @is_closed = 1;
+        END
+        -- Our side gets the target's end after the commit.
+        ELSE IF @target_ended = 1
+            UPDATE s SET check_at = SYSUTCDATETIME() FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK)
+            WHERE conversation_handle = @handle;
+        COMMIT;
+    END TRY
+    BEGIN CATCH
+        -- Five full rollbacks of a RECEIVE would disable the application's queue.
+        IF XACT_STATE() = 1
+        BEGIN
+            ROLLBACK TRANSACTION before_ending;
+            COMMIT;
+        END
+        ELSE IF XACT_STATE() = -1 ROLLBACK;
+        THROW;
+    END CATCH;
+END;
+GO
+-- Checks up to 200 separate dialogs, so that the log never waits long. @more_at is when to go on, or NULL if no more are due.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[sweep_separate] @more_at datetime2(3) OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    SET LOCK_TIMEOUT 0;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @handle uniqueidentifier, @age int, @is_closed bit, @checked int = 0, @kept int = 0;
+    DECLARE due_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT TOP (200) conversation_handle, DATEDIFF(second, begun, @now)
+        FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE check_at <= @now ORDER BY check_at;
+    OPEN due_dialogs;
+    WHILE 1 = 1
+    BEGIN
+        FETCH NEXT FROM due_dialogs INTO @handle, @age;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        SET @is_closed = 0;
+        BEGIN TRY
+            -- The next check is set first, because this one can end in an error.
+            UPDATE s SET check_at = DATEADD(second, CASE WHEN @age < 6000 THEN 2 + @age / 10 ELSE 600 END, @now)
+            FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+            EXEC [ssbroker_internal].[close_separate] @handle, @is_closed OUTPUT;
+        END TRY
+        BEGIN CATCH
+            IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 8426, 50000, 51222) PRINT CONCAT(N'Cannot close conversation ', @handle, N': ', ERROR_MESSAGE());
+        END CATCH;
+        SELECT @checked += 1, @kept += 1 - @is_closed;
+    END;
+    -- Closing has to keep up with the senders, but the dialogs of a backlog get only a twentieth of the time.
+    SET @more_at = NULL;
+    IF @checked = 200 SET @more_at = DATEADD(millisecond, 20 * (DATEDIFF(millisecond, @now, SYSUTCDATETIME()) * @kept / @checked), @now);
 END;
 GO
 -- Moves up to 1,000 due messages to the log. Those of the library get five more seconds, in which a program that runs
@@ -656,6 +1029,59 @@ BEGIN
         VALUES (@route, @lane, @to, @now, DATEADD(second, 1, @now), @reason);
 END;
 GO
+-- Holds a lane until its target has received the previous message. Nothing reports a RECEIVE, so the pump polls: after 5 ms if it
+-- has just sent that message, and in the end every five seconds.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[await_receive] @route binary(32), @lane int, @to nvarchar(256), @has_sent bit AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @now datetime2(3) = SYSUTCDATETIME(), @reason nvarchar(2048) = (SELECT awaits_receive FROM [ssbroker_internal].[codes]);
+    DECLARE @since datetime2(3) = @now;
+    EXEC [ssbroker_internal].[hold_lane] @route, @lane, @to, @reason;
+    IF @has_sent = 0 SELECT @since = since FROM [ssbroker_internal].[held_lanes] WHERE route = @route AND lane = @lane;
+    UPDATE [ssbroker_internal].[held_lanes] SET since = @since, retry_at = DATEADD(millisecond,
+        CASE WHEN @since < DATEADD(second, -20, @now) THEN 5000 ELSE 5 + DATEDIFF(millisecond, @since, @now) / 4 END, @now)
+    WHERE route = @route AND lane = @lane;
+END;
+GO
+-- Decides how the pump sends on a lane: 'shared', 'separate', 'one' for a single message on a separate dialog, or 'wait'.
+--
+-- Only a dialog keeps messages in order. So a message with a key waits for the lane's last separate dialog, and also for its
+-- shared dialogs if it is not going to use them.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[plan_lane]
+    @route binary(32), @lane int, @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @instance nvarchar(128),
+    @plan varchar(10) OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    SET @plan = 'shared';
+    IF [ssbroker_internal].[follows_rule](@route, @from, @to, @contract, @instance) = 0 RETURN;
+    IF [ssbroker_internal].[target_rule](@to) LIKE 'separate%' SET @plan = 'separate';
+    IF @lane >= (SELECT unordered_lane FROM [ssbroker_internal].[codes]) RETURN;
+    IF @plan = 'separate'
+    BEGIN
+        DECLARE @problem nvarchar(2048) = REPLACE([ssbroker_internal].[key_problem](@to, @instance), N'%', N'%%');
+        IF @problem IS NOT NULL THROW 50000, @problem, 1;
+        SET @plan = CASE WHEN [ssbroker_internal].[is_local](@to, @instance) = 1 THEN 'one' ELSE 'shared' END;
+    END;
+    DECLARE @handle uniqueidentifier, @conversation uniqueidentifier, @is_received bit;
+    DECLARE predecessors CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
+        WHERE is_awaited = 1 AND route = @route AND lane = @lane
+        UNION ALL
+        SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route = @route AND lane = @lane AND @plan = 'one';
+    OPEN predecessors;
+    WHILE @plan <> 'wait'
+    BEGIN
+        FETCH NEXT FROM predecessors INTO @handle, @conversation;
+        IF @@FETCH_STATUS <> 0 BREAK;
+        BEGIN TRANSACTION;
+        EXEC [ssbroker_internal].[check_received] @handle, @conversation, @is_received OUTPUT;
+        COMMIT;
+        IF @is_received = 0 SET @plan = 'wait';
+        ELSE UPDATE s SET is_awaited = 0 FROM [ssbroker_internal].[separate_dialogs] AS s WITH (ROWLOCK, FORCESEEK) WHERE conversation_handle = @handle;
+    END;
+END;
+GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[release_lane_if_empty] @hold int AS
 BEGIN
     SET NOCOUNT ON;
@@ -732,7 +1158,7 @@ BEGIN
     IF @last IS NULL RETURN;
     DECLARE @run bigint, @next_run bigint, @number bigint, @route binary(32), @lane int, @hold int, @from nvarchar(256), @to nvarchar(256),
         @contract nvarchar(256), @instance nvarchar(128), @type nvarchar(256), @body varbinary(max), @handle uniqueidentifier,
-        @error int, @reason nvarchar(2048);
+        @error int, @reason nvarchar(2048), @plan varchar(10);
     DECLARE @stopped TABLE (route binary(32) NOT NULL, lane int NOT NULL);
     DECLARE messages CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT DENSE_RANK() OVER (ORDER BY part, route, lane) AS run, number
@@ -756,9 +1182,10 @@ BEGIN
             BEGIN
                 -- This can put messages in front of the run, so the lane continues in the next call.
                 EXEC [ssbroker_internal].[close_dialog] @handle;
-                INSERT INTO @stopped VALUES (@route, @lane);
+                SET @plan = 'closed';
             END
-            ELSE
+            ELSE EXEC [ssbroker_internal].[plan_lane] @route, @lane, @from, @to, @contract, @instance, @plan OUTPUT;
+            IF @plan IN ('shared', 'separate', 'one')
             BEGIN
                 BEGIN TRANSACTION;
                 EXEC [ssbroker_internal].[lock_pump] 'Shared';
@@ -772,16 +1199,26 @@ BEGIN
                     DELETE FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK) WHERE number = @number;
                     IF @@ROWCOUNT = 1
                     BEGIN
-                        IF @handle IS NULL
+                        IF @plan <> 'shared'
+                            EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, @instance, @lane, @handle OUTPUT;
+                        ELSE IF @handle IS NULL
                             EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, @instance, @lane, @handle OUTPUT, @route;
                         EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
                     END;
                     SET @next_run = NULL;
                     FETCH NEXT FROM messages INTO @next_run, @number;
+                    IF @plan = 'one' BREAK;
                 END;
-                IF @hold > 0 EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
+                IF @plan = 'one' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 1;
+                ELSE IF @hold > 0
+                BEGIN
+                    UPDATE [ssbroker_internal].[held_lanes] SET reason = N'' WHERE route = @route AND lane = @lane;
+                    EXEC [ssbroker_internal].[release_lane_if_empty] @hold;
+                END;
                 COMMIT;
             END;
+            IF @plan = 'wait' EXEC [ssbroker_internal].[await_receive] @route, @lane, @to, @has_sent = 0;
+            IF @plan IN ('closed', 'wait', 'one') INSERT INTO @stopped VALUES (@route, @lane);
         END TRY
         BEGIN CATCH
             SELECT @error = ERROR_NUMBER(), @reason = ERROR_MESSAGE();
@@ -809,7 +1246,7 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[retry_held_lanes] @limit bigint, 
 BEGIN
     SET NOCOUNT ON;
     DECLARE @rows [ssbroker_internal].[log_rows];
-    DECLARE @hold int, @route binary(32), @lane int, @to nvarchar(256), @reason nvarchar(2048), @last bigint;
+    DECLARE @hold int, @route binary(32), @lane int, @to nvarchar(256), @reason nvarchar(2048), @last bigint, @count int;
     DECLARE due_lanes CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
         SELECT id, route, lane, to_service_name, reason FROM [ssbroker_internal].[held_lanes] WHERE retry_at <= SYSUTCDATETIME();
     OPEN due_lanes;
@@ -824,8 +1261,10 @@ BEGIN
         END;
         SELECT @last = ISNULL(MIN(number), @limit) FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
         WHERE hold_id = @fence_hold AND route = @route AND number < @limit;
+        -- A lane that sends one message at a time must not read thousands for each.
+        SELECT @count = CASE WHEN @reason = awaits_receive THEN 1 ELSE 4000 END FROM [ssbroker_internal].[codes];
         INSERT INTO @rows
-        SELECT TOP (4000) number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
+        SELECT TOP (@count) number, route, lane FROM [ssbroker_internal].[outgoing] WITH (ROWLOCK, FORCESEEK ([ix_outgoing_hold] (hold_id)))
         WHERE hold_id = @hold AND number <= @last ORDER BY number;
         IF @@ROWCOUNT > 0
         BEGIN
@@ -907,7 +1346,7 @@ BEGIN
     DECLARE @started datetime2(3) = SYSUTCDATETIME(), @now datetime2(3), @next_due datetime2(3), @wait int = 0,
         @is_woken bit, @is_busy bit, @is_reading bit = 0, @is_polling bit = 0, @is_removing bit = 1;
     DECLARE @next_sweep datetime2(3) = @started, @no_sweep_before datetime2(3) = @started,
-        @next_count datetime2(3) = @started, @stay_until datetime2(3) = @started;
+        @next_count datetime2(3) = @started, @stay_until datetime2(3) = @started, @separate_due datetime2(3);
     -- Before the first RECEIVE, so that the pump starts again if this session is killed.
     EXEC [ssbroker_internal].[set_timer] 5;
     WHILE 1 = 1
@@ -927,7 +1366,12 @@ BEGIN
                     SET @no_sweep_before = DATEADD(millisecond, 10 * DATEDIFF(millisecond, @now, SYSUTCDATETIME()), @now);
                 END;
                 IF OBJECT_ID(N'ssbroker_internal.collect_notes', N'P') IS NOT NULL EXEC [ssbroker_internal].[collect_notes];
-                SET @next_sweep = DATEADD(second, 1, @now);
+                SELECT @next_sweep = DATEADD(second, 1, @now), @separate_due = ISNULL(@separate_due, @now);
+            END;
+            IF @now >= @separate_due
+            BEGIN
+                SET @separate_due = NULL; -- So that an error does not repeat it at once.
+                EXEC [ssbroker_internal].[sweep_separate] @separate_due OUTPUT;
             END;
             EXEC [ssbroker_internal].[relay] @is_busy OUTPUT;
             IF OBJECT_ID(N'ssbroker_internal.read_watches', N'P') IS NOT NULL
@@ -951,6 +1395,7 @@ BEGIN
 
         SELECT @wait = DATEDIFF(millisecond, SYSUTCDATETIME(), CASE WHEN MIN(moment) < @now THEN @now ELSE MIN(moment) END) FROM (
             SELECT ISNULL(@next_due, '99990101') UNION ALL
+            SELECT ISNULL(@separate_due, '99990101') UNION ALL
             SELECT retry_at FROM [ssbroker_internal].[held_lanes] WITH (NOLOCK) UNION ALL
             SELECT DATEADD(millisecond, CASE WHEN @is_busy = 1 OR @is_reading = 1 THEN 0 WHEN @is_polling = 1 OR @is_removing = 1 THEN 250
                 ELSE 10000 END, @now)

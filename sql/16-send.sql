@@ -40,6 +40,10 @@ BEGIN
     REVERT;
     IF @is_denied = 1
         THROW 50000, N'A member of ssbroker_sender needs RECEIVE on the queue of the service that sends a delayed message.', 1;
+    DECLARE @problem nvarchar(2048) = (SELECT TOP (1) CONCAT(N'A delayed message cannot be stored: ', REPLACE(problem, N'%', N'%%'), N'.')
+        FROM (SELECT [ssbroker_internal].[key_problem](to_service_name, broker_instance) FROM inserted WHERE order_key IS NOT NULL) AS keyed (problem)
+        WHERE problem IS NOT NULL);
+    IF @problem IS NOT NULL THROW 50000, @problem, 1;
     EXEC [ssbroker].[wake_pump];
 END;
 GO
@@ -85,7 +89,138 @@ BEGIN
         WHEN @validation = 'E' THEN CONCAT(N'the message type "', @type, N'" requires an empty body')
         WHEN TRY_CAST(@content AS xml) IS NULL THEN CONCAT(N'the message type "', @type, N'" requires well-formed XML')
         END;
+    IF @problem IS NULL AND @key IS NOT NULL SET @problem = [ssbroker_internal].[key_problem](@to, NULL);
     SET @body = @content;
+END;
+GO
+-- Chooses whether the messages to a service share dialogs. NULL forgets the setting and what ssbroker has learned. It affects every
+-- sender in this database, so no role has a permission on it.
+CREATE OR ALTER PROCEDURE [ssbroker].[set_target] @service nvarchar(4000), @dialogs nvarchar(4000) WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    SET ROWCOUNT 0;
+    SET @dialogs = LOWER(RTRIM(@dialogs));
+    IF ISNULL(DATALENGTH(@service), 0) NOT BETWEEN 2 AND 512
+        THROW 50000, N'ssbroker.set_target: @service must be a service name of 1 to 256 characters.', 1;
+    IF [ssbroker_internal].[is_reserved](@service) = 1
+        THROW 50000, N'ssbroker.set_target: the services of the pump and of watches always share their dialogs.', 1;
+    IF @dialogs COLLATE Latin1_General_BIN2 NOT IN (N'shared', N'separate')
+        THROW 50000, N'ssbroker.set_target: @dialogs must be N''shared'', N''separate'' or NULL.', 1;
+    IF @dialogs IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.services WHERE name = @service)
+        AND NOT EXISTS (SELECT 1 FROM sys.routes WHERE remote_service_name = @service)
+        PRINT CONCAT(N'ssbroker.set_target: no service or route of this database names "', @service,
+            N'". The setting is stored, but check the name, which is case-sensitive.');
+    SET XACT_ABORT ON;
+    BEGIN TRANSACTION;
+    IF @dialogs IS NULL
+    BEGIN
+        DELETE FROM [ssbroker_internal].[targets] WHERE service_name = @service;
+        DELETE FROM [ssbroker_internal].[foreign_ends] WHERE to_service_name = @service;
+    END
+    ELSE
+    BEGIN
+        UPDATE [ssbroker_internal].[targets] WITH (UPDLOCK, SERIALIZABLE) SET setting = @dialogs WHERE service_name = @service;
+        IF @@ROWCOUNT = 0 INSERT INTO [ssbroker_internal].[targets] (service_name, setting) VALUES (@service, @dialogs);
+    END;
+    COMMIT;
+END;
+GO
+-- The library and the command line call the next five procedures.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_target] @service nvarchar(256), @rule varchar(30) OUTPUT WITH EXECUTE AS 'ssbroker_pump' AS
+    SET @rule = [ssbroker_internal].[target_rule](@service);
+GO
+-- Hands a dialog to the pump before its only message is sent. The names come from its endpoint, so that a caller cannot make the
+-- pump resend from another service.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[adopt_separate] @handle uniqueidentifier, @instance nvarchar(128) WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @service_id int, @contract_id int, @to nvarchar(256);
+    SELECT @service_id = service_id, @contract_id = service_contract_id, @to = far_service
+    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'SO';
+    DECLARE @from nvarchar(256) = (SELECT name FROM sys.services WHERE service_id = @service_id),
+        @contract nvarchar(256) = (SELECT name FROM sys.service_contracts WHERE service_contract_id = @contract_id);
+    IF @to IS NULL OR [ssbroker_internal].[is_reserved](@to) = 1 THROW 50000, N'The pump takes only a new dialog to a service that is not internal.', 1;
+    EXEC [ssbroker_internal].[track_separate] @handle, @from, @to, @contract, @instance, NULL;
+END;
+GO
+-- Counts the messages between two services that are pending, and those that have become unsent after the id @after. The pump moves
+-- the message of a failed dialog to the front of the log and sends it again, so the transmission queue is read twice.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[count_undelivered] @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @after bigint
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @pending bigint = 0, @reason nvarchar(4000), @reads int = 0;
+    WHILE @pending = 0 AND @reads < 2
+    BEGIN
+        SELECT @pending = COUNT_BIG(*), @reason = MAX(transmission_status) FROM sys.transmission_queue WITH (NOLOCK)
+        WHERE from_service_name = @from AND to_service_name = @to AND service_contract_name = @contract
+            AND is_conversation_error = 0 AND is_end_of_dialog = 0;
+        SELECT @pending += COUNT_BIG(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK)
+        WHERE number < 0 AND from_service_name = @from AND to_service_name = @to AND contract_name = @contract;
+        SET @reads += 1;
+    END;
+    SELECT @pending AS pending, @reason AS reason, COUNT_BIG(*) AS unsent, ISNULL(MAX(id), @after) AS last_unsent
+    FROM [ssbroker].[unsent] WITH (NOLOCK) WHERE id > @after AND from_service_name = @from AND to_service_name = @to AND contract_name = @contract;
+END;
+GO
+-- Calls learn_from_end for a dialog of the library. Another replica may have ended a dialog that has vanished, so that counts only
+-- if the queue of @from has an activation procedure.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[learn_from_pool]
+    @handle uniqueidentifier, @from nvarchar(256), @to nvarchar(256), @may_have_lost bit OUTPUT
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @conversation uniqueidentifier, @state char(2), @is_shared bit;
+    SELECT @conversation = e.conversation_id, @state = e.state, @to = e.far_service, @from = s.name
+    FROM sys.conversation_endpoints AS e WITH (NOLOCK) JOIN sys.services AS s ON s.service_id = e.service_id
+    WHERE e.conversation_handle = @handle AND e.is_initiator = 1;
+    EXEC [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
+    SET @may_have_lost = NULL;
+    IF @to IS NULL OR 1 IN ([ssbroker_internal].[is_reserved](@from), [ssbroker_internal].[is_reserved](@to)) RETURN;
+    IF @state IS NOT NULL AND @is_shared = 0 RETURN;
+    IF ISNULL(@state, 'CD') IN ('CD', 'DO') AND [ssbroker_internal].[activation_procedure](@from) IS NULL RETURN;
+    IF @state IN ('SO', 'CO')
+        IF [ssbroker_internal].[is_abandoned](@handle, @conversation) = 0 RETURN;
+    EXEC [ssbroker_internal].[learn_from_end] @handle, @conversation, @from, @to, @is_foreign_error = 1, @had_keys = 0,
+        @may_have_lost = @may_have_lost OUTPUT;
+END;
+GO
+-- ssbroker's commands call this in the transaction in which they end either side of a conversation.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[announce_end] @handle uniqueidentifier WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @is_shared bit, @conversation uniqueidentifier;
+    EXEC [ssbroker].[is_shared_dialog] @handle, @is_shared OUTPUT;
+    IF @is_shared = 0 RETURN;
+    SELECT @conversation = conversation_id FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle;
+    SELECT @handle = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 1;
+    EXEC [ssbroker_internal].[explain_end] @handle;
+END;
+GO
+-- For `doctor` and `setup upgrade`: the targets that are not shared by default, and the pump's dialogs for each pair of services.
+-- It counts up to 100,000 separate dialogs.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[target_state] WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    SELECT t.service, CAST([ssbroker_internal].[target_rule](t.service) AS nvarchar(30)) AS [rule], [ssbroker_internal].[is_local](t.service, NULL) AS is_local,
+        (SELECT DATEDIFF(second, MIN(noted), SYSUTCDATETIME()) FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK)
+            WHERE to_service_name = t.service AND may_have_lost = 1) AS loss_seconds
+    FROM (
+        SELECT service_name FROM [ssbroker_internal].[targets] WITH (NOLOCK) UNION
+        SELECT to_service_name FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK) UNION
+        SELECT s.name COLLATE Latin1_General_BIN2
+        FROM sys.services AS s WITH (NOLOCK) JOIN sys.service_queues AS q WITH (NOLOCK) ON q.object_id = s.service_queue_id
+        WHERE q.activation_procedure IS NOT NULL AND s.service_id IN (SELECT service_id FROM sys.service_contract_usages WITH (NOLOCK))
+    ) AS t (service) WHERE [ssbroker_internal].[is_reserved](t.service) = 0 ORDER BY t.service;
+    SELECT from_service, service, SUM(shared) AS shared, SUM(keyed) AS keyed, SUM(separate) AS separate FROM (
+        SELECT d.from_service_name, d.to_service_name, 1, CASE WHEN d.lane >= 0 AND d.lane < c.unordered_lane THEN 1 ELSE 0 END, 0
+        FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) CROSS JOIN [ssbroker_internal].[codes] AS c WHERE d.lane >= 0 OR d.lane <= c.unkeyed_lane
+        UNION ALL
+        SELECT from_service_name, to_service_name, 1, CAST(had_keys AS int), 0 FROM [ssbroker_internal].[foreign_ends] WITH (NOLOCK)
+        UNION ALL
+        SELECT TOP (100000) from_service_name, to_service_name, 0, 0, 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK)
+    ) AS used (from_service, service, shared, keyed, separate)
+    GROUP BY from_service, service HAVING [ssbroker_internal].[is_reserved](service) = 0;
 END;
 GO
 -- This procedure states the version, so it comes last. An upgrade that has stopped before it then runs this script again.
@@ -119,7 +254,7 @@ BEGIN
     END;
 
     SET XACT_ABORT ON;
-    DECLARE @is_sent bit = 0, @is_new bit = 0, @number bigint;
+    DECLARE @is_sent bit = 0, @is_new bit = 0, @number bigint, @handle uniqueidentifier;
     BEGIN TRANSACTION;
     IF @after_seconds > 0
     BEGIN
@@ -127,6 +262,12 @@ BEGIN
         INSERT INTO [ssbroker_internal].[scheduled] WITH (ROWLOCK) (due, number, order_key, from_service_name, to_service_name,
             contract_name, message_type_name, message_body)
         VALUES (DATEADD(second, @after_seconds, SYSUTCDATETIME()), @number, @key, @from, @to, @contract, @type, @body);
+    END
+    ELSE IF @key IS NULL AND [ssbroker_internal].[target_rule](@to) LIKE 'separate%'
+    BEGIN
+        EXEC [ssbroker_internal].[begin_separate] @from, @to, @contract, NULL, NULL, @handle OUTPUT;
+        EXEC [ssbroker_internal].[send_message] @handle, @type, @body;
+        SET @is_sent = 1;
     END
     ELSE
     BEGIN

@@ -64,7 +64,7 @@ IF EXISTS (SELECT 1 FROM sys.service_message_types WHERE name = N'//ssbroker/End
 DROP TRIGGER IF EXISTS [ssbroker].[delayed_messages_wake_pump];
 DROP PROCEDURE IF EXISTS [ssbroker].[send], [ssbroker].[wake_pump], [ssbroker].[resume_watches], [ssbroker].[pump_state],
     [ssbroker].[watch_states], [ssbroker].[pending_messages], [ssbroker].[count_pending], [ssbroker].[is_shared_dialog],
-    [ssbroker].[schedule], [ssbroker].[unschedule], [ssbroker].[set_jobs];
+    [ssbroker].[schedule], [ssbroker].[unschedule], [ssbroker].[set_jobs], [ssbroker].[set_target];
 DROP VIEW IF EXISTS [ssbroker].[schedules];
 DROP VIEW IF EXISTS [ssbroker].[job_counts];
 DROP FUNCTION IF EXISTS [ssbroker].[next_run];
@@ -82,8 +82,8 @@ WHILE SCHEMA_ID(N'ssbroker_internal') IS NOT NULL
 BEGIN
     SET @drop = N'DROP TYPE IF EXISTS [ssbroker_internal].[log_rows]; DROP SCHEMA [ssbroker_internal];';
     SELECT TOP (1) @drop = CONCAT(N'DROP ', k.word, N' [ssbroker_internal].', QUOTENAME(o.name), N';')
-    FROM sys.objects AS o JOIN (VALUES (1, 'SQ', N'QUEUE'), (2, 'P', N'PROCEDURE'), (3, 'FN', N'FUNCTION'), (4, 'V', N'VIEW'),
-        (5, 'U', N'TABLE'), (6, 'SO', N'SEQUENCE')) AS k (position, type, word) ON k.type = o.type COLLATE DATABASE_DEFAULT
+    FROM sys.objects AS o JOIN (VALUES (1, 'SQ', N'QUEUE'), (2, 'P', N'PROCEDURE'), (3, 'FN', N'FUNCTION'), (3, 'IF', N'FUNCTION'),
+        (4, 'V', N'VIEW'), (5, 'U', N'TABLE'), (6, 'SO', N'SEQUENCE')) AS k (position, type, word) ON k.type = o.type COLLATE DATABASE_DEFAULT
     WHERE o.schema_id = SCHEMA_ID(N'ssbroker_internal') ORDER BY k.position;
     BEGIN TRY EXEC (@drop); END TRY BEGIN CATCH THROW; END CATCH;
 END;

@@ -20,7 +20,7 @@ pub(super) fn end_all(filter: &str, suffix: &str) -> String {
 #[tokio::test(start_paused = true)]
 async fn a_dead_dialog_fails_no_trigger() {
     let stage = Stage::on_any_server().await;
-    stage.sql("CREATE TABLE dbo.T (n int);").await;
+    stage.sql("CREATE TABLE dbo.T (n int); EXEC ssbroker.set_target N'orders', N'shared';").await;
     stage
         .sql(&format!(
             "CREATE TRIGGER dbo.t_sends ON dbo.T AFTER INSERT AS {} {}",

@@ -92,6 +92,7 @@ BEGIN TRY
                 UPDATE p SET conversation_handle = @successor FROM [ssbroker].[pool_dialogs] AS p WITH (ROWLOCK, FORCESEEK)
                 WHERE conversation_handle = @handle;
 {% endif %}
+            IF OBJECT_ID(N'ssbroker_internal.announce_end', N'P') IS NOT NULL EXEC [ssbroker_internal].[announce_end] @handle;
             -- A plain END would wait in the transmission queue for a broker that is gone.
             END CONVERSATION @handle WITH CLEANUP;
         END;
