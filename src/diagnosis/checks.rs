@@ -10,7 +10,7 @@ use super::finding::{Finding, Sighting, Sightings};
 use super::{
     activation, availability, conversations, database, installation, jobs, neighbours, notifications, outbox,
     pump, queues, routes, schedules, security, servers, services, sessions, stored, stranded, table_changes,
-    waits,
+    targets, waits,
 };
 
 /// One problem that `doctor` looks for.
@@ -937,6 +937,27 @@ pub const CHECKS: &[Check] = &[
         pump::stopped,
     ),
     check("pump-late", Warning, "Messages wait in the pump's log", "sql/15-pump.sql", pump::late),
+    check(
+        "target-ends-dialogs",
+        Warning,
+        "Other code has ended a shared dialog",
+        "end-conversation-transact-sql",
+        targets::ended_shared,
+    ),
+    check(
+        "target-keys-shared",
+        Warning,
+        "Keys share dialogs to a separate target",
+        "sql/15-pump.sql",
+        targets::keys_shared,
+    ),
+    check(
+        "sender-has-procedure",
+        Warning,
+        "A procedure reads the replies of shared dialogs",
+        "end-conversation-transact-sql",
+        targets::sender_has_procedure,
+    ),
     check(
         "delayed-overdue",
         Warning,

@@ -4,6 +4,7 @@ use super::facts::{Facts, age, typed};
 use super::finding::{Sightings, Subject, with_safe_order};
 use super::fix;
 use super::outbox::{Undelivered, explain};
+use super::targets::separate_dialogs;
 use crate::client::counted;
 use crate::client::inspect::snapshot::{Backlog, CONVERSATIONS, Conversations, QUEUED_MESSAGES, Queue};
 use crate::printable::{shell_option, shell_word};
@@ -92,6 +93,11 @@ fn end_safely(facts: &Facts<'_>, it: &Conversations, state: &str, advice: &str) 
 
 pub(super) fn half_closed(facts: &Facts<'_>, found: &mut Sightings) {
     for it in facts.conversations("DI").filter(|it| it.count >= MANY) {
+        // The pump ends its separate dialogs, once their replies are read.
+        let has_unread = matches!(unread_on(facts, it), Unread::Exactly(1..) | Unread::AtLeast(1..));
+        if !has_unread && it.count - separate_dialogs(facts, it) < MANY {
+            continue;
+        }
         found.add(
             facts.subject_of(it),
             format!(
@@ -171,15 +177,22 @@ pub(super) fn unused(facts: &Facts<'_>, found: &mut Sightings) {
 pub(super) fn one_message_each(facts: &Facts<'_>, found: &mut Sightings) {
     let each =
         |it: &&Conversations| it.is_initiator && it.sent_once >= MANY && it.sent_once * 10 >= it.count * 9;
-    for it in facts.seen.conversations.iter().filter(each).filter(|it| it.state != "CD") {
+    for it in facts
+        .seen
+        .conversations
+        .iter()
+        .filter(each)
+        .filter(|it| it.state != "CD" && separate_dialogs(facts, it) == 0)
+    {
         found.add(
             facts.subject_of(it),
             format!(
-                "{} dialogs carried one message each; reusing dialogs is about ten times as fast",
+                "{} dialogs carried one message each",
                 it.sent_once
             ),
             "sys.conversation_endpoints.send_sequence = 1",
-            "Keep a few dialogs open and send many messages on each, as ssbroker's senders do.",
+            "Nothing needs to change. If the target ends each conversation, ssbroker's senders also need a dialog for \
+             each message; see \"Existing services\" in the manual.",
         );
     }
 }
@@ -208,7 +221,9 @@ fn is_never_ended(facts: &Facts<'_>, it: &Conversations) -> bool {
         names.contains(&Some(&dialogs.from_service)) && names.contains(&Some(&dialogs.service))
     });
     let of_schedules: i64 = between.map(|dialogs| dialogs.count).sum();
-    own.is_some() && !is_held && queued.is_some_and(|queued| it.count - of_schedules - queued >= NEVER_ENDED)
+    // The pump ends an idle separate dialog only if both sides are in this database.
+    let of_pump = of_schedules + if far.is_some() { separate_dialogs(facts, it) } else { 0 };
+    own.is_some() && !is_held && queued.is_some_and(|queued| it.count - of_pump - queued >= NEVER_ENDED)
 }
 
 /// When both sides are in this database, only the target is reported: it should end the dialog first.

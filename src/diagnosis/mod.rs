@@ -44,6 +44,7 @@ mod stored;
 mod stranded;
 mod summary;
 mod table_changes;
+mod targets;
 mod waits;
 mod watch_queues;
 #[cfg_attr(not(feature = "activator"), allow(dead_code))]

@@ -2,7 +2,7 @@
 
 use super::facts::{Facts, age};
 use super::finding::{Sightings, Subject};
-use super::{fix, table_changes};
+use super::{fix, table_changes, targets};
 use crate::client::counted;
 use crate::client::inspect::snapshot::WatchState;
 
@@ -34,17 +34,22 @@ pub(super) fn stopped(facts: &Facts<'_>, found: &mut Sightings) {
 pub(super) fn late(facts: &Facts<'_>, found: &mut Sightings) {
     for waiting in facts.seen.outgoing.iter().filter(|waiting| waiting.seconds >= LATE_SECONDS) {
         let watch = facts.seen.watches.iter().find(|watch| watch.service() == waiting.service);
-        let reason = waiting.reason.as_ref().map(|reason| format!("; its last attempt failed: {reason}"));
+        let (reason, fix) = match &waiting.reason {
+            Some(reason) if reason.contains("ssbroker.set_target") => {
+                (format!(": {reason}"), targets::fix_backlog(facts, &waiting.service))
+            }
+            Some(reason) => (format!("; its last attempt failed: {reason}"), FIX_OTHERS_FIRST.to_owned()),
+            None => (String::new(), FIX_OTHERS_FIRST.to_owned()),
+        };
         found.add(
             watch.map_or_else(|| Subject::service(&waiting.service), table_changes::subject),
             format!(
-                "the pump has yet to send {}, the oldest for {}{}",
+                "the pump has yet to send {}, the oldest for {}{reason}",
                 counted(waiting.count, "message"),
                 age(waiting.seconds),
-                reason.unwrap_or_default()
             ),
             "the first committed rows of ssbroker_internal.outgoing",
-            FIX_OTHERS_FIRST,
+            fix,
         );
     }
 }

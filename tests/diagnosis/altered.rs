@@ -26,6 +26,16 @@ pub(super) const FAULTS: &[(&str, Change)] = &[
             .push(json!({"id": 7, "schema": "ssbroker_internal", "name": "pump_queue"}));
     }),
     ("pump-late", |it| it["outgoing"] = json!([{"service": "//orders", "count": 3, "seconds": 60}])),
+    ("target-ends-dialogs", |it| it["targets"] = json!([{"service": "//orders", "loss_seconds": 60}])),
+    ("target-keys-shared", |it| {
+        it["targets"] = json!([{"service": "//far", "rule": "separate by end"}]);
+        it["pump_pairs"] = json!([{"service": "//far", "keyed": 1}]);
+    }),
+    ("sender-has-procedure", |it| {
+        push(it, "queues", json!({"id": 7, "schema": "dbo", "name": "Tidy", "procedure": "[dbo].[tidy]"}));
+        push(it, "services", json!({"id": 70_000, "name": "//tidy", "queue": 7}));
+        it["pump_pairs"] = json!([{"from_service": "//tidy", "service": "//orders", "shared": 1}]);
+    }),
     ("delayed-overdue", |it| it["overdue"] = json!([{"service": "//orders", "count": 3, "seconds": 600}])),
     ("schedule-failing", |it| it["schedules"] = json!([{"name": "report", "error": "no"}])),
     ("schedule-overdue", |it| it["schedules"] = json!([{"name": "report", "seconds": 60}])),

@@ -52,6 +52,8 @@ enum State {
     Begun(Dialog, ConversationGroup),
     /// An existing dialog that this command did not begin.
     Found(Dialog),
+    /// Each message gets a dialog like this one.
+    Separate(DialogBuilder),
     /// The server chooses the dialog, after the commit.
     Procedure(ProcedureCall),
 }
@@ -74,6 +76,12 @@ impl Way {
         let group = ConversationGroup::random();
         let planned = describe(&broker).in_group(group);
         Self { broker, state: State::Planned(planned, group) }
+    }
+
+    /// A new dialog for each message.
+    pub(super) fn separate(broker: Broker, describe: impl FnOnce(&Broker) -> DialogBuilder) -> Self {
+        let state = State::Separate(describe(&broker));
+        Self { broker, state }
     }
 
     /// Uses an existing conversation.
@@ -103,6 +111,10 @@ impl Way {
                 let outcomes = dialog.send_many(messages).await?;
                 (State::Found(dialog), outcomes)
             }
+            State::Separate(dialog) => {
+                let outcomes = dialog.send_separately(messages).await?;
+                (State::Separate(dialog), outcomes)
+            }
             State::Procedure(call) => {
                 let outcomes = broker.send_by_procedure(&call, messages).await?;
                 (State::Procedure(call), outcomes)
@@ -114,7 +126,7 @@ impl Way {
     /// The conversation, once there is one.
     pub(super) fn conversation(&self) -> Option<ConversationHandle> {
         match &self.state {
-            State::Planned(..) | State::Procedure(_) => None,
+            State::Planned(..) | State::Separate(_) | State::Procedure(_) => None,
             State::Begun(dialog, _) | State::Found(dialog) => Some(dialog.handle()),
         }
     }
@@ -131,6 +143,18 @@ impl Way {
     pub(super) async fn say(&self) -> Result<ExitStatus, CliError> {
         let (conversation, group) = match &self.state {
             State::Planned(..) => return Ok(ExitStatus::Done),
+            State::Separate(dialog) => {
+                Sent { conversation: None, group: None }.print();
+                if let Ok(status) = dialog.status_of_all().await
+                    && !status.reason.is_empty()
+                {
+                    terminal::remark(format_args!(
+                        "messages to this service are not delivered; see `ssbroker outbox` and `ssbroker unsent list`: {}",
+                        status.reason
+                    ));
+                }
+                return Ok(ExitStatus::Done);
+            }
             State::Procedure(_) => {
                 Sent { conversation: None, group: None }.print();
                 return Ok(ExitStatus::Done);

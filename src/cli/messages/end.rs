@@ -11,7 +11,7 @@ use crate::cli::terminal;
 use crate::client::counted;
 use crate::client::{
     Broker, ConversationFilter, ConversationHandle, ConversationState, ConversationSummary, Error, ErrorKind,
-    ServiceName, SqlValue,
+    ServiceName,
 };
 
 /// How many conversations are listed at once.
@@ -227,18 +227,10 @@ impl EndArguments {
     }
 
     /// Ends a conversation, even if that deletes messages.
-    #[allow(clippy::disallowed_methods, reason = "the user has confirmed it, or nothing is deleted")]
     async fn end_one(&self, broker: &Broker, conversation: ConversationHandle) -> Result<(), Error> {
-        let dialog = broker.attach(conversation);
-        match self.error() {
-            Some((code, text)) => dialog.end_with_error(code, text).await,
-            _ if self.cleanup => {
-                // The peer is not notified, so the library does not offer this.
-                let handle = [SqlValue::Uuid(conversation.as_uuid())];
-                broker.execute("END CONVERSATION @P1 WITH CLEANUP;", &handle).await.map(drop)
-            }
-            _ => dialog.end().await,
-        }
+        // The peer is not notified, so the library does not offer this.
+        let cleanup = self.cleanup.then_some("END CONVERSATION @handle WITH CLEANUP;");
+        broker.end_unguarded(conversation, self.error(), cleanup).await
     }
 }
 

@@ -93,7 +93,7 @@ pub(in crate::cli) async fn request(
             }
             .map_err(|error| asked.interrupted_by(error))?;
             drop(receiver);
-            return Err(asked.unanswered(arguments.wait).await?);
+            return Err(asked.unanswered(&arguments.from, arguments.wait).await?);
         };
         let rule = match batch.messages().first().map(|message| &message.kind) {
             Some(MessageKind::Error(error)) => failure.insert(EndRule::RequestFailed(error.clone())).clone(),
@@ -106,7 +106,10 @@ pub(in crate::cli) async fn request(
         if ending != Ending::Unread {
             return Err(CliError::not_well(match rule.error() {
                 Some(error) => format!("the request failed: {error}"),
-                None => "the other side ended the dialog without a reply".to_owned(),
+                None => format!(
+                    "the other side ended the dialog without a reply{}",
+                    asked.other_reader(&arguments.from).await
+                ),
             }));
         }
     }
@@ -181,13 +184,28 @@ impl Asked {
         Ok(session.commit().await?)
     }
 
+    /// The end of an error message, which names the activation procedure of our own queue if it has one.
+    async fn other_reader(&self, from: &str) -> String {
+        let Ok((Some(procedure), _)) = self.broker.procedure_and_rule(from).await else {
+            return String::new();
+        };
+        format!(
+            ". The activation procedure {procedure} also reads {} and may have taken the reply; send requests from a \
+             service with a queue of its own",
+            self.queue
+        )
+    }
+
     /// Ends the dialog after the wait has timed out, and reports the state of the request.
-    async fn unanswered(&self, wait: Duration) -> Result<CliError, CliError> {
+    async fn unanswered(&self, from: &str, wait: Duration) -> Result<CliError, CliError> {
         let status = self.broker.delivery_status(self.conversation).await?;
         self.end().await?;
         let wait = write_duration(wait);
         Ok(CliError::not_well(if status.reason.is_empty() {
-            format!("no reply within {wait}; the request may still be handled")
+            format!(
+                "no reply within {wait}; the request may still be handled{}",
+                self.other_reader(from).await
+            )
         } else {
             format!("no reply within {wait}, because the request has not been delivered: {}", status.reason)
         }))

@@ -11,7 +11,8 @@ use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::server::ServerArguments;
 use crate::cli::stop::StopSignals;
-use crate::client::{ConversationHandle, MessageTypeName, OutgoingMessage, ProcedureCall};
+use crate::cli::terminal;
+use crate::client::{Broker, ConversationHandle, MessageTypeName, OutgoingMessage, ProcedureCall};
 
 const EXAMPLES: &str = r#"Examples:
   ssbroker send //shop/web //shop/orders '{"id": 7}' --contract //shop/order --type //shop/new
@@ -21,7 +22,8 @@ const EXAMPLES: &str = r#"Examples:
 
 With --lines, each line is {"body": BODY} or {"type": "NAME", "body": BODY}. BODY is a string, any
 JSON, {"base64": ".."} or {"hex": ".."}. The lines that `receive`, `peek` and `dlq show` print are
-accepted too.
+accepted too. All lines share one dialog, so a target that ends it after the first message deletes
+the others. --dialog-per-message avoids that, but keeps no order and prints no conversation.
 
 The dialog stays open until both sides have ended it; `ssbroker end` ends ours.
 
@@ -57,6 +59,9 @@ pub(in crate::cli) struct SendArguments {
     /// Send one message for each JSON line of stdin or --file. A file is validated before anything is sent
     #[arg(long, conflicts_with = "form")]
     lines: bool,
+    /// With --lines, begin a dialog for each line, for a target that ends the conversation after each message
+    #[arg(long, requires = "lines", conflicts_with_all = ["conversation", "key", "delay"])]
+    dialog_per_message: bool,
     #[command(flatten)]
     server: ServerArguments,
 }
@@ -102,6 +107,22 @@ async fn read_and_send(
     }
 }
 
+/// Who may end a dialog between these services early. Sending works without this, so an error is ignored.
+async fn risk_of_sharing(broker: &Broker, from: &str, to: &str) -> Option<String> {
+    let (procedure, rule) = broker.procedure_and_rule(to).await.ok()?;
+    match (rule.as_deref(), procedure) {
+        (Some("shared by setting" | "shared by upgrade"), _) => None,
+        (_, Some(procedure)) => Some(format!("the target's activation procedure {procedure} may end it")),
+        (Some(rule), None) if rule.starts_with("separate") => {
+            Some("the target is separate (see ssbroker.set_target), so it may end it".to_owned())
+        }
+        (_, None) => {
+            let (procedure, _) = broker.procedure_and_rule(from).await.ok()?;
+            Some(format!("the activation procedure {} on the sender's queue may end it", procedure?))
+        }
+    }
+}
+
 fn delay_seconds(text: &str) -> Result<i32, String> {
     let delay: Duration = parse_duration(text).map_err(|error| error.to_string())?;
     i32::try_from(delay.as_nanos().div_ceil(1_000_000_000)).map_err(|_| "the limit is 68 years".to_owned())
@@ -143,7 +164,18 @@ impl SendArguments {
                 };
                 Way::by_procedure(broker, call)
             }
+            Places::Between { from, to } if self.dialog_per_message => {
+                Way::separate(broker, |broker| self.dialog.describe(broker, from, to))
+            }
             Places::Between { from, to } => {
+                if self.lines
+                    && let Some(risk) = risk_of_sharing(&broker, from, to).await
+                {
+                    terminal::remark(format_args!(
+                        "warning: all lines to {to} share one dialog, and {risk}. Ending the conversation deletes \
+                         its unread messages; --dialog-per-message avoids that"
+                    ));
+                }
                 Way::begin(broker, |broker| self.dialog.describe(broker, from, to))
             }
             Places::On(conversation) => Way::go_on(broker, conversation),

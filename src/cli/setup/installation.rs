@@ -17,7 +17,8 @@ const JOB_CONTROL: &str = "ssbroker.set_jobs";
 const HAS_ROLES: &str = "SELECT CAST(CASE WHEN DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') IS NULL THEN 0 ELSE 1 END AS bit) AS is_present;";
 /// The roles get their permissions in one transaction, so those on the newest objects stand for all.
 const LACKS_GRANTS: &str = "SELECT CAST(COUNT(*) AS bit) AS is_present
-    FROM (VALUES (OBJECT_ID(N'ssbroker.schedules')), (OBJECT_ID(N'ssbroker.job_counts'))) AS newest (id)
+    FROM (VALUES (OBJECT_ID(N'ssbroker.schedules')), (OBJECT_ID(N'ssbroker.job_counts')),
+        (OBJECT_ID(N'ssbroker_internal.target_state'))) AS newest (id)
     WHERE id IS NOT NULL AND NOT EXISTS (SELECT 1 FROM sys.database_permissions
         WHERE grantee_principal_id = DATABASE_PRINCIPAL_ID(N'ssbroker_monitor') AND major_id = newest.id);";
 
@@ -98,6 +99,11 @@ impl Installation {
             parts.push(("the roles", ROLES_SCRIPT.to_owned()));
         }
         parts
+    }
+
+    /// Whether the pump is older than version 5, and so shares the dialogs to every target.
+    pub(super) fn shares_all_dialogs(&self) -> bool {
+        self.installed.iter().any(|it| it.name == "ssbroker.send" && it.version < 5)
     }
 
     pub(super) fn outdated_watches(&self) -> impl Iterator<Item = &str> {

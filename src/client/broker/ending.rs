@@ -9,7 +9,8 @@ use crate::client::conversation::guard::{self, EndRule, Ending};
 use crate::client::conversation::{self, pending};
 use crate::client::error::{ErrorKind, Result};
 use crate::client::send::{DeliveryStatus, delivery_status};
-use crate::client::statements;
+use crate::client::statements::slots::targets::announce_end;
+use crate::client::statements::{self, Scope, Statement};
 use crate::client::values::{ConversationHandle, Message, MessageKind, QueueName, ServiceName};
 
 impl Broker {
@@ -75,6 +76,34 @@ impl Broker {
         session.commit().await?;
         Ok(is_ended)
     }
+
+    /// Ends our side of a conversation even if that deletes messages. Without an error it runs `statement`, if
+    /// there is one, with the conversation as `@handle`.
+    #[allow(clippy::disallowed_methods, reason = "the user has confirmed it, or nothing is deleted")]
+    pub(crate) async fn end_unguarded(
+        &self,
+        handle: ConversationHandle,
+        error: Option<(i32, &str)>,
+        statement: Option<&str>,
+    ) -> Result<()> {
+        let mut session = self.session().await?;
+        session.begin().await?;
+        session.execute(&announce_end(handle)).await?;
+        let ended = match (error, statement) {
+            (Some((code, text)), _) => {
+                conversation::end_with_error(&mut session, Scope::Joined, handle, code, text).await
+            }
+            (None, Some(text)) => {
+                session.execute(&Statement::new(text).bind_handle("@handle", handle)).await.map(drop)
+            }
+            (None, None) => conversation::end(&mut session, Scope::Joined, handle).await,
+        };
+        if ended.is_err() && session.is_clean() {
+            session.rollback_if_open().await?;
+        }
+        ended?;
+        session.commit().await
+    }
 }
 
 /// Receives the broker's own messages first, because the guard counts them as unread.
@@ -89,5 +118,6 @@ async fn end_if_empty(
             return Ok(false);
         }
     }
+    session.execute(&announce_end(conversation)).await?;
     Ok(guard::attempt(session, queue, conversation, rule, false).await?.ending == Ending::Ended)
 }

@@ -329,6 +329,7 @@ async fn send_chunks(
         }));
         whole.rolled_back = answer.rolled_back;
         whole.conversation = answer.conversation;
+        whole.is_separate = answer.is_separate;
         whole.origin = whole.origin.or(answer.origin);
         if let Some(conversation) = answer.conversation {
             opening = (Opening::Existing(conversation), LockWait::Unlimited);

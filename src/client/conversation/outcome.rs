@@ -70,6 +70,8 @@ pub(crate) struct SendAnswer {
     pub(crate) rolled_back: bool,
     /// How the request got its dialog, if it searched for the dialog of a slot.
     pub(crate) origin: Option<Origin>,
+    /// Whether the target is separate, if the request has read that.
+    pub(crate) is_separate: Option<bool>,
 }
 
 /// Reads the answer of a request that sent `count` messages.
@@ -109,6 +111,8 @@ fn read_rows(answer: &mut SendAnswer, results: Results) -> Result<bool> {
         }
         if has("position") {
             read_failure(answer, &row)?;
+        } else if has("is_separate") {
+            answer.is_separate = Some(row.get::<i32>("is_separate")? == 1);
         } else if has("origin") {
             answer.origin = Some(Origin::of(row.get("origin")?));
         } else {

@@ -5,7 +5,7 @@
 
 use crate::client::connect::Session;
 use crate::client::error::{Error, ErrorKind, Result};
-use crate::client::statements::{self, Statement};
+use crate::client::statements::{self, DialogSpec, Statement};
 use crate::client::values::{ConversationGroup, ConversationHandle, ConversationState, Row};
 
 /// How many conversations one request asks about. A request can have at most 2,100 parameters.
@@ -97,6 +97,36 @@ pub(crate) async fn count_pending(session: &mut Session, dialogs: &[Conversation
         })?;
     }
     Ok(pending)
+}
+
+/// The undelivered messages of all processes to a destination whose dialogs are too many to be checked one by one.
+pub(crate) struct SeparateStatus {
+    pub(crate) delivery: DeliveryStatus,
+    /// How many the pump has moved to `ssbroker.unsent`.
+    pub(crate) unsent: u64,
+    /// The id of the last of those.
+    pub(crate) last_unsent: i64,
+}
+
+/// Counts only the unsent messages after the id `after_unsent`.
+pub(crate) async fn of_separate(
+    session: &mut Session,
+    spec: &DialogSpec,
+    after_unsent: i64,
+    sees_dialogs: bool,
+) -> Result<SeparateStatus> {
+    let results = session
+        .execute(&statements::slots::targets::separate_status(spec, after_unsent, sees_dialogs))
+        .await?;
+    let row = results.first_row().ok_or_else(|| {
+        Error::new(ErrorKind::Protocol, "the server did not return the number of pending messages")
+    })?;
+    let reason = row.get::<Option<String>>("reason")?.unwrap_or_default();
+    Ok(SeparateStatus {
+        delivery: DeliveryStatus { state: None, pending: read_pending(row)?, reason },
+        unsent: row.get::<i64>("unsent")?.unsigned_abs(),
+        last_unsent: row.get("last_unsent")?,
+    })
 }
 
 fn read_pending(row: &Row) -> Result<Option<u64>> {

@@ -138,6 +138,26 @@ impl DialogBuilder {
         }
     }
 
+    /// Sends each message on a dialog of its own, in one transaction.
+    #[cfg(feature = "cli")]
+    pub(crate) async fn send_separately(&self, messages: &[OutgoingMessage]) -> Result<Vec<SendOutcome>> {
+        let spec = self.spec.clone()?.separate();
+        let mut session = self.sessions.get().await?;
+        let messages: Vec<_> = messages.iter().collect();
+        let answer =
+            conversation::send_many(&mut session, Scope::Own, Opening::Begin(&spec), &messages).await?;
+        if answer.rolled_back { Err(rolled_back(answer.outcomes)) } else { Ok(answer.outcomes) }
+    }
+
+    /// The status of the messages on all dialogs to this destination.
+    #[cfg(feature = "cli")]
+    pub(crate) async fn status_of_all(&self) -> Result<super::DeliveryStatus> {
+        let mut session = self.sessions.get().await?;
+        let status =
+            super::delivery_status::of_separate(&mut session, &self.spec.clone()?, i64::MAX, true).await?;
+        Ok(status.delivery)
+    }
+
     pub(crate) fn into_spec(self) -> Result<DialogSpec> {
         self.spec
     }

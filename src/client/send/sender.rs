@@ -16,6 +16,9 @@ use crate::client::statements::DialogSpec;
 use crate::client::telemetry::{self, Publishing};
 use crate::client::values::{Body, ContractName, MessageTypeName, OutgoingMessage, ServiceName};
 
+const STORED_SEPARATELY: &str = "`dialog_per_message` does not apply to a delay or a schedule, because the pump chooses \
+     their dialogs; leave it out, and make the target separate with ssbroker.set_target";
+
 /// Sends from one of our services to another service, over a pool of dialogs; cheap to clone.
 ///
 /// ```no_run
@@ -108,6 +111,32 @@ impl Sender {
         }
     }
 
+    /// Sends each message on a dialog of its own, also in a transaction or from a handler. Use it for a target that ends
+    /// the conversation after each message, which would delete the rest of a shared dialog. Default: only for the
+    /// targets that the pump in the database knows as separate.
+    ///
+    /// It needs none of ssbroker's objects. The pump ends our side of these dialogs; without it, run a
+    /// [`Worker`](crate::Worker) on the queue of the sending service.
+    ///
+    /// Separate dialogs keep no order, so a send with a [`key`](Self::key) fails with
+    /// [`ErrorKind::Config`](crate::ErrorKind::Config). So do a [`delay`](Self::delay) and a
+    /// [`schedule`](Self::schedule), which follow the procedure `ssbroker.set_target` instead.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// # async fn example(broker: ssbroker::Broker) -> ssbroker::Result<()> {
+    /// let billing = broker.sender("//shop/web", "//shop/billing").dialog_per_message();
+    /// billing.send("DEFAULT", "<invoice/>").await?;
+    /// # Ok(()) }
+    /// ```
+    #[must_use]
+    pub fn dialog_per_message(mut self) -> Self {
+        if let Ok(destination) = &mut self.destination {
+            destination.has_dialog_per_message = true;
+        }
+        self
+    }
+
     /// Sends each message only after this time, also in a transaction or from a handler. Until then it is stored in
     /// `ssbroker.delayed_messages`.
     ///
@@ -183,7 +212,7 @@ impl Sender {
     }
 
     /// Sends many messages, each a type and a body, in order on one dialog and in one transaction. Each has
-    /// its own outcome. Up to 100 messages are one round trip.
+    /// its own outcome. Up to 100 messages are one round trip. [Separate dialogs](Self::dialog_per_message) keep no order.
     ///
     /// A dialog that turns out to have ended or failed is replaced. Its pending messages are sent again in order on the
     /// new one, if the cause is unrelated to the messages: the target ended the dialog, the lifetime ran out, the
@@ -274,12 +303,25 @@ impl Sender {
     }
 
     pub(super) fn destination(&self) -> Result<&Destination> {
-        self.destination.as_ref().map_err(Error::clone)
+        let destination = self.destination.as_ref().map_err(Error::clone)?;
+        if destination.has_dialog_per_message && destination.order_key().is_some() {
+            return Err(Error::config(
+                "separate dialogs cannot keep the order of a key; use either `key` or `dialog_per_message`",
+            ));
+        }
+        if destination.has_dialog_per_message && !self.delay.is_zero() {
+            return Err(Error::config(STORED_SEPARATELY));
+        }
+        Ok(destination)
     }
 
     /// The dialog spec for a schedule. It rejects the settings that the pump would ignore.
     pub(super) fn for_schedule(&self) -> Result<DialogSpec> {
-        let spec = self.pool.spec_of(self.destination()?);
+        let destination = self.destination()?;
+        if destination.has_dialog_per_message {
+            return Err(Error::config(STORED_SEPARATELY));
+        }
+        let spec = self.pool.spec_of(destination);
         if !self.delay.is_zero() || spec.broker_instance.is_some() || spec.encryption {
             return Err(Error::config(
                 "a schedule has its own time, and the pump sends it on its own dialogs; use a sender without `delay`, \

@@ -8,8 +8,9 @@ use std::collections::BTreeMap;
 use super::dialog_pool::{
     Destination, DialogHold, DialogPool, LockOrder, NotSent, SlotMessages, TransactionSession, commit_with,
 };
+use crate::client::connect::Session;
 use crate::client::conversation::MOST_BYTES;
-use crate::client::error::Result;
+use crate::client::error::{Error, Result};
 use crate::client::statements::Due;
 use crate::client::values::{ConversationHandle, OutgoingMessage};
 
@@ -59,8 +60,46 @@ pub(crate) async fn send_staged(
             kept.map_err(|error| NotSent { index, error })?;
         }
     }
-    let dialogs = by_dialog(staged);
-    if go_with_commit(staged.iter().copied()) {
+    let shared = Box::pin(send_separate(transaction.session(), staged)).await?;
+    let sent = send_shared(transaction, staged, &shared, locked).await;
+    for index in shared {
+        staged[index].pool.warn_of_key(&staged[index].destination);
+    }
+    sent
+}
+
+/// Sends the messages that need a dialog of their own. Returns the positions of those that are to share dialogs.
+async fn send_separate(session: &mut Session, staged: &[&Staged]) -> Result<Vec<usize>, NotSent> {
+    let mut shared = Vec::new();
+    let mut separate = Vec::new();
+    for (index, each) in staged.iter().enumerate().filter(|(_, each)| each.due.is_none()) {
+        match each.pool.needs_separate_dialogs(&each.destination).await {
+            Ok(true) => separate.push(index),
+            Ok(false) => shared.push(index),
+            Err(error) => return Err(not_sent(staged, index, error)),
+        }
+    }
+    for (Staged { pool, destination, .. }, indexes) in by_dialog(staged, &separate).into_values() {
+        let messages: Vec<&OutgoingMessage> = indexes.iter().map(|index| &staged[*index].message).collect();
+        let sent = pool.send_separately_in(session, destination, &messages).await;
+        sent.map_err(|NotSent { index, error }| not_sent(staged, indexes[index], error))?;
+    }
+    Ok(shared)
+}
+
+fn not_sent(staged: &[&Staged], index: usize, error: Error) -> NotSent {
+    NotSent { index, error: error.during(format_args!("sending to {}", staged[index].destination.target())) }
+}
+
+/// Sends the messages at these positions on the dialogs of their slots.
+async fn send_shared(
+    transaction: &mut impl TransactionSession,
+    staged: &[&Staged],
+    positions: &[usize],
+    locked: &[ConversationHandle],
+) -> Result<Sent, NotSent> {
+    let dialogs = by_dialog(staged, positions);
+    if !dialogs.is_empty() && go_with_commit(staged.iter().copied()) {
         let mut parts = Vec::new();
         for (first, indexes) in dialogs.values() {
             let messages = indexes.iter().map(|index| (*index, &staged[*index].message)).collect();
@@ -74,10 +113,7 @@ pub(crate) async fn send_staged(
     for (Staged { pool, destination, .. }, indexes) in dialogs.into_values() {
         let messages: Vec<&OutgoingMessage> = indexes.iter().map(|index| &staged[*index].message).collect();
         let sent = Box::pin(pool.send_before_commit(transaction, destination, &messages, &locked)).await;
-        let hold = sent.map_err(|NotSent { index, error }| NotSent {
-            index: indexes[index],
-            error: error.during(format_args!("sending to {}", destination.target())),
-        })?;
+        let hold = sent.map_err(|NotSent { index, error }| not_sent(staged, indexes[index], error))?;
         locked.extend(hold.sent_without_slot());
         holds.push(hold);
     }
@@ -86,8 +122,11 @@ pub(crate) async fn send_staged(
 
 /// The positions of the messages for each dialog, with a message that has its destination. Messages without a key use
 /// a dialog that the transaction locks anyway, if there is one.
-fn by_dialog<'s>(staged: &[&'s Staged]) -> BTreeMap<LockOrder, (&'s Staged, Vec<usize>)> {
-    let now = staged.iter().copied().enumerate().filter(|(_, each)| each.due.is_none());
+fn by_dialog<'s>(
+    staged: &[&'s Staged],
+    positions: &[usize],
+) -> BTreeMap<LockOrder, (&'s Staged, Vec<usize>)> {
+    let now = positions.iter().map(|index| (*index, staged[*index]));
     let ordered: Vec<_> =
         now.map(|(index, each)| (each.pool.lock_order(&each.destination), index, each)).collect();
     let keyed = ordered.iter().filter(|(.., each)| each.destination.order_key().is_some());

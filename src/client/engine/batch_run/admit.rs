@@ -12,6 +12,7 @@ use crate::client::connect::SessionPool;
 use crate::client::error::Result;
 use crate::client::receive::Batch;
 use crate::client::runtime::Instant;
+use crate::client::send::dialog_pool::report_received_ends;
 use crate::client::statements::{Selection, group_locks};
 use crate::client::values::{Backoff, GroupMark, Message};
 
@@ -67,6 +68,7 @@ impl<C: Consumer> BatchRun<'_, C> {
         }
         let mut count = self.not_waiting();
         if count > 0 {
+            Box::pin(report_received_ends(self.sessions, &self.messages[..count])).await?;
             self.learn_attempts(batch).await?;
         }
         if self.engine.sharing() == Sharing::Nothing {

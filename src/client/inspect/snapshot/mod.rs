@@ -24,9 +24,9 @@ pub(crate) use parts::{
     AvailabilityGroup, Backlog, Binding, Blocker, Certificate, Contents, Contract, Controller, Conversation,
     Conversations, Database, FailedReturn, Failures, Held, HostedService, Installed, Jobs, Kept, MasterKey,
     Membership, MessageType, Monitor, Notification, Offer, Outgoing, Ownership, Permission, Principal,
-    Priority, Procedure, Pump, PumpDialogs, Queue, QueueSession, Route, ScheduleDialogs, Server, Service,
-    Session, Stored, Stranded, Transport, TransportCertificate, TroubledSchedule, Unread, Wait, WatchQueue,
-    WatchState,
+    Priority, Procedure, Pump, PumpDialogs, PumpPair, Queue, QueueSession, Route, ScheduleDialogs, Server,
+    Service, Session, SlotDialogs, Stored, Stranded, Target, Transport, TransportCertificate,
+    TroubledSchedule, Unread, Wait, WatchQueue, WatchState,
 };
 
 /// The format version of a saved snapshot. Adding a field keeps the version. It increases when a field changes its
@@ -64,6 +64,9 @@ pub struct Snapshot {
     pub(crate) elsewhere: Vec<HostedService>,
     pub(crate) conversations: Vec<Conversations>,
     pub(crate) pump_dialogs: Vec<PumpDialogs>,
+    pub(crate) pump_pairs: Vec<PumpPair>,
+    pub(crate) slot_dialogs: Vec<SlotDialogs>,
+    pub(crate) targets: Vec<Target>,
     pub(crate) failed_returns: Vec<FailedReturn>,
     /// The transmission queue.
     pub(crate) held: Vec<Held>,

@@ -26,6 +26,17 @@ impl WatchState {
     }
 }
 
+impl Target {
+    pub(crate) fn is_separate(&self) -> bool {
+        self.rule.starts_with("separate")
+    }
+
+    /// Whether a user has decided, with `ssbroker.set_target`.
+    pub(crate) fn is_chosen(&self) -> bool {
+        self.rule.ends_with("by setting")
+    }
+}
+
 parts! {
     /// The pump of `ssbroker.send` and of the watches.
     Pump {
@@ -364,6 +375,22 @@ parts! {
         /// Age of the oldest, if it was begun without a lifetime of its own.
         days: Option<i64>,
     }
+
+    /// A target that is not shared by default.
+    Target {
+        service: String,
+        /// The result of `target_rule` in `sql/15-pump.sql`, such as `separate by procedure`.
+        rule: String,
+        is_local: bool,
+        /// How long ago other code first ended a shared dialog that had carried several messages.
+        loss_seconds: Option<i64>,
+    }
+
+    /// The pump's dialogs between two services. The shared and keyed ones include examples that others have ended.
+    PumpPair { from_service: String, service: String, shared: i64, keyed: i64, separate: i64, }
+
+    /// The library's shared dialogs between two services. The target has ended `ended` of them after several messages.
+    SlotDialogs { service: i32, far_service: String, ended: i64, }
 
     /// A group of the pump's working dialogs. The retired ones only stay open for replies.
     PumpDialogs { service: i32, contract: i32, far_service: String, far_broker: Option<String>, retired: i64, }

@@ -9,6 +9,7 @@ use serde_json::{Map, Value};
 use super::{FORM, Snapshot, unreadable};
 use crate::client::connect::SessionPool;
 use crate::client::error::{Error, ErrorKind, Result};
+use crate::client::statements::slots::targets;
 use crate::client::statements::{
     Statement, failures, jobs, setup_tables, snapshot as texts, stranded, watches,
 };
@@ -32,6 +33,7 @@ pub(crate) async fn snapshot(
     taking.jobs(&seen).await?;
     taking.failures_and_stranded(&seen).await?;
     taking.pump(&seen).await?;
+    taking.targets().await?;
     taking.watches(&seen).await?;
     taking.installed(&seen.server.database).await?;
     taking.backlogs(&seen).await?;
@@ -53,6 +55,9 @@ pub(crate) async fn look_at(sessions: &SessionPool, parts: &[&str]) -> Result<Sn
     }
     if parts.contains(&"outgoing") {
         taking.pump(&seen).await?;
+    }
+    if parts.contains(&"targets") {
+        taking.targets().await?;
     }
     if parts.contains(&"watches") {
         taking.watches(&seen).await?;
@@ -199,6 +204,10 @@ impl<'a> Taking<'a> {
             self.several(watches::PUMP_1).await?;
         }
         self.several(&[watches::OVERDUE]).await
+    }
+
+    async fn targets(&mut self) -> Result<()> {
+        self.procedure((targets::STATE_PARTS, targets::state())).await
     }
 
     async fn watches(&mut self, seen: &Snapshot) -> Result<()> {

@@ -3,6 +3,7 @@
 use std::hash::{Hash, Hasher};
 use std::time::Duration;
 
+use super::Sharing;
 use super::slots::{UseLimits, stable_hash};
 use super::state::Rate;
 use crate::client::error::{Error, Result};
@@ -17,6 +18,8 @@ use crate::client::values::{ContractName, MessageTypeName, ServiceName};
 pub struct Destination {
     pub(super) route: Route,
     pub(super) key: Option<String>,
+    /// Set by [`Sender::dialog_per_message`](crate::Sender::dialog_per_message).
+    pub(crate) has_dialog_per_message: bool,
 }
 
 /// A destination without its key. Destinations with the same route share their dialogs.
@@ -55,7 +58,7 @@ impl Destination {
     {
         let route =
             Route { from: from.try_into()?, to: to.try_into()?, contract: None, broker_instance: None };
-        Ok(Self { route, key: None })
+        Ok(Self { route, key: None, has_dialog_per_message: false })
     }
 
     /// Sets the contract.
@@ -93,6 +96,14 @@ impl Destination {
 impl Destination {
     pub(crate) fn order_key(&self) -> Option<&str> {
         self.key.as_deref()
+    }
+
+    pub(super) fn sharing(&self) -> Sharing {
+        match &self.key {
+            Some(_) => Sharing::Always,
+            None if self.has_dialog_per_message => Sharing::Never,
+            None => Sharing::UnlessTargetIsSeparate,
+        }
     }
 
     pub(crate) fn target(&self) -> &ServiceName {
@@ -180,6 +191,8 @@ pub struct PoolOptions {
     pub(super) place_timeout: Duration,
     pub(super) close_timeout: Duration,
     pub(super) max_destinations: usize,
+    /// Whether the pump's rule for targets applies, as it does only to a broker's own pool.
+    pub(super) follows_rule: bool,
 }
 
 /// How many destinations a pool remembers. It forgets those that it has not used for the longest time.
@@ -210,6 +223,7 @@ impl Default for PoolOptions {
             place_timeout: DEFAULT_SLOT_TIMEOUT,
             close_timeout: DEFAULT_CLOSE_TIMEOUT,
             max_destinations: MAX_DESTINATIONS,
+            follows_rule: false,
         }
     }
 }

@@ -5,6 +5,7 @@
 //! server's lock on the conversation would force anyway.
 //!
 //! - `send.rs` leases a slot, sends on its dialog and retries. Start there.
+//! - `separate.rs` gives each message a dialog of its own, for targets that cannot share one.
 //! - `state` is all that the pool knows: one record for each route, and one for each dialog.
 //! - `slots` chooses a slot, and begins, finds or retires its dialog.
 //! - `queue` lets concurrent calls share a request.
@@ -25,6 +26,7 @@ mod destination;
 mod queue;
 mod repair;
 mod send;
+mod separate;
 mod slots;
 mod state;
 mod transaction;
@@ -47,6 +49,7 @@ use crate::client::values::{Backoff, ConversationHandle, MessageTypeName, Outgoi
 pub(crate) use destination::{DEFAULT_CLOSE_TIMEOUT, DEFAULT_SLOT_TIMEOUT};
 pub use destination::{Destination, PoolOptions};
 pub use repair::Repair;
+pub(crate) use repair::report_received_ends;
 pub(crate) use send::MAX_ATTEMPTS;
 pub(crate) use slots::BorrowedSlot;
 #[cfg(feature = "cli")]
@@ -59,6 +62,7 @@ use closing::{Goal, Presence, Selection, close};
 use destination::Route;
 use queue::{Admission, CallQueue};
 use send::{Sent, pause};
+use separate::Sharing;
 use slots::{Lease, SharedTable, Slot, SlotInUse, SlotLock, Slots, groups};
 use state::{Dialogs, Standing, State};
 
@@ -115,7 +119,9 @@ impl DialogPool {
 
     /// A pool with the default options.
     pub(crate) fn with_defaults(sessions: SessionPool, attachment: Attachment) -> Self {
-        Self::with_checked(sessions, PoolOptions::default(), attachment)
+        let mut options = PoolOptions::default();
+        options.follows_rule = true;
+        Self::with_checked(sessions, options, attachment)
     }
 
     fn with_checked(sessions: SessionPool, options: PoolOptions, attachment: Attachment) -> Self {
@@ -153,10 +159,15 @@ impl DialogPool {
         if self.shared.options.shared.is_some() {
             return Box::pin(send_alone(None)).await;
         }
-        match queue::admit(&self.shared, destination, messages).await? {
+        // A shared request uses the dialogs of the slots. A call that offers it no message waits for a turn.
+        let is_separate = self.shared.is_separate(destination.sharing(), &destination.route);
+        let offered = if is_separate { &[] } else { messages };
+        let outcomes = match queue::admit(&self.shared, destination, offered).await? {
             Admission::Shared(outcome) => Ok(vec![outcome]),
             Admission::Turn(turn) => Box::pin(send_alone(turn.slot)).await,
-        }
+        };
+        self.warn_of_key(destination);
+        outcomes
     }
 
     /// Notifies the pool that an EndDialog or Error message came in on a conversation. Returns whether it was

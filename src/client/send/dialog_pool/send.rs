@@ -5,13 +5,14 @@
 //! that claims the slot.
 
 use super::slots::UnknownBegin;
-use super::{Destination, Lease, Pool, Route, SharedTable, SlotInUse, groups};
+use super::{Destination, Lease, Pool, Route, SharedTable, Sharing, SlotInUse, groups};
 use crate::client::conversation;
 use crate::client::conversation::outcome::{SendAnswer, SendOutcome};
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::{Instant, random_fraction};
 use crate::client::statements::slots::Origin;
-use crate::client::statements::{DialogSpec, LockWait, Opening, Scope};
+use crate::client::statements::slots::targets::TARGET_IS_SEPARATE;
+use crate::client::statements::{DialogSpec, LockWait, Opening, Relation, Scope};
 use crate::client::values::{Backoff, ConversationHandle, OutgoingMessage};
 
 /// How often one call replaces a dead dialog, or repeats a transaction that lost a deadlock.
@@ -36,10 +37,11 @@ impl Pool {
     ) -> Result<Vec<SendOutcome>> {
         let mut attempt = 0;
         loop {
-            let sent = match SharedTable::of(self, destination) {
-                Some(table) => Box::pin(table.send(messages)).await,
-                None => self.send_in_process((destination, slot), messages).await,
-            };
+            let sent =
+                match SharedTable::of(self, destination).filter(|_| !destination.has_dialog_per_message) {
+                    Some(table) => Box::pin(table.send(messages)).await,
+                    None => self.send_in_process((destination, slot), messages).await,
+                };
             if attempt + 1 == MAX_ATTEMPTS || !has_met_old_primary(&sent) {
                 return sent;
             }
@@ -84,7 +86,9 @@ impl Pool {
             let mut lock_wait = if other_slots > 0 { LockWait::Commit } else { LockWait::SeveralCommits };
             loop {
                 let in_use = SlotInUse::new(self, &mut session, &mut lease, &spec);
-                let sent = SlotInUse { waits_for_reader, lock_wait, ..in_use }.send_all(messages).await;
+                let sharing = destination.sharing();
+                let sent =
+                    SlotInUse { waits_for_reader, lock_wait, sharing, ..in_use }.send_all(messages).await;
                 self.state().note_slot(&lease, &spec);
                 if lock_wait == LockWait::Unlimited || !sent.as_ref().is_err_and(Error::is_lock_timeout) {
                     return Ok(sent?.outcomes);
@@ -207,6 +211,10 @@ impl SlotInUse<'_> {
 
     /// Makes one attempt: gets or begins a dialog, sends, and updates the counters.
     async fn send_once(&mut self, messages: &[&OutgoingMessage]) -> Result<SendAnswer> {
+        if self.pool.is_separate(self.sharing, &Route::of(self.spec)) {
+            self.check_enabled().await?;
+            return self.send_separately(messages).await;
+        }
         let existing = self.existing_dialog().await?;
         let bytes = messages.iter().map(|message| message.body.len() as u64).sum();
         let fills_up = self.slot.fills_up(&self.pool.options.limits, messages.len() as u64, bytes);
@@ -224,13 +232,36 @@ impl SlotInUse<'_> {
         Ok(answer)
     }
 
-    /// Sends on a new dialog, or on the one that the slot's group has already.
+    /// Sends on a new dialog, or on the one that the slot's group has already. The same request reads the rule for the
+    /// target, and the messages get separate dialogs instead if it says so.
     pub(super) async fn begin_and_send(&mut self, batch: &[&OutgoingMessage]) -> Result<SendAnswer> {
+        let mut checks_rule = self.pool.options.follows_rule;
+        loop {
+            match self.begin_shared(batch, checks_rule).await {
+                Err(error) if checks_rule && error.server_number() == Some(TARGET_IS_SEPARATE) => {}
+                answer => return answer,
+            }
+            self.pool.note_rule(&Route::of(self.spec), true);
+            if self.sharing != Sharing::Always {
+                return self.send_separately(batch).await;
+            }
+            checks_rule = false;
+        }
+    }
+
+    async fn send_separately(&mut self, messages: &[&OutgoingMessage]) -> Result<SendAnswer> {
+        Box::pin(self.pool.send_separately(self.session, self.scope, self.spec, messages)).await
+    }
+
+    async fn begin_shared(&mut self, batch: &[&OutgoingMessage], checks_rule: bool) -> Result<SendAnswer> {
         self.check_enabled().await?;
         // The dialog of a slot is found again, and that of a joined transaction is rolled back.
         let can_leak = self.scope == Scope::Own && !groups::is_of_slot(self.spec);
         let unknown = can_leak.then(|| UnknownBegin::new(self.pool));
-        let spec = groups::to_begin(self.spec, self.skips_finished);
+        let mut spec = groups::to_begin(self.spec, self.skips_finished);
+        if let Relation::Slot { unless_separate, .. } = &mut spec.relation {
+            *unless_separate = checks_rule;
+        }
         let opening = (Opening::Begin(&spec), self.lock_wait);
         let answer = conversation::send_unless_locked(self.session, self.scope, opening, batch).await;
         let answer = match unknown {

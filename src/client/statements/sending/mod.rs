@@ -38,7 +38,12 @@ pub(crate) enum Relation {
     ///
     /// A group belongs to one service. If the service of another destination with the same hash owns the group, the
     /// dialog is begun in `overflow` instead: parameter `@overflow`.
-    Slot { group: Uuid, overflow: Uuid, skips_finished: bool },
+    ///
+    /// With `unless_separate`, the request fails with [`TARGET_IS_SEPARATE`](slots::targets::TARGET_IS_SEPARATE) if the
+    /// target cannot share dialogs.
+    Slot { group: Uuid, overflow: Uuid, skips_finished: bool, unless_separate: bool },
+    /// Each message of the request gets a dialog and a group of its own.
+    Separate,
 }
 
 impl DialogSpec {
@@ -55,6 +60,11 @@ impl DialogSpec {
         }
     }
 
+    /// The same destination and options, with a dialog for each message.
+    pub(crate) fn separate(&self) -> Self {
+        Self { relation: Relation::Separate, ..self.clone() }
+    }
+
     /// The BEGIN DIALOG text. It assigns `@handle`, which must already be declared. The parameters are those of
     /// [`bind_dialog`].
     pub(super) fn begin_text(&self) -> String {
@@ -69,7 +79,7 @@ impl DialogSpec {
         }
         text.push_str(" WITH ");
         match self.relation {
-            Relation::None => {}
+            Relation::None | Relation::Separate => {}
             Relation::Conversation(_) => text.push_str("RELATED_CONVERSATION = @related, "),
             Relation::Group(_) => text.push_str("RELATED_CONVERSATION_GROUP = @related, "),
             Relation::Slot { .. } => text.push_str("RELATED_CONVERSATION_GROUP = @slot, "),
@@ -79,7 +89,9 @@ impl DialogSpec {
         }
         text.push_str(if self.encryption { "ENCRYPTION = ON;" } else { "ENCRYPTION = OFF;" });
         match self.relation {
-            Relation::Slot { skips_finished, .. } => slots::find_or_begin(&text, skips_finished),
+            Relation::Slot { skips_finished, unless_separate, .. } => {
+                slots::find_or_begin(&text, skips_finished, unless_separate)
+            }
             _ => text,
         }
     }
@@ -229,6 +241,9 @@ pub(crate) fn send_batch<'a>(
     (opening, wait): (Opening<'a>, LockWait),
     messages: &[&'a OutgoingMessage],
 ) -> Statement<'a> {
+    if let Opening::Begin(spec @ DialogSpec { relation: Relation::Separate, .. }) = opening {
+        return slots::targets::send_separately(scope, spec, messages);
+    }
     if let (Scope::Own, Opening::Existing(handle), [message]) = (scope, opening, messages)
         && !message.body.is_empty()
     {
@@ -300,7 +315,7 @@ pub(super) fn check_guest(opening: Opening<'_>) -> &'static str {
     checks.text().trim_end()
 }
 
-fn conclusion(scope: Scope) -> &'static str {
+pub(super) fn conclusion(scope: Scope) -> &'static str {
     match scope {
         Scope::Own => template!("sql/commit_own.sql").text(),
         Scope::Joined | Scope::Guest => template!("sql/report_joined.sql").text(),

@@ -51,6 +51,7 @@ pub(super) fn every_text() -> Vec<String> {
             group: group.id().as_uuid(),
             overflow: group.id().as_uuid(),
             skips_finished,
+            unless_separate: skips_finished,
         },
         ..spec()
     };
@@ -82,6 +83,10 @@ pub(super) fn every_text() -> Vec<String> {
         slots::lock_group_of(handle),
         slots::dialogs_to(&plain, [group; 2], group),
         slots::not_arrived(handle),
+        slots::targets::send_separately(Scope::Own, &full, &many),
+        slots::targets::send_separately(Scope::Joined, &plain, &mixed),
+        slots::targets::separate_status(&plain, 0, true),
+        slots::targets::foreign_end(handle, Some(&plain), true),
         slots::committing::send_and_commit((&[sends], true), None, None),
         slots::join_senders(1),
         slots::leave_senders(1),

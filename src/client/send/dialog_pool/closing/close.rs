@@ -90,6 +90,7 @@ impl Closing<'_> {
             self.is_alone.clear();
             let in_slots = self.close_slots().await?;
             let mut left = self.close_aside(in_slots).await?;
+            self.count_separate(&mut left).await?;
             left.unsent = self.unsent;
             let has_successors = std::mem::take(&mut self.has_successors);
             let time_left = timeout.saturating_sub(started.elapsed());
@@ -100,6 +101,22 @@ impl Closing<'_> {
             tokio::time::sleep(PENDING_CHECKS.longest(checks).min(time_left)).await;
             checks += 1;
         }
+    }
+
+    /// Adds the undelivered messages of the routes on which this pool has used separate dialogs.
+    async fn count_separate(&mut self, left: &mut Undelivered) -> Result<()> {
+        if matches!(self.selection, Selection::Idle(_)) {
+            return Ok(());
+        }
+        let routes = self.pool.state().routes.select(self.selection.route());
+        for (route, ..) in routes {
+            if self.pool.has_sent_separately(&route) {
+                let status = self.pool.separate_status(&route).await?;
+                self.unsent += status.unsent;
+                left.add(status.delivery, false);
+            }
+        }
+        Ok(())
     }
 
     /// How many forgotten routes may have pending messages that this call has not checked. A call for all routes
@@ -292,6 +309,9 @@ impl SlotInUse<'_> {
             return Ok(());
         }
         let status = delivery_status::undelivered(self.session, dialog).await?;
+        if standing == Standing::Spare && status.state.is_none() && !self.pool.state().hides_dialogs {
+            self.report_vanished(dialog).await?;
+        }
         // Ending a retiring dialog is left to the reader of the queue, unless messages need a new dialog.
         let needs_repair = match standing {
             Standing::Spare => status.is_finished(),

@@ -80,6 +80,11 @@ impl Cause {
         Self { code: None, reason, resend, rule: EndRule::IfFinished }
     }
 
+    /// Whether the peer has ended the dialog, with or without an error.
+    pub(crate) fn is_peers_end(&self) -> bool {
+        self.code.map_or(self.resend == Resend::All, super::foreign_end::is_peers_error)
+    }
+
     /// The cause for a dialog that belongs to no pool. Its messages belong together, so the peer's decision or an
     /// invalid body concerns all of them.
     pub(crate) fn for_single_dialog(self) -> Self {

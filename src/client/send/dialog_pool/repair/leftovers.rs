@@ -133,8 +133,15 @@ impl Pool {
             session.rollback_if_open().await?;
         }
         let mut leftovers = Vec::new();
-        for row in listed?.into_rows() {
+        let mut rows = listed?.into_rows();
+        if let Some(row) = rows.pop() {
+            self.note_rule(route, row.get::<i32>("is_separate")? == 1);
+        }
+        for row in rows {
             let dialog = row.get("conversation_handle")?;
+            if row.get::<i32>("is_abandoned")? == 1 {
+                self.report_end(session, dialog, &spec).await?;
+            }
             if !self.state().dialogs.knows(dialog) {
                 let spec = self.options.successor_spec(spec.clone(), row.get("conversation_group_id")?);
                 let is_in_slot = row.get::<i32>("is_in_slot")? == 1;

@@ -191,6 +191,9 @@ async fn end_received(
         }
         spec = pool.options.successor_spec(spec, group);
     }
+    if is_known && cause.is_peers_end() {
+        pool.report_end(session, dialog, &spec).await?;
+    }
     let mut ended = match end_or_leave_open(session, &pool.options, queue, &spec, dialog, cause).await? {
         Replaced::Ended(ended) => ended,
         Replaced::Stuck(cause, why) => return Ok(Repaired::Stuck(cause, why, spec)),

@@ -150,7 +150,7 @@ impl SlotInUse<'_> {
             Ok(Replaced::Ended(ended)) => Ok(Replaced::Ended(ended)),
             // Roll back only to the savepoint before RECEIVE, so that this does not count towards poison message
             // detection on our own queue.
-            Ok(other) => self.session.rollback_to(statements::BEFORE_CAUSE).await.map(|()| other),
+            Ok(other) => self.give_back_and_report(dialog, &other).await.map(|()| other),
             Err(error) => {
                 give_back(self.session).await;
                 Err(error)
@@ -163,6 +163,18 @@ impl SlotInUse<'_> {
             }
         }
         replaced.map_err(|error| error.during(format!("replacing dialog {dialog}")))
+    }
+
+    /// For a dialog that this call has not ended. The report comes last, because the rollback would undo it.
+    async fn give_back_and_report(&mut self, dialog: ConversationHandle, replaced: &Replaced) -> Result<()> {
+        self.session.rollback_to(statements::BEFORE_CAUSE).await?;
+        match replaced {
+            Replaced::Gone => self.report_vanished(dialog).await,
+            Replaced::Unread(cause) | Replaced::Stuck(cause, _) if cause.is_peers_end() => {
+                self.pool.report_end(self.session, dialog, self.spec).await
+            }
+            _ => Ok(()),
+        }
     }
 
     async fn take_cause_and_end(&mut self, dialog: ConversationHandle) -> Result<Replaced> {
@@ -184,6 +196,9 @@ impl SlotInUse<'_> {
             DialogState::Unread(cause) => return Ok(Replaced::Unread(cause)),
             DialogState::Over(cause) => cause,
         };
+        if cause.is_peers_end() {
+            self.pool.report_end(session, dialog, spec).await?;
+        }
         match end_or_leave_open(session, options, &queue, spec, dialog, cause.clone()).await {
             Err(error) if error.kind() == ErrorKind::PermissionDenied && groups::is_of_slot(spec) => {
                 Ok(Replaced::Stuck(cause, "only the user that began it, or a member of db_owner, may end it"))

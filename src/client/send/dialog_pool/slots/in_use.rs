@@ -9,7 +9,7 @@ use crate::client::conversation;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::runtime::Instant;
 use crate::client::send::delivery_status;
-use crate::client::send::dialog_pool::{MAX_ATTEMPTS, Pool};
+use crate::client::send::dialog_pool::{MAX_ATTEMPTS, Pool, Sharing};
 use crate::client::statements::slots::Origin;
 use crate::client::statements::{self, DialogSpec, LockWait, Opening, Scope};
 use crate::client::values::{ConversationHandle, ConversationState};
@@ -33,6 +33,8 @@ pub(crate) struct SlotInUse<'a> {
     pub(crate) locked: &'a [ConversationHandle],
     /// Whether to begin a new dialog although the slot's group has a finished one, which has to stay open.
     pub(crate) skips_finished: bool,
+    /// Whether the caller's messages may use the slot's dialog.
+    pub(crate) sharing: Sharing,
 }
 
 impl<'a> SlotInUse<'a> {
@@ -54,6 +56,7 @@ impl<'a> SlotInUse<'a> {
             lock_wait: LockWait::Unlimited,
             locked: &[],
             skips_finished: false,
+            sharing: Sharing::Always,
         }
     }
 
@@ -94,7 +97,7 @@ impl<'a> SlotInUse<'a> {
     }
 
     /// Makes sure that the slot has a dialog, for a caller that sends on it elsewhere. With a limited `lock_wait` it
-    /// also checks that the dialog is not locked.
+    /// also checks that the dialog is not locked. The slot stays empty if the messages turn out to need separate dialogs.
     pub(crate) async fn make_ready(&mut self) -> Result<()> {
         let mut attempt = 0;
         loop {

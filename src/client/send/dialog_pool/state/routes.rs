@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use tokio::sync::OnceCell;
 
-use crate::client::runtime::HashMap;
+use crate::client::runtime::{HashMap, Instant};
 use crate::client::send::dialog_pool::{CallQueue, Route, Slots};
 use crate::client::values::ConversationHandle;
 
@@ -33,6 +33,18 @@ struct Record {
     is_active: bool,
     /// The value of the `uses` counter at its last use.
     last_use: u64,
+    target: Target,
+}
+
+/// What is known about the target of a route.
+#[derive(Debug, Default)]
+pub(crate) struct Target {
+    /// Whether the pump's rule gave it a dialog for each message, when that was last read.
+    pub(crate) is_separate: bool,
+    /// Set once the pool sends on separate dialogs: the last id in `ssbroker.unsent` that needs no report.
+    pub(crate) last_unsent: Option<i64>,
+    pub(crate) has_warned_of_keys: bool,
+    pub(crate) warned_of_loss: Option<Instant>,
 }
 
 /// What is known about a slot's dialog without leasing the slot.
@@ -62,11 +74,16 @@ impl Routes {
             hash: None,
             is_active: false,
             last_use: self.uses,
+            target: Target::default(),
         }))
     }
 
     pub(crate) fn slots(&mut self, route: &Route) -> Arc<Slots> {
         self.update(route, |record| Arc::clone(&record.slots))
+    }
+
+    pub(crate) fn target<T>(&mut self, route: &Route, change: impl FnOnce(&mut Target) -> T) -> T {
+        self.update(route, |record| change(&mut record.target))
     }
 
     pub(crate) fn queue(&mut self, route: &Route) -> Arc<CallQueue> {
@@ -154,7 +171,9 @@ impl Routes {
     /// Removes a route, and returns its destination hash.
     pub(crate) fn forget(&mut self, route: &Route) -> Option<u32> {
         self.has_forgotten = true;
-        self.records.remove(route)?.hash
+        let record = self.records.remove(route)?;
+        self.unconfirmed += u64::from(record.target.last_unsent.is_some());
+        record.hash
     }
 }
 

@@ -159,6 +159,19 @@ impl DialogPool {
             .await
     }
 
+    /// Sends each message on a dialog of its own, in the open transaction. That locks no shared dialog.
+    pub(crate) async fn send_separately_in(
+        &self,
+        session: &mut Session,
+        destination: &Destination,
+        messages: &[&OutgoingMessage],
+    ) -> Result<(), NotSent> {
+        self.require_same_database(session).await?;
+        let answer =
+            self.shared.send_separately(session, Scope::Joined, &self.spec_of(destination), messages).await?;
+        all_sent(answer.outcomes, answer.rolled_back, 0)
+    }
+
     async fn send_in_slot(
         &self,
         session: &mut Session,
@@ -178,6 +191,7 @@ impl DialogPool {
             scope: Scope::Joined,
             lock_wait,
             locked,
+            sharing: destination.sharing(),
             ..SlotInUse::new(shared, session, &mut slot, &spec)
         };
         let sent = in_use.send_all(messages).await;

@@ -87,7 +87,9 @@ impl<'m> SlotMessages<'m> {
             session.batch(slots::SHORT_LOCK_TIMEOUT).await?;
         }
         let lock_wait = LockWait::SeveralCommits;
-        let mut in_use = SlotInUse { lock_wait, ..SlotInUse::new(shared, &mut session, &mut slot, &spec) };
+        let sharing = self.destination.sharing();
+        let mut in_use =
+            SlotInUse { lock_wait, sharing, ..SlotInUse::new(shared, &mut session, &mut slot, &spec) };
         let prepared = async {
             if let Some(dead) = dead {
                 in_use.replace(dead).await?;
@@ -137,6 +139,10 @@ pub(crate) async fn commit_with<T: TransactionSession>(
         for part in &mut parts {
             let dialog = part.dialog(transaction.session(), !has_locks).await;
             let Some(dialog) = dialog.map_err(|error| part.not_sent(0, error))? else { return Ok(false) };
+            // Preparing the dialog may have shown that the target is separate.
+            if part.pool.shared.is_separate(part.destination.sharing(), &part.destination.route) {
+                return Ok(false);
+            }
             let messages = part.messages.iter().map(|(_, message)| *message).collect();
             dialogs.push(DialogSends { dialog, messages, can_move: part.can_move() });
         }

@@ -4,14 +4,16 @@
 -- @slots, @overflow: group ids that start like those of the destination's slots.
 -- @group: a group id that starts like those of the dialogs that a pool of an earlier version owned.
 -- $(destination_length), $(owner_length): 24 and 32, the characters of a group id up to the end of those parts.
--- $(read_owner), $(read_destination) and $(same_destination) are files in this folder.
+-- $(read_owner), $(read_rule), $(read_destination) and $(same_destination) are files in this folder.
 SET NOCOUNT ON;
 $(read_owner)
+$(read_rule)
 DECLARE @own_service int, @own_contract int, @far_instance nvarchar(128);
 DECLARE @handle uniqueidentifier;
 DECLARE @dialogs TABLE (
     conversation_handle uniqueidentifier,
     conversation_group_id uniqueidentifier,
+    conversation_id uniqueidentifier,
     state char(2),
     lifetime datetime,
     far_service nvarchar(256),
@@ -21,8 +23,8 @@ DECLARE @dialogs TABLE (
 );
 
 INSERT INTO @dialogs
-SELECT conversation_handle, conversation_group_id, state, lifetime, far_service, far_broker_instance, service_id,
-    service_contract_id
+SELECT conversation_handle, conversation_group_id, conversation_id, state, lifetime, far_service, far_broker_instance,
+    service_id, service_contract_id
 FROM sys.conversation_endpoints WITH (NOLOCK)
 WHERE is_initiator = 1 AND far_service = @to AND state IN ('SO', 'CO', 'DI', 'ER')
     AND (
@@ -58,8 +60,21 @@ SELECT conversation_handle, conversation_group_id, state,
                 <> LEFT(CONVERT(nchar(36), @group), $(destination_length))
             AND RIGHT(LEFT(CONVERT(nchar(36), conversation_group_id), $(owner_length)), 8) = @owner
         THEN 1 ELSE 0
-    END AS is_in_slot
-FROM @dialogs
+    END AS is_in_slot,
+    -- This database has acknowledged a message, but the target's endpoint is gone: it was ended WITH CLEANUP. Other
+    -- logins than db_owner may not see that endpoint, so they need the pump to confirm it.
+    CASE
+        WHEN state = 'CO' AND @far_instance IS NULL AND UPPER(LEFT(far_broker_instance, 8)) = @owner
+            AND (IS_MEMBER(N'db_owner') = 1 OR @rule IS NOT NULL)
+            AND NOT EXISTS (
+                SELECT 1 FROM sys.conversation_endpoints AS t WITH (NOLOCK)
+                WHERE t.conversation_id = d.conversation_id AND t.is_initiator = 0
+            )
+        THEN 1 ELSE 0
+    END AS is_abandoned
+FROM @dialogs AS d
 WHERE $(same_destination)
 -- The order in which find_or_begin.sql prefers them.
 ORDER BY lifetime DESC, conversation_handle;
+
+SELECT CASE WHEN @rule LIKE 'separate%' THEN 1 ELSE 0 END AS is_separate;

@@ -1,0 +1,107 @@
+//! Reports that other code has ended a shared dialog: to the log, and to the pump's rule for targets.
+//!
+//! END CONVERSATION deletes the unread messages of a dialog, and no counter shows whether there were any. So they
+//! cannot be sent again.
+
+use std::time::Duration;
+
+use crate::client::connect::{Session, SessionPool};
+use crate::client::error::Result;
+use crate::client::runtime::Instant;
+use crate::client::send::dialog_pool::{Pool, Route, SlotInUse};
+use crate::client::statements::DialogSpec;
+use crate::client::statements::slots::targets;
+use crate::client::values::{ConversationHandle, Message, MessageKind, PoolGroup, Row};
+
+/// A pool warns at most this often about one destination.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
+/// The error for a message to an endpoint that is closed or gone.
+const PEER_IS_GONE: i32 = -8462;
+
+/// Whether an error comes from the peer's END CONVERSATION, and not from the broker.
+pub(super) fn is_peers_error(code: i32) -> bool {
+    code > 0 || code == PEER_IS_GONE
+}
+
+impl Pool {
+    /// Call it before our side is ended, while the endpoint still shows how many messages it has carried.
+    pub(crate) async fn report_end(
+        &self,
+        session: &mut Session,
+        dialog: ConversationHandle,
+        spec: &DialogSpec,
+    ) -> Result<()> {
+        // Such a pool asks its target to end dialogs.
+        if self.end_of_stream.is_some() {
+            return Ok(());
+        }
+        let results =
+            session.execute(&targets::foreign_end(dialog, Some(spec), self.options.follows_rule)).await?;
+        let Some(row) = results.first_row() else { return Ok(()) };
+        self.note_rule(&Route::of(spec), row.get::<i32>("is_separate")? == 1);
+        if may_have_lost(row)? && self.may_warn_of_loss(spec) {
+            warn_of_loss(dialog, spec.to.as_str());
+        }
+        Ok(())
+    }
+
+    fn may_warn_of_loss(&self, spec: &DialogSpec) -> bool {
+        self.state().routes.target(&Route::of(spec), |target| {
+            let is_due = target.warned_of_loss.is_none_or(|last| last.elapsed() >= WARNING_INTERVAL);
+            if is_due {
+                target.warned_of_loss = Some(Instant::now());
+            }
+            is_due
+        })
+    }
+}
+
+impl SlotInUse<'_> {
+    /// Reports the slot's dialog, whose own side another session has ended.
+    pub(crate) async fn report_vanished(&mut self, dialog: ConversationHandle) -> Result<()> {
+        self.pool.report_end(self.session, dialog, self.spec).await?;
+        let (sends, _) = self.slot.usage();
+        if sends > 1 && self.pool.end_of_stream.is_none() && self.pool.may_warn_of_loss(self.spec) {
+            tracing::warn!(
+                %dialog, service = %self.spec.to,
+                "another session has removed a shared dialog; if its target had ended it first, unread messages may be lost"
+            );
+        }
+        Ok(())
+    }
+}
+
+/// Reports the ends of shared dialogs among a consumer's messages. The consumer is about to end our side, and the
+/// sender could then no longer find out what has happened.
+pub(crate) async fn report_received_ends(sessions: &SessionPool, messages: &[Message]) -> Result<()> {
+    for message in messages {
+        let is_peers_end = match &message.kind {
+            MessageKind::EndDialog => true,
+            MessageKind::Error(error) => is_peers_error(error.code),
+            MessageKind::User | MessageKind::DialogTimer => false,
+        };
+        if is_peers_end && PoolGroup::of(message.group).is_some() {
+            // Senders that wait for the consumer's lock may hold all other connections.
+            let mut session = sessions.beside_transactions().get().await?;
+            let results = session.execute(&targets::foreign_end(message.conversation, None, true)).await?;
+            if let Some(row) = results.first_row()
+                && may_have_lost(row)?
+            {
+                warn_of_loss(message.conversation, &row.get::<String>("target")?);
+            }
+        }
+    }
+    Ok(())
+}
+
+fn may_have_lost(row: &Row) -> Result<bool> {
+    Ok(row.get::<Option<bool>>("may_have_lost")? == Some(true))
+}
+
+fn warn_of_loss(dialog: ConversationHandle, service: &str) {
+    tracing::warn!(
+        %dialog, %service,
+        "messages may be lost, because a peer has ended a shared dialog, which deletes its unread messages; if this \
+         target needs a dialog for each message, use ssbroker.set_target or `Sender::dialog_per_message`"
+    );
+}

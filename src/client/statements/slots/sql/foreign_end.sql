@@ -1,0 +1,45 @@
+-- Examines the shared dialog @handle, which other code seems to have ended. If @learns is 1, the pump's rule learns
+-- from it. Returns one row: target, is_separate and may_have_lost, which is NULL if the end does not count.
+--
+-- @from, @to: its services, in case its endpoint has vanished, or NULL.
+-- $(pool_mark): the text that the group ids of pools start with.
+SET NOCOUNT ON;
+-- read_owner.sql
+$(read_owner)
+DECLARE @state char(2) = 'CD', @sent bigint, @pending bigint, @conversation uniqueidentifier, @group nchar(36),
+    @may_have_lost bit, @slots nvarchar(40) = N'$(pool_mark)____-____-' + @owner + N'%';
+SELECT @state = state, @sent = send_sequence, @conversation = conversation_id, @to = far_service,
+    @group = conversation_group_id
+FROM sys.conversation_endpoints WITH (NOLOCK)
+WHERE conversation_handle = @handle;
+
+IF @learns = 1 AND OBJECT_ID(N'ssbroker_internal.learn_from_pool') IS NOT NULL
+    AND HAS_PERMS_BY_NAME(N'ssbroker_internal.learn_from_pool', N'OBJECT', N'EXECUTE') = 1
+BEGIN
+    EXEC [ssbroker_internal].[learn_from_pool] @handle, @from, @to, @may_have_lost OUTPUT;
+    -- The sender now stops using its other dialogs, and would never notice their end.
+    IF @may_have_lost = 0
+        SELECT @may_have_lost = COUNT(*)
+        FROM sys.conversation_endpoints WITH (NOLOCK)
+        WHERE far_service = @to AND state IN ('CO', 'DI') AND send_sequence > 1 AND conversation_handle <> @handle
+            AND CONVERT(nchar(36), conversation_group_id) LIKE @slots;
+END
+-- Our side is gone. Another replica may have ended it, so that counts only if a procedure reads our queue.
+ELSE IF @state IN ('CD', 'DO')
+    SELECT @may_have_lost = 1
+    FROM sys.services AS s WITH (NOLOCK)
+    JOIN sys.service_queues AS q WITH (NOLOCK) ON q.object_id = s.service_queue_id
+    WHERE s.name = @from AND q.activation_procedure IS NOT NULL;
+-- The target's side is in error if the broker has rejected a body.
+ELSE IF (@from IS NOT NULL OR @group LIKE @slots) AND NOT EXISTS (
+    SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_id = @conversation AND is_initiator = 0 AND state = 'ER'
+)
+BEGIN
+    -- guard/sql/count_pending.sql
+    $(count_pending)
+    SET @may_have_lost = CASE WHEN @sent - ISNULL(@pending, 0) > 1 THEN 1 ELSE 0 END;
+END;
+-- read_rule.sql
+$(read_rule)
+SELECT @to AS target, @may_have_lost AS may_have_lost, CASE WHEN @rule LIKE 'separate%' THEN 1 ELSE 0 END AS is_separate;

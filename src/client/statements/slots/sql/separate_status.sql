@@ -1,0 +1,41 @@
+-- Returns one row about the messages from @from to @to on @contract: pending, NULL if this login cannot know it; the
+-- server's reason; unsent, how many the pump has moved to ssbroker.unsent after the id @after; and last_unsent.
+SET NOCOUNT ON;
+DECLARE @total bigint = 0, @reason nvarchar(4000), @handle uniqueidentifier, @pending bigint;
+IF OBJECT_ID(N'ssbroker_internal.count_undelivered') IS NOT NULL
+    AND HAS_PERMS_BY_NAME(N'ssbroker_internal.count_undelivered', N'OBJECT', N'EXECUTE') = 1
+BEGIN
+    EXEC [ssbroker_internal].[count_undelivered] @from, @to, @contract, @after;
+    RETURN;
+END;
+
+IF IS_MEMBER(N'db_owner') = 1
+    SELECT @total = COUNT_BIG(*), @reason = MAX(transmission_status)
+    FROM sys.transmission_queue WITH (NOLOCK)
+    WHERE from_service_name = @from AND to_service_name = @to AND service_contract_name = @contract
+        AND is_conversation_error = 0 AND is_end_of_dialog = 0;
+-- @sees_dialogs is 0 if the catalog hides its dialogs from this login.
+ELSE IF @sees_dialogs = 0
+    SET @total = NULL;
+ELSE
+BEGIN
+    -- The only message of a dialog has arrived if the target has an endpoint.
+    DECLARE unconfirmed CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+        SELECT i.conversation_handle
+        FROM sys.conversation_endpoints AS i WITH (NOLOCK)
+        WHERE i.is_initiator = 1 AND i.far_service = @to AND i.send_sequence = 1 AND i.state IN ('CO', 'ER')
+            AND NOT EXISTS (
+                SELECT 1 FROM sys.conversation_endpoints AS t WITH (NOLOCK)
+                WHERE t.conversation_id = i.conversation_id AND t.is_initiator = 0
+            );
+    OPEN unconfirmed;
+    FETCH NEXT FROM unconfirmed INTO @handle;
+    WHILE @@FETCH_STATUS = 0 AND @total IS NOT NULL
+    BEGIN
+        -- guard/sql/count_pending.sql
+        $(count_pending)
+        SET @total += @pending;
+        FETCH NEXT FROM unconfirmed INTO @handle;
+    END;
+END;
+SELECT @total AS pending, @reason AS reason, CAST(0 AS bigint) AS unsent, @after AS last_unsent;

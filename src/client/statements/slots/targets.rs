@@ -1,0 +1,103 @@
+//! Whether a target can share dialogs, and sending to one that cannot. `target_rule` in `sql/15-pump.sql` is the rule.
+
+use super::super::packed::{READ_RUN, SEND_NEXT, VARIABLES};
+use super::super::sending::{bind_dialog, conclusion};
+use super::super::template::{Template, template};
+use super::super::{Argument, DialogSpec, Scope, Statement};
+use super::READ_OWNER;
+use crate::client::values::{
+    ContractName, ConversationHandle, GroupMark, OutgoingMessage, ServiceName, SqlValue,
+};
+
+/// The error of a request that has begun no shared dialog and sent nothing, because the target is separate.
+pub(crate) const TARGET_IS_SEPARATE: u32 = 51_001;
+
+pub(super) static READ_RULE: &Template = template!("sql/read_rule.sql");
+static COUNT_PENDING: &Template = template!("../guard/sql/count_pending.sql");
+
+/// Sends each message on a new dialog.
+pub(in super::super) fn send_separately<'a>(
+    scope: Scope,
+    spec: &'a DialogSpec,
+    messages: &[&OutgoingMessage],
+) -> Statement<'a> {
+    let text = template!(
+        "sql/send_separately.sql",
+        variables = VARIABLES,
+        read_rule = READ_RULE,
+        read_run = READ_RUN,
+        send_next = SEND_NEXT,
+    )
+    .fill(&[
+        ("begin_dialog", &spec.begin_text()),
+        ("instance", if spec.broker_instance.is_some() { "@instance" } else { "NULL" }),
+        ("conclusion", conclusion(scope)),
+    ]);
+    // The pump would resend the message of a failed dialog without these options.
+    let adopts = !spec.encryption && spec.lifetime_seconds.is_none();
+    let no_dialog = ConversationHandle::from_uuid(uuid::Uuid::nil());
+    let sends: Vec<_> = messages.iter().map(|message| (no_dialog, *message)).collect();
+    bind_dialog(Statement::new(text), spec)
+        .bind_sends(&sends)
+        .bind_int("@adopts", adopts.into())
+        .bind_int("@is_own", (scope == Scope::Own).into())
+}
+
+/// One row about the messages to a destination: `pending`, `reason`, `unsent` and `last_unsent`.
+pub(crate) fn separate_status(spec: &DialogSpec, after_unsent: i64, sees_dialogs: bool) -> Statement<'_> {
+    let contract = spec.contract.as_ref().map_or("DEFAULT", ContractName::as_str);
+    Statement::look(template!("sql/separate_status.sql", count_pending = COUNT_PENDING))
+        .bind("@from", "nvarchar(256)", Argument::Text(spec.from.as_str()))
+        .bind("@to", "nvarchar(256)", Argument::Text(spec.to.as_str()))
+        .bind("@contract", "nvarchar(256)", Argument::Text(contract))
+        .bind("@after", "bigint", Argument::Value(after_unsent.into()))
+        .bind_int("@sees_dialogs", sees_dialogs.into())
+}
+
+/// One row about a shared dialog that is over: `target`, `is_separate` and `may_have_lost`.
+pub(crate) fn foreign_end(
+    dialog: ConversationHandle,
+    spec: Option<&DialogSpec>,
+    learns: bool,
+) -> Statement<'static> {
+    let text = template!(
+        "sql/foreign_end.sql",
+        read_rule = READ_RULE,
+        read_owner = READ_OWNER,
+        count_pending = COUNT_PENDING,
+        pool_mark = GroupMark::PoolDialog.sql_prefix(),
+    );
+    let name =
+        |name: Option<&ServiceName>| Argument::Value(name.map_or(SqlValue::Null, |it| it.as_str().into()));
+    Statement::look(text)
+        .bind_handle("@handle", dialog)
+        .bind("@from", "nvarchar(256)", name(spec.map(|spec| &spec.from)))
+        .bind("@to", "nvarchar(256)", name(spec.map(|spec| &spec.to)))
+        .bind_int("@learns", learns.into())
+}
+
+/// One row about a service: `activation_procedure` and `target_rule`.
+#[cfg(feature = "cli")]
+pub(crate) fn reader_of_service(service: &str) -> Statement<'_> {
+    let text = template!("sql/reader_of_service.sql", read_rule = READ_RULE);
+    Statement::look(text).bind("@to", "nvarchar(256)", Argument::Text(service))
+}
+
+/// Keeps the rule from learning anything from the END CONVERSATION that follows in this transaction.
+#[cfg(feature = "cli")]
+pub(crate) fn announce_end(conversation: ConversationHandle) -> Statement<'static> {
+    let text = "IF OBJECT_ID(N'ssbroker_internal.announce_end') IS NOT NULL \
+         AND HAS_PERMS_BY_NAME(N'ssbroker_internal.announce_end', N'OBJECT', N'EXECUTE') = 1 \
+         EXEC [ssbroker_internal].[announce_end] @handle;";
+    Statement::new(text).bind_handle("@handle", conversation)
+}
+
+/// The parts of a snapshot that [`state`] returns, in order. The last two need the pump.
+#[cfg(feature = "json")]
+pub(crate) const STATE_PARTS: &[&str] = &["slot_dialogs", "targets", "pump_pairs"];
+
+#[cfg(feature = "json")]
+pub(crate) fn state() -> &'static str {
+    template!("sql/target_state.sql", read_owner = READ_OWNER, pool_mark = GroupMark::PoolDialog.sql_prefix())
+        .text()
+}

@@ -1,0 +1,110 @@
+//! Checks of hand-written peers that end, or may end, the dialogs that ssbroker's senders share.
+
+use std::collections::BTreeSet;
+
+use super::facts::{Facts, age};
+use super::finding::{Sightings, Subject};
+use super::fix;
+use crate::client::inspect::snapshot::{Conversations, Target};
+
+pub(super) fn ended_shared(facts: &Facts<'_>, found: &mut Sightings) {
+    let recorded = facts.seen.targets.iter().filter(|it| it.loss_seconds.is_some()).map(|it| &it.service);
+    // The library records an end only when it uses the dialog again.
+    let unnoticed = facts.seen.slot_dialogs.iter().filter(|it| it.ended > 0).map(|it| &it.far_service);
+    for service in recorded.chain(unnoticed).collect::<BTreeSet<_>>() {
+        let target = find(facts, service);
+        if target.is_some_and(Target::is_chosen) {
+            continue;
+        }
+        let when = target.and_then(|it| it.loss_seconds).map(|seconds| format!(" {} ago", age(seconds)));
+        found.add(
+            Subject::service(service),
+            format!(
+                "other code ended a shared dialog to {service}{}; that deleted its unread messages, so some may be lost",
+                when.unwrap_or_default()
+            ),
+            "ssbroker_internal.foreign_ends, or an ended dialog of a pool with send_sequence > 1",
+            separate(facts, service, "Check what the target has handled, and send the rest again."),
+        );
+    }
+}
+
+pub(super) fn keys_shared(facts: &Facts<'_>, found: &mut Sightings) {
+    for target in facts.seen.targets.iter().filter(|it| it.is_separate() && !it.is_local && !it.is_chosen()) {
+        if facts.seen.pump_pairs.iter().any(|it| it.service == target.service && it.keyed > 0) {
+            found.add(
+                Subject::service(&target.service),
+                "the target is separate but outside this database, so messages with a key still use shared dialogs \
+                 and can be lost",
+                "the pump cannot see when the target has received a message",
+                separate(facts, &target.service, "Send without a key first, because a key then becomes an error."),
+            );
+        }
+    }
+}
+
+pub(super) fn sender_has_procedure(facts: &Facts<'_>, found: &mut Sightings) {
+    let of_pump =
+        facts.seen.pump_pairs.iter().filter(|it| it.shared > 0).map(|it| (&*it.from_service, &*it.service));
+    let of_pools = facts
+        .seen
+        .slot_dialogs
+        .iter()
+        .filter_map(|it| Some((facts.service_name(it.service)?, &*it.far_service)));
+    for (from, to) in of_pump.chain(of_pools) {
+        let Some(procedure) = facts.queue_of(from).and_then(|queue| queue.procedure.as_ref()) else {
+            continue;
+        };
+        if !find(facts, to).is_some_and(Target::is_chosen) {
+            found.add(
+                Subject::pair(from, to),
+                format!(
+                    "the activation procedure {procedure} reads the sender's queue; if it ends a shared dialog to {to}, \
+                     replies and pending messages are lost"
+                ),
+                "sys.service_queues.activation_procedure",
+                separate(facts, to, "You can also send from a service with a queue of its own."),
+            );
+        }
+    }
+}
+
+/// The fix for messages with a key that wait because their target is separate.
+pub(super) fn fix_backlog(facts: &Facts<'_>, service: &str) -> String {
+    fix::after_note(
+        "Check that the target reads its queue. Run this only if it keeps its dialogs open, because ending a shared \
+         dialog deletes messages.",
+        &set_target(facts, service, "shared"),
+    )
+}
+
+/// How many separate dialogs the pump looks after between the two services of these conversations.
+pub(super) fn separate_dialogs(facts: &Facts<'_>, conversations: &Conversations) -> i64 {
+    let own = facts.service_name(conversations.service).unwrap_or_default();
+    let far = conversations.far_service.as_str();
+    let pair = if conversations.is_initiator { (own, far) } else { (far, own) };
+    facts
+        .seen
+        .pump_pairs
+        .iter()
+        .filter(|it| (&*it.from_service, &*it.service) == pair)
+        .map(|it| it.separate)
+        .sum()
+}
+
+fn find<'a>(facts: &Facts<'a>, service: &str) -> Option<&'a Target> {
+    facts.seen.targets.iter().find(|it| it.service == service)
+}
+
+/// The fix that gives each message a dialog of its own.
+fn separate(facts: &Facts<'_>, service: &str, advice: &str) -> String {
+    if facts.seen.pumps.is_empty() {
+        return format!("Give each message its own dialog with Sender::dialog_per_message. {advice}");
+    }
+    let note = format!("{advice} Choose N'shared' instead if the dialogs normally stay open.");
+    fix::with_note(&set_target(facts, service, "separate"), &note)
+}
+
+fn set_target(facts: &Facts<'_>, service: &str, dialogs: &str) -> String {
+    facts.sql(&format!("EXEC ssbroker.set_target {}, N'{dialogs}';", fix::literal(service)))
+}
