@@ -8,6 +8,7 @@ mod roles;
 mod schedules;
 mod send;
 pub(crate) mod stage;
+mod targets;
 mod unnoticed;
 mod waiting;
 mod watch;

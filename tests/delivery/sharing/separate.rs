@@ -1,0 +1,158 @@
+//! Separate dialogs under faults: each accepted message is handled once, and the pump's keys keep their order.
+//!
+//! Four readers of a hand-written target take different times, and roll back now and then. With an even seed they end
+//! each conversation. With an odd seed they keep it, and the target changes between shared and separate.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use fastrand::Rng;
+use futures_util::future::join_all;
+use ssbroker::client::Table;
+use ssbroker::{Body, Broker};
+use ssbroker_emulator::{Fault, Trigger};
+use tokio::time::sleep;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::delivery::runtime::on_virtual_time;
+use crate::delivery::seeds::Selection;
+use crate::support::{Embedded, eventually};
+
+const OBJECTS: &str = "CREATE QUEUE dbo.Web; CREATE SERVICE web ON QUEUE dbo.Web;
+    CREATE QUEUE dbo.Orders WITH POISON_MESSAGE_HANDLING (STATUS = OFF); CREATE SERVICE orders ON QUEUE dbo.Orders ([DEFAULT]);
+    CREATE TABLE dbo.Done (id int IDENTITY PRIMARY KEY, body nvarchar(50) NOT NULL);
+    EXEC ssbroker.set_target N'orders', N'separate';";
+
+async fn read(broker: Broker, mut random: Rng, ends: bool) {
+    loop {
+        let end = ["END CONVERSATION @h;", "END CONVERSATION @h WITH CLEANUP;"][random.usize(..2)];
+        let end = if ends { end } else { "" };
+        let work = random.u8(..80);
+        let outcome = if random.u8(..8) == 0 { "ROLLBACK" } else { "COMMIT" };
+        let sql = format!(
+            "SET XACT_ABORT ON; DECLARE @h uniqueidentifier, @body varbinary(100); BEGIN TRANSACTION;
+             WAITFOR (RECEIVE TOP (1) @h = conversation_handle, @body = message_body FROM dbo.Orders), TIMEOUT 5000;
+             IF @body IS NOT NULL
+             BEGIN
+                 {end}
+                 WAITFOR DELAY '00:00:00.{work:03}';
+                 INSERT INTO dbo.Done (body) VALUES (CAST(@body AS nvarchar(50)));
+             END;
+             {outcome};"
+        );
+        if broker.batch(&sql).await.is_err() {
+            sleep(Duration::from_millis(50)).await;
+        }
+    }
+}
+
+async fn send(broker: &Broker, way: &str, body: &str) -> ssbroker::Result<()> {
+    let sender = broker.sender("web", "orders");
+    let option = match way {
+        "sender" => return sender.send("DEFAULT", Body::utf16(body)).await,
+        "explicit" => return sender.dialog_per_message().send("DEFAULT", Body::utf16(body)).await,
+        "transaction" => {
+            let mut tx = broker.begin().await?;
+            tx.send(&sender, "DEFAULT", Body::utf16(body)).await?;
+            return tx.commit().await;
+        }
+        "procedure" => "@key = NULL",
+        "delay" => "@after_seconds = 1",
+        _ => "@key = @P2",
+    };
+    broker
+        .execute(&format!("EXEC ssbroker.send N'web', N'orders', @P1, {option};"), &[body.into(), way.into()])
+        .await
+        .map(drop)
+}
+
+/// Returns the accepted bodies, which read `WAY REPLICA NUMBER`.
+async fn produce(connection: &str, replica: u64, mut random: Rng) -> Vec<String> {
+    let broker = Broker::connect(&format!("{connection};Application Name=producer")).await.unwrap();
+    let mut accepted = Vec::new();
+    for number in 0..30 {
+        let way = random
+            .choice(["sender", "explicit", "transaction", "procedure", "delay", "key1", "key1", "key2"])
+            .unwrap();
+        let body = format!("{way} {replica} {number:02}");
+        if send(&broker, way, &body).await.is_ok() {
+            accepted.push(body);
+        }
+        sleep(Duration::from_millis(random.u64(..80))).await;
+    }
+    accepted
+}
+
+async fn disturb(server: &Embedded, admin: &Broker, mut random: Rng, ends: bool) {
+    let faults = server.emulator.faults();
+    for mode in ["shared", "separate"].repeat(3) {
+        sleep(Duration::from_millis(random.u64(100..400))).await;
+        if !ends {
+            let sql = format!("EXEC ssbroker.set_target N'orders', N'{mode}';");
+            eventually(|| async { admin.batch(&sql).await.map(drop).map_err(|error| error.to_string()) })
+                .await;
+        }
+        match random.u8(..4) {
+            0 => faults.fail_over(),
+            1 => _ = faults.plan(Trigger::commit().of_application("producer"), Fault::CutBefore),
+            2 => _ = faults.plan(Trigger::commit().of_application("producer"), Fault::CutAfter),
+            _ => {
+                faults.disable_queue("Shop", "dbo.Orders").unwrap();
+                sleep(Duration::from_millis(200)).await;
+                faults.enable_queue("Shop", "dbo.Orders").unwrap();
+            }
+        }
+    }
+}
+
+async fn play(seed: u64, server: Embedded) {
+    let mut random = Rng::with_seed(seed);
+    let ends = seed.is_multiple_of(2);
+    let admin = server.create_database("Shop").await;
+    admin.ensure_tables(&[Table::SendProcedure]).await.unwrap().into_result().unwrap();
+    admin.batch(OBJECTS).await.unwrap();
+    let reader = |_| AbortOnDropHandle::new(tokio::spawn(read(admin.clone(), random.fork(), ends)));
+    let _readers: Vec<_> = (0..4).map(reader).collect();
+    let link = crate::support::Link::to(&server.emulator).await;
+    link.delay(1..=3, seed);
+    let connection = link.route(&server.emulator.connection_string("Shop")) + ";Encrypt=danger_plaintext";
+    let producers = join_all((0..3).map(|replica| produce(&connection, replica, random.fork())));
+    let (accepted, ()) = tokio::join!(producers, disturb(&server, &admin, random, ends));
+    let accepted = accepted.concat();
+    assert!(accepted.len() > 45, "only {} messages were accepted", accepted.len());
+    sleep(Duration::from_secs(120)).await;
+
+    let rows = admin.batch("SELECT body FROM dbo.Done ORDER BY id;").await.unwrap().into_rows();
+    let done: Vec<String> = rows.iter().map(|row| row.get(0).unwrap()).collect();
+    for body in accepted.iter().chain(&done) {
+        assert_eq!(done.iter().filter(|it| *it == body).count(), 1, "{body}");
+    }
+    let mut latest = BTreeMap::new();
+    for body in done.iter().filter(|body| body.starts_with("key")) {
+        let (stream, number) = body.rsplit_once(' ').unwrap();
+        assert!(latest.insert(stream, number) < Some(number), "{body} is out of order");
+    }
+    let open =
+        admin.batch("SELECT 1 FROM sys.conversation_endpoints WHERE far_service = N'orders';").await.unwrap();
+    assert_eq!(open.first_row().is_none(), ends);
+}
+
+#[test]
+fn separate_dialogs_lose_no_message_and_keep_the_order_of_keys() {
+    simulate(0..2);
+}
+
+#[test]
+#[ignore = "slow"]
+fn further_seeds_lose_no_message_on_separate_dialogs() {
+    simulate(2..8);
+}
+
+fn simulate(seeds: std::ops::Range<u64>) {
+    let selection = Selection::from_environment(seeds);
+    let start = std::time::Instant::now();
+    for seed in (0..).map_while(|played| selection.seed(played, start.elapsed())) {
+        println!("SSBROKER_SIM_SEED={seed}");
+        on_virtual_time(seed, async |server| play(seed, server).await);
+    }
+}

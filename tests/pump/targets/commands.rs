@@ -1,0 +1,53 @@
+//! What `send`, `request` and `setup upgrade` say about activation procedures.
+
+use super::*;
+
+const IDLE_PROCEDURE: &str = "WITH ACTIVATION (STATUS = OFF, PROCEDURE_NAME = dbo.target_keeps, MAX_QUEUE_READERS = 1, EXECUTE AS OWNER)";
+
+#[tokio::test(start_paused = true)]
+async fn lines_on_one_dialog_name_the_procedure_that_may_end_it() {
+    let stage = without_pump().await;
+    assert_eq!(stage.send_lines(1, "").await, "");
+    stage.attach("Replies", "cleanup_ends_all").await;
+    assert!(stage.send_lines(1, "").await.contains("cleanup_ends_all"));
+    stage.attach("Orders", "target_ends").await;
+    assert!(stage.send_lines(1, "").await.contains("target_ends"));
+    assert_eq!(stage.send_lines(5, "--dialog-per-message").await, "");
+    stage.has(8, HANDLED).await;
+    let keyed = ["send", "web", "orders", "--lines", "--dialog-per-message", "--key", "k"];
+    assert!(stage.fail(&keyed).await.contains("--key"));
+
+    stage.install().await;
+    stage.set_target(Some("shared")).await;
+    assert_eq!(stage.send_lines(1, "").await, "");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_request_without_a_reply_names_the_procedure_on_its_queue() {
+    let stage = without_pump().await;
+    stage.attach("Replies", "cleanup_ends_all").await;
+    let command = "request web orders x --contract Classic --type Work --wait 10ms";
+    assert!(stage.fail(&Vec::from_iter(command.split(' '))).await.contains("cleanup_ends_all"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_upgrade_exempts_a_target_that_has_consumed_two_messages_of_an_open_dialog() {
+    for (consumed, rule) in [(1, "separate by procedure"), (2, "shared by upgrade")] {
+        let stage = without_pump().await;
+        run_script(
+            &stage.broker,
+            include_str!("../../released/schedules_and_history/written/sql/tables.sql"),
+        )
+        .await;
+        stage.sql(&format!("ALTER QUEUE dbo.Orders {IDLE_PROCEDURE}; {}", burst(3, KEY))).await;
+        stage.has(3, QUEUED).await;
+        stage.sql(&format!("RECEIVE TOP ({consumed}) * FROM dbo.Orders;")).await;
+        let output = stage.run_with(&["setup", "upgrade", "--yes"], "").await;
+        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("orders is now separate"), consumed == 1);
+        assert_eq!(stage.rule().await, rule);
+
+        stage.set_target(None).await;
+        stage.install().await;
+        assert_eq!(stage.rule().await, "separate by procedure");
+    }
+}

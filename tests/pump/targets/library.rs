@@ -1,0 +1,157 @@
+//! A `Sender` follows the rule, and reports what it cannot prevent.
+
+use futures_util::future::try_join_all;
+use ssbroker::client::PoolOptions;
+use ssbroker::{Delivery, ErrorKind, HandlerResult};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::*;
+use crate::support::Log;
+
+const LOSS: &str = "may be lost";
+
+async fn ignore(_: Delivery) -> HandlerResult {
+    Ok(())
+}
+
+async fn restricted(stage: &Stage) -> Broker {
+    let connection = stage.login("app").await;
+    stage.sql("GRANT RECEIVE ON dbo.Replies TO app;").await;
+    stage
+        .sql("GRANT REFERENCES ON CONTRACT::Classic TO app; GRANT REFERENCES ON CONTRACT::[DEFAULT] TO app;")
+        .await;
+    Broker::connect(&connection).await.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn without_the_pump_a_burst_arrives_or_a_warning_names_the_target() {
+    for target in ["target_keeps", "target_ends", "target_replies_and_ends", "target_cleans_up"] {
+        for cleans_up in [false, true] {
+            let stage = without_pump().await;
+            let log = Log::capture();
+            stage.attach("Orders", target).await;
+            if cleans_up {
+                stage.attach("Replies", "cleanup_ends_all").await;
+            }
+            let sender = orders(&stage.broker);
+            try_join_all(messages(100).map(|(kind, body)| sender.send(kind, body))).await.unwrap();
+            sweep().await;
+            sender.flush().await.unwrap();
+            let is_named =
+                log.lines_with(LOSS).iter().any(|line| line.contains("WARN") && line.contains("orders"));
+            assert_eq!(is_named, stage.count(HANDLED).await < 100, "{target}, {cleans_up}");
+            assert_eq!(is_named, target != "target_keeps");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_restricted_sender_learns_and_its_replicas_follow() {
+    let stage = without_pump().await;
+    stage.install().await;
+    let app = restricted(&stage).await;
+    stage.sql("ALTER ROLE ssbroker_sender ADD MEMBER app;").await;
+    let replica = orders(&stage.broker);
+    replica.send_all(messages(1)).await.unwrap();
+    orders(&app).send_all(messages(2)).await.unwrap();
+    stage.sql("EXEC dbo.target_ends; DELETE FROM dbo.Handled;").await;
+    assert!(stage.finding("target-ends-dialogs").await.is_some());
+    orders(&app).flush().await.unwrap();
+    assert_eq!(stage.rule().await, "separate by end");
+
+    let mut tx = stage.broker.begin().await.unwrap();
+    for (kind, body) in messages(3) {
+        tx.send(&replica, kind, body).await.unwrap();
+    }
+    tx.commit().await.unwrap();
+    orders(&app).send_all(messages(120)).await.unwrap();
+    orders(&app).flush().await.unwrap();
+    stage.sql("EXEC dbo.target_ends;").await;
+    assert_eq!(stage.count(HANDLED).await, 123);
+    // The restricted login may not end the shared dialog that the replica began.
+    replica.flush().await.unwrap();
+    stage.has(0, OPEN).await;
+    let denied = app.batch("EXEC ssbroker.set_target N'orders', N'shared';").await.unwrap_err();
+    assert_eq!(denied.kind(), ErrorKind::PermissionDenied);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_worker_for_the_replies_does_not_hide_an_end() {
+    let stage = with_pump().await;
+    let log = Log::capture();
+    let _worker =
+        AbortOnDropHandle::new(tokio::spawn(stage.broker.worker("dbo.Replies", ignore).run_forever()));
+    orders(&stage.broker).send_all(messages(2)).await.unwrap();
+    stage.sql("EXEC dbo.target_replies_and_ends;").await;
+    stage.has(0, OPEN).await;
+    assert_eq!(log.lines_with(LOSS).len(), 1);
+    assert_eq!(stage.rule().await, "separate by end");
+}
+
+#[tokio::test(start_paused = true)]
+async fn keys_and_explicit_pools_stay_shared_and_other_messages_follow_each_change() {
+    let stage = with_pump().await;
+    let log = Log::capture();
+    let sender = orders(&stage.broker);
+    let separate = "ssbroker_internal.separate_dialogs";
+    sender.send_all(messages(2)).await.unwrap();
+    stage.set_target(Some("separate")).await;
+    sender.send_all(messages(2)).await.unwrap();
+    assert_eq!(stage.count(separate).await, 2);
+
+    let pool = stage.broker.dialog_pool(PoolOptions::default()).unwrap();
+    for shares in [sender.key("a"), sender.key("b"), pool.sender("web", "orders").contract("Classic")] {
+        shares.send_all(messages(2)).await.unwrap();
+    }
+    assert_eq!(log.lines_with("messages with a key still share").len(), 1);
+    stage.set_target(Some("shared")).await;
+    sender.send_all(messages(1)).await.unwrap();
+    sender.send_all(messages(9)).await.unwrap();
+    assert_eq!((stage.count(separate).await, stage.count(QUEUED).await), (3, 20));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dialog_per_message_needs_no_object_and_leaves_none_for_a_rejected_message() {
+    let stage = without_pump().await;
+    let mut app = restricted(&stage).await;
+    let sender = orders(&app).dialog_per_message();
+    let outcomes = sender.send_all([("Work", "1"), ("Answer", "2"), ("Work", "")]).await.unwrap();
+    assert_eq!(Vec::from_iter(outcomes.iter().map(|it| it.is_sent())), [true, false, true]);
+    for commits in [false, true] {
+        let mut tx = app.begin().await.unwrap();
+        for each in [&sender, &sender, &orders(&app).key("k")] {
+            tx.send(each, "Work", "x").await.unwrap();
+        }
+        if commits { tx.commit().await.unwrap() } else { tx.rollback().await.unwrap() }
+    }
+    sender.flush().await.unwrap();
+    let second = Duration::from_secs(1);
+    for rejected in [
+        sender.key("k").send("Work", "x").await,
+        sender.delay(second).send("Work", "x").await,
+        sender.schedule("s").after(second).save(&mut app, "Work", "x").await,
+    ] {
+        assert_eq!(rejected.unwrap_err().kind(), ErrorKind::Config);
+    }
+    assert!(app.sender("missing", "orders").dialog_per_message().send("DEFAULT", "x").await.is_err());
+    assert_eq!((stage.count(QUEUED).await, stage.count(INITIATORS).await), (5, 5));
+}
+
+#[tokio::test(start_paused = true)]
+async fn flush_reports_separate_messages_that_are_not_delivered() {
+    let plain = without_pump().await;
+    let pumped = with_pump().await;
+    for (broker, kind) in [
+        (&restricted(&plain).await, ErrorKind::PendingUnknown),
+        (&plain.broker, ErrorKind::Transient),
+        (&pumped.broker, ErrorKind::MessageRefused),
+    ] {
+        // The target does not accept the default contract.
+        let sender = broker.sender("web", "orders").dialog_per_message();
+        sender.send("DEFAULT", "x").await.unwrap();
+        sweep().await;
+        assert_eq!(sender.flush().await.unwrap_err().kind(), kind);
+    }
+    assert_eq!(pumped.count("ssbroker.unsent").await, 1);
+    pumped.broker.sender("web", "orders").flush().await.unwrap();
+}
