@@ -71,20 +71,24 @@ BEGIN
     RETURN QUOTENAME(OBJECT_SCHEMA_NAME(@id)) + N'.' + QUOTENAME(OBJECT_NAME(@id));
 END;
 GO
--- A cron expression in capitals, with one space between its fields, and with its abbreviation replaced.
-CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_text] (@cron nvarchar(4000)) RETURNS nvarchar(4000) AS
-BEGIN
-    SET @cron = LTRIM(RTRIM(REPLACE(UPPER(@cron COLLATE Latin1_General_BIN2), NCHAR(9), N' ')));
-    WHILE CHARINDEX(N'  ', @cron COLLATE Latin1_General_BIN2) > 0 SET @cron = REPLACE(@cron COLLATE Latin1_General_BIN2, N'  ', N' ');
-    RETURN CASE @cron COLLATE Latin1_General_BIN2 WHEN N'@HOURLY' THEN N'0 * * * *' WHEN N'@DAILY' THEN N'0 0 * * *'
-        WHEN N'@WEEKLY' THEN N'0 0 * * 0' WHEN N'@MONTHLY' THEN N'0 0 1 * *' ELSE @cron END;
-END;
-GO
 -- The field of a cron_text at this position, from 1 on. It is empty after the last field.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_field] (@cron nvarchar(4000), @position int) RETURNS nvarchar(4000) AS
 BEGIN
     -- The text has at most 200 characters, so each field ends up within its own 200.
     RETURN LTRIM(RTRIM(SUBSTRING(REPLACE(@cron COLLATE Latin1_General_BIN2, N' ', SPACE(200)), 200 * @position - 199, 200)));
+END;
+GO
+-- A cron expression in capitals, with one space between its fields, without seconds of 0, and with its abbreviation replaced.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_text] (@cron nvarchar(4000)) RETURNS nvarchar(4000) AS
+BEGIN
+    SET @cron = LTRIM(RTRIM(REPLACE(UPPER(@cron COLLATE Latin1_General_BIN2), NCHAR(9), N' ')));
+    WHILE CHARINDEX(N'  ', @cron COLLATE Latin1_General_BIN2) > 0 SET @cron = REPLACE(@cron COLLATE Latin1_General_BIN2, N'  ', N' ');
+    IF DATALENGTH([ssbroker_internal].[cron_field](@cron, 6)) > 0
+        IF [ssbroker_internal].[cron_field](@cron, 1) COLLATE Latin1_General_BIN2 IN (N'0', N'00')
+            AND DATALENGTH([ssbroker_internal].[cron_field](@cron, 7)) = 0
+            SET @cron = LTRIM(SUBSTRING(@cron, 3, 4000));
+    RETURN CASE @cron COLLATE Latin1_General_BIN2 WHEN N'@HOURLY' THEN N'0 * * * *' WHEN N'@DAILY' THEN N'0 0 * * *'
+        WHEN N'@WEEKLY' THEN N'0 0 * * 0' WHEN N'@MONTHLY' THEN N'0 0 1 * *' ELSE @cron END;
 END;
 GO
 -- A number, or the name of a month or weekday in its field. NULL for any other text.
@@ -95,19 +99,40 @@ BEGIN
         WHEN 5 THEN N',SUN,MON,TUE,WED,THU,FRI,SAT,' END COLLATE Latin1_General_BIN2), 0) / 4;
 END;
 GO
+-- The bit for a day that is named by its place in the month, or NULL. Among the days, L has the bit 0. Among the weekdays, the
+-- seven plain ones are followed by seven for each of #1 to #5, and then by seven for L.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_place] (@part nvarchar(4000), @position int) RETURNS int AS
+BEGIN
+    IF @position = 3 AND @part COLLATE Latin1_General_BIN2 = N'L' RETURN 0;
+    DECLARE @week int = CASE WHEN @part COLLATE Latin1_General_BIN2 LIKE N'%#[1-5]' THEN UNICODE(RIGHT(@part, 1)) - UNICODE(N'0')
+        WHEN @part COLLATE Latin1_General_BIN2 LIKE N'%L' THEN 6 END;
+    IF @position <> 5 OR @week IS NULL RETURN NULL;
+    DECLARE @weekday int = [ssbroker_internal].[cron_value](LEFT(@part, LEN(@part) - IIF(@week = 6, 1, 2)), 5);
+    RETURN CASE WHEN @weekday <= 7 THEN 7 * @week + @weekday % 7 END;
+END;
+GO
 -- The values of the field at this position, with one bit for each. NULL if the field is invalid.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_bits] (@cron nvarchar(4000), @position int) RETURNS bigint AS
 BEGIN
     DECLARE @rest nvarchar(4000) = [ssbroker_internal].[cron_field](@cron, @position) + N',',
         @low int = CASE WHEN @position IN (3, 4) THEN 1 ELSE 0 END,
         @high int = CASE @position WHEN 1 THEN 59 WHEN 2 THEN 23 WHEN 3 THEN 31 WHEN 4 THEN 12 ELSE 6 END, @two bigint = 2;
-    IF @rest COLLATE Latin1_General_BIN2 = N'*,' RETURN POWER(@two, @high + 1) - POWER(@two, @low);
-    DECLARE @bits bigint, @part nvarchar(4000), @comma int, @slash int, @dash int, @first int, @last int, @step int;
+    IF @rest COLLATE Latin1_General_BIN2 = N'*,' OR @position IN (3, 5) AND @rest COLLATE Latin1_General_BIN2 = N'?,'
+        RETURN POWER(@two, @high + 1) - POWER(@two, @low);
+    DECLARE @bits bigint, @part nvarchar(4000), @comma int, @slash int, @dash int, @first int, @last int, @step int, @place int;
+    -- Sunday is both 0 and 7.
+    DECLARE @count int = @high - @low + 1, @max int = CASE @position WHEN 5 THEN 7 ELSE @high END;
     WHILE DATALENGTH(@rest) > 0
     BEGIN
         SET @comma = CHARINDEX(N',', @rest COLLATE Latin1_General_BIN2);
         SET @part = LEFT(@rest, @comma - 1);
         SELECT @rest = SUBSTRING(@rest, @comma + 1, 4000), @slash = CHARINDEX(N'/', @part COLLATE Latin1_General_BIN2), @step = 1;
+        IF @position IN (3, 5) SET @place = [ssbroker_internal].[cron_place](@part, @position);
+        IF @place IS NOT NULL
+        BEGIN
+            SET @bits = ISNULL(@bits, 0) | POWER(@two, @place);
+            CONTINUE;
+        END;
         IF @slash > 0
         BEGIN
             SET @step = [ssbroker_internal].[cron_value](SUBSTRING(@part, @slash + 1, 4000), 1);
@@ -123,31 +148,37 @@ BEGIN
             SET @first = [ssbroker_internal].[cron_value](@part, @position);
             SET @last = CASE WHEN @slash > 0 THEN @high ELSE @first END;
         END;
-        -- Sunday is both 0 and 7, so it can end a range.
-        IF @position = 5 AND @first > 0 AND @last = 0 SET @last = 7;
-        IF CASE WHEN @step BETWEEN 1 AND @high - @low + 1 AND @first >= @low
-            AND @last BETWEEN @first AND CASE @position WHEN 5 THEN 7 ELSE @high END THEN 1 ELSE 0 END = 0 RETURN NULL;
+        IF CASE WHEN @step BETWEEN 1 AND @count AND @first BETWEEN @low AND @max AND @last BETWEEN @low AND @max
+            AND (@first <= @last OR @dash > 0) THEN 1 ELSE 0 END = 0 RETURN NULL;
+        -- A range such as FRI-MON or 22-2 continues at the lowest value.
+        IF @last < @first SET @last += @count;
         WHILE @first <= @last
         BEGIN
-            SET @bits = ISNULL(@bits, 0) | POWER(@two, CASE @position WHEN 5 THEN @first % 7 ELSE @first END);
+            SET @bits = ISNULL(@bits, 0) | POWER(@two, @low + (@first - @low) % @count);
             SET @first += @step;
         END;
     END;
     RETURN @bits;
 END;
 GO
--- The first whole minute from @local on that has these bits, on a clock that never changes. Leap days are at most eight years apart.
+-- The first whole minute from @local on that has these bits, on a clock that never changes.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[cron_match] (
     @local datetime2(3), @minutes bigint, @hours bigint, @days bigint, @months bigint, @weekdays bigint
 ) RETURNS datetime2(3) AS
 BEGIN
-    DECLARE @end datetime2(3) = DATEADD(year, 9, @local), @two bigint = 2, @later bigint, @sunday date = '00010107';
-    WHILE @local < @end
+    DECLARE @two bigint = 2, @later bigint, @sunday date = '00010107', @days_left int, @day_bits bigint, @weekday_bits bigint;
+    -- Leap days are at most eight years apart, and those on the same weekday, as for MON#5 in February, at most 40.
+    DECLARE @last_year int = YEAR(@local) + IIF(@weekdays < 128, 8, 40);
+    WHILE YEAR(@local) <= @last_year AND YEAR(@local) < 9999
     BEGIN
+        -- All the bits that name this day, with those of cron_place.
+        SET @days_left = DAY(EOMONTH(@local)) - DAY(@local);
+        SELECT @day_bits = POWER(@two, DAY(@local)) + IIF(@days_left = 0, 1, 0),
+            @weekday_bits = POWER(@two, DATEDIFF(day, @sunday, @local) % 7)
+                * (1 + POWER(@two, 7 * ((DAY(@local) + 6) / 7)) + IIF(@days_left < 7, POWER(@two, 7 * 6), 0));
         IF @months & POWER(@two, MONTH(@local)) = 0
             SET @local = DATEADD(month, 1, DATEFROMPARTS(YEAR(@local), MONTH(@local), 1));
-        ELSE IF @days & POWER(@two, DAY(@local)) = 0 OR @weekdays & POWER(@two, DATEDIFF(day, @sunday, @local) % 7) = 0
-            OR @hours < POWER(@two, DATEPART(hour, @local))
+        ELSE IF @days & @day_bits = 0 OR @weekdays & @weekday_bits = 0 OR @hours < POWER(@two, DATEPART(hour, @local))
             SET @local = DATEADD(day, 1, CAST(@local AS date));
         ELSE
         BEGIN
@@ -171,7 +202,8 @@ BEGIN
         @days bigint = [ssbroker_internal].[cron_bits](@cron, 3), @months bigint = [ssbroker_internal].[cron_bits](@cron, 4),
         @weekdays bigint = [ssbroker_internal].[cron_bits](@cron, 5);
     IF @minutes | @hours | @days | @months | @weekdays IS NULL OR DATALENGTH([ssbroker_internal].[cron_field](@cron, 6)) > 0
-        OR N'*' NOT IN ([ssbroker_internal].[cron_field](@cron, 3), [ssbroker_internal].[cron_field](@cron, 5)) RETURN NULL;
+        OR [ssbroker_internal].[cron_field](@cron, 3) NOT IN (N'*', N'?') AND [ssbroker_internal].[cron_field](@cron, 5) NOT IN (N'*', N'?')
+        RETURN NULL;
     DECLARE @utc datetime2(3) = DATEADD(minute, 1, DATETIME2FROMPARTS(YEAR(@after), MONTH(@after), DAY(@after),
         DATEPART(hour, @after), DATEPART(minute, @after), 0, 0, 0)), @local datetime2(3), @gap int, @run datetime2(3);
 
@@ -212,7 +244,7 @@ BEGIN
     SET @cron = [ssbroker_internal].[cron_text](@cron);
     IF LEFT(@cron, 1) = N'@' RETURN N'is not one of @hourly, @daily, @weekly and @monthly';
     IF DATALENGTH([ssbroker_internal].[cron_field](@cron, 6)) > 0
-        RETURN N'has more than five fields (minute, hour, day, month, weekday); seconds and years are not supported';
+        RETURN N'has more than five fields (minute, hour, day, month, weekday); seconds in front of them must be 0, and years are not supported';
     IF DATALENGTH([ssbroker_internal].[cron_field](@cron, 5)) = 0 RETURN N'needs five fields: minute, hour, day, month and weekday';
     DECLARE @position int = 1;
     WHILE @position <= 5
@@ -221,12 +253,13 @@ BEGIN
             RETURN CONCAT(N'has the invalid ', CASE @position WHEN 1 THEN N'minute' WHEN 2 THEN N'hour' WHEN 3 THEN N'day'
                 WHEN 4 THEN N'month' ELSE N'weekday' END, N' "', [ssbroker_internal].[cron_field](@cron, @position), N'"; use ',
                 CASE @position WHEN 1 THEN N'0 to 59' WHEN 2 THEN N'0 to 23' WHEN 3 THEN N'1 to 31' WHEN 4 THEN N'1 to 12 or JAN to DEC'
-                ELSE N'0 to 7 or SUN to SAT' END, N', with *, lists (1,5), ascending ranges (1-5) and steps (*/2)',
-                CASE WHEN @position IN (3, 5) THEN N'; L, W, # and ? are not supported' END);
+                ELSE N'0 to 7 or SUN to SAT' END, N', with *, lists (1,5), ranges (1-5) and steps (*/2)',
+                CASE @position WHEN 3 THEN N', or L for the last day; W and L-1 are not supported'
+                WHEN 5 THEN N', or MON#1 to MON#5 and MONL for one Monday of the month' END);
         SET @position += 1;
     END;
-    IF N'*' NOT IN ([ssbroker_internal].[cron_field](@cron, 3), [ssbroker_internal].[cron_field](@cron, 5))
-        RETURN N'restricts both the day and the weekday; set one of them to *, or use two schedules';
+    IF [ssbroker_internal].[cron_field](@cron, 3) NOT IN (N'*', N'?') AND [ssbroker_internal].[cron_field](@cron, 5) NOT IN (N'*', N'?')
+        RETURN N'restricts both the day and the weekday; set one of them to *. For the first Monday of a month, use the weekday MON#1';
     RETURN N'never matches, because none of its months has such a day';
 END;
 GO

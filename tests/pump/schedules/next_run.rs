@@ -85,6 +85,71 @@ fn expected(expression: &str, zone: &TimeZone, after: Timestamp) -> Timestamp {
     matches.map(|local| zone.to_timestamp(local).unwrap()).filter(|run| *run > after).take(61).min().unwrap()
 }
 
+async fn assert_next_run(stage: &Stage, cron: &str, zone: &str, after: Timestamp, run: Timestamp) {
+    let after = Offset::UTC.to_datetime(after).to_string();
+    let select = "SELECT CONVERT(nvarchar(19), ssbroker.next_run(@P1, @P2, @P3), 126)";
+    let rows = stage.broker.execute(select, &[cron.into(), zone.into(), (&after).into()]).await.unwrap();
+    let seen: Option<String> = rows.first_row().unwrap().get(0).unwrap();
+    assert_eq!(seen, Some(Offset::UTC.to_datetime(run).to_string()), "`{cron}` in {zone} after {after}");
+}
+
+/// A range that passes the end of its field, and its values as a list, because croner rejects such a range.
+fn wrapping_range(random: &mut Rng, low: usize, high: usize) -> (String, String) {
+    let first = random.usize(low + 1..=high);
+    let last = random.usize(low..first);
+    let step = random.usize(1..4);
+    let values: Vec<String> =
+        (first..=high).chain(low..=last).step_by(step).map(|it| it.to_string()).collect();
+    (format!("{first}-{last}/{step}"), values.join(","))
+}
+
+/// An expression as Hangfire's users write it, and the same in five fields for croner.
+fn extended_expression(random: &mut Rng) -> (String, String) {
+    let name = ["0", "1", "5", "7", "SUN", "TUE", "WED", "THU", "SAT"][random.usize(..9)];
+    let any = ["*", "?"][random.usize(..2)].to_owned();
+    let week = random.u8(1..=5);
+    let (day, weekday) = match random.u8(..6) {
+        0 => ("L".to_owned(), any),
+        1 => (format!("{},L", random.u8(1..=31)), any),
+        2 => (any, format!("{name}L")),
+        3 => (any, format!("{name}#{week}")),
+        4 => (any, format!("{name}#{week},3L")),
+        _ => (any, "*".to_owned()),
+    };
+    let month = ["*", "2"][random.usize(..2)].to_owned();
+    let mut ours = [field(random, 0, 59, ""), field(random, 0, 23, ""), day, month, weekday];
+    let mut theirs = ours.clone();
+    for (index, (low, high)) in [(0, 59), (0, 23), (1, 31), (1, 12), (0, 6)].into_iter().enumerate() {
+        let is_allowed = match index {
+            2 => ours[4] == "*" && ours[3] == "*",
+            3 => ours[3] == "2",
+            4 => ["*", "?"].contains(&ours[2].as_str()),
+            _ => true,
+        };
+        if is_allowed && random.u8(..4) == 0 {
+            (ours[index], theirs[index]) = wrapping_range(random, low, high);
+        }
+    }
+    let seconds = ["", "0 "][random.usize(..2)];
+    (format!("{seconds}{}", ours.join(" ")), theirs.join(" "))
+}
+
+#[tokio::test(start_paused = true)]
+async fn places_in_the_month_and_wrapping_ranges_agree_with_a_cron_crate_around_leap_days() {
+    let stage = Stage::start().await;
+    let mut random = Rng::with_seed(2);
+    for _ in 0..size(300, 30_000) {
+        let (ours, theirs) = extended_expression(&mut random);
+        let (windows, iana) = ZONES[random.usize(..ZONES.len())];
+        // 2100 is no leap year.
+        let year = [2027, 2028, 2032, 2096, 2100][random.usize(..5)];
+        let january: Timestamp = format!("{year}-01-20T00:00:00Z").parse().unwrap();
+        let after = january + SignedDuration::from_secs(random.i64(0..45 * 86_400));
+        let run = expected(&theirs, &TimeZone::get(iana).unwrap(), after);
+        assert_next_run(&stage, &ours, windows, after, run).await;
+    }
+}
+
 #[tokio::test(start_paused = true)]
 async fn next_run_agrees_with_a_cron_crate_in_both_hemispheres() {
     let (stage, mut random) = (Stage::start().await, Rng::with_seed(1));
@@ -97,19 +162,8 @@ async fn next_run_agrees_with_a_cron_crate_in_both_hemispheres() {
             .map_or(anywhere, |it| it.timestamp() + SignedDuration::from_secs(random.i64(-10_000..5_000)));
         // From the second step on, the search starts exactly at a run.
         for _ in 0..3 {
-            let (text, run) = (Offset::UTC.to_datetime(after).to_string(), expected(&cron, &zone, after));
-            let select = "SELECT CONVERT(nvarchar(19), ssbroker.next_run(@P1, @P2, @P3), 126)";
-            let rows = stage
-                .broker
-                .execute(select, &[(&cron).into(), windows.into(), (&text).into()])
-                .await
-                .unwrap();
-            let seen: Option<String> = rows.first_row().unwrap().get(0).unwrap();
-            assert_eq!(
-                seen,
-                Some(Offset::UTC.to_datetime(run).to_string()),
-                "`{cron}` in {iana} after {text}"
-            );
+            let run = expected(&cron, &zone, after);
+            assert_next_run(&stage, &cron, windows, after, run).await;
             after = run;
         }
     }
@@ -131,13 +185,18 @@ async fn abbreviations_and_sundays_have_their_meaning_and_anything_invalid_is_nu
         ("0 0 * * 7", "2096-03-04T00:00"),
         ("0 0 * * SAT-SUN", "2096-03-03T00:00"),
         ("@monthly", "2096-04-01T00:00"),
+        ("0 0 * * 7#1", "2096-03-04T00:00"),
+        ("00 30 9 ? JUL friL", "2096-07-27T09:30"),
+        ("0 0 * * FRI-MON", "2096-03-02T00:00"),
+        ("0 0 * 2 WED#5", "2108-02-29T00:00"),
+        ("0 0 * 2 SUN#5", "2128-02-29T00:00"),
         ("0 0 29 2 *", "2104-02-29T00:00"),
     ] {
         assert_eq!(next(cron).await.as_deref(), Some(run), "{cron}");
     }
     let minutes = [
-        "", "60", "*/0", "*/61", "5-1", "1,", ",1", "1-", "-1", "1-2-3", "*/2/2", "*-5", "+1", "1.0", "٣",
-        "JAN", "?",
+        "", "60", "*/0", "*/61", "60-1", "L", "1#1", "1,", ",1", "1-", "-1", "1-2-3", "*/2/2", "*-5", "+1",
+        "1.0", "٣", "JAN", "?",
     ];
     let others = [
         "0 24 * * *",
@@ -148,6 +207,23 @@ async fn abbreviations_and_sundays_have_their_meaning_and_anything_invalid_is_nu
         "0 0 31 4,6 *",
         "0 * 30 2 *",
         "0 0 */2 * 1",
+        "0 0 L * 5L",
+        "0 0 L-1 * *",
+        "0 0 5L * *",
+        "0 0 5-0 * *",
+        "0 0 ?,1 * *",
+        "0 0 * L *",
+        "0 0 * * L",
+        "0 0 * * 8L",
+        "0 0 * * #1",
+        "0 0 * * 1#0",
+        "0 0 * * 1#11",
+        "0 0 * * 1-5#1",
+        "0 0 * * 5L/2",
+        "0 ? * * *",
+        "0 12 * * ? *",
+        "* 0 0 * * *",
+        "0 0 0 * * * *",
     ];
     for cron in minutes.map(|minute| format!("{minute} * * * *")).iter().map(String::as_str).chain(others) {
         assert_eq!(next(cron).await, None, "{cron}");

@@ -84,13 +84,14 @@ async fn a_bad_call_names_its_cause_stores_nothing_and_keeps_the_transaction() {
     open.execute(schedule("good", "x", "@after_seconds = 60"), &[]).await.unwrap();
     let bad = |when: &str| schedule("bad", "x", when);
     for (call, cause) in [
-        (bad("@cron = N'0 0 2 * * *'"), "seconds"),
+        (bad("@cron = N'30 0 2 * * *'"), "seconds"),
         (bad("@cron = N'0 2 * *'"), "five fields"),
         (bad("@cron = N'0 0 30 2 *'"), "never matches"),
         (bad("@cron = N'61 * * * *'"), "minute \"61\""),
-        (bad("@cron = N'0 0 L * *'"), "day \"L\""),
-        (bad("@cron = N'0 0 * * MON#2'"), "weekday \"MON#2\""),
+        (bad("@cron = N'0 0 LW * *'"), "day \"LW\""),
+        (bad("@cron = N'0 0 * * MON#6'"), "weekday \"MON#6\""),
         (bad("@cron = N'0 0 1 * MON'"), "both the day and the weekday"),
+        (bad("@cron = N'0 9 1-7 * MON'"), "MON#1"),
         (bad("@cron = N'%s * * * *'"), "\"%s * * * *\""),
         (bad("@cron = N'@reboot'"), "@hourly"),
         (bad(&format!("@cron = N'{}0 * * * *'", "0,".repeat(100))), "200 characters"),
