@@ -21,7 +21,7 @@ const PERIODS: [(&str, u64); 3] = [("s", 1), ("m", 60), ("h", 3600)];
 pub(crate) fn parse_duration(text: &str) -> Result<Duration, String> {
     let Some((number, each)) = number_and_unit(text, &TIMES) else {
         return Err(format!(
-            "'{text}' is not a duration; write a whole number and ms, s, m, h or d, as in 30s"
+            "'{text}' is not a duration; write a whole number and ms (milliseconds), s (seconds), m (minutes), h (hours) or d (days), as in 30s"
         ));
     };
     let milliseconds = number.and_then(|number| number.checked_mul(each));

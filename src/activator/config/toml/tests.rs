@@ -248,7 +248,7 @@ fn wrong_types_and_values_are_told_with_what_is_right() {
         ("enabled = \"true\"", "'enabled' must be true or false, not a string"),
         (
             "stop_grace = \"30\"",
-            "stop_grace: '30' is not a duration; write a whole number and ms, s, m, h or d, as in 30s",
+            "stop_grace: '30' is not a duration; write a whole number and ms (milliseconds), s (seconds), m (minutes), h (hours) or d (days), as in 30s",
         ),
         ("kind = \"lunch\"", "kind = \"lunch\" must be one of \"launch\", \"resident\", \"feed\", \"http\""),
         ("strict_server = true", "strict_server = true needs a server in 'on' to compare with"),
