@@ -10,6 +10,8 @@ pub(super) const OBJECTS: &str =
     "CREATE QUEUE ssbroker.test_replies; CREATE SERVICE [//ssbroker/test] ON QUEUE ssbroker.test_replies;";
 const SERVICE: &str = "//ssbroker/test";
 const QUEUE: &str = "ssbroker.test_replies";
+/// Its messages only wake the pump.
+const PUMP_QUEUE: &str = "ssbroker_internal.pump_queue";
 
 /// Of several contracts, the one that allows the most replies.
 const CONTRACT: &str = "SELECT TOP (1) c.name FROM sys.services AS s
@@ -67,8 +69,9 @@ pub(super) async fn answers(broker: &Broker, initiator: ConversationHandle) -> R
 
 /// The application's messages in all other queues and in the transmission queue.
 pub(super) async fn waiting(broker: &Broker) -> Result<Vec<(Key, SentMessage)>> {
-    let (mut waiting, own) = (Vec::new(), QueueName::new(QUEUE)?);
-    for queue in broker.queues(None).await?.into_iter().filter(|queue| *queue != own) {
+    let mut waiting = Vec::new();
+    let own = [QueueName::new(QUEUE)?, QueueName::new(PUMP_QUEUE)?];
+    for queue in broker.queues(None).await?.into_iter().filter(|queue| !own.contains(queue)) {
         let messages = broker.peek(queue, None, i32::MAX.unsigned_abs()).await?;
         waiting.extend(messages.into_iter().filter(Message::is_user_message).map(|message| {
             let Message { conversation, sequence_number, service, message_type, body, .. } = message;

@@ -15,6 +15,8 @@ pub struct Handled {
     /// The other messages that arrived in a queue, or became pending, during the call. Those of one dialog are in
     /// order. This includes what a failing handler has sent outside its transaction.
     pub sent: Vec<SentMessage>,
+    /// The schedules and delayed messages that were added or changed during the call and still wait, the earliest first.
+    pub scheduled: Vec<ScheduledMessage>,
     /// Whether the handler ended the conversation, with or without an error.
     pub ended: bool,
     /// The error with which it ended the conversation.
@@ -47,9 +49,32 @@ pub struct SentMessage {
     pub body: Body,
 }
 
+/// A message that waits in the database for its time.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct ScheduledMessage {
+    /// The name of its schedule, or `None` for a delayed message.
+    pub name: Option<String>,
+    /// The expression of a recurring schedule.
+    pub cron: Option<String>,
+    /// The time from the end of the call until it is due, rounded to seconds.
+    pub delay: Duration,
+    /// The service that it will be sent to.
+    pub service: String,
+    /// The name of its type.
+    pub message_type: String,
+    /// Its body.
+    pub body: Body,
+}
+
 impl Handled {
     /// `answers` is everything that arrived at the other side of the conversation.
-    pub(super) fn new(decision: Decision, mut answers: Vec<Message>, sent: Vec<SentMessage>) -> Self {
+    pub(super) fn new(
+        decision: Decision,
+        mut answers: Vec<Message>,
+        sent: Vec<SentMessage>,
+        scheduled: Vec<ScheduledMessage>,
+    ) -> Self {
         let ended = answers.iter().any(Message::ends_conversation);
         let error = answers.iter().find_map(|answer| match &answer.kind {
             MessageKind::Error(error) => Some(error.clone()),
@@ -57,6 +82,6 @@ impl Handled {
         });
         answers.retain(Message::is_user_message);
         answers.sort_by_key(|reply| reply.sequence_number);
-        Self { decision, replies: answers, sent, ended, error }
+        Self { decision, replies: answers, sent, scheduled, ended, error }
     }
 }

@@ -23,6 +23,7 @@
 
 mod conversation;
 mod handled;
+mod scheduled;
 mod single_message;
 
 use std::fmt;
@@ -35,7 +36,8 @@ use ssbroker_emulator::{Clock, Emulator, EmulatorBuilder};
 use crate::client::test_hooks::Connector;
 use crate::client::{Body, Broker, Error, ErrorKind, Handler, Result, Table, Topology, system_time};
 
-pub use handled::{Decision, Handled, SentMessage};
+pub use handled::{Decision, Handled, ScheduledMessage, SentMessage};
+use scheduled::Scheduled;
 
 const DATABASE: &str = "Test";
 
@@ -52,8 +54,8 @@ pub struct TestBroker {
 }
 
 impl TestBroker {
-    /// Starts an emulator with the objects of `topology` and the library's tables, and then runs `script`. The
-    /// script creates your own tables or further objects. It may be empty, and lines with `GO` split it into batches.
+    /// Starts an emulator with the objects of `topology`, the library's tables and the pump, and then runs `script`.
+    /// The script creates your own tables or further objects. It may be empty, and lines with `GO` split it into batches.
     ///
     /// # Errors
     /// The first error of the topology or the script.
@@ -86,6 +88,7 @@ impl TestBroker {
         master.batch(&format!("CREATE DATABASE {DATABASE}")).await?;
         let broker = Broker::connect(&emulator.connection_string(DATABASE)).await?;
         broker.ensure_tables(&Table::ALL).await?.into_result()?;
+        broker.ensure_tables(&[Table::SendProcedure]).await?.into_result()?;
         broker.ensure_objects(topology).await?.into_result()?;
         broker.batch(conversation::OBJECTS).await?;
         let lines: Vec<&str> = script.trim_start_matches('\u{feff}').lines().collect();
@@ -143,6 +146,7 @@ impl TestBroker {
         job_attempt: Option<u32>,
     ) -> Result<Handled> {
         let queue = self.queue_of(service).await?;
+        let scheduled_before = Scheduled::read(self).await?;
         let sides = conversation::deliver(self, service, message_type, body).await?;
         let before = conversation::waiting(self).await?;
         let decision = match job_attempt {
@@ -152,10 +156,16 @@ impl TestBroker {
             }
             None => single_message::handle(self, queue, sides.target, Box::new(handler)).await?,
         };
+        let scheduled = Scheduled::read(self).await?.since(&scheduled_before);
         let mut after = conversation::waiting(self).await?;
         after.retain(|(key, _)| before.iter().all(|(earlier, _)| earlier != key));
         let answers = conversation::answers(self, sides.initiator).await?;
-        Ok(Handled::new(decision, answers, after.into_iter().map(|(_, message)| message).collect()))
+        Ok(Handled::new(
+            decision,
+            answers,
+            after.into_iter().map(|(_, message)| message).collect(),
+            scheduled,
+        ))
     }
 
     /// The broker, for code that needs a clone of its own.

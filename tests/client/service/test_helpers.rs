@@ -97,3 +97,40 @@ async fn a_retry_after_an_hour_takes_no_real_time() {
     };
     worker.run_until(checks).await.unwrap();
 }
+
+async fn plan(mut delivery: Delivery, shipments: Sender) -> HandlerResult {
+    let order = delivery.message().body.to_text()?;
+    let seconds = Duration::from_secs;
+    shipments.schedule("now").after(Duration::ZERO).save(&mut delivery, "order", "now").await?;
+    shipments.schedule("reminder").after(seconds(20)).save(&mut delivery, "order", &order).await?;
+    shipments.schedule("leap").cron("0 0 29 2 *").save(&mut delivery, "order", &order).await?;
+    delivery.send_to(&shipments.delay(seconds(10)), "order", &order).await?;
+    if order == "fail" { Err("failed".into()) } else { Ok(()) }
+}
+
+#[tokio::test(start_paused = true)]
+async fn scheduled_and_delayed_messages_are_reported_and_arrive() {
+    let shop = shop().await;
+    let handler = || with_state(shipments(&shop), plan);
+    let ordered = shop.handle(handler(), "orders", "order", "first").await.unwrap();
+    let job = shop.handle_job(handler(), "orders", "order", "second", 1).await.unwrap();
+    for (handled, body) in [(ordered, "first"), (job, "second")] {
+        let [delayed, reminder, leap] = &handled.scheduled[..] else { panic!("{handled:?}") };
+        assert_eq!((delayed.name.as_deref(), delayed.delay.as_secs()), (None, 10));
+        assert_eq!((reminder.name.as_deref(), reminder.delay.as_secs()), (Some("reminder"), 20));
+        assert_eq!(leap.cron.as_deref(), Some("0 0 29 2 *"));
+        assert!(
+            handled
+                .scheduled
+                .iter()
+                .all(|it| it.service == "shipping" && it.body.as_bytes() == body.as_bytes())
+        );
+        assert_eq!(handled.sent.iter().map(|it| it.body.as_bytes()).collect::<Vec<_>>(), [b"now"]);
+    }
+    let failed = shop.handle(handler(), "orders", "order", "fail").await.unwrap();
+    assert!(failed.scheduled.is_empty() && failed.sent.is_empty(), "{failed:?}");
+    sleep(Duration::from_secs(30)).await;
+    let mut arrived = queued(&shop, "Shipping").await;
+    arrived.sort();
+    assert_eq!(arrived, ["first", "now", "now", "second", "second"]);
+}
