@@ -31,13 +31,15 @@ pub(super) async fn sequence_under_row_limit(scratch: &Scratch) -> Outcome<Strin
     scratch.attempt("SET ROWCOUNT 5; UPDATE dbo.t_# SET n = 1; SELECT N'no error';").await
 }
 
+/// The second transaction begins with the procedure, as a caller of `ssbroker.schedule` may do.
 pub(super) async fn level_within_snapshot(scratch: &Scratch) -> Outcome<String> {
     scratch.run("CREATE TABLE dbo.t_# (n int NULL);").await?;
     scratch.run("CREATE PROCEDURE dbo.p_# AS SET TRANSACTION ISOLATION LEVEL READ COMMITTED; UPDATE dbo.t_# SET n = 1;").await?;
     scratch
         .attempt(
             "SET TRANSACTION ISOLATION LEVEL SNAPSHOT; BEGIN TRANSACTION; INSERT INTO dbo.t_# VALUES (0); EXEC dbo.p_#;
-             UPDATE dbo.t_# SET n = 2; COMMIT; SELECT N'no error';",
+             UPDATE dbo.t_# SET n = 2; COMMIT;
+             BEGIN TRANSACTION; EXEC dbo.p_#; UPDATE dbo.t_# SET n = 3; COMMIT; SELECT N'no error';",
         )
         .await
 }
