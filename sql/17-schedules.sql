@@ -57,10 +57,23 @@ BEGIN
     ALTER TABLE [ssbroker_internal].[schedules] SET (LOCK_ESCALATION = DISABLE);
 END;
 GO
+-- The changes of version 5. rejection is the target's own text if last_error reports a rejected run, and otherwise NULL.
+-- last_target is the target's side of the last run's dialog, by which its dead letter is found after that dialog has closed.
+IF COL_LENGTH(N'ssbroker_internal.schedules', N'rejection') IS NULL
+    ALTER TABLE [ssbroker_internal].[schedules] ADD rejection nvarchar(1900) NULL, last_target uniqueidentifier NULL;
+GO
 -- A name belongs to its sending service. Both are compared byte by byte.
 CREATE OR ALTER FUNCTION [ssbroker_internal].[hash_of_name] (@from nvarchar(4000), @name nvarchar(4000)) RETURNS binary(32) AS
 BEGIN
     RETURN HASHBYTES('SHA2_256', CONCAT(N'schedule ', DATALENGTH(RTRIM(@from)), N' ', RTRIM(@from), @name));
+END;
+GO
+-- The route of a recurring schedule's dialogs. Each target has its own, because the pump resends a run on any dialog of its route.
+-- The first half leads back to the schedule. Version 4 used the hash of the name as the route, and such dialogs stay in use.
+CREATE OR ALTER FUNCTION [ssbroker_internal].[route_of_runs] (@hash binary(32), @to nvarchar(256), @contract nvarchar(256))
+RETURNS binary(32) AS
+BEGIN
+    RETURN SUBSTRING(@hash, 1, 16) + SUBSTRING([ssbroker_internal].[route_of](N'', RTRIM(@to), RTRIM(@contract), NULL), 1, 16);
 END;
 GO
 -- The quoted name of a service's queue, also for a caller who cannot see the service.
@@ -284,55 +297,156 @@ BEGIN
     EXEC [ssbroker_internal].[append] @from, @to, @contract, NULL, @key, @type, @body;
 END;
 GO
--- Whether a message on this dialog is pending, queued, running or waiting for a retry. The places are read in the order in which
--- a message passes them. A consumer that has taken it in an open transaction causes a lock timeout.
+-- Whether a message for this endpoint is queued, running or waiting for a retry, or NULL if a lock hides the answer. The places are
+-- read in the order in which a message passes them.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_endpoint] @target uniqueidentifier, @group uniqueidentifier, @state char(2), @is_busy bit OUTPUT AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @queue nvarchar(600), @error nvarchar(max);
+    SET @is_busy = 0;
+    BEGIN TRY
+        -- The consumer may have ended the conversation without having committed yet. Then this read meets its lock, or finds the
+        -- earlier state, so that check_unread does.
+        IF @state IN ('CD', 'DO') SELECT @state = state FROM sys.conversation_endpoints WHERE conversation_handle = @target;
+        IF @state NOT IN ('CD', 'DO') EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @is_busy OUTPUT, @error OUTPUT;
+        -- FORCESEEK fails without a suitable index, and before version 3 this table has one only on the group.
+        IF @is_busy = 0 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+            SELECT @is_busy = 1 FROM [ssbroker].[work_items] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK)
+            WHERE conversation_group_id = @group AND conversation_handle = @target;
+        IF @is_busy = 0 AND OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+            SELECT @is_busy = 1 FROM [ssbroker].[retries] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK) WHERE conversation_handle = @target;
+    END TRY
+    BEGIN CATCH
+        IF ERROR_NUMBER() <> 1222 OR XACT_STATE() <> 1 THROW;
+        SET @is_busy = NULL;
+    END CATCH;
+END;
+GO
+-- Ends in a lock timeout if one of the objects that check_endpoint reads is locked as a whole. It ignores locked messages.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_table_locks] @target uniqueidentifier, @group uniqueidentifier, @service int AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @found int, @sql nvarchar(max);
+    SELECT @sql = CONCAT(N'DECLARE @found int = (SELECT TOP (1) 1 FROM ', QUOTENAME(SCHEMA_NAME(q.schema_id)), N'.', QUOTENAME(q.name),
+        N' WITH (READPAST, READCOMMITTEDLOCK));')
+    FROM sys.services AS s JOIN sys.service_queues AS q ON q.object_id = s.service_queue_id WHERE s.service_id = @service;
+    IF @sql IS NOT NULL EXEC (@sql);
+    IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+        SELECT @found = 1 FROM [ssbroker].[work_items] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE conversation_group_id = @group;
+    IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+        SELECT @found = 1 FROM [ssbroker].[retries] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) WHERE conversation_handle = @target;
+END;
+GO
+-- The runs in the transmission queue, except those of a dialog that is over and that the pump could not close. These stay until
+-- somebody reads the dialog's replies, which may never happen.
+CREATE OR ALTER VIEW [ssbroker_internal].[pending_runs] AS
+SELECT t.conversation_handle, t.transmission_status FROM sys.transmission_queue AS t WITH (NOLOCK)
+WHERE t.is_conversation_error = 0 AND t.is_end_of_dialog = 0 AND NOT (
+    EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) WHERE d.conversation_handle = t.conversation_handle AND d.is_retired = 1)
+    AND EXISTS (SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+        WHERE e.conversation_handle = t.conversation_handle AND e.state IN ('ER', 'DI')));
+GO
+-- Whether this dialog has an unfinished run. A locked table is an error, so that the next run is delayed and not skipped.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[check_dialog] @handle uniqueidentifier, @conversation uniqueidentifier, @is_busy bit OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     SET LOCK_TIMEOUT 0;
+    SET @is_busy = (SELECT COUNT(*) FROM [ssbroker_internal].[pending_runs] WHERE conversation_handle = @handle);
+    IF @is_busy = 1 RETURN;
+    DECLARE @target uniqueidentifier, @group uniqueidentifier, @state char(2), @service int, @attempts int = 0;
+    SELECT @target = conversation_handle, @group = conversation_group_id, @state = state, @service = service_id
+    FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0;
+    IF @target IS NULL RETURN;
+    -- Twice, because the lock on a table can end between the two calls.
+    WHILE @attempts < 2
+    BEGIN
+        EXEC [ssbroker_internal].[check_endpoint] @target, @group, @state, @is_busy OUTPUT;
+        IF @is_busy IS NOT NULL RETURN;
+        EXEC [ssbroker_internal].[check_table_locks] @target, @group, @service;
+        SET @attempts += 1;
+    END;
+    -- So the lock is that of a consumer, which has taken the run in an open transaction.
     SET @is_busy = 1;
-    IF EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK)
-        WHERE conversation_handle = @handle AND is_conversation_error = 0 AND is_end_of_dialog = 0) RETURN;
-    DECLARE @target uniqueidentifier, @group uniqueidentifier, @state char(2), @queue nvarchar(600), @has_unread bit = 0, @error nvarchar(max);
-    SELECT @target = conversation_handle, @group = conversation_group_id, @state = state FROM sys.conversation_endpoints WITH (NOLOCK)
-    WHERE conversation_id = @conversation AND is_initiator = 0;
-    IF @target IS NOT NULL
-    BEGIN TRY
-        -- The consumer may have ended the conversation without having committed yet.
-        IF @state IN ('CD', 'DO')
-            SELECT @state = state FROM sys.conversation_endpoints WITH (READCOMMITTEDLOCK) WHERE conversation_handle = @target;
-        IF @state NOT IN ('CD', 'DO') EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @has_unread OUTPUT, @error OUTPUT;
-        IF @has_unread = 1 RETURN;
-        -- FORCESEEK fails without a suitable index, and before version 3 this table has one only on the group.
-        IF OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
-            IF EXISTS (SELECT 1 FROM [ssbroker].[work_items] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK)
-                WHERE conversation_group_id = @group AND conversation_handle = @target) RETURN;
-        IF OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
-            IF EXISTS (SELECT 1 FROM [ssbroker].[retries] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK) WHERE conversation_handle = @target) RETURN;
-    END TRY
-    BEGIN CATCH
-        IF ERROR_NUMBER() <> 1222 OR XACT_STATE() <> 1 THROW;
-        RETURN;
-    END CATCH;
-    SET @is_busy = 0;
 END;
 GO
--- Sends a run of a recurring schedule, unless the previous run is unfinished. The open transaction must have locked its row.
+-- The pump calls this for each dialog that is over, before it ends our side. It sets last_error if the dialog has carried the last
+-- run of a schedule, and the broker has rejected that run or the target has answered with an error of its own.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[note_rejected_run] @handle uniqueidentifier, @code int, @reason nvarchar(max) AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @route binary(32), @to nvarchar(256), @contract nvarchar(256), @is_retired bit, @hash binary(32);
+    SELECT @route = route, @to = to_service_name, @contract = contract_name, @is_retired = is_retired
+    FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle;
+    IF @route IS NULL RETURN;
+    DECLARE @lowest binary(32) = SUBSTRING(@route, 1, 16), @highest binary(32) = SUBSTRING(@route, 1, 16) + 0xFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFFF;
+    SELECT @hash = name_hash FROM [ssbroker_internal].[schedules] WITH (NOLOCK)
+    WHERE name_hash BETWEEN @lowest AND @highest AND cron IS NOT NULL
+        AND to_service_name = @to COLLATE Latin1_General_BIN2 AND contract_name = @contract COLLATE Latin1_General_BIN2;
+    -- A retired dialog has been here before, or a later run has replaced it.
+    IF @hash IS NULL OR @is_retired = 1 RETURN;
+    -- A run that has returned to the log is sent again.
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0 AND route = @route) RETURN;
+    -- The text was cut out of XML.
+    SET @reason = REPLACE(REPLACE(REPLACE(REPLACE(REPLACE(@reason,
+        N'&lt;', N'<'), N'&gt;', N'>'), N'&quot;', N'"'), N'&apos;', N''''), N'&amp;', N'&');
+    IF @code > 0 OR EXISTS (SELECT 1 FROM [ssbroker_internal].[pending_runs] WHERE conversation_handle = @handle)
+        UPDATE s SET last_error = N'The last run was rejected' + ISNULL(N' with error ' + CAST(@code AS nvarchar(11)), N'') + N'.',
+            rejection = ISNULL(LEFT(@reason, 1900), N'')
+        FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
+END;
+GO
+-- Records what has become of a run just after its commit. A target in this database has usually accepted or rejected it by then,
+-- and a reader of the sender's queue may remove the error before the pump's next sweep.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[follow_run] @hash binary(32), @handle uniqueidentifier, @by_hand bit AS
+BEGIN
+    SET NOCOUNT ON;
+    SET LOCK_TIMEOUT 250;
+    DECLARE @conversation uniqueidentifier, @target uniqueidentifier, @deadline datetime2(3) = DATEADD(second, 2, SYSUTCDATETIME());
+    BEGIN TRY
+        -- The status shows a rejection before the error arrives. On a server in another language, only the sweep notices it.
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[pending_runs]
+            WHERE conversation_handle = @handle AND transmission_status LIKE N'%received an error message%')
+        BEGIN
+            EXEC [ssbroker_internal].[note_rejected_run] @handle, NULL, NULL;
+            IF @by_hand = 0 RETURN;
+            -- Closing the dialog records the error's text, for which the operator is waiting.
+            WHILE SYSUTCDATETIME() < @deadline
+                AND EXISTS (SELECT 1 FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_handle = @handle AND state = 'CO')
+                WAITFOR DELAY '00:00:00.050';
+            EXEC [ssbroker_internal].[close_dialog] @handle;
+            RETURN;
+        END;
+        SET @conversation = (SELECT conversation_id FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @handle);
+        SELECT @target = conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK) WHERE conversation_id = @conversation AND is_initiator = 0;
+        IF @target IS NOT NULL
+            UPDATE [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK) SET last_target = @target
+            WHERE name_hash = @hash AND (last_target IS NULL OR last_target <> @target);
+    END TRY
+    BEGIN CATCH
+        -- The run is sent, so this must not look like its failure. The sweep closes the dialog later.
+        IF ERROR_NUMBER() NOT IN (601, 1205, 1222, 51222) PRINT CONCAT(N'Cannot follow the run on conversation ', @handle, N': ', ERROR_MESSAGE());
+    END CATCH;
+END;
+GO
+-- Sends a run of a recurring schedule on @handle, unless the previous run for its target and contract is unfinished. The open
+-- transaction must have locked its row.
 --
--- The route of its dialogs is the hash of its name. So whatever is on them is an earlier run, also after the schedule was changed, or
--- removed and added again.
-CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_run] @hash binary(32), @is_busy bit OUTPUT AS
+-- Whatever is on the dialogs of its route is an earlier run, also after the schedule was removed and added again.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[send_run] @hash binary(32), @is_busy bit OUTPUT, @handle uniqueidentifier = NULL OUTPUT AS
 BEGIN
     SET NOCOUNT ON;
     DECLARE @from nvarchar(256), @to nvarchar(256), @contract nvarchar(256), @type nvarchar(256), @body varbinary(max),
-        @handle uniqueidentifier, @conversation uniqueidentifier, @lane int = (SELECT schedule_lane FROM [ssbroker_internal].[codes]);
+        @conversation uniqueidentifier, @lane int = (SELECT schedule_lane FROM [ssbroker_internal].[codes]);
     SELECT @from = from_service_name, @to = to_service_name, @contract = contract_name, @type = message_type_name, @body = message_body
     FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
     IF [ssbroker_internal].[is_disabled](@to) = 1 THROW 50000, N'The queue of the target service is disabled.', 1;
+    DECLARE @route binary(32) = [ssbroker_internal].[route_of_runs](@hash, @to, @contract);
     -- A run that was pending when its dialog failed has returned to the front of the log.
-    SET @is_busy = (SELECT COUNT(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK) WHERE number < 0 AND route = @hash);
+    SET @is_busy = (SELECT COUNT(*) FROM [ssbroker_internal].[outgoing] WITH (NOLOCK)
+        WHERE number < 0 AND route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract);
     DECLARE own_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
-        SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route = @hash;
+        SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
+        WHERE route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract;
     OPEN own_dialogs;
     WHILE @is_busy = 0
     BEGIN
@@ -342,14 +456,15 @@ BEGIN
     END;
     IF @is_busy = 1 RETURN;
     SET @handle = (SELECT TOP (1) conversation_handle FROM [ssbroker_internal].[dialogs] WITH (NOLOCK)
-        WHERE route = @hash AND lane = @lane AND is_retired = 0 AND to_service_name = @to AND contract_name = @contract);
+        WHERE route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract AND lane = @lane AND is_retired = 0);
     IF @handle IS NOT NULL
         SET @handle = (SELECT conversation_handle FROM sys.conversation_endpoints WITH (NOLOCK)
             WHERE conversation_handle = @handle AND state IN ('SO', 'CO'));
     IF @handle IS NULL
     BEGIN
-        UPDATE d SET is_retired = 1 FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK) WHERE route = @hash AND is_retired = 0;
-        EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, NULL, @lane, @handle OUTPUT, @hash;
+        UPDATE d SET is_retired = 1 FROM [ssbroker_internal].[dialogs] AS d WITH (ROWLOCK, FORCESEEK)
+        WHERE route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract AND is_retired = 0;
+        EXEC [ssbroker_internal].[begin_dialog] @from, @to, @contract, NULL, @lane, @handle OUTPUT, @route;
     END;
     -- A reader of replies can keep the dialog locked, and must not hold up the pump.
     SET LOCK_TIMEOUT 0;
@@ -368,7 +483,8 @@ BEGIN
     SET NOCOUNT ON;
     SET XACT_ABORT OFF;
     DECLARE @now datetime2(3) = SYSUTCDATETIME(), @due datetime2(3), @next datetime2(3), @cron nvarchar(200), @zone nvarchar(128),
-        @is_busy bit = 0, @mode varchar(32) = CASE WHEN @by_hand = 1 THEN 'Exclusive' ELSE 'Shared' END, @is_transient bit;
+        @is_busy bit = 0, @mode varchar(32) = CASE WHEN @by_hand = 1 THEN 'Exclusive' ELSE 'Shared' END, @is_transient bit,
+        @handle uniqueidentifier;
     SELECT @outcome = NULL, @reason = NULL;
     BEGIN TRANSACTION;
     SAVE TRANSACTION before_run;
@@ -390,8 +506,8 @@ BEGIN
                 SELECT @known_for = @cron + N'|' + @zone, @known_next = @next;
             END;
             EXEC [ssbroker_internal].[lock_pump] @mode;
-            EXEC [ssbroker_internal].[send_run] @hash, @is_busy OUTPUT;
-            UPDATE s SET due = @next, attempt_at = @next, last_error = NULL,
+            EXEC [ssbroker_internal].[send_run] @hash, @is_busy OUTPUT, @handle OUTPUT;
+            UPDATE s SET due = @next, attempt_at = @next, last_error = NULL, rejection = NULL,
                 skipped = CASE WHEN @is_busy = 1 THEN skipped + 1 ELSE 0 END, last_sent = CASE WHEN @is_busy = 1 THEN last_sent ELSE @now END
             FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
         END
@@ -400,7 +516,8 @@ BEGIN
         SET @outcome = CASE WHEN @is_busy = 1 THEN 'skipped' WHEN @due IS NOT NULL THEN 'sent' END;
     END TRY
     BEGIN CATCH
-        SELECT @outcome = 'failed', @reason = LEFT(ERROR_MESSAGE(), 2048),
+        SELECT @outcome = 'failed', @reason = CASE WHEN ERROR_NUMBER() <> 1222 THEN LEFT(ERROR_MESSAGE(), 2048)
+                ELSE N'Another transaction has locked the schedule, its dialog, or a queue or table that it needs. Try again.' END,
             @is_transient = CASE WHEN ERROR_NUMBER() IN (601, 1205, 1222, 8426, 8429, 51222) THEN 1 ELSE 0 END;
         -- Five full rollbacks of a RECEIVE would disable the application's queue.
         IF XACT_STATE() = 1
@@ -410,12 +527,13 @@ BEGIN
         END
         ELSE IF XACT_STATE() = -1 ROLLBACK;
         UPDATE [ssbroker_internal].[schedules] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
-        SET last_error = CASE WHEN @is_transient = 1 THEN last_error ELSE @reason END,
+        SET last_error = CASE WHEN @is_transient = 1 THEN last_error ELSE @reason END, rejection = CASE WHEN @is_transient = 1 THEN rejection END,
             attempt_at = CASE WHEN attempt_at > @now THEN attempt_at
                 WHEN due < DATEADD(minute, -5, @now) THEN DATEADD(second, 30, @now)
                 ELSE DATEADD(second, 1 + DATEDIFF(second, due, @now) / 10, @now) END
         WHERE name_hash = @hash AND due = @due;
     END CATCH;
+    IF @outcome = 'sent' AND @cron IS NOT NULL EXEC [ssbroker_internal].[follow_run] @hash, @handle, @by_hand;
 END;
 GO
 -- The pump's step. It runs due schedules for up to a quarter of a second, so that the log gets its turn, and brings @next_due forward
@@ -517,11 +635,106 @@ BEGIN
     SELECT @outcome AS outcome, @reason AS reason;
 END;
 GO
+-- The text of a rejection can quote the body. So it needs RECEIVE on the sender's queue, where the error has arrived.
 CREATE OR ALTER VIEW [ssbroker].[schedules] AS
-SELECT name, from_service_name, to_service_name, cron, time_zone, due, is_paused, last_sent, skipped, last_error
+SELECT name, from_service_name, to_service_name, cron, time_zone, due, is_paused, last_sent, skipped,
+    CAST(CASE WHEN ISNULL(rejection, N'') = N'' THEN last_error
+        WHEN HAS_PERMS_BY_NAME([ssbroker_internal].[queue_of](from_service_name), N'OBJECT', N'RECEIVE') = 1
+            THEN last_error + N' ' + rejection
+        ELSE last_error END AS nvarchar(2048)) AS last_error
 FROM [ssbroker_internal].[schedules]
 WHERE 1 = CASE WHEN ISNULL(IS_MEMBER(N'ssbroker_sender'), 0) = 0 THEN 1
     ELSE HAS_PERMS_BY_NAME([ssbroker_internal].[queue_of](from_service_name), N'OBJECT', N'RECEIVE') END;
+GO
+-- Looks for an unfinished run on this dialog, and leaves the outputs alone if it finds none. Unlike check_dialog it locks no
+-- message, which the pump would take for a running consumer. So it can miss a run in a consumer's open transaction.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[locate_run]
+    @handle uniqueidentifier, @conversation uniqueidentifier, @queue nvarchar(600),
+    @place varchar(20) OUTPUT, @id bigint OUTPUT, @reason nvarchar(2048) OUTPUT
+AS
+BEGIN
+    SET NOCOUNT ON;
+    SELECT @place = 'pending', @reason = transmission_status FROM [ssbroker_internal].[pending_runs] WHERE conversation_handle = @handle;
+    DECLARE @target uniqueidentifier, @group uniqueidentifier, @position bigint;
+    SELECT @target = conversation_handle, @group = conversation_group_id FROM sys.conversation_endpoints WITH (NOLOCK)
+    WHERE conversation_id = @conversation AND is_initiator = 0;
+    IF @place IS NOT NULL OR @target IS NULL OR @queue IS NULL RETURN;
+    DECLARE @sql nvarchar(max) = N'SELECT TOP (1) @position = message_sequence_number FROM ' + @queue + N' WITH (NOLOCK)
+        WHERE status = 1 AND conversation_group_id = @group AND conversation_handle = @target
+            AND message_type_name NOT LIKE N''http://schemas.microsoft.com/SQL/ServiceBroker/%'';';
+    EXEC sp_executesql @sql, N'@group uniqueidentifier, @target uniqueidentifier, @position bigint OUTPUT', @group, @target, @position OUTPUT;
+    IF @position IS NOT NULL
+    BEGIN
+        SET @place = 'queue';
+        IF OBJECT_ID(N'ssbroker.attempts', N'U') IS NOT NULL
+            SELECT @reason = last_reason FROM [ssbroker].[attempts] WITH (NOLOCK)
+            WHERE conversation_handle = @target AND message_sequence_number = @position;
+    END;
+    IF @place IS NULL AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
+        SELECT TOP (1) @place = IIF(leased_until > SYSUTCDATETIME(), 'running', 'job'), @id = id, @reason = last_reason
+        FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_group_id = @group AND conversation_handle = @target ORDER BY id;
+    IF @place IS NULL AND OBJECT_ID(N'ssbroker.retries', N'U') IS NOT NULL
+        SELECT @place = 'retry', @id = id, @reason = last_reason FROM [ssbroker].[retries] WITH (NOLOCK) WHERE conversation_handle = @target;
+END;
+GO
+-- For the command line and the console. It returns one row, which says where the previous run is, and whether this database knows
+-- the target. The place is NULL if nothing is left of that run. @to is the target of a schedule that may have left already.
+CREATE OR ALTER PROCEDURE [ssbroker_internal].[describe_schedule] @from nvarchar(4000), @name nvarchar(4000), @to nvarchar(256) = NULL
+WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    SET XACT_ABORT OFF;
+    SET TRANSACTION ISOLATION LEVEL READ UNCOMMITTED;
+    SET LOCK_TIMEOUT 0;
+    DECLARE @hash binary(32) = [ssbroker_internal].[hash_of_name](@from, @name), @contract nvarchar(256), @last_sent datetime2(3),
+        @last_target uniqueidentifier, @skipped int, @rejection nvarchar(1900), @handle uniqueidentifier, @conversation uniqueidentifier,
+        @own_queue nvarchar(600), @queue nvarchar(600), @place varchar(20), @id bigint, @reason nvarchar(2048),
+        @is_target_known bit = 1, @are_jobs_paused bit = 0, @may_send bit, @may_receive bit, @is_denied bit;
+    BEGIN TRY
+        SELECT @to = to_service_name, @contract = contract_name, @last_sent = last_sent, @last_target = last_target, @skipped = skipped,
+            @rejection = rejection
+        FROM [ssbroker_internal].[schedules] WHERE name_hash = @hash;
+        SELECT @own_queue = [ssbroker_internal].[queue_of](@from), @queue = [ssbroker_internal].[queue_of](@to);
+        EXECUTE AS CALLER;
+        SELECT @may_send = ISNULL(HAS_PERMS_BY_NAME(@own_queue, N'OBJECT', N'RECEIVE'), 0),
+            @may_receive = ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
+        SET @is_denied = IIF(IS_MEMBER(N'ssbroker_sender') = 1 AND @may_send = 0, 1, 0);
+        REVERT;
+        IF @is_denied = 1 THROW 50000, N'A member of ssbroker_sender needs RECEIVE on the queue of a service to see its schedules.', 4;
+        IF @queue IS NULL SET @is_target_known = (SELECT COUNT(*) FROM sys.routes WHERE remote_service_name = @to COLLATE Latin1_General_BIN2);
+
+        DECLARE @route binary(32) = [ssbroker_internal].[route_of_runs](@hash, @to, @contract);
+        IF @rejection IS NOT NULL SELECT @place = 'rejected', @reason = CASE WHEN @may_send = 1 THEN @rejection END;
+        ELSE
+            SELECT @place = 'pending', @reason = ISNULL(h.reason, N'Its dialog has ended, and the pump sends it again.')
+            FROM [ssbroker_internal].[outgoing] AS o LEFT JOIN [ssbroker_internal].[held_lanes] AS h ON h.id = o.hold_id
+            WHERE o.number < 0 AND o.route IN (@route, @hash) AND o.to_service_name = @to AND o.contract_name = @contract;
+        DECLARE own_dialogs CURSOR LOCAL STATIC FORWARD_ONLY READ_ONLY FOR
+            SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[dialogs]
+            WHERE route IN (@route, @hash) AND to_service_name = @to AND contract_name = @contract;
+        OPEN own_dialogs;
+        WHILE @place IS NULL
+        BEGIN
+            FETCH NEXT FROM own_dialogs INTO @handle, @conversation;
+            IF @@FETCH_STATUS <> 0 BREAK;
+            EXEC [ssbroker_internal].[locate_run] @handle, @conversation, @queue, @place OUTPUT, @id OUTPUT, @reason OUTPUT;
+        END;
+        IF @place IS NULL AND @last_target IS NOT NULL AND OBJECT_ID(N'ssbroker.dead_letters', N'U') IS NOT NULL
+            SELECT TOP (1) @place = 'dead-letter', @id = id, @reason = reason FROM [ssbroker].[dead_letters]
+            WHERE parked >= @last_sent AND conversation_handle = @last_target AND cause NOT IN (N'requeued', N'cancelled') ORDER BY parked;
+        IF @place IS NULL AND @skipped > 0 SET @place = 'delivered';
+        IF @place IN ('queue', 'job') AND OBJECT_ID(N'ssbroker.job_queues', N'U') IS NOT NULL
+            SELECT @are_jobs_paused = 1 FROM [ssbroker].[job_queues] WHERE queue_name = @queue AND paused IS NOT NULL;
+        -- A handler's error can quote the data that it works on.
+        IF @may_receive = 0 AND @place NOT IN ('pending', 'rejected') SET @reason = NULL;
+    END TRY
+    BEGIN CATCH
+        IF ERROR_NUMBER() NOT IN (601, 1222) THROW;
+        SELECT @place = 'unknown', @queue = NULL, @id = NULL, @reason = N'Another transaction is changing a queue or table that can hold it.';
+    END CATCH;
+    SELECT @place AS place, @queue AS queue, @id AS id, NULLIF(@reason, N'') AS reason, @are_jobs_paused AS are_jobs_paused,
+        @is_target_known AS is_target_known;
+END;
 GO
 -- The delayed messages without a name: those of ssbroker.send ('sql') and those of the library ('lib').
 CREATE OR ALTER VIEW [ssbroker_internal].[unnamed_messages] AS
@@ -673,10 +886,11 @@ BEGIN
 
     SET XACT_ABORT ON;
     DECLARE @hash binary(32) = [ssbroker_internal].[hash_of_name](@from, @name), @old_due datetime2(3), @was_paused bit,
-        @old_cron nvarchar(200), @old_zone nvarchar(128);
+        @old_cron nvarchar(200), @old_zone nvarchar(128), @keeps_target bit;
     BEGIN TRANSACTION;
     EXEC [ssbroker_internal].[lock_name] @hash;
-    SELECT @old_due = due, @was_paused = is_paused, @old_cron = cron, @old_zone = time_zone
+    SELECT @old_due = due, @was_paused = is_paused, @old_cron = cron, @old_zone = time_zone,
+        @keeps_target = IIF(to_service_name = @to COLLATE Latin1_General_BIN2 AND contract_name = @contract COLLATE Latin1_General_BIN2, 1, 0)
     FROM [ssbroker_internal].[schedules] WITH (ROWLOCK, UPDLOCK, FORCESEEK) WHERE name_hash = @hash;
     -- The pump skips a locked row, so steady calls could otherwise keep the message waiting for ever.
     IF @keep_due = 1 AND @old_cron IS NULL AND @was_paused = 0 AND @old_due <= SYSUTCDATETIME()
@@ -692,9 +906,14 @@ BEGIN
     BEGIN
         DECLARE @keeps_time bit = CASE WHEN @keep_due = 1 THEN 1 WHEN @cron IS NULL OR @old_cron IS NULL OR @zone <> @old_zone THEN 0
             WHEN [ssbroker_internal].[cron_text](@cron) = [ssbroker_internal].[cron_text](@old_cron) THEN 1 ELSE 0 END;
+        -- What has become of the earlier runs says nothing about another target.
+        DECLARE @keeps_runs bit = IIF(@cron IS NULL, 0, @keeps_target);
+        -- Programs register their recurring schedules at every start, which must not end an operator's pause.
         UPDATE s SET to_service_name = @to, contract_name = @contract, message_type_name = @type, order_key = @key, message_body = @body,
             cron = @cron, time_zone = @zone, due = IIF(@keeps_time = 1, due, @due), attempt_at = IIF(@keeps_time = 1, attempt_at, @due),
-            is_paused = is_paused & @keeps_time, skipped = IIF(@cron IS NULL, 0, skipped), last_error = IIF(@keeps_time = 1, last_error, NULL)
+            is_paused = IIF(@old_cron IS NULL, is_paused & @keeps_time, is_paused), skipped = IIF(@keeps_runs = 1, skipped, 0),
+            last_target = IIF(@keeps_runs = 1, last_target, NULL), rejection = IIF(@keeps_runs = 1, rejection, NULL),
+            last_error = CASE WHEN 1 = IIF(rejection IS NULL, @keeps_time & @keeps_target, @keeps_runs) THEN last_error END
         FROM [ssbroker_internal].[schedules] AS s WITH (ROWLOCK, FORCESEEK) WHERE name_hash = @hash;
     END;
     EXEC [ssbroker].[wake_pump];

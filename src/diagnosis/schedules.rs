@@ -21,11 +21,11 @@ pub(super) fn failing(facts: &Facts<'_>, found: &mut Sightings) {
         );
         found.add(
             subject(schedule),
-            format!("its message to {} could not be sent: {error}", schedule.service),
+            format!("its message to {} has failed: {error}", schedule.service),
             "ssbroker.schedules.last_error",
             fix::command(
                 &run,
-                "Fix the cause first. The pump also retries a due run by itself, within 30 seconds.",
+                "Fix the cause first; `ssbroker schedule list` shows the whole error. The pump also retries a due run by itself, within 30 seconds.",
             ),
         );
     }
@@ -39,7 +39,8 @@ pub(super) fn overdue(facts: &Facts<'_>, found: &mut Sightings) {
             format!("it has been due for {}, and nothing has sent it", age(schedule.seconds)),
             "ssbroker.schedules.due",
             format!(
-                "Commit or roll back any open transaction that has changed this schedule. {FIX_OTHERS_FIRST}"
+                "Commit or roll back any open transaction that has changed this schedule, or has locked its target's \
+                 queue, ssbroker.work_items or ssbroker.retries. {FIX_OTHERS_FIRST}"
             ),
         );
     }
@@ -55,7 +56,7 @@ pub(super) fn skipped(facts: &Facts<'_>, found: &mut Sightings) {
             "ssbroker.schedules.skipped",
             paused.map(|queue| jobs::resume(&queue)).unwrap_or_else(|| format!(
                 "Check that a consumer handles the messages to {}, and look for the earlier run with `ssbroker \
-                 retries` and `ssbroker outbox`. If a run needs this long, schedule it less often.",
+                 schedule list`. If a run needs this long, schedule it less often.",
                 schedule.service
             )),
         );

@@ -7,6 +7,7 @@
 //! 2. A cancellation that found a message means that it never arrives. One that found none means that it has left.
 //! 3. When a run starts, every earlier run of its schedule has committed or is a dead letter.
 //! 4. A time that the clock change skips gives one run, and a time that it repeats gives no second run.
+//! 5. A schedule whose runs are consumed in time skips none, although its target changes and tables are locked.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -17,7 +18,7 @@ use ssbroker::client::Table;
 use ssbroker::{Broker, Delivery, HandlerResult, with_state};
 use ssbroker_emulator::value::Timestamp;
 use ssbroker_emulator::{Clock, Fault, Faults, Trigger};
-use tokio::time::{Instant, sleep, timeout};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::runtime::seeded;
@@ -38,6 +39,7 @@ const RECURRING: [(&str, &str); 4] =
 
 const OBJECTS: &str = "CREATE QUEUE Web; CREATE SERVICE web ON QUEUE Web;
     CREATE QUEUE Jobs WITH POISON_MESSAGE_HANDLING (STATUS = OFF); CREATE SERVICE jobs ON QUEUE Jobs ([DEFAULT]);
+    CREATE QUEUE Moved; CREATE SERVICE east ON QUEUE Moved ([DEFAULT]); CREATE SERVICE west ON QUEUE Moved ([DEFAULT]);
     CREATE TABLE dbo.Done (body varchar(50)); CREATE TABLE dbo.Calls (id int IDENTITY PRIMARY KEY, name int, what varchar(50));";
 /// The bodies of the messages that consumers have finished with.
 const FINISHED: &str = "SELECT body FROM dbo.Done WITH (READPAST)
@@ -174,6 +176,39 @@ async fn disturb(world: &World, faults: &Faults) {
     faults.clear();
 }
 
+/// Gives a schedule a target for each minute, one of them misspelled, and locks a table while its run becomes due.
+async fn change_targets(world: &World) {
+    const ARRIVED: &str =
+        "SELECT CAST(message_body AS nvarchar(50)), service_name FROM dbo.Moved WITH (NOLOCK)
+        WHERE message_type_name = N'DEFAULT'";
+    let mut targets = ["East", "east", "east", "east", "west"];
+    world.random.lock().unwrap().shuffle(&mut targets);
+    for target in targets {
+        let register = format!(
+            "EXEC ssbroker.schedule N'web', N'{target}', N'moving', N'{target}', @cron = N'* * * * *';
+             SELECT 60 - DATEPART(second, SYSUTCDATETIME());"
+        );
+        let due = Instant::now() + Duration::from_secs(world.read::<u64>(&register).await[0]);
+        sleep_until(due - Duration::from_secs(3)).await;
+        let table = if world.below(2) == 0 { "retries" } else { "work_items" };
+        let lock = format!(
+            "SET XACT_ABORT ON; SET LOCK_TIMEOUT 2000; BEGIN TRANSACTION; ALTER TABLE ssbroker.{table} ADD note int NULL;
+             WAITFOR DELAY '00:00:{:02}'; ROLLBACK;",
+            4 + world.below(10)
+        );
+        // A failover or a consumer's transaction can prevent the lock.
+        let _locked = world.admin.execute(&lock, &[]).await;
+        sleep_until(due + Duration::from_secs(40)).await;
+        let arrived: Vec<(String, String)> = world.read(ARRIVED).await;
+        let expected = Vec::from_iter((target != "East").then(|| (target.to_owned(), target.to_owned())));
+        if arrived != expected {
+            world.violations.lock().unwrap().push(format!("the run for {target} gave {arrived:?}"));
+        }
+        world.read::<String>("RECEIVE service_name FROM dbo.Moved;").await;
+    }
+    world.read::<i32>("EXEC ssbroker.unschedule N'web', N'moving'; SELECT 1;").await;
+}
+
 /// Compares the messages that have arrived with the calls of each name.
 async fn audit_calls(world: &World) -> Vec<String> {
     let mut arrived: Vec<String> = world.read(FINISHED).await;
@@ -209,7 +244,7 @@ async fn play(
     let admin = server.create_database("Shop").await;
     admin.batch(OBJECTS).await.unwrap();
     admin
-        .ensure_tables(&[Table::WorkItems, Table::DeadLetters, Table::SendProcedure])
+        .ensure_tables(&[Table::WorkItems, Table::DeadLetters, Table::Retries, Table::SendProcedure])
         .await
         .unwrap()
         .into_result()
@@ -225,7 +260,7 @@ async fn play(
     });
     let _replicas = [(); 2].map(|()| AbortOnDropHandle::new(tokio::spawn(replica(Arc::clone(&world)))));
     let faults = server.emulator.faults();
-    tokio::join!(biased; caller(&world), caller(&world), caller(&world), disturb(&world, &faults));
+    tokio::join!(biased; caller(&world), caller(&world), caller(&world), change_targets(&world), disturb(&world, &faults));
     for (name, _) in RECURRING {
         world.read::<i32>(&format!("EXEC ssbroker.unschedule N'web', N'{name}'; SELECT 1;")).await;
     }

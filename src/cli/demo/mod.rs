@@ -80,7 +80,7 @@ pub(super) fn parse_duration(text: &str) -> Result<Duration, String> {
         "ms" => Duration::from_millis(number),
         "s" => Duration::from_secs(number),
         "m" => Duration::from_secs(number.saturating_mul(60)),
-        _ => return Err(format!("'{text}' needs a unit: ms, s or m")),
+        _ => return Err(format!("'{text}' needs a unit: ms (milliseconds), s (seconds) or m (minutes)")),
     };
     if duration > LONGEST_WORK { Err(format!("'{text}' is longer than a day")) } else { Ok(duration) }
 }

@@ -5,6 +5,7 @@ use std::time::{Duration, SystemTime};
 use time::OffsetDateTime;
 use time::format_description::well_known::{Iso8601, Rfc3339};
 
+use super::previous::{self, Subject};
 use crate::activator::config::parse_duration;
 use crate::activator::rfc3339;
 use crate::cli::environment::Environment;
@@ -52,7 +53,7 @@ pub(in crate::cli) struct Arguments {
     /// The time zone of --cron, such as Europe/Berlin or 'W. Europe Standard Time' [default: UTC]
     #[arg(long, value_name = "ZONE", conflicts_with_all = ["at", "delay"])]
     time_zone: Option<String>,
-    /// Send once at this time, such as 2030-01-31T09:00:00+01:00
+    /// Send once at this time, such as 2030-01-31T09:00:00+01:00 or '2030-01-31 09:00:00 +01:00'
     #[arg(long, value_name = "TIME", value_parser = parse_moment, group = "when")]
     at: Option<SystemTime>,
     /// Send once after this time, such as 30s or 2h
@@ -76,7 +77,26 @@ pub(in crate::cli) struct Arguments {
 pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let body = arguments.body.read(arguments.text.as_deref())?;
     let broker = arguments.server.connect(environment).await?;
-    arguments.schedule(&broker).save(&mut &broker, arguments.message_type.as_str(), body).await?;
+    let schedule = arguments.schedule(&broker);
+    let is_past = match arguments.at {
+        Some(moment) => is_past(&broker, moment).await?,
+        None => false,
+    };
+    schedule.save(&mut &broker, arguments.message_type.as_str(), body).await?;
+    if is_past {
+        terminal::remark("the time of --at is in the past, so the message is due now");
+    }
+    if let Some(warning) = schedule.zone_warning() {
+        terminal::remark(warning);
+    }
+    let subject = Subject { from: &arguments.from, name: &arguments.name, to: Some(&arguments.to) };
+    if previous::describe(&broker, subject).await.is_target_missing {
+        terminal::remark(format_args!(
+            "the target \"{}\" was not found among the services and routes of this database; unless it is in another \
+             database, check its name, which is case-sensitive",
+            arguments.to
+        ));
+    }
     if let Err(error) = print_next_runs(&broker, arguments).await {
         terminal::remark(format_args!(
             "the schedule is saved, but its next runs cannot be read: {}",
@@ -101,6 +121,12 @@ impl Arguments {
     }
 }
 
+/// The server's clock decides, because the pump follows it.
+async fn is_past(broker: &Broker, moment: SystemTime) -> Result<bool, Error> {
+    let results = broker.execute("SELECT 1 WHERE @P1 < SYSUTCDATETIME();", &[moment.into()]).await?;
+    Ok(results.first_row().is_some())
+}
+
 async fn print_next_runs(broker: &Broker, arguments: &Arguments) -> Result<(), Error> {
     let values = [arguments.from.as_str().into(), arguments.name.as_str().into()];
     let runs = broker.execute(NEXT_RUNS, &values).await?.into_rows();
@@ -122,7 +148,8 @@ async fn print_next_runs(broker: &Broker, arguments: &Arguments) -> Result<(), E
 
 /// A time without an offset is rejected, because the zones of the user, the program and the server can all differ.
 fn parse_moment(text: &str) -> Result<SystemTime, &'static str> {
-    let text = text.replacen(' ', "T", 1);
+    // SQL Server writes 2030-01-31 09:00:00.0000000 +01:00.
+    let text = text.trim().replace(" +", "+").replace(" -", "-").replace(" Z", "Z").replacen(' ', "T", 1);
     let moment =
         OffsetDateTime::parse(&text, &Rfc3339).or_else(|_| OffsetDateTime::parse(&text, &Iso8601::DEFAULT));
     let moment = moment.ok().filter(|moment| (1970..9999).contains(&moment.year()));

@@ -3,6 +3,7 @@
 use std::fmt;
 use std::str::FromStr;
 
+use super::previous::{self, Place, PreviousRun, Subject};
 use crate::cli::exit::CliError;
 use crate::client::inspect::search::{FoundMessage, Source};
 use crate::client::{Broker, Error, ErrorKind, SqlValue, explain_schedule_error};
@@ -122,12 +123,28 @@ pub(in crate::cli) async fn apply(
             return Err(CliError::not_well(format!("cannot run {target}: {}", row.get::<String>("reason")?)));
         }
         (Some("skipped"), _) => {
-            format!("Skipped this run of {target}, because its previous run has not finished.")
+            let place = last_run(broker, target).await.map(|run| format!(" That run {run}."));
+            format!(
+                "Skipped this run of {target}, because its previous run has not finished.{}",
+                place.unwrap_or_default()
+            )
         }
-        (Some("sent"), _) => format!("Ran {target}."),
+        (Some("sent"), _) => match last_run(broker, target).await {
+            Some(run) if run.place == Place::Rejected => {
+                return Err(CliError::not_well(format!("the run of {target} {run}")));
+            }
+            Some(run) if run.place == Place::Pending => format!("Sent a run of {target}. It {run}."),
+            Some(run) => format!("Ran {target}. The run {run}."),
+            None => format!("Ran {target}."),
+        },
         (_, Action::Run) => format!("Made {target} due now."),
         (_, Action::Pause) => format!("Paused {target}."),
         (_, Action::Resume) => format!("Resumed {target}."),
         (_, Action::Remove) => format!("Removed {target}."),
     })
+}
+
+async fn last_run(broker: &Broker, target: &Target) -> Option<PreviousRun> {
+    let Target::Named { from, name } = target else { return None };
+    previous::describe(broker, Subject { from, name, to: None }).await.previous_run
 }

@@ -5,6 +5,7 @@
 use serde::Serialize;
 
 use super::change::{DelayedId, Target};
+use super::previous::{self, Description, Place, Subject};
 use crate::activator::rfc3339;
 use crate::cli::environment::Environment;
 use crate::cli::exit::{CliError, ExitStatus};
@@ -49,6 +50,12 @@ pub(in crate::cli) struct Entry {
     pub(in crate::cli) last_sent: Option<String>,
     pub(in crate::cli) skipped: i32,
     pub(in crate::cli) last_error: Option<String>,
+    /// Empty unless the schedule is recurring.
+    #[serde(flatten)]
+    pub(in crate::cli) description: Description,
+    /// It has been due for a minute, by the server's clock.
+    #[serde(skip)]
+    is_overdue: bool,
     #[serde(rename = "type", skip_serializing_if = "Option::is_none")]
     pub(in crate::cli) message_type: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -86,7 +93,7 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
         Err(error) => return Err(error.into()),
     }
     if !rows.is_empty() {
-        let heading = ["name", "from", "to", "repeats", "next run", "last run", "skipped", "note"];
+        let heading = ["name", "from", "to", "repeats", "next run", "last sent", "skipped", "note"];
         inspect::show(arguments.json, &rows, heading, Entry::cells, "")?;
     }
     if usize::try_from(total).is_ok_and(|total| total > rows.len()) {
@@ -104,11 +111,12 @@ pub(in crate::cli) async fn schedules(
 ) -> Result<Entries, Error> {
     let sql = format!(
         "SELECT COUNT_BIG(*) AS total {MATCHING}; \
-         SELECT name, from_service_name, to_service_name, cron, time_zone, due, is_paused, last_sent, skipped, last_error \
+         SELECT name, from_service_name, to_service_name, cron, time_zone, due, is_paused, last_sent, skipped, last_error, \
+         CAST(IIF(is_paused = 0 AND due < DATEADD(minute, -1, SYSUTCDATETIME()), 1, 0) AS bit) AS is_overdue \
          {MATCHING} ORDER BY IIF(cron IS NULL, 1, 0), due, name, from_service_name OFFSET @P2 ROWS FETCH NEXT @P3 ROWS ONLY;"
     );
     let values = [selection.from.into(), selection.skip.into(), selection.take.into(), search.into()];
-    Entries::read(&query(broker, &sql, &values).await?, |row| {
+    let mut entries = Entries::read(&query(broker, &sql, &values).await?, |row| {
         Ok(Entry {
             name: row.get("name")?,
             cron: row.get("cron")?,
@@ -117,9 +125,19 @@ pub(in crate::cli) async fn schedules(
             last_sent: row.get::<Option<SqlDateTime>>("last_sent")?.map(rfc3339),
             skipped: row.get("skipped")?,
             last_error: row.get("last_error")?,
+            is_overdue: row.get("is_overdue")?,
             ..Entry::read(row)?
         })
-    })
+    })?;
+    let recurring = entries.shown.iter().take_while(|entry| entry.cron.is_some());
+    let subjects: Vec<Subject<'_>> = recurring
+        .map(|entry| Subject { from: &entry.from, name: entry.name.as_deref().unwrap_or_default(), to: None })
+        .collect();
+    let descriptions = previous::describe_all(broker, &subjects).await;
+    for (entry, description) in entries.shown.iter_mut().zip(descriptions) {
+        entry.description = description;
+    }
+    Ok(entries)
 }
 
 /// The delayed messages without a name, by their due times.
@@ -187,7 +205,28 @@ impl Entry {
         }
     }
 
+    /// Sentences about the state of a schedule, apart from `last_error`.
+    pub(in crate::cli) fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.is_overdue {
+            notes.push("The run is overdue; see `ssbroker doctor`.".to_owned());
+        }
+        match &self.description.previous_run {
+            Some(run) if run.place == Place::Rejected && self.last_error.is_some() => {}
+            Some(run) => notes.push(format!("The previous run {run}.")),
+            // A run that has left shows that the target exists elsewhere.
+            None if self.description.is_target_missing && self.last_sent.is_none() => {
+                notes.push("The target was not found in this database.".to_owned());
+            }
+            None => {}
+        }
+        notes
+    }
+
     fn cells(&self) -> [String; 8] {
+        let mut notes = Vec::from_iter(self.last_error.clone());
+        notes.extend(self.notes());
+        notes.extend(self.body_start.clone());
         [
             match self.target() {
                 Target::Named { name, .. } => name,
@@ -199,7 +238,7 @@ impl Entry {
             if self.is_paused { "paused".to_owned() } else { self.due.clone() },
             self.last_sent.clone().unwrap_or_default(),
             self.skipped.to_string(),
-            self.last_error.clone().or_else(|| self.body_start.clone()).unwrap_or_default(),
+            notes.join(" "),
         ]
     }
 }

@@ -1,10 +1,11 @@
 //! `schedule`: adds, lists and changes schedules, and the delayed messages without a name.
 //!
-//! `list` reads them and `change` changes them, also for the console.
+//! `list` reads them, `previous` finds their last runs and `change` changes them, also for the console.
 
 mod add;
 pub(super) mod change;
 pub(super) mod list;
+pub(super) mod previous;
 
 use change::{Action, DelayedId, Target};
 

@@ -63,7 +63,7 @@ impl Schedule {
         Self { when: Some(When::At(moment.into())), ..self }
     }
 
-    /// Sends the message whenever this cron expression of five fields matches, unless the previous run is unfinished.
+    /// Sends the message whenever this cron expression matches, unless the previous run is unfinished.
     /// The sender must not have a key.
     pub fn cron(self, expression: impl Into<String>) -> Self {
         Self { when: Some(When::Cron(expression.into())), ..self }
@@ -99,6 +99,9 @@ impl Schedule {
     {
         let mut messages = [OutgoingMessage::new(message_type.try_into()?, body)];
         let (spec, time) = (self.sender.for_schedule()?, self.time_arguments()?);
+        if let Some(warning) = self.zone_warning() {
+            tracing::warn!(schedule = self.name, "{warning}");
+        }
         // Later runs do not belong to the trace of the program that registered them.
         let span = match self.when {
             Some(When::Cron(_)) => tracing::Span::none(),
@@ -135,6 +138,19 @@ impl Schedule {
         let row = results.first_row();
         row.ok_or_else(|| Error::new(ErrorKind::Protocol, "ssbroker.unschedule returned no result"))?
             .get("found")
+    }
+
+    /// People who write `EST` or `MST` usually mean a zone with summer time, but IANA defines them as fixed offsets.
+    pub(crate) fn zone_warning(&self) -> Option<String> {
+        let zone = self.time_zone.as_deref()?.to_ascii_uppercase();
+        let usual = match zone.as_str() {
+            "EST" => "America/New_York",
+            "MST" => "America/Denver",
+            _ => return None,
+        };
+        Some(format!(
+            "the time zone {zone} has no summer time (daylight saving time); to follow it, use {usual}"
+        ))
     }
 
     /// The parameters of the statement from `@P8` on.

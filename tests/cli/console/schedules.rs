@@ -1,6 +1,7 @@
 //! The page of schedules.
 
 use ssbroker::client::Table;
+use ssbroker::{Delivery, HandlerResult};
 
 use super::{Console, field, number, start_with_tables};
 
@@ -43,4 +44,29 @@ async fn schedules_and_delayed_messages_are_shown_run_paused_and_removed() {
     let last = console.shows("/schedules?delayed=2", &["reminder 51"]).await;
     console.submit(CHANGE, &[("target", field(&last, "target")), ("action", "remove")], "50 of 50").await;
     assert_eq!(number(&server, "SELECT CAST(MAX(id) AS int) FROM ssbroker.delayed_messages").await, 50);
+}
+
+#[tokio::test]
+async fn a_schedule_links_to_the_job_that_is_in_its_way() {
+    async fn fail(_: Delivery) -> HandlerResult {
+        Err("<b>no paper".into())
+    }
+    let server = start_with_tables().await;
+    server
+        .owner
+        .ensure_tables(&[Table::SendProcedure, Table::WorkItems])
+        .await
+        .unwrap()
+        .into_result()
+        .unwrap();
+    let orders = server.owner.sender("//shop/web", "//shop/orders").contract("//shop/order");
+    orders.schedule("n").cron("0 0 29 2 *").save(&mut &server.owner, "//shop/new", "go").await.unwrap();
+    server.batch("EXEC ssbroker_internal.change_schedule N'//shop/web', N'n', 'run'").await;
+    let console = Console::start(&server).await;
+    let checks = async {
+        let page = console.shows("/schedules", &["last error: &lt;b&gt;no paper", "Open job 1"]).await;
+        let link = page.split('"').find(|part| part.contains("retries/job")).unwrap();
+        console.shows(link, &["Job 1", "no paper"]).await;
+    };
+    server.owner.worker("dbo.OrderQueue", fail).jobs(1).run_until(checks).await.unwrap();
 }

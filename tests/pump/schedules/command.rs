@@ -16,12 +16,12 @@ impl Stage {
         (output.status.code(), String::from_utf8([output.stdout, output.stderr].concat()).unwrap())
     }
 
-    async fn says(&self, line: &str, code: i32, text: &str) {
+    pub(super) async fn says(&self, line: &str, code: i32, text: &str) {
         let (status, output) = self.command(line).await;
         assert!(status == Some(code) && output.contains(text), "{line}: {status:?}: {output}");
     }
 
-    async fn listed(&self) -> Vec<Value> {
+    pub(super) async fn listed(&self) -> Vec<Value> {
         let lines = self.succeed(&["schedule", "list", "--json"]).await;
         lines.lines().map(|line| serde_json::from_str(line).unwrap()).collect()
     }
@@ -90,4 +90,27 @@ async fn delayed_messages_without_a_name_are_listed_sent_and_removed() {
     assert_eq!(texts, ["sent by sql", "sent by the library"]);
     assert!(stage.listed().await.is_empty());
     stage.says("remove --id lib-1", 1, "may have been sent").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn add_remarks_on_values_that_may_be_mistakes_and_on_no_others() {
+    let stage = Stage::start().await;
+    stage.sql("CREATE ROUTE far WITH SERVICE_NAME = 'far', ADDRESS = 'LOCAL';").await;
+    for (arguments, expected) in [
+        ("Orders --cron @monthly", "not found"),
+        ("Orders --delay 0s", "not found"),
+        ("far --cron @monthly --time-zone America/New_York", "runs next"),
+        ("orders --cron @monthly --time-zone est", "summer time"),
+        ("orders --cron @monthly --time-zone MST", "summer time"),
+        ("orders --at 2020-01-01T09:00:00Z", "in the past"),
+        ("orders --at 2100-01-31__09:00:00__+01:00", "2100-01-31T08:00:00.000Z"),
+        ("orders --at 2100-01-31__09:00:00.1230000__-05:30", "2100-01-31T14:30:00.123Z"),
+    ] {
+        let (status, output) = stage.command(&format!("add n web {arguments}")).await;
+        assert!(status == Some(0) && output.contains(expected), "{arguments}: {output}");
+        for remark in ["not found", "summer time", "in the past"] {
+            assert_eq!(output.contains(remark), remark == expected, "{arguments}: {output}");
+        }
+    }
+    stage.says("add n web orders --delay 3M", 2, "m (minutes)").await;
 }

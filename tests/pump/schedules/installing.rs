@@ -2,7 +2,7 @@
 
 use ssbroker::client::{Broker, ErrorKind, Table};
 
-use super::{LEAP_DAY, schedule};
+use super::{LEAP_DAY, MINUTELY, QUEUED, schedule};
 use crate::pump::stage::Stage;
 use crate::support::{Embedded, InDatabase, run_script};
 
@@ -99,4 +99,38 @@ async fn installing_again_keeps_a_schedule_and_the_teardown_does_not_delete_it()
     assert!(stage.unschedule("n").await);
     run_script(&stage.broker, TEARDOWN).await;
     assert_eq!(stage.count("sys.schemas WHERE name LIKE N'ssbroker%'").await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_schedules_of_version_4_keep_running_after_the_upgrade() {
+    let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
+    run_script(&stage.broker, include_str!("../../released/schedules_and_history/written/sql/tables.sql"))
+        .await;
+    stage
+        .sql(&format!(
+            "CREATE QUEUE dbo.Replies; CREATE SERVICE web ON QUEUE dbo.Replies;
+             CREATE QUEUE dbo.Inbox; CREATE SERVICE orders ON QUEUE dbo.Inbox ([DEFAULT]);
+             EXEC ssbroker.schedule N'web', N'Orders', N'corrected', {MINUTELY};"
+        ))
+        .await;
+    stage.sql(&schedule("unfinished", "unfinished", MINUTELY)).await;
+    stage.next_minute().await;
+    stage.sql(&schedule("corrected", "corrected", MINUTELY)).await;
+    stage.sql(&schedule("once", "once", "@after_seconds = 100")).await;
+    stage.sql(&schedule("paused", "paused", MINUTELY)).await;
+    stage.change("paused", "pause").await;
+    stage.says("list", 0, "setup upgrade").await;
+    stage.says("run corrected", 0, "has not finished").await;
+
+    stage.succeed(&["setup", "upgrade", "--yes"]).await;
+    stage.says("run unfinished", 0, "That run is in the queue").await;
+    stage.next_minute().await;
+    stage.next_minute().await;
+    assert_eq!(stage.count(QUEUED).await, 3);
+    let mut texts = stage.receive("dbo.Inbox", 3).await;
+    stage.next_minute().await;
+    texts.extend(stage.queued().await);
+    texts.sort();
+    assert_eq!(texts, ["corrected", "corrected", "once", "unfinished", "unfinished"]);
+    assert_eq!(stage.error_log().await, [""; 0]);
 }

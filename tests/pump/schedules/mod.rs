@@ -5,6 +5,7 @@ mod installing;
 mod library;
 mod next_run;
 mod once;
+mod previous_run;
 mod recurring;
 
 use std::time::Duration;
@@ -14,6 +15,7 @@ use super::stage::Stage;
 const MINUTELY: &str = "@cron = N'* * * * *'";
 /// Only a run by hand sends it.
 const LEAP_DAY: &str = "@cron = N'0 0 29 2 *'";
+const DESCRIBE: &str = "EXEC ssbroker_internal.describe_schedule N'web', N'n';";
 const QUEUED: &str = "dbo.Inbox WITH (NOLOCK) WHERE message_type_name NOT LIKE N'http:%'";
 
 /// A call of `ssbroker.schedule` from `web` to `orders`.

@@ -9,7 +9,7 @@ use ssbroker::{Delivery, HandlerResult, with_state};
 use tokio::sync::{Mutex, mpsc};
 use tokio_util::task::AbortOnDropHandle;
 
-use super::{LEAP_DAY, MINUTELY, QUEUED, schedule, seconds};
+use super::{DESCRIBE, LEAP_DAY, MINUTELY, QUEUED, schedule, seconds};
 use crate::pump::dialogs::end_all;
 use crate::pump::stage::Stage;
 
@@ -44,6 +44,7 @@ async fn missed_runs_give_one_run_and_a_pause_gives_none() {
     seconds(300).await;
     let overdue = stage.finding("schedule-overdue").await.unwrap();
     assert_eq!(overdue["subject"], "schedule missed of web");
+    stage.says("list", 0, "overdue").await;
     // `doctor` takes real time, and no run may become due in the next 30 seconds.
     stage.next_minute().await;
     // A program registers its schedules at every start.
@@ -92,27 +93,92 @@ async fn a_pending_run_counts_and_a_changed_target_gets_only_its_own_runs() {
     let stage = Stage::start().await;
     stage.sql(&format!("EXEC ssbroker.schedule N'web', N'later', N'n', N'first', {LEAP_DAY};")).await;
     assert_eq!(stage.change("n", "run").await, "sent");
-    stage.sql(&schedule("n", "second", LEAP_DAY)).await;
     assert_eq!(stage.change("n", "run").await, "skipped");
+    stage.sql(&schedule("n", "second", LEAP_DAY)).await;
+    assert_eq!(stage.count("ssbroker.schedules WHERE skipped = 0").await, 1);
+    assert_eq!(stage.change("n", "run").await, "sent");
     stage.sql("CREATE QUEUE dbo.Later; CREATE SERVICE later ON QUEUE dbo.Later ([DEFAULT]);").await;
     seconds(70).await;
+    stage.sql(&format!("EXEC ssbroker.schedule N'web', N'later', N'n', N'third', {LEAP_DAY};")).await;
     assert_eq!(stage.change("n", "run").await, "skipped");
     assert_eq!(stage.receive("dbo.Later", 1).await, ["first"]);
-    assert_eq!(stage.change("n", "run").await, "sent");
     assert_eq!(stage.queued().await, ["second"]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_consumer_that_has_ended_the_conversation_still_runs_until_it_commits() {
+async fn runs_that_return_to_the_log_keep_their_own_targets() {
     let stage = Stage::start().await;
-    stage.sql(&schedule("n", "go", LEAP_DAY)).await;
-    stage.change("n", "run").await;
-    let consume = "DECLARE @h uniqueidentifier; RECEIVE TOP (1) @h = conversation_handle FROM dbo.Inbox; END CONVERSATION @h";
-    let consumer = stage.hold(consume).await;
+    stage.sql("CREATE QUEUE dbo.Other; CREATE SERVICE other ON QUEUE dbo.Other ([DEFAULT]);").await;
+    let targets = [("other", "dbo.Other"), ("orders", "dbo.Inbox")];
+    for (target, queue) in targets {
+        stage.sql(&format!("EXEC ssbroker.schedule N'web', N'{target}', N'n', N'go', {LEAP_DAY};")).await;
+        stage.change("n", "run").await;
+        stage.receive(queue, 1).await;
+    }
+    // As the pump does with the pending run of a dialog that has ended.
+    let put_back = "INSERT INTO ssbroker_internal.outgoing (number, route, lane, from_service_name, to_service_name,
+            contract_name, message_type_name, message_body)
+        SELECT -LEN(to_service_name), route, 0, from_service_name, to_service_name, contract_name, N'DEFAULT',
+            CAST(to_service_name AS varbinary(max)) FROM ssbroker_internal.dialogs WHERE from_service_name = N'web';";
+    stage.sql(put_back).await;
     assert_eq!(stage.change("n", "run").await, "skipped");
-    consumer.finish(&stage, true).await;
-    assert_eq!(stage.change("n", "run").await, "sent");
-    assert_eq!(stage.queued().await, ["go"]);
+    for (target, queue) in targets {
+        assert_eq!(stage.receive(queue, 1).await, [target]);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_locked_table_delays_a_run() {
+    let stage = Stage::at_full_minute().await;
+    stage.sql(&schedule("n", "go", MINUTELY)).await;
+    stage.next_minute().await;
+    for lock in [
+        "ALTER TABLE ssbroker.retries ADD note int NULL",
+        "ALTER TABLE ssbroker.work_items ADD note int NULL",
+        "SELECT COUNT(*) FROM ssbroker.work_items WITH (TABLOCKX)",
+    ] {
+        stage.receive("dbo.Inbox", 1).await;
+        seconds(40).await;
+        let maintenance = stage.hold(lock).await;
+        stage.next_minute().await;
+        assert_eq!(stage.change("n", "run").await, "failed", "{lock}");
+        stage.sql(DESCRIBE).await;
+        maintenance.finish(&stage, false).await;
+        seconds(4).await;
+        assert_eq!(stage.queued().await, ["go"], "{lock}");
+        assert_eq!(stage.count("ssbroker.schedules WHERE skipped = 0 AND last_error IS NULL").await, 1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn only_resume_ends_the_pause_of_a_recurring_schedule() {
+    let stage = Stage::at_full_minute().await;
+    stage.sql(&schedule("n", "go", LEAP_DAY)).await;
+    stage.change("n", "pause").await;
+    for when in [MINUTELY, "@cron = N'* * * * *', @time_zone = N'Tokyo Standard Time'", "@after_seconds = 1"]
+    {
+        stage.sql(&schedule("n", "go", when)).await;
+        stage.next_minute().await;
+        assert_eq!(stage.count(QUEUED).await, 0, "{when}");
+    }
+    stage.change("n", "resume").await;
+    assert_eq!(stage.receive("dbo.Inbox", 1).await, ["go"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_consumer_that_has_ended_the_conversation_still_runs_until_it_commits() {
+    for row_versions in ["OFF", "ON"] {
+        let mut stage = Stage::start().await;
+        stage.set(&format!("READ_COMMITTED_SNAPSHOT {row_versions}")).await;
+        stage.sql(&schedule("n", "go", LEAP_DAY)).await;
+        stage.change("n", "run").await;
+        let consume = "DECLARE @h uniqueidentifier; RECEIVE TOP (1) @h = conversation_handle FROM dbo.Inbox; END CONVERSATION @h";
+        let consumer = stage.hold(consume).await;
+        assert_eq!(stage.change("n", "run").await, "skipped");
+        consumer.finish(&stage, true).await;
+        assert_eq!(stage.change("n", "run").await, "sent");
+        assert_eq!(stage.queued().await, ["go"]);
+    }
 }
 
 /// Each attempt waits for the test to say whether it succeeds.
@@ -139,15 +205,22 @@ async fn a_run_that_is_handled_or_waits_for_a_retry_counts_and_a_dead_letter_doe
         let _worker = AbortOnDropHandle::new(tokio::spawn(worker.poison(policy).run_forever()));
         stage.sql(&schedule("n", "go", LEAP_DAY)).await;
         let mut outcomes = Vec::new();
+        let mut places: Vec<Option<String>> = Vec::new();
         // The first attempt runs, fails and waits. The second runs, and makes a dead letter. The next run succeeds.
         for (says, wait) in
             [(None, 0), (None, 3), (Some(false), 3), (None, 20), (Some(false), 3), (Some(true), 3)]
         {
             says.into_iter().for_each(|it| verdict.send(it).unwrap());
             seconds(wait).await;
+            places.push(stage.sql(DESCRIBE).await[0].get("place").unwrap());
             outcomes.push(stage.change("n", "run").await);
         }
         assert_eq!(outcomes, ["sent", "skipped", "skipped", "skipped", "sent", "sent"], "jobs: {runs_jobs}");
+        let expected = match runs_jobs {
+            true => ["", "running", "job", "running", "dead-letter", ""],
+            false => ["", "queue", "retry", "retry", "dead-letter", ""],
+        };
+        assert_eq!(places.into_iter().map(Option::unwrap_or_default).collect::<Vec<_>>(), expected);
         assert_eq!(stage.count("ssbroker.dead_letters").await, 1);
     }
 }

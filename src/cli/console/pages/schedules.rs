@@ -5,15 +5,18 @@ use maud::{Markup, html};
 
 use super::parts::{
     ACTIONS, PAGE, badge, confirmation, empty, first_line, hidden_fields, loaded, number, post_button,
-    search_form, table,
+    reason, search_form, table,
 };
 use super::{frame, missing, problem};
 use crate::activator::moment;
 use crate::cli::console::actions::schedules::{target_field, target_of};
+use crate::cli::console::job_list::RowKey;
 use crate::cli::console::problems::{Health, Page};
 use crate::cli::console::visit::Visit;
+use crate::cli::console::waiting::Source;
 use crate::cli::schedule::change::Action;
 use crate::cli::schedule::list::{self, Entries, Entry, Selection};
+use crate::cli::schedule::previous::Place;
 use crate::printable;
 
 const PATH: &str = "/schedules";
@@ -83,19 +86,21 @@ fn named_list(visit: &Visit, entries: &Entries) -> Markup {
                 (printable::line(entry.name.as_deref().unwrap_or_default()))
                 div.muted { (services(entry)) }
                 @if let Some(error) = &entry.last_error { div { (badge(Health::Stuck, "Failed")) " " (first_line(error)) } }
+                @for note in entry.notes() { div.muted { (reason(&note)) } }
+                @if let Some(link) = previous_run_link(visit, entry) { div { (link) } }
             }
             td data-label="Next run" {
                 @if entry.is_paused { (badge(Health::Warning, "Paused")) } @else { (moment(&entry.due)) }
                 div.muted { (entry.repeats()) }
             }
-            td data-label="Last run" {
+            td data-label="Last sent" {
                 @match &entry.last_sent { Some(sent) => (moment(sent)), None => "–", }
                 @if entry.skipped > 0 { div.muted { (number(entry.skipped)) " skipped" } }
             }
             td.actions { (button(visit, entry, Action::Run, "Run now")) (button(visit, entry, action, label)) (remove_link(visit, entry)) }
         }
     };
-    let headings = ["Schedule", "Next run", "Last run", ACTIONS];
+    let headings = ["Schedule", "Next run", "Last sent", ACTIONS];
     html! { (table(&headings, entries.shown.iter().map(row))) (pager(visit, NAMED_PAGE, entries)) }
 }
 
@@ -115,6 +120,18 @@ fn unnamed_list(visit: &Visit, entries: &Entries) -> Markup {
     };
     let headings = ["Id", "Services", "Type", "Due", "Body", ACTIONS];
     html! { (table(&headings, entries.shown.iter().map(row))) (pager(visit, UNNAMED_PAGE, entries)) }
+}
+
+fn previous_run_link(visit: &Visit, entry: &Entry) -> Option<Markup> {
+    let run = entry.description.previous_run.as_ref()?;
+    let id = run.id?;
+    let (noun, path, key) = match run.place {
+        Place::Running | Place::Job => ("job", "/retries/job", RowKey(Source::Jobs, id).to_string()),
+        Place::Retry => ("retry", "/retries/job", RowKey(Source::Retries, id).to_string()),
+        Place::DeadLetter => ("dead letter", "/dead-letters/message", id.to_string()),
+        _ => return None,
+    };
+    Some(html! { a href=(visit.link(path, &[("id", key)])) { "Open " (noun) " " (id) } })
 }
 
 fn services(entry: &Entry) -> Markup {

@@ -1,0 +1,145 @@
+//! What the commands and the view say about the previous run, and to whom.
+
+use ssbroker::{Broker, Delivery, HandlerResult};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::{DESCRIBE, LEAP_DAY, schedule, seconds};
+use crate::pump::stage::Stage;
+
+const TAKE: &str = "DECLARE @h uniqueidentifier; RECEIVE TOP (1) @h = conversation_handle FROM dbo.Inbox;";
+const LAST_ERROR: &str = "SELECT last_error FROM ssbroker.schedules;";
+
+async fn text(user: &Broker, sql: &str, column: &str) -> Option<String> {
+    user.execute(sql, &[]).await.unwrap().first_row().unwrap().get(column).unwrap()
+}
+
+async fn member(stage: &Stage, role: &str) -> Broker {
+    let connection = stage.login(role).await;
+    stage.sql(&format!("ALTER ROLE ssbroker_{role} ADD MEMBER {role};")).await;
+    Broker::connect(&connection).await.unwrap()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_commands_say_where_a_run_waits() {
+    let stage = Stage::start().await;
+    stage.sql(&format!("EXEC ssbroker.schedule N'web', N'Orders', N'n', {LEAP_DAY};")).await;
+    stage.says("list", 0, "The target was not found").await;
+    stage.says("run n", 0, "has not been delivered: The target service name could not be found").await;
+    assert_eq!(stage.listed().await[0]["previous_run"]["place"], "pending");
+
+    stage.sql(&schedule("n", "go", LEAP_DAY)).await;
+    stage
+        .sql("ALTER QUEUE dbo.Inbox WITH RETENTION = ON; EXEC ssbroker.set_jobs N'dbo.Inbox', @paused = 1;")
+        .await;
+    stage.change("n", "run").await;
+    stage.says("list", 0, "in the queue [dbo].[Inbox], whose jobs are paused").await;
+    stage.sql(TAKE).await;
+    assert!(stage.listed().await[0]["previous_run"].is_null());
+    stage.change("n", "run").await;
+    let consumer = stage.hold(TAKE).await;
+    stage.says("run n", 0, "has not finished. That run is").await;
+    consumer.finish(&stage, true).await;
+    stage.says("list", 0, "or has ended since the last skip").await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rejected_run_is_an_error_until_a_corrected_one_is_sent() {
+    const OBJECTS: &str = r#"CREATE XML SCHEMA COLLECTION days AS
+        N'<schema xmlns="http://www.w3.org/2001/XMLSchema"><element name="days" type="int"/></schema>';
+        CREATE MESSAGE TYPE days VALIDATION = VALID_XML WITH SCHEMA COLLECTION days;
+        CREATE CONTRACT reports (days SENT BY ANY); ALTER SERVICE orders (ADD CONTRACT reports);"#;
+    let options = format!("@contract = N'reports', @type = N'days', {LEAP_DAY}");
+    // An unread reply keeps the pump from closing the failed dialog.
+    for reply in ["", "SEND ON CONVERSATION @h MESSAGE TYPE days (N'<days>1</days>');"] {
+        let stage = Stage::start().await;
+        stage.sql(OBJECTS).await;
+        stage.sql(&schedule("n", "<days>7</days>", &options)).await;
+        stage.change("n", "run").await;
+        stage.sql(&format!("{TAKE} {reply}")).await;
+
+        stage.sql(&schedule("n", "<days>seven</days>", &options)).await;
+        stage.says("run n", 1, "was rejected").await;
+        stage.sql(&schedule("n", "<days>8</days>", &options)).await;
+        stage.says("list", 0, "rejected with error -9615").await;
+        assert!(stage.finding("schedule-failing").await.is_some());
+
+        stage.says("run n", 0, "Ran the schedule").await;
+        seconds(60).await;
+        assert_eq!(stage.queued().await, ["<days>8</days>"]);
+        assert_eq!(text(&stage.broker, LAST_ERROR, "last_error").await, None);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_error_of_the_target_is_recorded_and_a_plain_end_is_not() {
+    let stage = Stage::start().await;
+    stage.sql(&schedule("n", "go", LEAP_DAY)).await;
+    for (ending, error) in [
+        ("", None),
+        (
+            "WITH ERROR = 50 DESCRIPTION = N'stock < 1'",
+            Some("The last run was rejected with error 50. stock < 1"),
+        ),
+    ] {
+        stage.change("n", "run").await;
+        stage.sql(&format!("{TAKE} END CONVERSATION @h {ending};")).await;
+        seconds(30).await;
+        assert_eq!(text(&stage.broker, LAST_ERROR, "last_error").await.as_deref(), error);
+    }
+    let monitor = member(&stage, "monitor").await;
+    assert_eq!(
+        text(&monitor, LAST_ERROR, "last_error").await.unwrap(),
+        "The last run was rejected with error 50."
+    );
+    assert_eq!(text(&monitor, DESCRIBE, "reason").await, None);
+    stage.sql(&format!("EXEC ssbroker.schedule N'web', N'other', N'n', {LEAP_DAY};")).await;
+    assert_eq!(text(&stage.broker, LAST_ERROR, "last_error").await, None);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_error_of_a_job_needs_receive_on_its_queue() {
+    async fn fail(_: Delivery) -> HandlerResult {
+        Err("card 4111 was declined".into())
+    }
+    let stage = Stage::start().await;
+    stage.sql(&schedule("n", "go", LEAP_DAY)).await;
+    stage.change("n", "run").await;
+    let _worker =
+        AbortOnDropHandle::new(tokio::spawn(stage.broker.worker("dbo.Inbox", fail).jobs(1).run_forever()));
+    stage.has(1, "ssbroker.work_items WHERE last_reason IS NOT NULL").await;
+    for command in ["list", "run n"] {
+        stage.says(command, 0, "as job 1 of [dbo].[Inbox]; last error: card 4111 was declined").await;
+    }
+
+    let sender = member(&stage, "sender").await;
+    assert!(sender.execute(DESCRIBE, &[]).await.unwrap_err().server().unwrap().message.contains("RECEIVE"));
+    stage.sql("GRANT RECEIVE ON dbo.Replies TO sender;").await;
+    for user in [&sender, &member(&stage, "monitor").await] {
+        assert!(text(user, DESCRIBE, "place").await.is_some());
+        assert_eq!(text(user, DESCRIBE, "reason").await, None);
+    }
+    stage.sql("GRANT RECEIVE ON dbo.Inbox TO sender;").await;
+    assert_eq!(text(&sender, DESCRIBE, "reason").await.unwrap(), "card 4111 was declined");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_rejection_is_noticed_beside_a_procedure_that_ends_the_senders_dialogs() {
+    let stage = Stage::start().await;
+    stage
+        .sql(
+            "CREATE PROCEDURE dbo.tidy AS DECLARE @h uniqueidentifier;
+             WHILE 1 = 1 BEGIN WAITFOR (RECEIVE TOP (1) @h = conversation_handle FROM dbo.Replies); END CONVERSATION @h; END;",
+        )
+        .await;
+    stage.sql(&schedule("n", "go", LEAP_DAY)).await;
+    stage
+        .sql(
+            "ALTER SERVICE orders (DROP CONTRACT [DEFAULT]); ALTER QUEUE dbo.Replies
+             WITH ACTIVATION (STATUS = ON, PROCEDURE_NAME = dbo.tidy, MAX_QUEUE_READERS = 1, EXECUTE AS OWNER);",
+        )
+        .await;
+    for _ in 0..3 {
+        stage.says("run n", 1, "rejected").await;
+        assert!(text(&stage.broker, LAST_ERROR, "last_error").await.is_some());
+    }
+}
