@@ -306,9 +306,10 @@ BEGIN
     SET @is_busy = 0;
     BEGIN TRY
         -- The consumer may have ended the conversation without having committed yet. Then this read meets its lock, or finds the
-        -- earlier state, so that check_unread does.
-        IF @state IN ('CD', 'DO') SELECT @state = state FROM sys.conversation_endpoints WHERE conversation_handle = @target;
-        IF @state NOT IN ('CD', 'DO') EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @is_busy OUTPUT, @error OUTPUT;
+        -- earlier state.
+        IF @state IN ('CD', 'DO')
+            SELECT @is_busy = IIF(state IN ('CD', 'DO'), 0, 1) FROM sys.conversation_endpoints WHERE conversation_handle = @target;
+        ELSE EXEC [ssbroker_internal].[check_unread] @target, @queue OUTPUT, @is_busy OUTPUT, @error OUTPUT;
         -- FORCESEEK fails without a suitable index, and before version 3 this table has one only on the group.
         IF @is_busy = 0 AND OBJECT_ID(N'ssbroker.work_items', N'U') IS NOT NULL
             SELECT @is_busy = 1 FROM [ssbroker].[work_items] WITH (ROWLOCK, READCOMMITTEDLOCK, FORCESEEK)

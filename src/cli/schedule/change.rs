@@ -131,7 +131,9 @@ pub(in crate::cli) async fn apply(
         }
         (Some("sent"), _) => match last_run(broker, target).await {
             Some(run) if run.place == Place::Rejected => {
-                return Err(CliError::not_well(format!("the run of {target} {run}")));
+                return Err(CliError::not_well(format!(
+                    "the run of {target} {run}; see `ssbroker schedule list`"
+                )));
             }
             Some(run) if run.place == Place::Pending => format!("Sent a run of {target}. It {run}."),
             Some(run) => format!("Ran {target}. The run {run}."),

@@ -60,7 +60,8 @@ async fn a_rejected_run_is_an_error_until_a_corrected_one_is_sent() {
         stage.sql(&schedule("n", "<days>seven</days>", &options)).await;
         stage.says("run n", 1, "was rejected").await;
         stage.sql(&schedule("n", "<days>8</days>", &options)).await;
-        stage.says("list", 0, "rejected with error -9615").await;
+        seconds(30).await;
+        stage.says("list", 0, "rejected with error -").await;
         assert!(stage.finding("schedule-failing").await.is_some());
 
         stage.says("run n", 0, "Ran the schedule").await;

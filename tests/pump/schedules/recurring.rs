@@ -218,7 +218,7 @@ async fn a_run_that_is_handled_or_waits_for_a_retry_counts_and_a_dead_letter_doe
         assert_eq!(outcomes, ["sent", "skipped", "skipped", "skipped", "sent", "sent"], "jobs: {runs_jobs}");
         let expected = match runs_jobs {
             true => ["", "running", "job", "running", "dead-letter", ""],
-            false => ["", "queue", "retry", "retry", "dead-letter", ""],
+            false => ["", "queue", "retry", "delivered", "dead-letter", ""],
         };
         assert_eq!(places.into_iter().map(Option::unwrap_or_default).collect::<Vec<_>>(), expected);
         assert_eq!(stage.count("ssbroker.dead_letters").await, 1);
