@@ -286,6 +286,7 @@ pub(crate) struct RawHttp {
     pub(crate) ca: Option<Located<String>>,
     pub(crate) format: Option<Located<HttpFormat>>,
     pub(crate) timeout: Option<Located<Duration>>,
+    pub(crate) success: Vec<Located<u32>>,
     pub(crate) reply: Option<Located<String>>,
     pub(crate) max_response: Option<Located<u64>>,
     /// The keys that it shares with `[app.feed]`.

@@ -1,7 +1,7 @@
 //! Sends requests to one endpoint, with limits on their time and the size of their responses.
 
 use super::request::Outgoing;
-use super::response::{DECISION, Response, Verdict};
+use super::response::{DECISION, Response, Verdict, is_web_page};
 use crate::activator::config::{HttpSettings, write_duration};
 use crate::activator::http_client::{self, HttpClient};
 use crate::activator::monitoring::status::CANNOT_CONNECT;
@@ -106,13 +106,13 @@ impl Endpoint {
     async fn read(&self, response: hyper::Response<Incoming>, deadline: Instant) -> Verdict {
         let (head, incoming) = response.into_parts();
         let (status, mut body) = (head.status, Vec::new());
-        let is_handled = status.is_success() && !head.headers.contains_key(DECISION);
+        let is_handled = self.settings.is_success(status) && !head.headers.contains_key(DECISION);
         if self.settings.reply.is_none() || !is_handled || status == StatusCode::NO_CONTENT {
             // The head decides, whatever happens to the body.
             let deadline = deadline.min(Instant::now() + LONGEST_DRAIN);
             let _ = timeout_at(deadline.into(), read_body(incoming, MOST_DRAINED, &mut body)).await;
             return match is_handled {
-                true => Verdict::Handled(None),
+                true => Verdict::Handled { reply: None, is_web_page: is_web_page(&head.headers, &body) },
                 false => {
                     Verdict::of_failure((status, &head.headers, &body), &self.settings, SystemTime::now())
                 }
@@ -125,7 +125,10 @@ impl Endpoint {
             false => timeout_at(deadline.into(), read_body(incoming, most, &mut body)).await,
         };
         match read {
-            Ok(Ok(true)) => Verdict::Handled(Some(Response::new(&head.headers, body))),
+            Ok(Ok(true)) => Verdict::Handled {
+                is_web_page: is_web_page(&head.headers, &body),
+                reply: Some(Response::new(&head.headers, body)),
+            },
             Ok(Ok(false)) => Verdict::Dead(format!(
                 "the endpoint answered {status}, but its response is larger than http.max_response ({most} bytes)"
             )),

@@ -29,6 +29,10 @@ impl<'a> MediaType<'a> {
         name.starts_with("text/") || ["json", "xml", "urlencoded"].iter().any(|suffix| name.ends_with(suffix))
     }
 
+    pub(super) fn is_html(&self) -> bool {
+        ["text/html", "application/xhtml+xml"].iter().any(|name| self.name.eq_ignore_ascii_case(name))
+    }
+
     pub(super) fn charset(&self) -> Option<&'a str> {
         self.parameters.iter().find_map(|parameter| as_charset(parameter))
     }

@@ -4,6 +4,7 @@ use super::request::Outgoing;
 use super::response::{Response, Verdict};
 use super::run::{Run, Source};
 use crate::activator::feed::{Content, is_excused, log_broker_error};
+use crate::activator::monitoring::status::warnings::Found;
 use crate::client::conversation::guard::EndRule;
 use crate::client::engine::{Consumer, DeliveryRef, FailedAttempt, FailureKind, Outcome, Presumption};
 use crate::client::{Backoff, END_OF_STREAM, Message, OutgoingMessage, random_fraction};
@@ -43,8 +44,11 @@ impl<'a> Poster<'a> {
         progress.handler_took(begun.elapsed());
         let wait = WHILE_DOWN.delay(attempt - 1, random_fraction());
         let (kind, presumption, reason) = match verdict {
-            Verdict::Handled(response) => {
-                self.reply(delivery, response, is_text.then_some(&content));
+            Verdict::Handled { reply, is_web_page } => {
+                if is_web_page {
+                    self.warn_of_web_page();
+                }
+                self.reply(delivery, reply, is_text.then_some(&content));
                 return Ok(());
             }
             Verdict::Dead(reason) => (FailureKind::Refused, Presumption::None, reason),
@@ -66,6 +70,13 @@ impl<'a> Poster<'a> {
             }
         };
         Err(FailedAttempt { presumption, ..FailedAttempt::new(kind, reason) })
+    }
+
+    fn warn_of_web_page(&self) {
+        let app = &self.run.app;
+        if let Some(Found { text, cure, .. }) = self.source.progress.answered_with_web_page(app) {
+            tracing::warn!(target: "activator", app = app.name, "{text}; {cure}");
+        }
     }
 
     /// `text` is the content of the message if it was sent as text.

@@ -22,8 +22,8 @@ const SHORTEST_SECRET: usize = 8;
 /// The result of a request. Each text is a reason for the log and the dead letters.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// Success. Holds the response if it is to be sent as a reply.
-    Handled(Option<Response>),
+    /// Success. `reply` holds the response if it is to be sent as a reply.
+    Handled { reply: Option<Response>, is_web_page: bool },
     /// The message must not be posted again, whatever happens to other messages.
     Dead(String),
     /// The endpoint has asked for this message again after this delay.
@@ -82,8 +82,16 @@ fn content_type(headers: &HeaderMap) -> Option<String> {
     Some(String::from_utf8_lossy(headers.get(CONTENT_TYPE)?.as_bytes()).into_owned())
 }
 
+/// The declared type alone says little, because Flask and Express give it to a plain "ok" too.
+pub(super) fn is_web_page(headers: &HeaderMap, body: &[u8]) -> bool {
+    let body = body.trim_ascii_start();
+    let begins_with = |tag: &[u8]| body.get(..tag.len()).is_some_and(|start| start.eq_ignore_ascii_case(tag));
+    let is_declared = content_type(headers).is_some_and(|name| MediaType::parse(&name).is_html());
+    (is_declared && body.contains(&b'<')) || begins_with(b"<!doctype html") || begins_with(b"<html")
+}
+
 impl Verdict {
-    /// The meaning of a response with [`DECISION`], or with a status other than 2xx. `body` is the start of the response body.
+    /// The meaning of a response with [`DECISION`], or with a status that is not a success. `body` is the start of the response body.
     pub(super) fn of_failure(
         (status, headers, body): (StatusCode, &HeaderMap, &[u8]),
         settings: &HttpSettings,
@@ -93,6 +101,9 @@ impl Verdict {
         let mut reason = format!("{ENDPOINT_ANSWERED} {}{name}", status.as_u16());
         let decision = Decision::of(headers);
         reason += decision.map_or("", Decision::describe);
+        if status.is_success() && decision.is_none() {
+            reason += ", which is not in http.success, so check that http.url leads to the handler";
+        }
         if status.is_redirection() && decision.is_none() {
             reason += "; redirects are not followed";
             if let Some(location) = headers.get(LOCATION) {
@@ -114,7 +125,7 @@ impl Verdict {
             (None, 410) => Self::Gone(reason),
             (None, status) if status == 429 || retry_after.is_some() => Self::Down { reason, retry_after },
             (None, 400 | 413 | 415 | 422) => Self::Rejected(reason),
-            (None, 300..=399 | 401 | 403..=405 | 408 | 502..=504) => Self::Unavailable(reason),
+            (None, 200..=399 | 401 | 403..=405 | 408 | 502..=504) => Self::Unavailable(reason),
             (None, _) => Self::Failed(reason),
         }
     }

@@ -61,6 +61,11 @@ fn an_invalid_value_is_explained_and_not_repeated() {
         ("http.retry_schedule = []", "empty array"),
         ("http.retry_schedule = ['5s']\nhttp.attempts = 2", "remove http.attempts"),
         ("http.retry_schedule = ['5s']\nhttp.retry = '1s'", "remove http.retry"),
+        ("http.success = []", "empty array"),
+        ("http.success = 204", "an array of whole numbers"),
+        ("http.success = ['204']", "a whole number"),
+        ("http.success = [204, 404]", "from 200 to 299"),
+        ("http.success = [204]\nhttp.reply = 'r'", "add 200 to http.success"),
         ("http.reply = ''", "http.reply"),
         ("http.fromat = 'body'", "did you mean 'format'"),
         ("command = 'handler'", "starts no process"),
@@ -88,7 +93,8 @@ fn secrets_are_hidden_from_debug_output_and_from_handlers() {
 #[test]
 fn a_conversion_keeps_every_key_or_says_that_it_cannot() {
     let keys = "http.secret = '${env:KEY}'\nhttp.headers.a = 'b'\nhttp.format = 'cloudevents'\nhttp.timeout = '3s'\n\
-                http.reply = 'r'\nhttp.max_response = '2KiB'\nhttp.attempts = 9\nhttp.encoding = 'utf-8'";
+                http.reply = 'r'\nhttp.max_response = '2KiB'\nhttp.attempts = 9\nhttp.encoding = 'utf-8'\n\
+                http.success = [200, 204]";
     let text = file("${env:URL}", keys);
     let convert =
         |target| config::convert(Path::new("a.toml"), text.as_bytes(), Reading::default(), Some(target));

@@ -12,7 +12,7 @@ use crate::activator::daemon::{Daemon, parse};
 use crate::activator::endpoint::{Answer, Endpoint, ReservedPort};
 use crate::activator::site::{cured, until, warning};
 
-async fn stage() -> Stage {
+pub(super) async fn stage() -> Stage {
     let stage = Stage::new().await;
     stage.create_tables(&[Table::WorkItems]).await;
     stage

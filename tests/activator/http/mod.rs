@@ -6,6 +6,7 @@ mod decisions;
 mod dotnet_package;
 mod edited_starters;
 mod failures;
+mod hosting;
 mod idle;
 mod init;
 mod jobs;

@@ -206,6 +206,10 @@ fn http(raw: &RawHttp) -> Keys {
     keys.extend(string("ca", raw.ca.as_ref()));
     keys.extend(raw.format.as_ref().map(|format| ("format", quoted(format.value.name()))));
     keys.extend(raw.timeout.as_ref().map(|timeout| ("timeout", quoted(&write_duration(timeout.value)))));
+    if !raw.success.is_empty() {
+        let statuses: Vec<_> = raw.success.iter().map(|status| status.value.to_string()).collect();
+        keys.push(("success", format!("[{}]", statuses.join(", "))));
+    }
     keys.extend(string("reply", raw.reply.as_ref()));
     keys.extend(raw.max_response.as_ref().map(|size| ("max_response", quoted(&write_size(size.value)))));
     keys.extend(feed(&raw.delivery));

@@ -2,7 +2,7 @@
 
 use super::feed::FeedSettings;
 use crate::client::MessageTypeName;
-use hyper::{HeaderMap, Uri};
+use hyper::{HeaderMap, StatusCode, Uri};
 use rustls::pki_types::CertificateDer;
 use std::fmt;
 use std::time::Duration;
@@ -24,6 +24,8 @@ pub struct HttpSettings {
     pub(crate) headers: HeaderMap,
     /// The trusted certificate authorities. Without any, those of the system are trusted.
     pub(crate) authorities: Vec<CertificateDer<'static>>,
+    /// The statuses that mean that the message was handled. Without any, every 2xx does.
+    pub(crate) success: Vec<u32>,
     /// The form of a request. Default [`HttpFormat::Body`].
     pub format: HttpFormat,
     /// The longest time for one request, including its response. Default 15 s, and 10 min for jobs.
@@ -67,11 +69,20 @@ impl HttpSettings {
             keys: Vec::new(),
             headers: HeaderMap::new(),
             authorities: Vec::new(),
+            success: Vec::new(),
             format: HttpFormat::default(),
             timeout: if runs_jobs { DEFAULT_JOB_TIMEOUT } else { DEFAULT_TIMEOUT },
             reply: None,
             max_response: 1 << 20,
             retry_schedule: Vec::new(),
+        }
+    }
+
+    pub(crate) fn is_success(&self, status: StatusCode) -> bool {
+        if self.success.is_empty() {
+            status.is_success()
+        } else {
+            self.success.contains(&status.as_u16().into())
         }
     }
 
@@ -93,6 +104,7 @@ impl fmt::Debug for HttpSettings {
         f.debug_struct("HttpSettings")
             .field("format", &self.format)
             .field("timeout", &self.timeout)
+            .field("success", &self.success)
             .field("reply", &self.reply)
             .field("max_response", &self.max_response)
             .field("retry_schedule", &self.retry_schedule)

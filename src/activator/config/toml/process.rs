@@ -71,6 +71,7 @@ fn http(table: &mut Table<'_>, report: &mut Report) -> Located<RawHttp> {
         ca: table.string(report, "ca"),
         format: table.choice(report, "format", &HttpFormat::CHOICES.map(|choice| (choice.name(), choice))),
         timeout: table.parsed(report, "timeout", parse_duration),
+        success: table.numbers(report, "success", 200, 299),
         reply: table.string(report, "reply"),
         max_response: table.parsed(report, "max_response", parse_size),
         delivery: delivery(table, report),

@@ -88,6 +88,36 @@ impl<'t> Table<'t> {
         high: u32,
     ) -> Option<Located<u32>> {
         let value = self.take(key)?;
+        self.number_in(report, key, value, low, high)
+    }
+
+    /// An array of at least one whole number within `low..=high`. Empty if the key is absent.
+    pub(super) fn numbers(
+        &mut self,
+        report: &mut Report,
+        key: &'static str,
+        low: u32,
+        high: u32,
+    ) -> Vec<Located<u32>> {
+        let Some(value) = self.take(key) else { return Vec::new() };
+        let DeValue::Array(array) = value.get_ref() else {
+            self.wrong_type::<()>(report, key, "an array of whole numbers", value.get_ref());
+            return Vec::new();
+        };
+        if array.is_empty() {
+            self.reject_empty_array(report, key);
+        }
+        array.iter().filter_map(|element| self.number_in(report, key, element, low, high)).collect()
+    }
+
+    fn number_in(
+        &self,
+        report: &mut Report,
+        key: &str,
+        value: &Spanned<DeValue<'_>>,
+        low: u32,
+        high: u32,
+    ) -> Option<Located<u32>> {
         let DeValue::Integer(integer) = value.get_ref() else {
             return self.wrong_type(report, key, "a whole number", value.get_ref());
         };
@@ -164,8 +194,7 @@ impl<'t> Table<'t> {
         match self.content.get(key).map(Spanned::get_ref) {
             Some(DeValue::Array(array)) => {
                 if array.is_empty() {
-                    report
-                        .fault(self.line_of(key), format!("'{key}' is an empty array; fill it or remove it"));
+                    self.reject_empty_array(report, key);
                 }
                 self.strings(report, key)
             }
@@ -281,6 +310,10 @@ impl<'t> Table<'t> {
 
     fn inner(&self, content: &'t DeTable<'t>, name: String, line: u32) -> Table<'t> {
         Table { content, lines: self.lines, name, line, known: Vec::new(), nested_keys: Vec::new() }
+    }
+
+    fn reject_empty_array(&self, report: &mut Report, key: &str) {
+        report.fault(self.line_of(key), format!("'{key}' is an empty array; fill it or remove it"));
     }
 
     fn wrong_type<T>(

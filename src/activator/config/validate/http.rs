@@ -41,6 +41,11 @@ impl Judge<'_> {
             self.report.fault(third.line, "http.secret takes one secret, or two during a rotation");
         }
         self.check_limits(&raw);
+        if let [Located { value: 204, line }] = raw.success[..]
+            && raw.reply.is_some()
+        {
+            self.report.fault(line, "http.reply needs a response with a body; add 200 to http.success");
+        }
         let reply = raw.reply.take().and_then(|Located { value, line }| {
             let name = MessageTypeName::new(value);
             name.map_err(|error| self.report.fault(line, format!("http.reply: {error}"))).ok()
@@ -52,6 +57,7 @@ impl Judge<'_> {
             authorities: raw.ca.and_then(|ca| self.authorities(&ca)).unwrap_or_default(),
             format: raw.format.map_or(default.format, |format| format.value),
             timeout: raw.timeout.map_or(default.timeout, |timeout| timeout.value),
+            success: raw.success.iter().map(|status| status.value).collect(),
             reply,
             max_response: raw.max_response.map_or(default.max_response, |size| size.value),
             ..default

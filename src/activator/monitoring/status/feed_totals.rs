@@ -26,6 +26,9 @@ const BUCKETS: [f64; 14] =
 /// How long the warning about a dead letter lasts if no table shows whether an operator has dealt with it.
 const UNSEEN_DEAD_LETTER: Duration = Duration::from_secs(3600);
 
+/// How long the warning about an HTML page lasts. A later success does not end it, because it brings no job back.
+const WEB_PAGE_WARNING: Duration = Duration::from_secs(3600);
+
 /// The maximum number of messages that the status lists as blocking their conversations.
 const MAX_BLOCKING: usize = 10;
 
@@ -55,6 +58,8 @@ pub(crate) struct FeedTotals {
     pub(crate) dead_lettered: u64,
     /// When and why the latest message was dead-lettered.
     last_dead_letter: Option<(Instant, String)>,
+    /// When an HTML page last counted as a success.
+    last_web_page: Option<Instant>,
     /// Seconds from handing a message over to the handler's decision.
     pub(crate) durations: Histogram,
     /// Why each running feed that has paused did so.
@@ -82,6 +87,7 @@ impl Default for FeedTotals {
             retried: 0,
             dead_lettered: 0,
             last_dead_letter: None,
+            last_web_page: None,
             durations: Histogram::new(BUCKETS),
             paused: BTreeMap::new(),
             ended_paused: None,
@@ -151,6 +157,28 @@ impl FeedTotals {
             self.dead_lettered += count;
             self.last_dead_letter = Some((now, printable(reason)));
         }
+    }
+
+    /// Returns the warning about HTML pages if this one begins it.
+    pub(super) fn add_web_page(&mut self, application: &Application, now: Instant) -> Option<Found> {
+        let is_new = self.web_page_warning(application, now).is_none();
+        self.last_web_page = Some(now);
+        self.web_page_warning(application, now).filter(|_| is_new)
+    }
+
+    fn web_page_warning(&self, application: &Application, now: Instant) -> Option<Found> {
+        let is_recent = now < self.last_web_page? + WEB_PAGE_WARNING;
+        let accepts_any_status = application.kind.http()?.success.is_empty();
+        (is_recent && accepts_any_status && application.kind.runs_jobs()).then(|| Found {
+            id: "html-response",
+            text: format!(
+                "the endpoint of {} has answered jobs with an HTML page; they count as finished, but their \
+                 handler may not have run",
+                application.name
+            ),
+            cure: "check that http.url leads to the handler, let the handler answer 204, and set http.success = \
+                   [204]; if the page is the handler's own, set http.success = [200]".to_owned(),
+        })
     }
 
     pub(super) fn set_paused(&mut self, launch: LaunchId, reason: Option<&str>) {
@@ -300,7 +328,8 @@ impl FeedTotals {
             ),
         });
         let stalled = held.or(paused).or_else(|| self.failure_warning(application, audience));
-        stalled.into_iter().chain(blocked).chain(gone).chain(unreadable).collect()
+        let web_page = self.web_page_warning(application, Instant::now());
+        stalled.into_iter().chain(blocked).chain(gone).chain(unreadable).chain(web_page).collect()
     }
 }
 

@@ -1,6 +1,8 @@
 //! The progress of one feed, which the feed writes and the status reads.
 
 use super::feed_totals::FeedTotals;
+use super::warnings::Found;
+use crate::activator::config::Application;
 use crate::activator::launch::LaunchId;
 use crate::client::MessageKey;
 use crate::client::engine::Engine;
@@ -59,6 +61,13 @@ impl FeedProgress {
     /// An HTTP request has ended with this status, or without a response.
     pub(crate) fn count_request(&self, status: Option<u16>) {
         self.report(|totals, _| totals.add_request(status));
+    }
+
+    /// An HTML page has counted as a success. Returns the warning about that, if it begins now.
+    pub(crate) fn answered_with_web_page(&self, application: &Application) -> Option<Found> {
+        let mut warning = None;
+        self.report(|totals, _| warning = totals.add_web_page(application, Instant::now()));
+        warning
     }
 
     /// Lets the board count the messages that this engine has deferred, and wake it, for as long as it exists.
