@@ -80,10 +80,13 @@ async fn the_plain_receiver_is_written_too() {
     let user = Newcomer::new().await;
     user.run("activator init orders --language csharp --kind http --dir ordered").await;
     user.run("activator init orders --language csharp --kind http --dir jobs --jobs").await;
-    let text =
-        |dir: &str, file: &str| fs::read(user.folder.path().join(dir).join("orders-receiver").join(file));
+    let text = |dir: &str, file: &str| {
+        fs::read_to_string(user.folder.path().join(dir).join("orders-receiver").join(file))
+    };
     for file in ["Receiver.cs", "Receiver.csproj"] {
-        assert_eq!(text("jobs", file).unwrap(), text("ordered", file).unwrap(), "{file}");
+        let expected =
+            text("ordered", file).unwrap().replace("SendsResponses = true", "SendsResponses = false");
+        assert_eq!(text("jobs", file).unwrap(), expected, "{file}");
     }
     assert!(!user.folder.path().join("ordered/orders-jobs").exists());
 }

@@ -227,3 +227,38 @@ async fn jobs_on_the_queue_of_a_watch_raise_a_warning_while_the_activator_runs()
     warning(&user.folder.path().join("state"), "orders", "jobs-on-watch").await;
     stop(activator).await;
 }
+
+fn expects_204(user: &Newcomer, dir: &str) -> bool {
+    fs::read_to_string(user.folder.path().join(dir).join("activator.toml"))
+        .unwrap()
+        .contains("\nsuccess = [204]")
+}
+
+#[tokio::test]
+async fn a_receiver_for_jobs_answers_with_the_only_status_that_its_configuration_accepts() {
+    for (language, program) in [("python", "python3"), ("node", "node")] {
+        if is_installed(program) {
+            let user = Newcomer::new().await;
+            let port = ReservedPort::new();
+            let options = format!("--jobs --language {language} --url http://{}/in", port.address());
+            let _programs = first_message(&user, &options).await;
+            assert!(expects_204(&user, "my app"));
+        }
+    }
+}
+
+#[tokio::test]
+async fn init_demands_204_only_from_a_receiver_that_is_known_to_send_it() {
+    let user = Newcomer::new().await;
+    for (dir, options, expected) in [
+        ("own", "--jobs", false),
+        ("replies", "--jobs --reply --language node", false),
+        ("kept", "--language python", false),
+        ("kept", "--jobs --language python --force", false),
+        ("package", "--jobs --language csharp", true),
+        ("package", "--jobs --language csharp --force", true),
+    ] {
+        user.run(&format!("activator init orders --url http://127.0.0.1:8080/ --dir {dir} {options}")).await;
+        assert_eq!(expects_204(&user, dir), expected, "{options}");
+    }
+}

@@ -26,7 +26,7 @@ use crate::activator::text::errors;
 use crate::client::BrokerOptions;
 use existing::Existing;
 use plan::{CONFIGURATION, Handler, Plan};
-use starter::{Language, Starter};
+use starter::{Language, Starter, sends_no_responses};
 
 /// Where the receiver of `--language` listens without `--url`.
 const LOCAL_URL: &str = "http://127.0.0.1:8080/";
@@ -100,7 +100,11 @@ enum Kind {
 pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<ExitStatus, CliError> {
     let (dir, path) = (&arguments.dir, arguments.dir.join(CONFIGURATION));
     let existing = arguments.add.then(|| read_existing(&path)).transpose()?;
-    let (handler, starter) = handler(arguments)?;
+    let (handler, mut starter) = handler(arguments)?;
+    let expects_204 = match (&handler, &mut starter) {
+        (Handler::Http { .. }, Some(receiver)) => choose_responses(receiver, arguments),
+        _ => false,
+    };
     let plan = Plan {
         name: &arguments.name,
         database: database(arguments, environment)?,
@@ -109,6 +113,7 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
         runs_jobs: arguments.jobs,
         handler,
         starter,
+        expects_204,
         existing_service: existing.as_ref().map(|existing| existing.notifications.as_str()),
     };
     let (script, script_path, secret) = (plan.script()?, dir.join(plan.script_file()), new_secret()?);
@@ -124,7 +129,7 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
 
     write(&script_path, script.as_bytes())?;
     // An endpoint may already use the secret, and a program may have been edited.
-    let secret = plan.secret_file().map(|name| (name, secret.as_str()));
+    let secret = plan.secret_file().map(|name| (name, secret));
     for (name, text) in plan.starter.iter().flat_map(|starter| starter.files.clone()).chain(secret) {
         match dir.join(name) {
             path if path.exists() => terminal::say(format_args!("kept {}", path.display())),
@@ -139,6 +144,30 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
     }
     terminal::say(plan.next_steps(dir, environment.get(CONNECTION).is_some()));
     Ok(ExitStatus::Done)
+}
+
+/// Turns off the responses of a receiver for jobs without replies. Returns whether it then answers only with 204.
+fn choose_responses(receiver: &mut Starter, arguments: &Arguments) -> bool {
+    let wants_204 = arguments.jobs && !arguments.reply;
+    if wants_204 {
+        receiver.turn_off_responses();
+    }
+    // An existing program is kept, and may have been written for other options.
+    for (name, new) in &receiver.files {
+        let Ok(kept) = std::fs::read(arguments.dir.join(name)) else { continue };
+        let is_silent = sends_no_responses(&String::from_utf8_lossy(&kept));
+        if is_silent && arguments.reply {
+            terminal::remark(format_args!(
+                "the existing {name} sends no responses; turn them on at its top to get replies"
+            ));
+        } else if !is_silent && sends_no_responses(new) {
+            terminal::remark(format_args!(
+                "the existing {name} may answer 200; let it answer 204, then add `success = [204]` to [app.http]"
+            ));
+            return false;
+        }
+    }
+    wants_204
 }
 
 fn read_existing(path: &Path) -> Result<Existing, CliError> {

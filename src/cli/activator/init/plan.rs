@@ -23,6 +23,9 @@ const NOTIFY_SENDER: &str =
 const JOB_TIMEOUT: &str =
     "timeout = \"10m\" # a job that takes longer has failed and is tried again; raise this for longer jobs\n";
 
+const ONLY_204: &str =
+    "success = [204] # any other response, such as a fallback page, does not finish a job\n";
+
 /// The applications of one `init`: one for each watch, or one with a queue of its own.
 pub(super) struct Plan<'a> {
     pub(super) name: &'a str,
@@ -33,6 +36,8 @@ pub(super) struct Plan<'a> {
     pub(super) handler: Handler<'a>,
     /// The starter program that `--language` generates.
     pub(super) starter: Option<Starter>,
+    /// Whether the endpoint is known to answer every success with 204.
+    pub(super) expects_204: bool,
     /// With `--add`, the notification service of the existing configuration.
     pub(super) existing_service: Option<&'a str>,
 }
@@ -89,9 +94,10 @@ impl Plan<'_> {
             false => format!("max = 4 # concurrent {what}"),
         };
         let timeout = if self.runs_jobs { JOB_TIMEOUT } else { "" };
+        let success = if self.expects_204 { ONLY_204 } else { "" };
         let handler = match &self.handler {
             Handler::Http { url, replies } => format!(
-                "kind = \"http\"\n{}\n\n[app.http]\nurl = {}\nsecret = \"${{file:{}}}\"\n{timeout}{}",
+                "kind = \"http\"\n{}\n\n[app.http]\nurl = {}\nsecret = \"${{file:{}}}\"\n{timeout}{success}{}",
                 concurrency("requests"),
                 toml_string(url),
                 self.secret_file().unwrap_or_default(),

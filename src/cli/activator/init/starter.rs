@@ -7,6 +7,18 @@ use crate::cli::exit::CliError;
 
 const PROJECT: &str = include_str!("../../../../samples/csharp/Handler.csproj");
 
+/// The constant of each receiver that decides whether a result becomes the response: turned on, and turned off.
+const RESPONSE_SWITCHES: [(&str, &str); 3] = [
+    ("SENDS_RESPONSES = True", "SENDS_RESPONSES = False"),
+    ("SENDS_RESPONSES = true", "SENDS_RESPONSES = false"),
+    ("SendsResponses = true", "SendsResponses = false"),
+];
+
+/// Whether this source is that of a receiver which answers every success with 204.
+pub(super) fn sends_no_responses(source: &str) -> bool {
+    RESPONSE_SWITCHES.iter().any(|(_, off)| source.contains(off))
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 pub(super) enum Language {
     /// Python 3, run with python3
@@ -22,7 +34,7 @@ pub(super) enum Language {
 /// A small program. Its paths are relative to the folder of the configuration.
 pub(super) struct Starter {
     /// The path and text of each file.
-    pub(super) files: Vec<(String, &'static str)>,
+    pub(super) files: Vec<(String, String)>,
     /// The folder of a .NET project, which has to be built first.
     project: Option<String>,
     /// If that project refers to the package SsBroker, the folder of the alternative that does not.
@@ -71,10 +83,19 @@ impl Starter {
     pub(super) fn job_receiver(app: &str, url: &str) -> Result<Self, CliError> {
         let Self { mut files, project: plain_project, .. } = Self::receiver(Language::Csharp, app, url)?;
         let name = format!("{app}-jobs");
-        files.push((format!("{name}/Jobs.cs"), job_receiver::PROGRAM));
-        files.push((format!("{name}/Jobs.csproj"), job_receiver::PROJECT));
+        files.push((format!("{name}/Jobs.cs"), job_receiver::PROGRAM.to_owned()));
+        files.push((format!("{name}/Jobs.csproj"), job_receiver::PROJECT.to_owned()));
         let entry = format!("{name}/bin/Jobs.dll");
         Ok(Self { files, project: Some(name), plain_project, interpreter: "dotnet", entry })
+    }
+
+    /// Makes a receiver answer every success with 204.
+    pub(super) fn turn_off_responses(&mut self) {
+        for (_, text) in &mut self.files {
+            for (on, off) in RESPONSE_SWITCHES {
+                *text = text.replace(on, off);
+            }
+        }
     }
 
     fn new(language: Language, app: &str, role: &str, text: &'static str) -> Self {
@@ -84,8 +105,10 @@ impl Starter {
             Language::Node => ("node", "mjs"),
             Language::Shell => ("sh", "sh"),
             Language::Csharp => {
-                let files =
-                    vec![(format!("{name}/{role}.cs"), text), (format!("{name}/{role}.csproj"), PROJECT)];
+                let files = vec![
+                    (format!("{name}/{role}.cs"), text.to_owned()),
+                    (format!("{name}/{role}.csproj"), PROJECT.to_owned()),
+                ];
                 let entry = format!("{name}/bin/{role}.dll");
                 return Self {
                     files,
@@ -97,7 +120,13 @@ impl Starter {
             }
         };
         let entry = format!("{name}.{extension}");
-        Self { files: vec![(entry.clone(), text)], project: None, plain_project: None, interpreter, entry }
+        Self {
+            files: vec![(entry.clone(), text.to_owned())],
+            project: None,
+            plain_project: None,
+            interpreter,
+            entry,
+        }
     }
 
     /// The command that builds it, if it needs one. `word` turns a path into a word for the shell.

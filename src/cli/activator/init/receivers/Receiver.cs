@@ -6,6 +6,8 @@ using System.Security.Cryptography;
 using System.Text;
 using System.Text.Json;
 
+// Without responses, every success is answered with 204, as `success = [204]` in activator.toml expects.
+const bool SendsResponses = true;
 const int LargestBody = 1 << 20;
 const int ToleranceSeconds = 300;
 var url = new Uri(args[0]);
@@ -79,7 +81,7 @@ async Task<(int, string, string?)> Answer(HttpListenerRequest request)
         // After 401, messages wait until both sides have the same secret.
         if (!IsSigned(request, body)) return (401, "the signature is not valid", null);
         var response = await Finish(Handle(request.Headers["webhook-id"], Encoding.UTF8.GetString(body)));
-        return (response is null ? 204 : 200, response ?? "", null);
+        return response is null || !SendsResponses ? (204, "", null) : (200, response ?? "", null);
     }
     catch (Reject reason)
     {

@@ -9,6 +9,8 @@ import { createServer } from 'node:http';
 import { buffer } from 'node:stream/consumers';
 import { finished } from 'node:stream/promises';
 
+// Without responses, every success is answered with 204, as `success = [204]` in activator.toml expects.
+const SENDS_RESPONSES = true;
 const LARGEST_BODY = 1 << 20;
 const TOLERANCE_SECONDS = 300;
 const port = Number(new URL(process.argv[2]).port || 80);
@@ -65,7 +67,7 @@ async function answer(request) {
   // After 401, messages wait until both sides have the same secret.
   if (!isSigned(request.headers, body)) return [401, 'the signature is not valid'];
   const result = await finish(handle(request.headers['webhook-id'], body.toString()));
-  if (result == null) return [204];
+  if (result == null || !SENDS_RESPONSES) return [204];
   return [200, typeof result === 'string' || result instanceof Uint8Array ? result : JSON.stringify(result)];
 }
 

@@ -23,6 +23,8 @@ from pathlib import Path
 from typing import Any
 from urllib.parse import urlsplit
 
+# Without responses, every success is answered with 204, as `success = [204]` in activator.toml expects.
+SENDS_RESPONSES = True
 LARGEST_BODY = 1 << 20
 TOLERANCE_SECONDS = 300
 URL = urlsplit(sys.argv[1])
@@ -84,7 +86,7 @@ def decide(message_id: str, text: str) -> tuple[int, str, str | None]:
     """Returns the status, the body and the header ssbroker-decision."""
     try:
         response = finish(handle(message_id, text))
-        if response is None:
+        if response is None or not SENDS_RESPONSES:
             return 204, "", None
         return 200, response if isinstance(response, str) else json.dumps(response, default=str), None
     except Reject as reason:
