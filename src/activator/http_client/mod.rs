@@ -21,6 +21,9 @@ use std::time::Duration;
 use tokio::net::TcpStream;
 use tokio_rustls::TlsConnector;
 
+/// A job's connection can be silent for hours. Probes keep firewalls from dropping it, and reveal a peer that has gone.
+const KEEPALIVE: Duration = Duration::from_secs(60);
+
 pub(crate) type HttpClient = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
 
 /// A client for `url` that trusts `authorities`, or the system's if there are none.
@@ -36,6 +39,7 @@ pub(crate) fn for_url(
     let mut tcp = HttpConnector::new();
     tcp.enforce_http(false);
     tcp.set_nodelay(true);
+    tcp.set_keepalive(Some(KEEPALIVE));
     tcp.set_connect_timeout(Some(connect_timeout));
     let connector = builder.https_or_http().enable_http1().wrap_connector(tcp);
     Ok(Client::builder(TokioExecutor::new()).pool_timer(TokioTimer::new()).build(connector))

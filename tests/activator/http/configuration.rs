@@ -61,6 +61,8 @@ fn an_invalid_value_is_explained_and_not_repeated() {
         ("http.retry_schedule = []", "empty array"),
         ("http.retry_schedule = ['5s']\nhttp.attempts = 2", "remove http.attempts"),
         ("http.retry_schedule = ['5s']\nhttp.retry = '1s'", "remove http.retry"),
+        ("http.timeout = '61m'", "1ms to 1h"),
+        ("jobs = true\nhttp.timeout = '25h'", "to 1d"),
         ("http.success = []", "empty array"),
         ("http.success = 204", "an array of whole numbers"),
         ("http.success = ['204']", "a whole number"),

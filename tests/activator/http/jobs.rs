@@ -84,8 +84,8 @@ async fn a_job_has_ten_minutes_by_default_and_a_silent_handshake_still_fails_as_
     let (stage, silent) = (stage().await, std::net::TcpListener::bind("127.0.0.1:0").unwrap());
     let url = format!("https://{}/", silent.local_addr().unwrap());
     let timeout = |keys| parse(&stage.text(&url, keys)).applications[0].kind.http().unwrap().timeout;
-    let timeouts = ["", "jobs = true", "jobs = true\nhttp.timeout = \"1s\""].map(timeout);
-    assert_eq!(timeouts, [15, 600, 1].map(Duration::from_secs));
+    let timeouts = ["", "jobs = true", "jobs = true\nhttp.timeout = \"1d\""].map(timeout);
+    assert_eq!(timeouts, [15, 600, 86_400].map(Duration::from_secs));
     stage.send(&["one"]).await;
     let daemon = stage.daemon(&url, "jobs = true\nhttp.timeout = \"400ms\"");
     stage.until_rows("ssbroker.work_items WHERE last_reason LIKE 'cannot connect%'", 1).await;

@@ -19,8 +19,9 @@ use std::time::Duration;
 
 /// Each concurrent request needs a database connection of its own.
 const MOST_REQUESTS: u32 = 256;
-/// A transaction stays open during a request.
-const LONGEST_TIMEOUT: Duration = Duration::from_secs(3600);
+/// A transaction stays open during the request for an ordered message, but not for a job.
+const MAX_TIMEOUT: Duration = Duration::from_secs(3600);
+const MAX_JOB_TIMEOUT: Duration = Duration::from_secs(24 * 3600);
 const LARGEST_RESPONSE: u64 = 1 << 30;
 /// Standard Webhooks asks for a key of at least this many bytes.
 const SHORTEST_KEY: usize = 24;
@@ -40,7 +41,7 @@ impl Judge<'_> {
         if let Some(third) = raw.secrets.get(2) {
             self.report.fault(third.line, "http.secret takes one secret, or two during a rotation");
         }
-        self.check_limits(&raw);
+        self.check_limits(&raw, runs_jobs);
         if let [Located { value: 204, line }] = raw.success[..]
             && raw.reply.is_some()
         {
@@ -104,11 +105,12 @@ impl Judge<'_> {
         }
     }
 
-    fn check_limits(&mut self, raw: &RawHttp) {
+    fn check_limits(&mut self, raw: &RawHttp, runs_jobs: bool) {
+        let max_timeout = if runs_jobs { MAX_JOB_TIMEOUT } else { MAX_TIMEOUT };
         if let Some(Located { value, line }) = raw.timeout
-            && (value.is_zero() || value > LONGEST_TIMEOUT)
+            && (value.is_zero() || value > max_timeout)
         {
-            self.report.fault(line, "http.timeout must be 1ms to 1h");
+            self.report.fault(line, "http.timeout must be 1ms to 1h, or to 1d with jobs = true");
         }
         if let Some(size) = raw.max_response.as_ref().filter(|size| size.value > LARGEST_RESPONSE) {
             self.report.fault(size.line, "http.max_response must be at most 1GiB");
