@@ -6,7 +6,9 @@ use super::run::{Run, Source};
 use crate::activator::feed::{Content, is_excused, log_broker_error};
 use crate::activator::monitoring::status::warnings::Found;
 use crate::client::conversation::guard::EndRule;
-use crate::client::engine::{Consumer, DeliveryRef, FailedAttempt, FailureKind, Outcome, Presumption};
+use crate::client::engine::{
+    Consumer, DeliveryRef, Excuse, FailedAttempt, FailureKind, Outcome, Presumption,
+};
 use crate::client::{Backoff, END_OF_STREAM, Message, OutgoingMessage, random_fraction};
 use std::time::{Duration, Instant};
 
@@ -43,6 +45,11 @@ impl<'a> Poster<'a> {
         progress.count_request(status.map(|status| status.as_u16()));
         progress.handler_took(begun.elapsed());
         let wait = WHILE_DOWN.delay(attempt - 1, random_fraction());
+        let excuse = match verdict {
+            Verdict::NoHandler(_) => Some(Excuse::NoHandler),
+            Verdict::Restarting(_) => Some(Excuse::Restarting),
+            _ => None,
+        };
         let (kind, presumption, reason) = match verdict {
             Verdict::Handled { reply, is_web_page } => {
                 if is_web_page {
@@ -54,8 +61,12 @@ impl<'a> Poster<'a> {
             Verdict::Dead(reason) => (FailureKind::Refused, Presumption::None, reason),
             Verdict::Postponed(delay, reason) => (FailureKind::RetryAfter(delay), Presumption::None, reason),
             Verdict::Rejected(reason) => (FailureKind::Error, Presumption::InvalidMessage, reason),
-            Verdict::Failed(reason) => (FailureKind::Error, Presumption::None, reason),
-            Verdict::Unavailable(reason) => (FailureKind::Error, Presumption::Outage(wait), reason),
+            Verdict::Failed(reason) | Verdict::NoHandler(reason) => {
+                (FailureKind::Error, Presumption::None, reason)
+            }
+            Verdict::Unavailable(reason) | Verdict::Restarting(reason) => {
+                (FailureKind::Error, Presumption::Outage(wait), reason)
+            }
             Verdict::NoResponse(reason) => (FailureKind::TimedOut, Presumption::Outage(wait), reason),
             Verdict::Down { reason, retry_after } => {
                 run.hold_requests(retry_after.map(|delay| Instant::now() + delay));
@@ -69,7 +80,7 @@ impl<'a> Poster<'a> {
                 (FailureKind::NotNow, Presumption::None, reason)
             }
         };
-        Err(FailedAttempt { presumption, ..FailedAttempt::new(kind, reason) })
+        Err(FailedAttempt { presumption, excuse, ..FailedAttempt::new(kind, reason) })
     }
 
     fn warn_of_web_page(&self) {

@@ -34,6 +34,10 @@ pub(super) enum Verdict {
     Failed(String),
     /// The endpoint is probably down or wrongly configured, but it may also fail on this message only.
     Unavailable(String),
+    /// Like `Unavailable`, with a status that a proxy sends while its application restarts.
+    Restarting(String),
+    /// The endpoint has no handler for the message, but another version of it may have one.
+    NoHandler(String),
     /// The request timed out or its connection broke. The endpoint or the message may be to blame.
     NoResponse(String),
     /// The endpoint cannot be reached or has asked for a later attempt, which is never the fault of the message.
@@ -125,7 +129,9 @@ impl Verdict {
             (None, 410) => Self::Gone(reason),
             (None, status) if status == 429 || retry_after.is_some() => Self::Down { reason, retry_after },
             (None, 400 | 413 | 415 | 422) => Self::Rejected(reason),
-            (None, 200..=399 | 401 | 403..=405 | 408 | 502..=504) => Self::Unavailable(reason),
+            (None, 200..=399 | 401 | 403..=405 | 408 | 504) => Self::Unavailable(reason),
+            (None, 501) => Self::NoHandler(reason),
+            (None, 502 | 503) => Self::Restarting(reason),
             (None, _) => Self::Failed(reason),
         }
     }

@@ -53,7 +53,7 @@ pub(crate) use delivery::MessageScope;
 #[cfg(feature = "activator")]
 pub(crate) use effects::Effects;
 #[cfg(feature = "activator")]
-pub(crate) use failure::{Blocker, Presumption, ways_out};
+pub(crate) use failure::{Blocker, Excuse, Presumption, ways_out};
 pub(crate) use failure::{Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, call_handler};
 pub use failure::{DeadLetterCause, HandlerContext, HandlerError, PoisonAction, PoisonPolicy, RetrySchedule};
 #[cfg(feature = "json")]

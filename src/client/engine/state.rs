@@ -37,6 +37,9 @@ pub(super) struct State {
     pub(super) schedule: Schedule,
     pub(super) absent_requesters: AbsentRequesters,
     pub(super) slowdown: Slowdown,
+    /// The latest start of a job that has succeeded. Its end says less, because an application that is shutting down
+    /// still finishes its running jobs.
+    pub(super) last_good_start: Option<Instant>,
     /// Whether a long worker has stored messages since its dispatcher last checked.
     pub(super) has_new_rows: bool,
 }

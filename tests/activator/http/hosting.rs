@@ -1,9 +1,14 @@
 //! An endpoint inside an ordinary web application, with fallback pages, proxies and deployments.
 
+use tokio_util::sync::CancellationToken;
+
 use super::jobs::stage;
 use super::stage::{APP, stop};
 use crate::activator::endpoint::{Answer, Endpoint};
 use crate::activator::site::{until, warning};
+use crate::support::eventually;
+
+const ONE_ATTEMPT: &str = "jobs = true\nmax = 4\nhttp.attempts = 1\nhttp.retry = '10ms'";
 
 fn html(body: &str) -> Answer {
     Answer::status(200).header("content-type", "Text/HTML; charset=utf-8").body(body.to_owned())
@@ -54,4 +59,86 @@ async fn plain_text_a_chosen_status_and_an_ordered_message_raise_no_warning() {
         assert!(warnings.iter().all(|warning| warning.id != "html-response"), "{keys}");
         daemon.stop().await;
     }
+}
+
+/// Answers with the status that the message names.
+fn echo_status() -> Endpoint {
+    Endpoint::start(|seen| match seen.text().split_once(' ') {
+        Some((status, decision)) => {
+            Answer::status(status.parse().unwrap()).header("ssbroker-decision", decision)
+        }
+        None => Answer::status(seen.text().parse().unwrap()),
+    })
+}
+
+/// Waits until the outcome of a request that begins from now on has led to another one.
+async fn until_retried(endpoint: &Endpoint, text: &str) {
+    let count = || endpoint.texts().iter().filter(|seen| *seen == text).count();
+    let before = count();
+    crate::support::until("two more requests", || count() >= before + 2).await;
+}
+
+#[tokio::test]
+async fn a_deployment_costs_no_attempt_for_fifteen_minutes_even_if_the_activator_restarts() {
+    let stage = stage().await;
+    let endpoint = echo_status();
+    stage.send(&["501", "502", "503", "404", "500", "504", "503 dead", "501 invalid"]).await;
+    let daemon = stage.daemon(&endpoint.url(), ONE_ATTEMPT);
+    stage.until_rows("ssbroker.dead_letters", 5).await;
+    for status in ["501", "502", "503"] {
+        until_retried(&endpoint, status).await;
+    }
+    daemon.stop().await;
+    assert_eq!(stage.rows("ssbroker.work_items WHERE attempts = 0 AND postponements = 0").await, 3);
+
+    stage.site.run("UPDATE ssbroker.work_items SET first_failed = DATEADD(minute, -15, first_failed)").await;
+    let daemon = stage.daemon(&endpoint.url(), ONE_ATTEMPT);
+    stage.until_rows("ssbroker.dead_letters WHERE attempts = 1", 8).await;
+    daemon.stop().await;
+}
+
+#[tokio::test]
+async fn while_other_jobs_succeed_only_a_missing_handler_is_excused() {
+    let stage = stage().await;
+    let endpoint = echo_status();
+    stage.send(&["501", "502", "503"]).await;
+    let daemon = stage.daemon(&endpoint.url(), ONE_ATTEMPT);
+    eventually(|| async {
+        stage.send(&["204"]).await;
+        (stage.dead_letters().await.len() >= 2).then_some(()).ok_or("502 and 503 are still excused")
+    })
+    .await;
+    until_retried(&endpoint, "501").await;
+    daemon.stop().await;
+}
+
+#[tokio::test]
+async fn a_job_that_finishes_during_a_restart_does_not_end_the_excuse() {
+    let stage = stage().await;
+    let release = CancellationToken::new();
+    let held = release.clone();
+    let endpoint = Endpoint::start(move |seen| match seen.text() {
+        "long" => Answer::status(204).when(&held),
+        _ => Answer::status(503),
+    });
+    stage.send(&["long"]).await;
+    let daemon = stage.daemon(&endpoint.url(), ONE_ATTEMPT);
+    endpoint.requests(1).await;
+    stage.send(&["late"]).await;
+    until_retried(&endpoint, "late").await;
+    release.cancel();
+    until(&stage.state(), APP, |app| app.last_success.clone()).await;
+    until_retried(&endpoint, "late").await;
+    daemon.stop().await;
+}
+
+#[tokio::test]
+async fn an_ordered_message_has_no_excuse() {
+    let stage = stage().await;
+    let endpoint = echo_status();
+    stage.send(&["501"]).await;
+    let daemon = stage.daemon(&endpoint.url(), "http.attempts = 1");
+    stage.until_rows("ssbroker.dead_letters", 1).await;
+    daemon.stop().await;
+    assert_eq!(endpoint.texts(), ["501"]);
 }

@@ -22,6 +22,7 @@ pub(crate) struct FailedAttempt {
     /// The description, truncated to fit the reason columns of the tables.
     pub(crate) reason: String,
     pub(crate) presumption: Presumption,
+    pub(crate) excuse: Option<Excuse>,
     /// Whether the cause was a deadlock, a lost connection or another transient error of the database.
     pub(crate) is_transient: bool,
     /// Whether the deferred replies and ends of the message are carried out if it gets no further attempt.
@@ -42,12 +43,23 @@ pub(crate) enum Presumption {
     Outage(Duration),
 }
 
+/// Why a failure may be due to a deployment. It matters only for jobs with limited attempts (`jobs/retries.rs`).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[cfg_attr(not(feature = "activator"), allow(dead_code))]
+pub(crate) enum Excuse {
+    /// This replica has no handler for the job, as HTTP status 501 says. Other jobs can succeed meanwhile.
+    NoHandler,
+    /// The application may be restarting, as HTTP status 502 or 503 suggests. A success of another job refutes that.
+    Restarting,
+}
+
 impl FailedAttempt {
     pub(crate) fn new(kind: FailureKind, reason: impl AsRef<str>) -> Self {
         Self {
             kind,
             reason: shortened(reason.as_ref()),
             presumption: Presumption::None,
+            excuse: None,
             is_transient: false,
             keeps_replies: false,
             is_other_shape: false,

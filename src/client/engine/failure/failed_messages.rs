@@ -41,6 +41,8 @@ pub(crate) struct Tries {
     pub(crate) uncounted: u32,
     /// Transient failures such as deadlocks, which the handler does not see as attempts.
     pub(crate) transient: u32,
+    /// When the last attempt of a job failed, if its application seemed to be restarting.
+    pub(crate) met_restart: Option<Instant>,
     /// Why the handler is not to be called again, once that is decided.
     pub(crate) verdict: Option<(DeadLetterCause, String)>,
     /// Whether all of this was recorded while the message was in its queue, rather than in a table.

@@ -13,7 +13,7 @@ pub(crate) fn retry_trace(settings: &EngineSettings, failure: &FailedAttempt) ->
     let (mut row, mut tries, mut retries, mut trace) = (row(), Tries::default(), 0, String::new());
     for call in 1..=20_000 {
         let facts = match settings.runs_jobs() {
-            true => retries::facts(&settings.retries, (&row, &tries), failure, 1.0),
+            true => retries::facts(&settings.retries, (&row, &tries), failure, None, 1.0),
             false => in_order(settings, (&row, &tries, retries), failure),
         };
         let verdict = settings.retries.decide(facts, 1.0);

@@ -8,7 +8,9 @@ use tokio::sync::oneshot;
 use super::super::consumer::{Consumer, Failed, Outcome};
 use super::super::delivery::{DeliveryRef, MessageScope};
 use super::super::effects::Effects;
-use super::super::failure::{DeadLetterCause, Decision, FailedAttempt, FailureKind, HandlerError, Verdict};
+use super::super::failure::{
+    DeadLetterCause, Decision, Excuse, FailedAttempt, FailureKind, HandlerError, Verdict,
+};
 use super::super::settings::JOB_DELAYS;
 use super::super::shared::Engine;
 use super::super::stats::count;
@@ -43,6 +45,7 @@ struct Attempt<'a, C> {
     engine: &'a Arc<Engine>,
     consumer: &'a mut C,
     row: &'a LeasedRow,
+    started: Instant,
     effects: Arc<Effects>,
     transaction: JobTransaction<'a>,
     /// Whether the response to a commit was lost, so that the row may be gone because the job is complete.
@@ -60,8 +63,16 @@ pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consum
     let (Job { row, lease }, engine) = (job, &reader.engine);
     let transaction = JobTransaction::new(&reader.dispatcher.connections);
     let effects = Arc::default();
-    let mut attempt =
-        Attempt { reader, engine, consumer, row: &row, effects, transaction, may_be_committed: false };
+    let mut attempt = Attempt {
+        reader,
+        engine,
+        consumer,
+        row: &row,
+        started: Instant::now(),
+        effects,
+        transaction,
+        may_be_committed: false,
+    };
     let end = attempt.run(lease).await;
     attempt.transaction.roll_back().await;
     attempt.report(end.as_ref().unwrap_or(&End::Unknown)).await;
@@ -235,9 +246,15 @@ impl<C: Consumer> Attempt<'_, C> {
     }
 
     fn note_success(&self) {
-        if self.consumer.proves_health(&self.row.message)
-            && self.engine.state().slowdown.succeeded(Instant::now())
-        {
+        if !self.consumer.proves_health(&self.row.message) {
+            return;
+        }
+        let ends_slowdown = {
+            let mut state = self.engine.state();
+            state.last_good_start = state.last_good_start.max(Some(self.started));
+            state.slowdown.succeeded(Instant::now())
+        };
+        if ends_slowdown {
             tracing::info!(
                 queue = &*self.engine.queue,
                 "a job has succeeded; the handlers run at full speed again"
@@ -252,10 +269,20 @@ impl<C: Consumer> Attempt<'_, C> {
         let (queue, reason, key) = (&*engine.queue, failure.reason.as_str(), row.message.key());
         let mut state = engine.state();
         let tries = state.failed.get(key).cloned().unwrap_or_default();
-        let facts = retries::facts(&engine.settings.retries, (row, &tries), failure, random_fraction());
+        let facts = retries::facts(
+            &engine.settings.retries,
+            (row, &tries),
+            failure,
+            state.last_good_start,
+            random_fraction(),
+        );
         let verdict = engine.settings.retries.decide(facts, random_fraction());
         if !failure.kind.is_from_handler() {
             return verdict;
+        }
+        let met_restart = (failure.excuse == Some(Excuse::Restarting)).then_some(now);
+        if met_restart != tries.met_restart {
+            state.failed.entry(key).met_restart = met_restart;
         }
         let is_postponement = retries::is_postponement(failure);
         if !(verdict.is_counted || (is_postponement && row.postponements.is_some())) {
@@ -291,8 +318,15 @@ impl<C: Consumer> Attempt<'_, C> {
         let reason = is_reported.then(|| failure.reason.clone());
         let when_made: fn(&Engine) = if is_reported { note_retry } else { |_| {} };
         let is_postponed = !is_counted && retries::is_postponement(&failure);
-        let change =
-            Change::Release(Release { delay, attempts, is_postponed, reason, ..lease.untried.clone() });
+        let is_excused = !is_counted && failure.excuse.is_some();
+        let change = Change::Release(Release {
+            delay,
+            attempts,
+            is_postponed,
+            is_excused,
+            reason,
+            ..lease.untried.clone()
+        });
         let is_released = self.end_lease(lease, change, when_made).await;
         Ok(if is_released && is_reported {
             End::Failed { failure, is_retried: true, is_counted }

@@ -53,6 +53,8 @@ pub(crate) struct Release {
     pub(crate) lost_leases: u32,
     /// Whether its handler has postponed it.
     pub(crate) is_postponed: bool,
+    /// Whether it has failed because of a deployment. That counts no attempt, but can be its first failure.
+    pub(crate) is_excused: bool,
     /// `None` keeps the last reason.
     pub(crate) reason: Option<String>,
 }
@@ -173,10 +175,11 @@ fn pack(changes: &[(LeaseKey, Change)]) -> Vec<u8> {
                 data.push(1);
                 data.extend(interrupted.to_be_bytes());
             }
-            Change::Release(Release { delay, attempts, lost_leases, is_postponed, reason }) => {
+            Change::Release(Release { delay, attempts, lost_leases, is_postponed, is_excused, reason }) => {
                 data.push(2);
                 let numbers = [millis(*delay), int(*attempts), int(*lost_leases), i32::from(*is_postponed)];
                 data.extend(numbers.into_iter().flat_map(i32::to_be_bytes));
+                data.push(u8::from(*is_excused));
                 let units = reason.iter().flat_map(|reason| reason.encode_utf16());
                 packed::append(&mut data, &units.flat_map(u16::to_le_bytes).collect::<Vec<_>>());
             }
@@ -198,8 +201,8 @@ fn read_settings(rows: Rows, is_take: bool) -> String {
 }
 
 fn change_leases(rows: Rows) -> String {
-    const OF_JOBS: &str = ", lost_leases = @lost_leases, first_failed = CASE WHEN @attempts > attempts THEN \
-                           ISNULL(first_failed, @now) ELSE first_failed END";
+    const OF_JOBS: &str = ", lost_leases = @lost_leases, first_failed = CASE WHEN @attempts > attempts \
+                           OR @is_excused = 1 THEN ISNULL(first_failed, @now) ELSE first_failed END";
     const SINCE_VERSION_4: &str = ", postponements = ISNULL(postponements, 0) + @postponed, started = NULL, first_reason = \
                                    CASE WHEN attempts = 0 AND @attempts > 0 THEN @reason ELSE first_reason END";
     let (renewed, released) = match rows {

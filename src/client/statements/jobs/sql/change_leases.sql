@@ -3,11 +3,12 @@
 -- @data has the changes. Each begins with the id (8 bytes), the lease (16) and the kind (1):
 --   0  deletes the row.
 --   1  renews the lease. The count of interrupted attempts follows (4).
---   2  releases the row. The delay in milliseconds, the attempts, the lost leases, the postponements to add and the
---      length of the reason follow (4 bytes each), and then the reason in UTF-16.
+--   2  releases the row. The delay in milliseconds, the attempts, the lost leases and the postponements to add follow
+--      (4 bytes each). Then come 1 for an excused failure (1), the length of the reason (4) and the reason in UTF-16.
 -- @missed gets five bytes for each change that was not made: its position, and 1 if the row still has the lease.
 DECLARE @at int = 1, @id bigint, @held uniqueidentifier, @kind tinyint, @interrupted int,
-    @delay int, @attempts int, @lost_leases int, @postponed int, @length int, @reason nvarchar(2000);
+    @delay int, @attempts int, @lost_leases int, @postponed int, @is_excused tinyint,
+    @length int, @reason nvarchar(2000);
 WHILE @position < @count
 BEGIN
     SELECT @id = CAST(SUBSTRING(@data, @at, 8) AS bigint),
@@ -41,8 +42,9 @@ BEGIN
             @attempts = CAST(SUBSTRING(@data, @at + 29, 4) AS int),
             @lost_leases = CAST(SUBSTRING(@data, @at + 33, 4) AS int),
             @postponed = CAST(SUBSTRING(@data, @at + 37, 4) AS int),
-            @length = CAST(SUBSTRING(@data, @at + 41, 4) AS int);
-        SET @reason = CASE WHEN @length > 0 THEN CAST(SUBSTRING(@data, @at + 45, @length) AS nvarchar(2000)) END;
+            @is_excused = CAST(SUBSTRING(@data, @at + 41, 1) AS tinyint),
+            @length = CAST(SUBSTRING(@data, @at + 42, 4) AS int);
+        SET @reason = CASE WHEN @length > 0 THEN CAST(SUBSTRING(@data, @at + 46, @length) AS nvarchar(2000)) END;
         UPDATE w
         SET lease = NULL,
             leased_until = NULL,
@@ -54,7 +56,7 @@ BEGIN
         FROM [ssbroker].[work_items] AS w WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK, FORCESEEK)
         WHERE id = @id AND lease = @held;
         SET @got = @@ROWCOUNT;
-        SET @at += 20 + @length;
+        SET @at += 21 + @length;
     END;
     IF @got = 0
         SELECT @missed = @missed + CAST(@position AS binary(4)) + CAST(CAST(COUNT(*) AS tinyint) AS binary(1))
