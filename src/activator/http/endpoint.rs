@@ -3,7 +3,7 @@
 use super::request::Outgoing;
 use super::response::{DECISION, Response, Verdict, is_web_page};
 use crate::activator::config::{HttpSettings, write_duration};
-use crate::activator::http_client::{self, HttpClient};
+use crate::activator::http_client::{self, RotatingClient};
 use crate::activator::monitoring::status::CANNOT_CONNECT;
 use crate::activator::text::errors::chain;
 use http_body_util::BodyExt;
@@ -24,7 +24,7 @@ const LONGEST_DRAIN: Duration = Duration::from_secs(1);
 pub(super) struct Endpoint {
     pub(super) settings: HttpSettings,
     /// Created for the first request. If that fails, the next request tries again.
-    client: OnceCell<HttpClient>,
+    client: OnceCell<RotatingClient>,
     /// The end of the wait that `Retry-After` has asked for.
     closed_until: Mutex<Option<Instant>>,
     reopened: Notify,
@@ -68,9 +68,9 @@ impl Endpoint {
         let HttpSettings { url, authorities, timeout, .. } = &self.settings;
         let down = |reason| Verdict::Down { reason, retry_after: None };
         let connect_timeout = self.settings.connect_timeout();
-        let new_client = async || http_client::for_url(url, authorities, connect_timeout);
+        let new_client = async || RotatingClient::new(url, authorities, connect_timeout);
         let client = match self.client.get_or_try_init(new_client).await {
-            Ok(client) => client,
+            Ok(client) => client.at(Instant::now()),
             Err(error) => {
                 return (
                     None,

@@ -1,8 +1,10 @@
 //! The HTTP client for alerts and for message delivery. It keeps connections alive, follows no redirect and uses
 //! no proxy.
 
+mod rotation;
 mod tls_errors;
 
+pub(crate) use rotation::RotatingClient;
 pub(crate) use tls_errors::explain;
 
 use bytes::Bytes;
@@ -24,7 +26,8 @@ use tokio_rustls::TlsConnector;
 /// A job's connection can be silent for hours. Probes keep firewalls from dropping it, and reveal a peer that has gone.
 const KEEPALIVE: Duration = Duration::from_secs(60);
 
-pub(crate) type HttpClient = Client<HttpsConnector<HttpConnector>, Full<Bytes>>;
+type Connector = HttpsConnector<HttpConnector>;
+pub(crate) type HttpClient = Client<Connector, Full<Bytes>>;
 
 /// A client for `url` that trusts `authorities`, or the system's if there are none.
 ///
@@ -35,14 +38,25 @@ pub(crate) fn for_url(
     authorities: &[CertificateDer<'static>],
     connect_timeout: Duration,
 ) -> io::Result<HttpClient> {
+    connector(url, authorities, connect_timeout).map(with_new_pool)
+}
+
+fn with_new_pool(connector: Connector) -> HttpClient {
+    Client::builder(TokioExecutor::new()).pool_timer(TokioTimer::new()).build(connector)
+}
+
+fn connector(
+    url: &Uri,
+    authorities: &[CertificateDer<'static>],
+    connect_timeout: Duration,
+) -> io::Result<Connector> {
     let builder = HttpsConnectorBuilder::new().with_tls_config(tls_settings(url, authorities)?);
     let mut tcp = HttpConnector::new();
     tcp.enforce_http(false);
     tcp.set_nodelay(true);
     tcp.set_keepalive(Some(KEEPALIVE));
     tcp.set_connect_timeout(Some(connect_timeout));
-    let connector = builder.https_or_http().enable_http1().wrap_connector(tcp);
-    Ok(Client::builder(TokioExecutor::new()).pool_timer(TokioTimer::new()).build(connector))
+    Ok(builder.https_or_http().enable_http1().wrap_connector(tcp))
 }
 
 /// Opens a connection as that client would, with the TLS handshake for `https`, and closes it again.
