@@ -23,7 +23,7 @@ use crate::activator::state::journal::Entry;
 use crate::activator::state::journal_writer::JournalWriter;
 use crate::activator::state::pauses::Pauses;
 use crate::activator::state::run_table::RunTable;
-use crate::activator::supervisor::{Action, AnyEvent, Event, LaunchOrder, Record, Supervisor};
+use crate::activator::supervisor::{Action, AnyEvent, Event, FeedEvent, LaunchOrder, Record, Supervisor};
 use crate::activator::text::errors;
 use crate::activator::text::moments::rfc3339;
 use crate::activator::watch::listener::Listeners;
@@ -176,6 +176,7 @@ impl EventLoop {
     }
 
     pub(super) async fn take_in(&mut self, Input { event, receipt }: Input) {
+        let is_reload = matches!(event, AnyEvent::General(Event::Reconfigured { .. }));
         let (report, mut actions) = match event {
             AnyEvent::General(event) => {
                 (self.take_report(&event), self.supervisor.handle(event, Instant::now()))
@@ -187,6 +188,21 @@ impl EventLoop {
         actions.iter().for_each(|action| self.note_run(action));
         let all_kept = self.journal_report(report, &mut actions);
         self.carry_out_all(actions, receipt, all_kept).await;
+        if is_reload {
+            self.replace_hanging_feeds().await;
+        }
+    }
+
+    /// A reload replaces a feed after its message in flight, which a handler that hangs never finishes. This runs once
+    /// the board has the new configuration, so that the new `hang.after` decides.
+    async fn replace_hanging_feeds(&mut self) {
+        for app in self.board.app_names() {
+            for launch in self.board.hanging_feeds(&app) {
+                let actions =
+                    self.supervisor.handle_feed_event(FeedEvent::HangsAtReload { launch }, Instant::now());
+                self.carry_out_all(actions, Receipt::none(), true).await;
+            }
+        }
     }
 
     /// Executes the actions in order. The receipt is acknowledged only if every notification was saved. `all_kept` says

@@ -26,6 +26,8 @@ pub(crate) enum FeedEvent {
     Restart { app: String },
     /// `activator restart` has found a handler that hangs, and so will not finish its message.
     RestartHanging { launch: LaunchId },
+    /// A handler hangs at the time of a reload, which may or may not have asked for its replacement.
+    HangsAtReload { launch: LaunchId },
 }
 
 /// Any event that the supervisor handles.
@@ -69,6 +71,16 @@ impl Supervisor {
             }
             FeedEvent::JobLimit { app, limit } => self.limit_jobs(&app, limit, now, &mut actions),
             FeedEvent::Restart { app } => self.restart(&app, now, &mut actions),
+            FeedEvent::HangsAtReload { launch } => {
+                if self.launches.get(&launch).is_some_and(|launch| launch.needs_successor) {
+                    self.unfit(
+                        launch,
+                        "it hangs, and its configuration has changed".to_owned(),
+                        now,
+                        &mut actions,
+                    );
+                }
+            }
             FeedEvent::RestartHanging { launch } => {
                 self.unfit(launch, "it hangs, and a restart was requested".to_owned(), now, &mut actions);
             }

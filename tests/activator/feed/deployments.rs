@@ -3,7 +3,7 @@
 use super::faults::{fed, handler};
 use super::stage::{Stage, lines};
 use crate::activator::daemon::{Daemon, NO_RELAUNCH, eventually};
-use crate::activator::site::{order, until};
+use crate::activator::site::{order, until, warning};
 use ssbroker::activator::control::{self, Answer, Request};
 use std::fs;
 
@@ -120,5 +120,27 @@ async fn an_end_that_follows_the_last_decision_of_a_handler_is_carried_out() {
     let ends_last = handler("say(id=i, done=True); sys.stdin.read(); say(id=i, end=True)");
     let daemon = stage.python(&ends_last, "feed = { restart_after = 1 }");
     stage.until("SELECT COUNT(*) AS n FROM sys.conversation_endpoints WHERE state = 'DI'", 1).await;
+    daemon.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_reload_kills_a_hanging_handler_only_if_it_replaces_it() {
+    let stage = Stage::new().await;
+    let state = stage.file("state");
+    let release = "os.environ['RELEASE']";
+    deploy(&stage, release, "hang.after = '1s'\nenv.RELEASE = 'old'");
+    let daemon = busy(&stage).await;
+    warning(&state, "fed", "handler-hangs").await;
+
+    deploy(&stage, release, "hang.after = '1s'\nenv.RELEASE = 'old'\nrate = '100/s'");
+    order(&state, Request::Reload).await;
+    let busy_for = until(&state, "fed", |app| app.children.first()?.busy_seconds).await;
+    until(&state, "fed", |app| app.children.first()?.busy_seconds.filter(|seconds| *seconds > busy_for))
+        .await;
+
+    deploy(&stage, release, "hang.after = '1s'\nenv.RELEASE = 'new'");
+    order(&state, Request::Reload).await;
+    eventually("the second delivery", || lines(&stage.file("log")).get(1).cloned()).await;
+    assert_eq!(finish(&stage).await, ["a 1 old", "a 2 new", "b 1 new"]);
     daemon.stop().await;
 }
