@@ -8,6 +8,8 @@ mod activated;
 mod anywhere;
 mod crash_loops;
 pub(crate) mod daemon;
+#[cfg(unix)]
+mod ending_first;
 pub(crate) mod endpoint;
 #[cfg(unix)]
 mod feed;

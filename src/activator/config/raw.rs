@@ -4,6 +4,7 @@
 //! reported that.
 
 use super::model::{Account, BodyEncoding, DeadLetter, HttpFormat, LogFormat, LogLevel, LogRotation, Rate};
+use crate::client::engine::EndFirst;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -265,6 +266,8 @@ pub(crate) struct RawFeed {
     pub(crate) dead_letter: Option<Located<DeadLetter>>,
     /// Whether the sender of a dead letter gets an error.
     pub(crate) notify_sender: Option<Located<bool>>,
+    /// After which messages a conversation is ended.
+    pub(crate) end: Option<EndFirst>,
     /// Whether the handler also gets system messages.
     pub(crate) system: Option<Located<bool>>,
     /// Size above which a body is passed as a file.

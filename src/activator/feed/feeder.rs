@@ -241,7 +241,11 @@ impl Feeder {
     }
 
     fn is_for_handler(&self, message: &Message) -> bool {
-        message.is_user_message() || self.assignment.settings.system
+        self.is_work(message) || self.assignment.settings.system
+    }
+
+    fn is_work(&self, message: &Message) -> bool {
+        message.is_user_message() && !self.assignment.settings.end.is_marker(message)
     }
 }
 
@@ -254,15 +258,20 @@ impl Consumer for Feeder {
         self.shared.failures(message)
     }
 
+    fn proves_health(&self, message: &Message) -> bool {
+        self.is_work(message)
+    }
+
     async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
         let message = delivery.message;
-        if !self.is_for_handler(message) {
+        if self.is_for_handler(message) {
+            let handled = self.deliver(delivery).await;
+            self.is_excused = handled.as_ref().is_err_and(is_excused);
+            handled?;
+        } else {
             log_broker_error(&self.assignment.app, message);
-            return Ok(());
         }
-        let handled = self.deliver(delivery).await;
-        self.is_excused = handled.as_ref().is_err_and(is_excused);
-        handled
+        Ok(self.assignment.settings.end.after_success(delivery)?)
     }
 
     /// Reads the lines that have already arrived, so that an `end` right after `done` is committed with its message.

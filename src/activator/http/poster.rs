@@ -83,6 +83,10 @@ impl<'a> Poster<'a> {
         Err(FailedAttempt { presumption, excuse, ..FailedAttempt::new(kind, reason) })
     }
 
+    fn is_posted(&self, message: &Message) -> bool {
+        message.is_user_message() && !is_end_of_stream(message) && !self.run.settings.end.is_marker(message)
+    }
+
     fn warn_of_web_page(&self) {
         let app = &self.run.app;
         if let Some(Found { text, cure, .. }) = self.source.progress.answered_with_web_page(app) {
@@ -109,21 +113,21 @@ impl Consumer for Poster<'_> {
     }
 
     fn proves_health(&self, message: &Message) -> bool {
-        is_posted(message)
+        self.is_posted(message)
     }
 
     async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
         let message = delivery.message;
-        if is_posted(message) {
+        if self.is_posted(message) {
             let posted = self.post(delivery).await;
             self.is_excused = posted.as_ref().is_err_and(is_excused);
-            return posted;
-        }
-        log_broker_error(&self.run.app.name, message);
-        if message.is_user_message() {
+            posted?;
+        } else if is_end_of_stream(message) {
             delivery.scope.end(message.conversation, EndRule::Requested)?;
+        } else {
+            log_broker_error(&self.run.app.name, message);
         }
-        Ok(())
+        Ok(self.run.settings.end.after_success(delivery)?)
     }
 
     fn needs_outcome(&self) -> bool {
@@ -131,10 +135,11 @@ impl Consumer for Poster<'_> {
     }
 
     async fn settled(&mut self, outcome: &Outcome<'_>) {
+        let is_posted = |message: &Message| self.is_posted(message);
         self.run.resources.records.record(outcome, &self.source.progress, self.is_excused, is_posted);
     }
 }
 
-fn is_posted(message: &Message) -> bool {
-    message.is_user_message() && !(message.message_type == END_OF_STREAM && message.body.is_empty())
+fn is_end_of_stream(message: &Message) -> bool {
+    message.message_type == END_OF_STREAM && message.body.is_empty()
 }

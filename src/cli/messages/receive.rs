@@ -17,14 +17,15 @@ use crate::cli::server::ServerArguments;
 use crate::cli::stop::StopSignals;
 use crate::cli::{outage, terminal};
 use crate::client::conversation::Ending;
-use crate::client::conversation::guard::EndReport;
+use crate::client::conversation::guard::{EndReport, EndRule};
 use crate::client::counted;
 use crate::client::engine::{
-    Closing, Consumer, DeliveryRef, EndRequest, Engine, EngineSettings, ErrorRun, FailedAttempt, Host,
-    Reaction, Reader, Source,
+    Closing, Consumer, DeliveryRef, EndFirst, EndRequest, Engine, EngineSettings, ErrorRun, FailedAttempt,
+    Host, Reaction, Reader, Source,
 };
 use crate::client::{
-    Batch, Broker, Connectivity, ConversationHandle, Error, Message, QueueName, as_in_catalog,
+    Batch, Broker, Connectivity, ConversationHandle, Error, Message, MessageTypeName, QueueName,
+    as_in_catalog,
 };
 
 /// How many messages are received in one transaction.
@@ -43,6 +44,7 @@ program exits early, or on Ctrl-C, the other messages return to the queue. Only 
 (-9) can cause duplicates, which have the same conversation and sequence number.
 
 A conversation that has failed, or that the peer has ended, is ended once it has no messages left.
+For a peer that waits for this side to end first, use --end or --end-on.
 
 Exit code 0 means that no more messages arrived, or that --max was reached. If the server stays
 unreachable for 5 seconds, the exit code is 3.";
@@ -61,6 +63,12 @@ pub(in crate::cli) struct ReceiveArguments {
     /// Select only messages of this conversation
     #[arg(long, value_name = "GUID")]
     conversation: Option<ConversationHandle>,
+    /// End the conversation of each message, unless senders share its dialog [default: the peer ends first]
+    #[arg(long, value_name = "WHEN", value_parser = ["each"])]
+    end: Option<String>,
+    /// End a conversation after a message of this type, unless senders share its dialog
+    #[arg(long, value_name = "TYPE", conflicts_with = "end")]
+    end_on: Option<MessageTypeName>,
     #[command(flatten)]
     encoding: EncodingArgument,
     #[command(flatten)]
@@ -81,10 +89,22 @@ pub(in crate::cli) async fn receive(
         ..EngineSettings::new(as_in_catalog(&sessions, arguments.queue.clone()).await?)
     };
     let decoding = arguments.encoding.decoding();
+    let end_first = match &arguments.end_on {
+        Some(name) => EndFirst::On(name.clone()),
+        None if arguments.end.is_some() => EndFirst::Each,
+        None => EndFirst::Never,
+    };
     let mut command = Receiving {
         engine: Arc::new(Engine::new(settings, Arc::default())),
         broker,
-        printer: Printer { signals, decoding, left: arguments.max.unwrap_or(u64::MAX), end: None },
+        printer: Printer {
+            signals,
+            decoding,
+            left: arguments.max.unwrap_or(u64::MAX),
+            end: None,
+            end_first,
+            warnings: Vec::new(),
+        },
         wait: arguments.wait,
         is_after_outage: false,
         connectivity: watch::channel(Connectivity::Connected).1,
@@ -188,6 +208,28 @@ struct Printer {
     left: u64,
     /// Why nothing more is written, for example because `head` has read enough.
     end: Option<End>,
+    end_first: EndFirst,
+    /// The warnings about `end_first` that have been printed.
+    warnings: Vec<&'static str>,
+}
+
+impl Printer {
+    /// Says once why an end that the user has asked for is left out, or is not known to be safe.
+    fn warn_about_end(&mut self, report: EndReport) {
+        let warning = if report.is_shared {
+            "a conversation stays open because other senders share its dialog"
+        } else if report.ending == Ending::Active {
+            "a conversation stays open because this login may not end it; it has to own the service"
+        } else if report.may_be_shared {
+            EndFirst::UNKNOWN_INITIATOR
+        } else {
+            return;
+        };
+        if !self.warnings.contains(&warning) {
+            self.warnings.push(warning);
+            terminal::remark(warning);
+        }
+    }
 }
 
 impl Consumer for Printer {
@@ -201,12 +243,15 @@ impl Consumer for Printer {
         written.lines
     }
 
-    async fn handle(&mut self, _delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
-        Ok(())
+    async fn handle(&mut self, delivery: &mut DeliveryRef<'_>) -> Result<(), FailedAttempt> {
+        Ok(self.end_first.after_success(delivery)?)
     }
 
     async fn end(&mut self, mut request: EndRequest<'_>) -> Result<Option<EndReport>, Error> {
         let (report, conversation) = (request.run().await?, request.conversation);
+        if request.rule == EndRule::Requested {
+            self.warn_about_end(report);
+        }
         if report.unsent > 0 {
             terminal::remark(format_args!(
                 "the server could not deliver {} of conversation {conversation}; see `ssbroker unsent list`",

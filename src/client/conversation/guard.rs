@@ -41,11 +41,13 @@ pub(crate) struct EndReport {
     pub(crate) unsent: u64,
     /// Whether it stays open because other senders share it. The ending is `Active` then.
     pub(crate) is_shared: bool,
+    /// Whether it was treated as not shared only because this login cannot inspect its initiator.
+    pub(crate) may_be_shared: bool,
 }
 
 impl From<Ending> for EndReport {
     fn from(ending: Ending) -> Self {
-        Self { ending, dead_letters: 0, unsent: 0, is_shared: false }
+        Self { ending, dead_letters: 0, unsent: 0, is_shared: false, may_be_shared: false }
     }
 }
 
@@ -138,10 +140,11 @@ pub(crate) async fn attempt_each(
 }
 
 fn report_in(row: &Row) -> Result<EndReport> {
-    Ok(match row.get::<String>("outcome")?.as_str() {
+    let report = match row.get::<String>("outcome")?.as_str() {
         "ended" => Ending::Ended.into(),
         "unread" => Ending::Unread.into(),
         "pending" => Ending::Pending.into(),
         outcome => EndReport { is_shared: outcome == "shared", ..Ending::Active.into() },
-    })
+    };
+    Ok(EndReport { may_be_shared: row.get("may_be_shared")?, ..report })
 }

@@ -68,6 +68,7 @@ pub(super) struct Endings {
     /// No check is due before this time.
     earliest: Option<Instant>,
     has_met_shared: bool,
+    has_met_unknown_initiator: bool,
 }
 
 #[derive(Debug)]
@@ -127,6 +128,11 @@ impl Endings {
     /// Records that a shared dialog was not ended. Returns true the first time.
     pub(super) fn note_shared(&mut self) -> bool {
         !std::mem::replace(&mut self.has_met_shared, true)
+    }
+
+    /// Records that the guard could not tell whether a dialog is shared. Returns true the first time.
+    pub(super) fn note_unknown_initiator(&mut self) -> bool {
+        !std::mem::replace(&mut self.has_met_unknown_initiator, true)
     }
 
     pub(super) fn remove(&mut self, conversation: ConversationHandle) {

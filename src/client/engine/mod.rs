@@ -14,7 +14,7 @@
 //!    transaction, with `replies.rs` and `forwarded.rs` for what it sends.
 //! 4. If the handler fails, `failure` decides who is to blame and what happens to the message.
 //! 5. `batch_run` undoes failed work and commits the rest. `endings.rs` remembers conversations that are to be ended
-//!    once nothing would be deleted.
+//!    once nothing would be deleted. `end_first.rs` is the setting with which a consumer ends before its peer.
 //!
 //! `jobs` is the other kind of reader (`reading.rs`). It handles messages in no order, each under a lease.
 //!
@@ -28,6 +28,7 @@ mod batch_size;
 mod consumer;
 mod delivery;
 mod effects;
+mod end_first;
 mod endings;
 mod failure;
 mod forwarded;
@@ -52,6 +53,8 @@ pub use delivery::DeliveryRef;
 pub(crate) use delivery::MessageScope;
 #[cfg(feature = "activator")]
 pub(crate) use effects::Effects;
+#[cfg(feature = "activator")]
+pub(crate) use end_first::EndFirst;
 #[cfg(feature = "activator")]
 pub(crate) use failure::{Blocker, Excuse, Presumption, ways_out};
 pub(crate) use failure::{Circuit, FailedAttempt, FailureKind, MAX_REMEMBERED, call_handler};

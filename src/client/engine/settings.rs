@@ -5,6 +5,7 @@ use std::time::Duration;
 use uuid::Uuid;
 
 use super::batch_size::{MAX_BYTES, MAX_MESSAGES};
+use super::end_first::EndFirst;
 use super::failure::{PoisonAction, PoisonPolicy, RetrySchedule};
 use crate::client::conversation::guard::EndRule;
 use crate::client::statements::{Bodies, LEDGER_SIZES, ReceiveSpec, Selection};
@@ -26,6 +27,8 @@ pub(crate) struct EngineSettings {
     pub(crate) max_readers: usize,
     /// Whether a dead letter also ends its conversation with an error, if that has carried nothing else.
     pub(crate) notifies_sender: bool,
+    /// The consumer requests these ends itself.
+    pub(crate) end_first: EndFirst,
     pub(crate) statement_timeout: Option<Duration>,
     /// Whether messages are also taken from the retries and from requeued dead letters.
     pub(crate) takes_requeued: bool,
@@ -130,6 +133,7 @@ impl EngineSettings {
             shares_transactions: false,
             max_readers: 1,
             notifies_sender: false,
+            end_first: EndFirst::Never,
             statement_timeout: None,
             takes_requeued: true,
             table_check_interval: Duration::from_secs(5),

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use tokio::sync::Notify;
 
+use super::end_first::EndFirst;
 use super::failure::PoisonAction;
 use super::jobs::Dispatcher;
 use super::lock;
@@ -263,6 +264,10 @@ impl Engine {
                  run sql/07-sending.sql or {CREATE_TABLES} to keep such messages in ssbroker.unsent, \
                  or see `ssbroker doctor`"
             );
+        }
+        let ends_first = self.settings.end_first != EndFirst::Never;
+        if ends_first && report.may_be_shared && self.state().endings.note_unknown_initiator() {
+            tracing::warn!(queue = &*self.queue, %conversation, "{}", EndFirst::UNKNOWN_INITIATOR);
         }
         if report.dead_letters > 0 {
             self.counters.dead_lettered(&self.queue, report.dead_letters);

@@ -63,6 +63,10 @@ fn an_invalid_value_is_explained_and_not_repeated() {
         ("http.retry_schedule = ['5s']\nhttp.retry = '1s'", "remove http.retry"),
         ("http.timeout = '61m'", "1ms to 1h"),
         ("jobs = true\nhttp.timeout = '25h'", "to 1d"),
+        ("http.end = 'always'", "with a message type"),
+        ("http.end = {}", "lacks 'on'"),
+        ("http.end.on = ''", "end.on"),
+        ("http.end = { on = 'a', after = 'b' }", "'after' is not a key"),
         ("http.success = []", "empty array"),
         ("http.success = 204", "an array of whole numbers"),
         ("http.success = ['204']", "a whole number"),
@@ -96,12 +100,12 @@ fn secrets_are_hidden_from_debug_output_and_from_handlers() {
 fn a_conversion_keeps_every_key_or_says_that_it_cannot() {
     let keys = "http.secret = '${env:KEY}'\nhttp.headers.a = 'b'\nhttp.format = 'cloudevents'\nhttp.timeout = '3s'\n\
                 http.reply = 'r'\nhttp.max_response = '2KiB'\nhttp.attempts = 9\nhttp.encoding = 'utf-8'\n\
-                http.success = [200, 204]";
+                http.success = [200, 204]\nhttp.end.on = 'last'";
     let text = file("${env:URL}", keys);
     let convert =
         |target| config::convert(Path::new("a.toml"), text.as_bytes(), Reading::default(), Some(target));
     assert_eq!(load(&convert(Target::Toml).unwrap().text).unwrap(), load(&text).unwrap());
-    let scheduled = file(URL, "http.retry_schedule = ['5s', '1d']");
+    let scheduled = file(URL, "http.retry_schedule = ['5s', '1d']\nhttp.end = 'each'");
     let converted =
         config::convert(Path::new("a.toml"), scheduled.as_bytes(), Reading::default(), Some(Target::Toml));
     assert_eq!(load(&converted.unwrap().text).unwrap(), load(&scheduled).unwrap());

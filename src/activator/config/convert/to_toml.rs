@@ -7,6 +7,7 @@ use super::super::raw::{
     Format, Located, RawAlerts, RawApplication, RawBackoff, RawConfig, RawFeed, RawHang, RawHttp, RawKind,
     RawLimits, RawLog, RawNotification, RawProcess, RawReenable,
 };
+use crate::client::engine::EndFirst;
 use std::fmt::Write;
 
 /// Returns the TOML text that is equivalent to `raw`.
@@ -190,6 +191,11 @@ fn feed(raw: &RawFeed) -> Keys {
         DeadLetter::EndConversation => ("dead_letter", quoted("end")),
     }));
     keys.extend(boolean("notify_sender", raw.notify_sender.as_ref()));
+    match &raw.end {
+        None | Some(EndFirst::Never) => {}
+        Some(EndFirst::Each) => keys.push(("end", quoted("each"))),
+        Some(EndFirst::On(name)) => keys.push(("end", inline(vec![("on", quoted(name.as_str()))]))),
+    }
     keys.extend(boolean("system", raw.system.as_ref()));
     keys.extend(raw.file_above.as_ref().map(|size| ("file_above", quoted(&write_size(size.value)))));
     keys.extend(raw.idle.as_ref().map(|idle| ("idle", quoted(&write_duration(idle.value)))));

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use super::http::HttpSettings;
 use crate::client::Charset;
+use crate::client::engine::EndFirst;
 
 /// The settings of feed-mode handlers; `feed = { ... }` in `activator.toml`.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -42,6 +43,8 @@ pub struct FeedSettings {
     /// The endpoint that gets the messages in place of a process, for `kind = "http"`. The other settings then
     /// come from `[app.http]`, which has other defaults and lacks `system`, `file_above`, `idle` and `restart_after`.
     pub http: Option<Box<HttpSettings>>,
+    /// After which messages the activator ends a conversation without waiting for the peer.
+    pub(crate) end: EndFirst,
     /// Present with `jobs = true`.
     pub(crate) jobs: Option<JobSettings>,
     /// `feed.retry_schedule`. An endpoint has its own, and [`Self::schedule`] returns the one that applies.
@@ -118,6 +121,7 @@ impl Default for FeedSettings {
             restart_after: None,
             encoding: None,
             http: None,
+            end: EndFirst::Never,
             jobs: None,
             retry_schedule: Vec::new(),
         }

@@ -5,6 +5,8 @@ use super::super::model::{BodyEncoding, DeadLetter, HttpFormat};
 use super::super::quantity::{parse_account, parse_duration, parse_rate, parse_size, parse_umask};
 use super::super::raw::{Located, RawBackoff, RawFeed, RawHang, RawHttp, RawKind, RawLimits, RawProcess};
 use super::table::Table;
+use crate::client::MessageTypeName;
+use crate::client::engine::EndFirst;
 
 /// Reads the process keys from `app`.
 pub(super) fn read(app: &mut Table<'_>, report: &mut Report) -> RawProcess {
@@ -90,7 +92,25 @@ fn delivery(table: &mut Table<'_>, report: &mut Report) -> RawFeed {
         retry_schedule: table.one_or_more_strings(report, "retry_schedule"),
         dead_letter: table.choice(report, "dead_letter", &dead_letters),
         notify_sender: table.boolean(report, "notify_sender"),
+        end: end(table, report),
         encoding: table.choice(report, "encoding", &encodings),
         ..RawFeed::default()
     }
+}
+
+/// `end = "each"` or `end = { on = "TYPE" }`.
+fn end(table: &mut Table<'_>, report: &mut Report) -> Option<EndFirst> {
+    if !table.has_table("end") {
+        let parse = |word: &str| match word {
+            "each" => Ok(EndFirst::Each),
+            _ => Err("write \"each\", or { on = \"TYPE\" } with a message type".to_owned()),
+        };
+        return table.parsed(report, "end", parse).map(|end| end.value);
+    }
+    let mut end = table.table(report, "end")?;
+    let on = end.required(report, "on", Table::string);
+    end.finish(report);
+    let Located { value, line } = on?;
+    let name = MessageTypeName::new(value).map_err(|error| report.fault(line, format!("end.on: {error}")));
+    name.ok().map(EndFirst::On)
 }

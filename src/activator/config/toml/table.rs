@@ -228,6 +228,11 @@ impl<'t> Table<'t> {
         variables
     }
 
+    /// Whether the value of `key` is a table.
+    pub(super) fn has_table(&self, key: &str) -> bool {
+        matches!(self.content.get(key).map(Spanned::get_ref), Some(DeValue::Table(_)))
+    }
+
     /// A table inside this one.
     pub(super) fn table(&mut self, report: &mut Report, key: &'static str) -> Option<Table<'t>> {
         let line = self.line_of(key);

@@ -57,6 +57,7 @@ pub(super) fn feed_settings(raw: RawFeed, default: FeedSettings) -> FeedSettings
         retry: raw.retry.map_or(default.retry, |retry| retry.value),
         dead_letter: raw.dead_letter.map_or(default.dead_letter, |dead_letter| dead_letter.value),
         notify_sender: raw.notify_sender.map_or(default.notify_sender, |notify| notify.value),
+        end: raw.end.unwrap_or_default(),
         system: raw.system.map_or(default.system, |system| system.value),
         file_above: raw.file_above.map_or(default.file_above, |size| size.value),
         idle: raw.idle.map_or(default.idle, |idle| idle.value),

@@ -399,8 +399,7 @@ impl<N> Board<N> {
         let interrupted = if self.terms.are_jobs { row.lost_leases } else { row.attempts };
         self.held.add(row.key, interrupted, is_suspect, begun);
         if row.waits {
-            // The pause grows with the wait, so a conversation whose jobs wait for hours costs few checks.
-            self.release(&row, (row.stored_for / 2).clamp(LAST_MESSAGE_PAUSES.0, LAST_MESSAGE_PAUSES.1));
+            self.release(&row, row.pause_of_last_message());
         } else if !row.has_body() {
             self.release(&row, Duration::ZERO);
         } else if is_suspect {
@@ -427,6 +426,11 @@ impl<N> Board<N> {
 }
 
 impl LeasedRow {
+    /// The pause grows with the wait, so a conversation whose jobs wait for hours costs few checks.
+    pub(super) fn pause_of_last_message(&self) -> Duration {
+        (self.stored_for / 2).clamp(LAST_MESSAGE_PAUSES.0, LAST_MESSAGE_PAUSES.1)
+    }
+
     /// Whether the response had the message's whole body.
     pub(super) fn has_body(&self) -> bool {
         self.message.body.len() == self.bytes

@@ -11,6 +11,7 @@ use super::super::effects::Effects;
 use super::super::failure::{
     DeadLetterCause, Decision, Excuse, FailedAttempt, FailureKind, HandlerError, Verdict,
 };
+use super::super::reader::pooled_session;
 use super::super::settings::JOB_DELAYS;
 use super::super::shared::Engine;
 use super::super::stats::count;
@@ -24,7 +25,7 @@ use crate::client::conversation::guard::EndRule;
 use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::receive::Transaction;
 use crate::client::runtime::{Instant, random_fraction};
-use crate::client::statements::jobs::{Change, DIALOG_IS_SHARED, LEASE_IS_LOST, Release};
+use crate::client::statements::jobs::{Change, DIALOG_IS_SHARED, LEASE_IS_LOST, Release, earlier_job};
 use crate::client::telemetry;
 
 /// How an attempt has ended.
@@ -36,7 +37,7 @@ enum End {
         is_retried: bool,
         is_counted: bool,
     },
-    /// Another process has the job, or the server has not confirmed the outcome.
+    /// The job was not tried, another process has it, or the server has not confirmed the outcome.
     Unknown,
 }
 
@@ -81,6 +82,14 @@ pub(super) async fn run(reader: &JobReader, job: Job, consumer: &mut impl Consum
 
 impl<C: Consumer> Attempt<'_, C> {
     async fn run(&mut self, lease: Lease) -> Result<End> {
+        // The row of an end marker stays until its stream is done, so that no restart forgets the end.
+        if self.engine.settings.end_first.is_marker(&self.row.message)
+            && may_have_earlier_job(self.reader, self.row).await
+        {
+            let release = Release { delay: self.row.pause_of_last_message(), ..lease.untried.clone() };
+            self.end_lease(lease, Change::Release(release), |_| {}).await;
+            return Ok(End::Unknown);
+        }
         let handled = match retries::kills_its_process(self.row) {
             Some(failure) => Ok(Err(failure)),
             None => self.call_handler(&lease).await,
@@ -395,6 +404,18 @@ impl<C: Consumer> Attempt<'_, C> {
             is_blocked: false,
         };
         self.consumer.settled(&outcome).await;
+    }
+}
+
+async fn may_have_earlier_job(reader: &JobReader, row: &LeasedRow) -> bool {
+    let statement = earlier_job(row.message.conversation, row.key.0);
+    let query = async { pooled_session(&reader.sessions).await?.execute(&statement).await };
+    match Box::pin(query).await {
+        Ok(results) => results.first_row().is_some(),
+        Err(error) => {
+            reader.engine.log_failure(Err(error));
+            true
+        }
     }
 }
 

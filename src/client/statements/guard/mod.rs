@@ -77,7 +77,7 @@ pub(super) const IS_USER_MESSAGE: &str = "message_type_name NOT IN \
      N'http://schemas.microsoft.com/SQL/ServiceBroker/DialogTimer')";
 
 /// Checks and ends a conversation in the open transaction. Returns one row: `outcome` (`ended`, `active`,
-/// `unread`, `pending` or `shared`) and `dead_letters`, the number of unread messages that were moved.
+/// `unread`, `pending` or `shared`), `may_be_shared` and `dead_letters`, the number of unread messages that were moved.
 pub(crate) fn end_guarded<'a>(
     queue: &QueueName,
     handle: ConversationHandle,
@@ -115,7 +115,7 @@ pub(crate) fn end_guarded<'a>(
 
 /// Does what [`end_guarded`] does for each of these conversations, under the rule `Requested` or `PeerEnded`. It
 /// spares shared dialogs. A conversation with a message in `waiting_table` counts as unread. Returns one row for each
-/// conversation that stays open: `position` and `outcome`.
+/// conversation that stays open or may be shared: `position`, `outcome` and `may_be_shared`.
 pub(crate) fn end_each_guarded(
     queue: &QueueName,
     handles: &[ConversationHandle],

@@ -19,7 +19,7 @@ use uuid::Uuid;
 use super::receiving::{HEADER_COLUMNS, LOCKING, RECEIVED_TABLE, REQUEUED, RETRIES, insert_received};
 use super::template::template;
 use super::{Argument, ReceiveSpec, Statement};
-use crate::client::values::{MessageTypeName, QueueName, SqlValue};
+use crate::client::values::{ConversationHandle, MessageTypeName, QueueName, SqlValue};
 
 pub(crate) use completion::{Completion, DIALOG_IS_SHARED, LEASE_IS_LOST};
 pub(super) use control::clear_consumer;
@@ -78,6 +78,13 @@ pub(super) fn last_types() -> String {
 /// An expression that is 1 if the row `row` ends a conversation whose other rows have to go first, and otherwise 0.
 pub(super) fn waits_for_conversation(row: &str) -> String {
     template!("sql/waits_for_conversation.sql").fill(&[("row", row), ("last_types", &last_types())])
+}
+
+/// Returns a row if the conversation has a job that was stored before the job `id`.
+pub(crate) fn earlier_job(conversation: ConversationHandle, id: i64) -> Statement<'static> {
+    Statement::look("SELECT TOP (1) id FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_handle = @handle AND id < @id;")
+        .bind_handle("@handle", conversation)
+        .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 
 /// The batch that prepares the connection which takes leases. The lock timeout is set for the session, so that it also

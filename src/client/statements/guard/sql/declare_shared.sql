@@ -4,6 +4,7 @@
 $(declare_initiator)
 DECLARE
     @is_shared bit,
+    @is_known bit,
     @conversation uniqueidentifier,
     @own_state char(2),
     @far_broker nvarchar(128),

@@ -1,11 +1,11 @@
--- Does what end_guarded.sql does for each of several conversations. Returns one row (position, outcome) for each
--- conversation that stays open.
+-- Does what end_guarded.sql does for each of several conversations. Returns one row (position, outcome, may_be_shared)
+-- for each conversation that stays open or may be shared.
 --
 -- @count, @handles: the number of conversations, and their handles with 16 bytes each.
 -- The placeholders are those of end_guarded.sql.
 SET NOCOUNT ON;
 DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
-    @moved bigint = 0, @is_finished bit;
+    @moved bigint = 0, @is_finished bit, @may_be_shared bit = 0;
 $(declare_shared)
 DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint;
 
@@ -28,7 +28,7 @@ BEGIN
     BEGIN
         $(check_and_end)
     END;
-    IF @outcome <> 'ended'
-        SELECT @position AS position, @outcome AS outcome;
+    IF @outcome <> 'ended' OR @may_be_shared = 1
+        SELECT @position AS position, @outcome AS outcome, @may_be_shared AS may_be_shared;
     SET @position += 1;
 END;

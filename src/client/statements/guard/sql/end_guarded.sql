@@ -1,6 +1,7 @@
 -- Ends the conversation @handle in the open transaction, unless END CONVERSATION would delete a message.
 --
--- Returns one row: outcome, and dead_letters, the number of unread messages that were moved. The outcome is one of:
+-- Returns one row: outcome; dead_letters, the number of unread messages that were moved; and may_be_shared, which
+-- unless_shared.sql sets. The outcome is one of:
 --     ended    the conversation has ended
 --     active   it was to end only if it had finished, and it has not
 --     unread   a message for this side has not been handled
@@ -12,7 +13,7 @@
 -- message, and otherwise CO.
 SET NOCOUNT ON;
 DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
-    @moved bigint = 0, @is_finished bit;
+    @moved bigint = 0, @is_finished bit, @may_be_shared bit = 0;
 -- declare_shared.sql, or nothing without unless_shared.sql
 $(declare_shared)
 
@@ -28,4 +29,4 @@ BEGIN
     -- check_and_end.sql or check_and_end_with_error.sql
     $(check_and_end)
 END;
-SELECT @outcome AS outcome, @moved AS dead_letters;
+SELECT @outcome AS outcome, @moved AS dead_letters, @may_be_shared AS may_be_shared;

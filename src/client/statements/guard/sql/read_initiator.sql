@@ -1,5 +1,5 @@
 -- Fragment: sets @is_shared if the initiator of @conversation is in the current database, and belongs to a slot of a pool
--- or to the pump.
+-- or to the pump. Sets @is_known if this login has seen enough to tell.
 --
 -- $(pool_mark): the text that the group ids of pools start with.
 
@@ -14,3 +14,7 @@ WHERE conversation_id = @conversation AND is_initiator = 1;
 IF @is_shared = 0 AND @reads_pump = 1
     IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE conversation_handle = @initiator)
         SET @is_shared = 1;
+
+-- A table is hidden from a login without permissions on it, but its schema is not.
+IF @initiator IS NOT NULL AND (@reads_pump = 1 OR SCHEMA_ID(N'ssbroker_internal') IS NULL)
+    SET @is_known = 1;

@@ -1,0 +1,330 @@
+//! Every consumer that can end a conversation first, against every initiator of `tests/peers.sql`.
+
+use std::fs::{self, File};
+use std::process::Stdio;
+
+use ssbroker::client::Table;
+use tempfile::TempDir;
+use tokio::process::{Child, Command};
+
+use super::daemon::{program, signal, within};
+use super::endpoint::{Answer, Endpoint};
+use super::site::{Site, config_text, login};
+use crate::support::{run_script, until, until_number};
+
+/// Writes each message to a file, like `receive`. It rejects "bad", and postpones the first attempt at "later".
+const HANDLER: &str = r#"
+import json, sys
+for line in sys.stdin.buffer:
+    message = json.loads(line)
+    if "id" in message:
+        with open("handled", "ab") as file:
+            file.write(line)
+        text, answer = (message["body"] or {}).get("text"), {"done": True}
+        if text == "bad":
+            answer = {"dead": "on purpose"}
+        if text == "later" and message["attempt"] == 1:
+            answer = {"retry": "1h"}
+        print(json.dumps(dict(answer, id=message["id"])), flush=True)
+"#;
+
+const OPEN: &str =
+    "sys.conversation_endpoints WITH (NOLOCK) WHERE far_service IN (N'web', N'orders') AND state <> 'CD'";
+const ENDS_HEARD: &str = "dbo.Heard WHERE kind LIKE N'%/EndDialog'";
+const UNKNOWN_INITIATOR: &str = "cannot inspect the initiator";
+
+#[derive(Clone, Copy, Debug, PartialEq)]
+enum Consumer {
+    Feed,
+    FeedJobs,
+    Http,
+    HttpJobs,
+    Receive,
+}
+
+#[derive(Clone, Copy)]
+enum End {
+    Never,
+    Each,
+    On(&'static str),
+}
+
+struct Peers {
+    consumer: Consumer,
+    site: Site,
+    folder: TempDir,
+    endpoint: Endpoint,
+    connection: String,
+}
+
+impl Peers {
+    async fn new(consumer: Consumer) -> Self {
+        let site = Site::new(&["Orders"]).await;
+        site.run(
+            "CREATE SERVICE orders ON QUEUE dbo.Orders ([DEFAULT]);
+             CREATE QUEUE dbo.Replies; CREATE SERVICE web ON QUEUE dbo.Replies;",
+        )
+        .await;
+        run_script(&site.owner, include_str!("../peers.sql")).await;
+        site.run("EXEC dbo.attach N'Replies', N'cleanup_follows_target'").await;
+        site.owner
+            .ensure_tables(&[Table::DeadLetters, Table::WorkItems])
+            .await
+            .unwrap()
+            .into_result()
+            .unwrap();
+        let endpoint = Endpoint::start(|seen| match (seen.text(), seen.header("ssbroker-attempt")) {
+            ("bad", _) => Answer::status(422).header("ssbroker-decision", "dead"),
+            ("later", "1") => Answer::status(503).header("ssbroker-decision", "retry=1h"),
+            _ => Answer::status(204),
+        });
+        let connection = site.embedded.emulator.connection_string("Sales");
+        Self { consumer, site, folder: TempDir::new().unwrap(), endpoint, connection }
+    }
+
+    fn command(&self) -> Command {
+        let mut command = Command::new(program());
+        command.current_dir(&self.folder).env("SSBROKER_CONNECTION", &self.connection);
+        command.stdin(Stdio::null()).kill_on_drop(true);
+        command
+    }
+
+    fn start(&self, end: End) -> Child {
+        let create = |name| File::create(self.folder.path().join(name)).unwrap();
+        let mut command = self.command();
+        command.stderr(create("log"));
+        if self.consumer == Consumer::Receive {
+            command.args(["receive", "dbo.Orders", "--wait", "10m"]).stdout(create("handled"));
+            command.args(match end {
+                End::Never => vec![],
+                End::Each => vec!["--end", "each"],
+                End::On(name) => vec!["--end-on", name],
+            });
+        } else {
+            self.configure(end);
+            command.args(["activator", "run", "--config", "activator.toml"]);
+        }
+        command.spawn().unwrap()
+    }
+
+    fn configure(&self, end: End) {
+        let jobs = matches!(self.consumer, Consumer::FeedJobs | Consumer::HttpJobs);
+        let handler = match self.consumer {
+            Consumer::Http | Consumer::HttpJobs => {
+                format!("kind = 'http'\n[app.http]\nurl = '{}'", self.endpoint.url())
+            }
+            _ => "kind = 'feed'\ncommand = 'python3'\nargs = ['handler.py']\n[app.feed]".to_owned(),
+        };
+        let end = match end {
+            End::Never => String::new(),
+            End::Each => "end = 'each'".to_owned(),
+            End::On(name) => format!("end = {{ on = '{name}' }}"),
+        };
+        let app = format!(
+            "[[app]]\nname = 'orders'\non = {{ database = 'Sales', schema = 'dbo', queue = 'Orders' }}\n\
+             max = 2\njobs = {jobs}\n{handler}\n{end}\n"
+        );
+        let folder = self.folder.path();
+        fs::write(folder.join("handler.py"), HANDLER).unwrap();
+        fs::write(folder.join("activator.toml"), config_text(&folder.join("state"), &self.connection, &app))
+            .unwrap();
+    }
+
+    fn read(&self, name: &str) -> String {
+        fs::read_to_string(self.folder.path().join(name)).unwrap_or_default()
+    }
+
+    /// The texts that the consumer has been given, sorted. Only `receive` may show messages that are no work.
+    fn handled(&self) -> Vec<String> {
+        let mut texts = self.endpoint.texts();
+        for line in self.read("handled").split_inclusive('\n').filter(|line| line.ends_with('\n')) {
+            let message: serde_json::Value = serde_json::from_str(line).unwrap();
+            if self.consumer != Consumer::Receive
+                || matches!(message["type"].as_str(), Some("Work" | "DEFAULT"))
+            {
+                texts.push(message["body"]["text"].as_str().unwrap_or_default().to_owned());
+            }
+        }
+        texts.sort();
+        texts
+    }
+
+    async fn until_rows(&self, rows: &str, expected: i32) {
+        until_number(&self.site.owner, &format!("SELECT COUNT(*) FROM {rows}"), |count| count == expected)
+            .await;
+    }
+
+    async fn until_consumed(&self) {
+        self.until_rows("dbo.Orders", 0).await;
+        self.until_rows("ssbroker.work_items", 0).await;
+    }
+
+    /// Sends on a new dialog. Each item is a message type, with or without a body.
+    async fn send(&self, messages: &[&str]) {
+        let mut sql = "DECLARE @h uniqueidentifier;
+            BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' ON CONTRACT Classic WITH ENCRYPTION = OFF;"
+            .to_owned();
+        for message in messages {
+            sql += &format!("SEND ON CONVERSATION @h MESSAGE TYPE {message};");
+        }
+        self.site.run(&sql).await;
+    }
+
+    async fn install_everything(&self) {
+        let script = self.command().args(["setup", "print", "tables"]).output().await.unwrap().stdout;
+        fs::write(self.folder.path().join("tables.sql"), script).unwrap();
+        let output = self.command().args(["setup", "run", "tables.sql"]).output().await.unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+
+    /// Lets the consumer use a login that owns the target service, but cannot see the initiators.
+    async fn restrict_login(&mut self) {
+        self.connection = login(&self.site).await;
+        self.site
+            .run("ALTER AUTHORIZATION ON SERVICE::orders TO ea; GRANT RECEIVE, SELECT ON dbo.Orders TO ea;")
+            .await;
+    }
+}
+
+async fn stop(mut consumer: Child) {
+    signal(&consumer.id().unwrap().to_string(), "TERM");
+    within(consumer.wait()).await.unwrap();
+}
+
+async fn serves_every_initiator(consumer: Consumer) {
+    let single = ["leaves", "forgets", "cleans up", "self", "expires"];
+    let all = [&single[..], &["streams"]].concat();
+    for (end, styles) in [(End::Each, &single[..]), (End::On("NoMore"), &["streams"]), (End::Never, &all)] {
+        let peers = Peers::new(consumer).await;
+        let running = peers.start(end);
+        let mut expected = Vec::new();
+        for style in styles {
+            peers.site.run(&format!("EXEC dbo.initiate '{style}', 20")).await;
+            expected.extend((0..20).map(|number| format!("<m>{number} café</m>")));
+            expected.sort();
+            if let End::Never = end {
+                let work = || peers.handled().into_iter().filter(|text| !text.is_empty());
+                until(style, || work().eq(expected.iter().cloned())).await;
+                peers.until_rows(ENDS_HEARD, 0).await;
+                continue;
+            }
+            peers.until_rows(OPEN, 0).await;
+            assert_eq!(peers.handled(), expected, "{style}");
+            match *style {
+                "leaves" => peers.until_rows(ENDS_HEARD, 20).await,
+                "streams" => peers.until_rows(ENDS_HEARD, 2).await,
+                _ => {}
+            }
+        }
+        stop(running).await;
+        assert!(!peers.read("log").contains(UNKNOWN_INITIATOR));
+    }
+}
+
+#[tokio::test]
+async fn a_feed_serves_every_initiator() {
+    serves_every_initiator(Consumer::Feed).await;
+}
+
+#[tokio::test]
+async fn a_feed_of_jobs_serves_every_initiator() {
+    serves_every_initiator(Consumer::FeedJobs).await;
+}
+
+#[tokio::test]
+async fn an_endpoint_serves_every_initiator() {
+    serves_every_initiator(Consumer::Http).await;
+}
+
+#[tokio::test]
+async fn an_endpoint_for_jobs_serves_every_initiator() {
+    serves_every_initiator(Consumer::HttpJobs).await;
+}
+
+#[tokio::test]
+async fn receive_serves_every_initiator() {
+    serves_every_initiator(Consumer::Receive).await;
+}
+
+#[tokio::test]
+async fn a_member_of_the_consumer_role_spares_shared_dialogs_and_ends_the_others() {
+    for consumer in [Consumer::Http, Consumer::HttpJobs, Consumer::Receive] {
+        let mut peers = Peers::new(consumer).await;
+        peers.install_everything().await;
+        peers.restrict_login().await;
+        peers.site.run("ALTER ROLE ssbroker_consumer ADD MEMBER ea").await;
+        peers.site.run("EXEC ssbroker.send @from = N'web', @to = N'orders', @text = N'pump'").await;
+        peers.site.owner.sender("web", "orders").send("DEFAULT", "pool").await.unwrap();
+        peers.send(&["Work (N'own')"]).await;
+        let running = peers.start(End::Each);
+        until("three messages", || peers.handled() == ["own", "pool", "pump"]).await;
+        peers.until_consumed().await;
+        stop(running).await;
+        peers.until_rows(&format!("{OPEN} AND state = 'CO'"), 4).await;
+        let log = peers.read("log");
+        assert!(log.contains("share its dialog") && !log.contains(UNKNOWN_INITIATOR), "{log}");
+    }
+}
+
+#[tokio::test]
+async fn a_login_that_cannot_see_the_initiator_ends_and_warns_once() {
+    for consumer in [Consumer::Http, Consumer::HttpJobs, Consumer::Receive] {
+        let mut peers = Peers::new(consumer).await;
+        peers.restrict_login().await;
+        peers.site.run("GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO ea").await;
+        peers.site.run("EXEC dbo.initiate 'leaves', 20").await;
+        let running = peers.start(End::Each);
+        peers.until_rows(ENDS_HEARD, 20).await;
+        stop(running).await;
+        assert_eq!(peers.read("log").matches(UNKNOWN_INITIATOR).count(), 1, "{consumer:?}");
+    }
+}
+
+#[tokio::test]
+async fn a_last_message_with_a_body_is_handled_and_a_dead_letter_ends_nothing() {
+    for consumer in [Consumer::Feed, Consumer::FeedJobs, Consumer::Http, Consumer::HttpJobs] {
+        let peers = Peers::new(consumer).await;
+        peers.send(&["Work (N'bad')"]).await;
+        peers.send(&["Work (N'one')", "Work (N'two')"]).await;
+        let running = peers.start(End::On("Work"));
+        peers.until_rows("ssbroker.dead_letters", 1).await;
+        peers.until_rows(ENDS_HEARD, 1).await;
+        stop(running).await;
+        assert_eq!(peers.handled(), ["bad", "one", "two"], "{consumer:?}");
+        peers.until_rows(&format!("{OPEN} AND state = 'CO'"), 2).await;
+    }
+}
+
+#[tokio::test]
+async fn a_stream_of_jobs_ends_after_its_last_job_even_across_a_restart() {
+    for consumer in [Consumer::FeedJobs, Consumer::HttpJobs] {
+        let peers = Peers::new(consumer).await;
+        peers.send(&["Work (N'later')", "NoMore"]).await;
+        let running = peers.start(End::On("NoMore"));
+        peers.until_rows("ssbroker.work_items WHERE postponements = 1", 1).await;
+        peers.until_rows("ssbroker.work_items WHERE lease IS NULL", 2).await;
+        stop(running).await;
+        peers.until_rows(&format!("{OPEN} AND state = 'CO'"), 2).await;
+
+        peers.site.run("UPDATE ssbroker.work_items SET due = stored").await;
+        let running = peers.start(End::On("NoMore"));
+        peers.until_rows(ENDS_HEARD, 1).await;
+        stop(running).await;
+        assert_eq!(peers.handled(), ["later", "later"]);
+    }
+}
+
+#[tokio::test]
+async fn receive_deletes_no_message_beyond_its_maximum() {
+    let peers = Peers::new(Consumer::Receive).await;
+    peers.send(&["Work (N'one')", "Work (N'two')"]).await;
+    for (text, open) in [("\"one\"", 2), ("\"two\"", 0)] {
+        let words = ["receive", "dbo.Orders", "--max", "1", "--wait", "1m", "--end", "each"];
+        let output = peers.command().args(words).output().await.unwrap();
+        assert!(
+            output.status.success() && String::from_utf8_lossy(&output.stdout).contains(text),
+            "{output:?}"
+        );
+        peers.until_rows(OPEN, open).await;
+    }
+}
