@@ -177,7 +177,7 @@ impl Peers {
         assert!(output.status.success(), "{output:?}");
     }
 
-    /// Lets the consumer use a login that owns the target service, but cannot see the initiators.
+    /// Lets the consumer use a login that owns the target service and may read its queue.
     async fn restrict_login(&mut self) {
         self.connection = login(&self.site).await;
         self.site
@@ -267,9 +267,10 @@ async fn a_member_of_the_consumer_role_spares_shared_dialogs_and_ends_the_others
 }
 
 #[tokio::test]
-async fn a_login_that_cannot_see_the_initiator_ends_and_warns_once() {
+async fn a_login_that_cannot_see_the_dialogs_of_the_pump_ends_and_warns_once() {
     for consumer in [Consumer::Http, Consumer::HttpJobs, Consumer::Receive] {
         let mut peers = Peers::new(consumer).await;
+        peers.install_everything().await;
         peers.restrict_login().await;
         peers.site.run("GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO ea").await;
         peers.site.run("EXEC dbo.initiate 'leaves', 20").await;
@@ -326,5 +327,38 @@ async fn receive_deletes_no_message_beyond_its_maximum() {
             "{output:?}"
         );
         peers.until_rows(OPEN, open).await;
+    }
+}
+
+#[tokio::test]
+async fn an_initiator_in_another_database_causes_a_warning_only_if_the_login_cannot_read_there() {
+    let mut peers = Peers::new(Consumer::Receive).await;
+    let far = peers.site.embedded.create_database("Web").await;
+    far.batch("ALTER DATABASE Web SET TRUSTWORTHY ON").await.unwrap();
+    far.batch("CREATE QUEUE dbo.Far; CREATE SERVICE far ON QUEUE dbo.Far;").await.unwrap();
+    for (ends, is_restricted) in [(1, false), (2, true)] {
+        if is_restricted {
+            peers.restrict_login().await;
+        }
+        far.dialog("far", "orders").begin().await.unwrap().send("DEFAULT", "order").await.unwrap();
+        let running = peers.start(End::Each);
+        until_number(&far, "SELECT COUNT(*) FROM dbo.Far", |count| count == ends).await;
+        stop(running).await;
+        assert_eq!(peers.read("log").contains(UNKNOWN_INITIATOR), is_restricted);
+    }
+}
+
+#[tokio::test]
+async fn a_login_that_may_not_end_handles_the_message_and_says_so() {
+    for consumer in [Consumer::Http, Consumer::HttpJobs, Consumer::Receive] {
+        let mut peers = Peers::new(consumer).await;
+        peers.connection = login(&peers.site).await;
+        peers.site.run("GRANT RECEIVE, SELECT ON dbo.Orders TO ea; GRANT SELECT, INSERT, UPDATE, DELETE ON SCHEMA::ssbroker TO ea").await;
+        peers.send(&["Work (N'one')"]).await;
+        let running = peers.start(End::Each);
+        until("the warning", || peers.read("log").contains("may not end it")).await;
+        peers.until_consumed().await;
+        stop(running).await;
+        assert_eq!(peers.handled(), ["one"]);
     }
 }
