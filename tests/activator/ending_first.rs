@@ -316,6 +316,26 @@ async fn a_stream_of_jobs_ends_after_its_last_job_even_across_a_restart() {
 }
 
 #[tokio::test]
+async fn two_kinds_of_end_marker_do_not_wait_for_each_other() {
+    let peers = Peers::new(Consumer::HttpJobs).await;
+    peers
+        .site
+        .run(
+            "CREATE MESSAGE TYPE [//ssbroker/EndOfStream];
+             CREATE CONTRACT Both ([//ssbroker/EndOfStream] SENT BY INITIATOR, NoMore SENT BY INITIATOR);
+             ALTER SERVICE orders (ADD CONTRACT Both);
+             DECLARE @h uniqueidentifier;
+             BEGIN DIALOG @h FROM SERVICE web TO SERVICE 'orders' ON CONTRACT Both WITH ENCRYPTION = OFF;
+             SEND ON CONVERSATION @h MESSAGE TYPE [//ssbroker/EndOfStream];
+             SEND ON CONVERSATION @h MESSAGE TYPE NoMore;",
+        )
+        .await;
+    let running = peers.start(End::On("NoMore"));
+    peers.until_rows(OPEN, 0).await;
+    stop(running).await;
+}
+
+#[tokio::test]
 async fn receive_deletes_no_message_beyond_its_maximum() {
     let peers = Peers::new(Consumer::Receive).await;
     peers.send(&["Work (N'one')", "Work (N'two')"]).await;

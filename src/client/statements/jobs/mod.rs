@@ -80,11 +80,16 @@ pub(super) fn waits_for_conversation(row: &str) -> String {
     template!("sql/waits_for_conversation.sql").fill(&[("row", row), ("last_types", &last_types())])
 }
 
-/// Returns a row if the conversation has a job that was stored before the job `id`.
+/// Returns a row if the conversation has a job that was stored before the job `id`. The messages that end a
+/// conversation do not count, because they wait for that job.
 pub(crate) fn earlier_job(conversation: ConversationHandle, id: i64) -> Statement<'static> {
-    Statement::look("SELECT TOP (1) id FROM [ssbroker].[work_items] WITH (NOLOCK) WHERE conversation_handle = @handle AND id < @id;")
-        .bind_handle("@handle", conversation)
-        .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
+    Statement::look(format!(
+        "SELECT TOP (1) id FROM [ssbroker].[work_items] WITH (NOLOCK) \
+         WHERE conversation_handle = @handle AND id < @id AND message_type_name NOT IN ({});",
+        last_types()
+    ))
+    .bind_handle("@handle", conversation)
+    .bind("@id", "bigint", Argument::Value(SqlValue::I64(id)))
 }
 
 /// The batch that prepares the connection which takes leases. The lock timeout is set for the session, so that it also
