@@ -1,6 +1,7 @@
 using System.Data;
 using System.Data.Common;
 using System.Diagnostics;
+using System.Transactions;
 
 namespace SsBroker;
 
@@ -56,6 +57,7 @@ internal sealed class Command(string text, CommandType type = CommandType.Stored
         ArgumentNullException.ThrowIfNull(connection);
         if (connection.State != ConnectionState.Closed)
         {
+            JoinScope(connection);
             return await ExecuteAsync(connection, null, cancellationToken).ConfigureAwait(false);
         }
         await connection.OpenAsync(cancellationToken).ConfigureAwait(false);
@@ -69,24 +71,53 @@ internal sealed class Command(string text, CommandType type = CommandType.Stored
         }
     }
 
+    /// <summary>A driver joins a scope only while it opens. EF Core also enlists an open connection, so a job must follow its rows.</summary>
+    private static void JoinScope(DbConnection connection)
+    {
+        if (CurrentScope() is not { } scope)
+        {
+            return;
+        }
+        var settings = new DbConnectionStringBuilder { ConnectionString = connection.ConnectionString };
+        var hasOptedOut = settings.TryGetValue("Enlist", out var enlist) && enlist.ToString()?.ToUpperInvariant() is "FALSE" or "NO";
+        if (!hasOptedOut)
+        {
+            // SqlClient does nothing if the connection is already in this transaction.
+            connection.EnlistTransaction(scope);
+        }
+    }
+
+    private static Transaction? CurrentScope()
+    {
+        try
+        {
+            return Transaction.Current;
+        }
+        catch (InvalidOperationException)
+        {
+            // No connection can join after Complete, but an enlisted one can still send.
+            return null;
+        }
+    }
+
     private async Task<bool> ExecuteAsync(DbConnection connection, DbTransaction? transaction, CancellationToken cancellationToken)
     {
         using var command = connection.CreateCommand();
         (command.CommandText, command.CommandType, command.Transaction) = (text, type, transaction);
         foreach (var (name, value) in inputs)
         {
-            Add(command, name, value);
+            Add(command, name, value, ParameterDirection.Input);
         }
-        var output = Output is null ? null : Add(command, Output, false);
-        output?.Direction = ParameterDirection.Output;
+        var output = Output is null ? null : Add(command, Output, false, ParameterDirection.Output);
         await command.ExecuteNonQueryAsync(cancellationToken).ConfigureAwait(false);
         return output is not null && (bool)output.Value!;
     }
 
-    private static DbParameter Add(DbCommand command, string name, object value)
+    private static DbParameter Add(DbCommand command, string name, object value, ParameterDirection direction)
     {
         var parameter = command.CreateParameter();
         (parameter.ParameterName, parameter.Value) = (name, value);
+        parameter.Direction = direction;
         command.Parameters.Add(parameter);
         return parameter;
     }

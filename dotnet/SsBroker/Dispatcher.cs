@@ -4,6 +4,7 @@ using System.Text.Unicode;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace SsBroker;
@@ -19,16 +20,12 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
 
     private readonly Signatures signatures = new(options);
     private readonly HandledJobs? handled = string.IsNullOrEmpty(options.Queue) ? null : new(options.Queue);
+    private readonly RunningJobs running = new();
+    private readonly CancellationToken stopping = services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default;
     private readonly ILogger logger = services.GetRequiredService<ILogger<JobEndpoint>>();
     private readonly int maxBodySize = options.MaxBodySize > 0
         ? options.MaxBodySize
         : throw new InvalidOperationException("SsBroker:MaxBodySize must be a positive number of bytes.");
-
-    /// <summary>Why a job is not done. Without a decision, the activator retries it with its usual backoff.</summary>
-    private sealed record Failure(int Status, string Reason, string? Decision = null, Exception? Error = null)
-    {
-        public LogLevel Level { get; init; } = Error is null ? LogLevel.Warning : LogLevel.Error;
-    }
 
     public async Task RespondAsync(HttpContext http)
     {
@@ -47,7 +44,9 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
         var context = new JobContext(http.Request.Headers, handled);
         using var activity = ContinueTrace(http.Request.Headers);
         using var scope = BeginJobScope(logger, context.Id, context.Attempt);
-        if (await RunAsync(http, context, body).ConfigureAwait(false) is { } failure)
+        var webhookId = http.Request.Headers["webhook-id"].ToString();
+        var failure = await running.RunOnceAsync(webhookId, body, () => RunAsync(http, context, body), http.RequestAborted).ConfigureAwait(false);
+        if (failure is not null)
         {
             await FailAsync(http, failure).ConfigureAwait(false);
             return;
@@ -88,11 +87,15 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
 
     private async Task<Failure?> RunAsync(HttpContext http, JobContext context, byte[] body)
     {
+        if (stopping.IsCancellationRequested)
+        {
+            return Failure.ShuttingDown;
+        }
         JsonElement json;
         try
         {
             // The parser does not check the bytes inside strings.
-            json = Utf8.IsValid(body) ? JsonElement.Parse(body) : throw new JsonException("It is not UTF-8.");
+            json = Utf8.IsValid(body) ? JsonSerializer.Deserialize<JsonElement>(body) : throw new JsonException("It is not UTF-8.");
         }
         catch (JsonException error)
         {
@@ -107,8 +110,7 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
                 var what = kind is null ? "a job without the JSON property \"type\"" : $"the type \"{JsonEncodedText.Encode(kind)}\"";
                 return new(StatusCodes.Status501NotImplemented, $"no handler is mapped for {what}");
             }
-            await handler.RunAsync(JobJson.Read(json, handler.JobType), http, context).ConfigureAwait(false);
-            return null;
+            return await CallAsync(handler, JobJson.Read(json, handler.JobType), http, context).ConfigureAwait(false);
         }
         catch (RejectJobException rejected)
         {
@@ -116,8 +118,7 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
         }
         catch (PostponeJobException postponed)
         {
-            var decision = $"retry={(long)Math.Ceiling(postponed.Delay.TotalMilliseconds)}ms";
-            return new(StatusCodes.Status503ServiceUnavailable, postponed.Message, decision) { Level = LogLevel.Information };
+            return Failure.Postponed(postponed.Message, postponed.Delay);
         }
         catch (Exception error)
         {
@@ -125,6 +126,29 @@ internal sealed partial class Dispatcher(IReadOnlyDictionary<string, Handler> ha
             var cause = error.GetBaseException();
             var reason = cause == error ? Describe(error) : $"{Describe(error)} ---> {Describe(cause)}";
             return new(StatusCodes.Status500InternalServerError, reason, Error: error);
+        }
+    }
+
+    /// <summary>Returns null if the handler has finished, or else why it was interrupted. Its other exceptions pass.</summary>
+    private async Task<Failure?> CallAsync(Handler handler, object? job, HttpContext http, JobContext context)
+    {
+        using var cancellation = CancellationTokenSource.CreateLinkedTokenSource(http.RequestAborted, stopping);
+        // A handler can see one of these tokens by another way, before the linked one follows.
+        Failure? Interruption() =>
+            stopping.IsCancellationRequested ? Failure.ShuttingDown
+            : http.RequestAborted.IsCancellationRequested ? Failure.Cancelled
+            : null;
+        try
+        {
+            await handler.RunAsync(job, http.RequestServices, context, cancellation.Token).ConfigureAwait(false);
+            // A loop that watches the token returns normally with half of its work done.
+            return handler.TakesToken ? Interruption() : null;
+        }
+        catch (Exception error) when (error is not PostponeJobException && (handler.TakesToken || error is OperationCanceledException)
+            && Interruption() is { } interruption)
+        {
+            // A cancellation can surface as any exception. SqlClient, for one, throws SqlException.
+            return interruption with { Error = error };
         }
     }
 

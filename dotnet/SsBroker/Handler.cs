@@ -1,6 +1,5 @@
 using System.Reflection;
 using System.Runtime.CompilerServices;
-using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace SsBroker;
@@ -14,7 +13,7 @@ internal sealed class Handler
 
     private readonly Delegate target;
     private readonly MethodInfo invoke;
-    private readonly Func<HttpContext, JobContext, object?>[] arguments;
+    private readonly Argument[] arguments;
 
     public Handler(Delegate handler, IServiceProvider services)
     {
@@ -29,22 +28,28 @@ internal sealed class Handler
         }
         (JobType, Kind) = (job.ParameterType, JobJson.KindOf(job.ParameterType));
         var isAsyncVoid = invoke.ReturnType == typeof(void) && handler.Method.IsDefined(typeof(AsyncStateMachineAttribute));
-        if (isAsyncVoid || !ReturnTypes.Contains(invoke.ReturnType) || !handler.HasSingleTarget)
+        if (isAsyncVoid || !ReturnTypes.Contains(invoke.ReturnType) || handler.GetInvocationList().Length > 1)
         {
             throw new ArgumentException(
                 $"The handler of {Kind} must be one method that returns Task, ValueTask or nothing, and not async void. "
                 + "It reports a failure by throwing.", nameof(handler));
         }
         arguments = Array.ConvertAll(others, parameter => FromRequest(parameter) ?? FromServices(parameter, registry));
+        TakesToken = others.Any(parameter => parameter.ParameterType == typeof(CancellationToken));
+        JobJson.CheckReadable(JobType);
     }
+
+    private delegate object? Argument(IServiceProvider services, JobContext context, CancellationToken cancellation);
 
     public Type JobType { get; }
 
     public string Kind { get; }
 
-    public Task RunAsync(object? job, HttpContext http, JobContext context)
+    public bool TakesToken { get; }
+
+    public Task RunAsync(object? job, IServiceProvider services, JobContext context, CancellationToken cancellation)
     {
-        object?[] values = [job, .. arguments.Select(argument => argument(http, context))];
+        object?[] values = [job, .. arguments.Select(argument => argument(services, context, cancellation))];
         return invoke.Invoke(target, BindingFlags.DoNotWrapExceptions, null, values, null) switch
         {
             Task task => task,
@@ -54,21 +59,21 @@ internal sealed class Handler
         };
     }
 
-    private static Func<HttpContext, JobContext, object?>? FromRequest(ParameterInfo parameter) =>
-        parameter.ParameterType == typeof(JobContext) ? (_, context) => context
-        : parameter.ParameterType == typeof(CancellationToken) ? (http, _) => http.RequestAborted
+    private static Argument? FromRequest(ParameterInfo parameter) =>
+        parameter.ParameterType == typeof(JobContext) ? (_, context, _) => context
+        : parameter.ParameterType == typeof(CancellationToken) ? (_, _, cancellation) => cancellation
         : null;
 
-    private Func<HttpContext, JobContext, object?> FromServices(ParameterInfo parameter, IServiceProviderIsKeyedService registry)
+    private Argument FromServices(ParameterInfo parameter, IServiceProviderIsKeyedService registry)
     {
         var (type, key) = (parameter.ParameterType, parameter.GetCustomAttribute<FromKeyedServicesAttribute>()?.Key);
         if (registry.IsKeyedService(type, key))
         {
-            return (http, _) => http.RequestServices.GetRequiredKeyedService(type, key);
+            return (services, _, _) => key is null ? services.GetRequiredService(type) : services.GetRequiredKeyedService(type, key);
         }
         var isOptional = parameter.HasDefaultValue || new NullabilityInfoContext().Create(parameter).ReadState == NullabilityState.Nullable;
         return isOptional
-            ? (_, _) => parameter.HasDefaultValue ? parameter.DefaultValue : null
+            ? (_, _, _) => parameter.HasDefaultValue ? parameter.DefaultValue : null
             : throw new ArgumentException($"The handler of {Kind} has the parameter \"{parameter.Name}\", but no service {type} is registered.");
     }
 }

@@ -7,9 +7,21 @@ using Microsoft.AspNetCore.Http;
 namespace SsBroker;
 
 /// <summary>The job that a handler is running. A handler gets it by declaring a parameter of this type.</summary>
-public sealed class JobContext
+public class JobContext
 {
     private readonly HandledJobs? handled;
+
+    /// <summary>Creates a context for a test. A test without a database can override <see cref="TryRecordAsync"/>.</summary>
+    /// <param name="id">The id of the job.</param>
+    /// <param name="attempt">The number of the attempt, starting at 1.</param>
+    /// <param name="queue">The queue for <see cref="TryRecordAsync"/>, as in <see cref="JobOptions.Queue"/>.</param>
+    public JobContext(Guid id, int attempt = 1, string? queue = null)
+    {
+        ArgumentOutOfRangeException.ThrowIfLessThan(attempt, 1);
+        Id = id;
+        Attempt = attempt;
+        handled = queue is null ? null : new(queue);
+    }
 
     internal JobContext(IHeaderDictionary headers, HandledJobs? handled)
     {
@@ -28,14 +40,15 @@ public sealed class JobContext
 
     /// <summary>
     /// Records the job in <c>ssbroker.handled_messages</c>, so that the transaction takes effect exactly once.
-    /// Call it once, before your own statements, and commit before the handler returns.
+    /// Call it once in a transaction, before your own statements, and commit before the handler returns.
     /// </summary>
     /// <remarks>If another attempt has recorded the job in an open transaction, the call waits for its outcome.</remarks>
     /// <param name="transaction">The handler's transaction.</param>
     /// <param name="cancellationToken">Cancels the call.</param>
     /// <returns>False if the job was done in the last 30 days. The handler should then return.</returns>
     /// <exception cref="InvalidOperationException"><see cref="JobOptions.Queue"/> is not set, or the transaction has ended.</exception>
-    public Task<bool> TryRecordAsync(DbTransaction transaction, CancellationToken cancellationToken = default) =>
+    public virtual Task<bool> TryRecordAsync(DbTransaction transaction, CancellationToken cancellationToken = default) =>
         handled?.Record(Id).RunAsync(transaction, cancellationToken)
-            ?? throw new InvalidOperationException("TryRecordAsync needs the queue's name. Set SsBroker:Queue, for example to dbo.mail_queue.");
+            ?? throw new InvalidOperationException(
+                "TryRecordAsync needs the queue's name. Set SsBroker:Queue, for example to dbo.mail_queue. In a test, pass it to the JobContext.");
 }

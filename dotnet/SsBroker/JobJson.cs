@@ -1,6 +1,7 @@
 using System.Reflection;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Nodes;
 using System.Text.Json.Serialization.Metadata;
 
 namespace SsBroker;
@@ -15,8 +16,10 @@ internal static class JobJson
         // Operators search for jobs by their text, and the JSON is never part of a web page.
         Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping,
         IncludeFields = true,
+#if NET9_0_OR_GREATER
         RespectNullableAnnotations = true,
-        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { RequireParameters } },
+#endif
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { Adjust } },
     };
 
     /// <summary>Returns the kind of a class, or throws if the class cannot be a job.</summary>
@@ -39,27 +42,38 @@ internal static class JobJson
         json.ValueKind == JsonValueKind.Object && json.TryGetProperty(KindProperty, out var kind)
             && kind.ValueKind == JsonValueKind.String ? kind.GetString() : null;
 
+    /// <summary>Throws if a handler would not get a class as it was sent. Senders are not checked, because any program may be their reader.</summary>
+    public static void CheckReadable(Type type)
+    {
+        if (new Losses(Options).In(type, type.Name).ToList() is [_, ..] losses)
+        {
+            throw new ArgumentException($"{type} cannot be a job: {string.Join(". ", losses)}.");
+        }
+    }
+
     public static string Write(object job)
     {
         ArgumentNullException.ThrowIfNull(job);
         var kind = KindOf(job.GetType());
+        HandledKinds.CheckSending(kind, job.GetType());
         var json = JsonSerializer.SerializeToNode(job, job.GetType(), Options)!.AsObject();
         // A job that was received with [JsonExtensionData] already has the property.
         json.Remove(KindProperty);
-        json.Insert(0, KindProperty, kind);
-        return json.ToJsonString(Options);
+        // The kind comes first, and a node can have only one parent.
+        List<KeyValuePair<string, JsonNode?>> properties = [new(KindProperty, kind), .. json];
+        json.Clear();
+        return new JsonObject(properties).ToJsonString(Options);
     }
 
     public static object? Read(JsonElement json, Type type) => json.Deserialize(type, Options);
 
-    /// <summary>Makes a missing value an error, unless its constructor parameter is nullable or has a default.</summary>
-    private static void RequireParameters(JsonTypeInfo contract)
+    private static void Adjust(JsonTypeInfo contract)
     {
-        foreach (var property in contract.Properties)
+        if (contract.Kind == JsonTypeInfoKind.Object && Nullable.GetUnderlyingType(contract.Type) is null)
         {
-            // A property with [JsonIgnore] has no getter, and is never in the JSON.
-            property.IsRequired |= property.Get is not null
-                && property.AssociatedParameter is { IsMemberInitializer: false, IsNullable: false, HasDefaultValue: false };
+            new Members(contract).AddSetters();
+            RequiredValues.Enforce(contract);
+            Losses.RejectSubclasses(contract);
         }
     }
 }

@@ -28,7 +28,7 @@ public static class SendExtensions
         this DbTransaction transaction, Destination destination, object job, TimeSpan delay, CancellationToken cancellationToken = default) =>
         Send(destination, job, delay).RunAsync(transaction, cancellationToken);
 
-    /// <summary>Sends a job at once, or with the <c>TransactionScope</c> in which the connection is enlisted.</summary>
+    /// <summary>Sends a job at once, or with the current <c>TransactionScope</c>.</summary>
     /// <param name="connection">The connection. If it is closed, it is opened for the call.</param>
     /// <param name="destination">The services.</param>
     /// <param name="job">A record or class, which is sent as JSON.</param>
@@ -38,7 +38,7 @@ public static class SendExtensions
         this DbConnection connection, Destination destination, object job, CancellationToken cancellationToken = default) =>
         connection.SendAsync(destination, job, TimeSpan.Zero, cancellationToken);
 
-    /// <summary>Sends a job after a delay. The call joins the <c>TransactionScope</c> in which the connection is enlisted.</summary>
+    /// <summary>Sends a job after a delay. The call joins the current <c>TransactionScope</c>.</summary>
     /// <param name="connection">The connection. If it is closed, it is opened for the call.</param>
     /// <param name="destination">The services.</param>
     /// <param name="job">A record or class, which is sent as JSON.</param>
