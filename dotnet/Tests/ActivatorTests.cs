@@ -46,6 +46,46 @@ internal static class ActivatorTests
         await stage.SqlAsync("DELETE FROM ssbroker.work_items");
     }
 
+    public static async Task AJobThatOutlastsSeveralTimeoutsRunsOnce(Stage stage)
+    {
+        var calls = 0;
+        var finish = new TaskCompletionSource();
+        await using var site = await Site.StartAsync(jobs => jobs.On(async (Welcome _) =>
+        {
+            Interlocked.Increment(ref calls);
+            await finish.Task;
+        }));
+        await using var connection = await stage.ConnectAsync();
+        await connection.SendAsync(Stage.Jobs, new Welcome("export"));
+        using (await stage.StartActivatorAsync(site.Url, "retry = \"100ms\"\n", timeout: "1s"))
+        {
+            await Until(async () => calls > 0 && await stage.SqlAsync("SELECT COUNT(*) FROM ssbroker.work_items WHERE attempts >= 3") == "1");
+            Equal(1, calls);
+            finish.SetResult();
+            await Until(async () => await stage.SqlAsync("SELECT COUNT(*) FROM ssbroker.work_items") == "0");
+        }
+    }
+
+    public static async Task AShutdownCostsNoAttempt(Stage stage)
+    {
+        var started = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        await using var old = await Site.StartAsync(jobs => jobs.On((Welcome _, CancellationToken token) =>
+        {
+            started.SetResult();
+            return Task.Delay(Timeout.Infinite, token);
+        }));
+        await using var next = await Site.StartAsync(jobs => jobs.On((Welcome _) => { }));
+        await using var proxy = await Proxy.StartAsync(old.Url);
+        await using var connection = await stage.ConnectAsync();
+        await connection.SendAsync(Stage.Jobs, new Welcome("ann"));
+        using var activator = await stage.StartActivatorAsync(proxy.Url, "attempts = 1\n");
+        await started.Task.WaitAsync(Deadline);
+        proxy.Target = next.Url;
+        await old.App.StopAsync();
+        await Until(async () => await stage.SqlAsync("SELECT COUNT(*) FROM ssbroker.work_items") == "0");
+        Equal((1, 1), (proxy.JobsWith(503), proxy.JobsWith(204)));
+    }
+
     public static async Task PythonReadsAJobFromCSharpAndTheReverse(Stage stage)
     {
         var received = new TaskCompletionSource<Welcome>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -42,7 +42,7 @@ internal sealed class Child : IDisposable
     /// <summary>On Unix, this is kill -9.</summary>
     public void Dispose()
     {
-        process.Kill();
+        process.Kill(entireProcessTree: true);
         process.WaitForExit();
     }
 

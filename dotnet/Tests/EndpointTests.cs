@@ -8,7 +8,7 @@ internal static class EndpointTests
 {
     private const string Ann = """{"type":"Welcome","address":"ann"}""";
 
-    private static readonly Answer Done = new(204, null, "");
+    private static readonly Answer Done = Answer.Done;
 
     public static async Task EachKindReachesItsHandlerWithItsServices()
     {

@@ -1,30 +1,64 @@
 namespace SsBroker.Tests;
 
-/// <summary>The first program of docs/dotnet.md, in a new project outside the repository.</summary>
+/// <summary>The first steps of docs/dotnet.md, in PowerShell and outside the repository.</summary>
 internal static class ManualTests
 {
     public static async Task ANewProjectInstallsThePackageAndHandlesItsFirstJob(Stage stage)
     {
-        var program = (await File.ReadAllTextAsync("docs/dotnet.md")).Split("```csharp\n")[1].Split("```")[0];
+        var page = await File.ReadAllTextAsync("docs/dotnet.md");
+        string Block(string part) => page.Split("```").Where((_, index) => index % 2 == 1).First(it => it.Contains(part, StringComparison.Ordinal)).Split('\n', 2)[1];
+        var program = Block("app.Run()");
         Equal(true, program.Count(character => character == '\n') <= 15);
-        // A package of the same version from an earlier run must not be in the cache, and no other feed is asked.
-        stage.Variables["NUGET_PACKAGES"] = Path.Combine(stage.Folder, "cache");
-        await File.WriteAllTextAsync(Path.Combine(stage.Folder, "nuget.config"), "<configuration><packageSources><clear /></packageSources></configuration>");
-        await stage.Start("dotnet", "new", "web", "--output", "web", "--no-restore", "--no-update-check").SucceedAsync();
-        await stage.Start("dotnet", "add", "web", "package", "SsBroker", "--source", Path.GetFullPath("target/packages")).SucceedAsync();
+        await PrepareFolderAsync(stage);
 
         // The driver of these tests stands in for Microsoft.Data.SqlClient, which is only on NuGet.
-        await File.WriteAllTextAsync(
-            Path.Combine(stage.Folder, "web/Program.cs"), program.Replace("Microsoft.Data.SqlClient", typeof(SqlConnection).Namespace, StringComparison.Ordinal));
-        await File.WriteAllTextAsync(
-            Path.Combine(stage.Folder, "web/Directory.Build.props"),
-            $"""<Project><ItemGroup><Reference Include="{typeof(SqlConnection).Assembly.Location}" /></ItemGroup></Project>""");
-        await stage.Start("dotnet", "build", "web", "--output", "bin", "--no-restore", "-p:RunAnalyzers=false").SucceedAsync();
+        var steps = Block("dotnet pack")
+            .Replace("dotnet add package Microsoft.Data.SqlClient", "", StringComparison.Ordinal)
+            .Replace("dotnet new web", "dotnet new web --no-update-check", StringComparison.Ordinal)
+            .Replace("5000", $"{new Uri(stage.ReserveUrl()).Port}", StringComparison.Ordinal)
+            .Replace(Block("$env:SSBROKER_CONNECTION").Split('\'')[^2], stage.ConnectionString, StringComparison.Ordinal);
+        var script = $"""
+            $ErrorActionPreference = 'Stop'
+            $PSNativeCommandUseErrorActionPreference = $true
+            Set-Alias ssbroker '{stage.Program}'
+            {steps}
+            """;
+        using var terminal = stage.Start(Path.GetFullPath("target/dotnet/bin/pwsh"), "-NoProfile", "-Command", script);
+        await terminal.LineWithAsync("delivering the messages");
+        Contains("success = [204]", await File.ReadAllTextAsync(Path.Combine(stage.Folder, "activator/activator.toml")));
 
-        var url = stage.ReserveUrl();
-        using var web = stage.Start("dotnet", "bin/web.dll", "--urls", url);
-        await web.LineWithAsync("Now listening");
-        using var activator = await stage.StartActivatorAsync(url);
-        await web.LineWithAsync("Welcome, ann@example.com");
+        var plainCall = $"connection.Open(); var transaction = connection.BeginTransaction(); {Block("ssbroker.send")} transaction.Commit();";
+        await File.WriteAllTextAsync(Path.Combine(stage.Folder, "shop/Program.cs"), program
+            .Replace("Microsoft.Data.SqlClient", typeof(SqlConnection).Namespace, StringComparison.Ordinal)
+            .Replace("app.Run()", $"{plainCall} app.Run()", StringComparison.Ordinal));
+        await File.WriteAllTextAsync(
+            Path.Combine(stage.Folder, "shop/Directory.Build.props"),
+            $"""<Project><ItemGroup><Reference Include="{typeof(SqlConnection).Assembly.Location}" /></ItemGroup></Project>""");
+
+        // As in an IDE, the program has only its launch profile and its user secrets.
+        stage.Variables.Remove("SSBROKER_CONNECTION");
+        stage.Variables.Remove("SsBroker__Secret");
+        using var shop = stage.Start("dotnet", "run", "--project", "shop");
+        await shop.LineWithAsync("Welcome, ann@example.com");
+        await shop.LineWithAsync("Welcome, bob@example.com");
+    }
+
+    /// <summary>Copies what the package needs of a clone, and keeps the tools away from the user's files and from the network.</summary>
+    private static async Task PrepareFolderAsync(Stage stage)
+    {
+        string[] files = ["Cargo.toml", "docs/dotnet.md", .. Directory.GetFiles("dotnet"), .. Directory.GetFiles("dotnet/SsBroker")];
+        foreach (var file in files)
+        {
+            var copy = new FileInfo(Path.Combine(stage.Folder, "ssbroker", file));
+            copy.Directory!.Create();
+            File.Copy(file, copy.FullName);
+        }
+        // A package of the same version from an earlier run must not be in the cache.
+        stage.Variables["NUGET_PACKAGES"] = Path.Combine(stage.Folder, "cache");
+        stage.Variables["APPDATA"] = Path.Combine(stage.Folder, "secrets");
+        stage.Variables["POWERSHELL_TELEMETRY_OPTOUT"] = "1";
+        stage.Variables["POWERSHELL_UPDATECHECK"] = "Off";
+        stage.Variables["RunAnalyzers"] = "false";
+        await File.WriteAllTextAsync(Path.Combine(stage.Folder, "nuget.config"), "<configuration><packageSources><clear /></packageSources></configuration>");
     }
 }

@@ -24,6 +24,25 @@ internal static class RecordingTests
         }
     }
 
+    /// <summary>The retrying strategy of EF Core repeats a whole transaction, also after a commit whose response was lost.</summary>
+    public static async Task ARepeatedTransactionSendsItsJobOnce(Stage stage)
+    {
+        var context = new JobContext(Guid.NewGuid(), queue: "dbo.shop_queue");
+        foreach (var (address, commits) in new[] { ("failed", false), ("committed", true), ("repeated", true) })
+        {
+            await using var connection = await stage.ConnectAsync();
+            await using var transaction = connection.BeginTransaction();
+            Equal(address != "repeated", await context.TryRecordAsync(transaction));
+            if (address != "repeated")
+            {
+                await transaction.SendAsync(Stage.Jobs, new Welcome(address));
+            }
+            await (commits ? transaction.CommitAsync() : transaction.RollbackAsync());
+        }
+        Contains("committed", (await stage.ReceiveAsync()).ToString());
+        Equal("0", await stage.SqlAsync("SELECT COUNT(*) FROM dbo.shop_queue"));
+    }
+
     public static async Task OfConcurrentAttemptsAtTwoReplicasOneWins(Stage stage)
     {
         List<bool> results = [];

@@ -9,6 +9,9 @@ namespace SsBroker.Tests;
 /// </summary>
 internal static class Runner
 {
+    // These test other processes, which run on .NET 10 in any case.
+    private static readonly Type[] Skipped = Environment.Version.Major < 10 ? [typeof(ShopTests), typeof(ManualTests)] : [];
+
     private static async Task<int> Main(string[] args)
     {
         var (program, filter) = (Path.GetFullPath(args[0]), args.ElementAtOrDefault(1) ?? "");
@@ -16,9 +19,10 @@ internal static class Runner
             .SelectMany(type => type.GetMethods(BindingFlags.Public | BindingFlags.Static))
             .Where(test => NameOf(test).Contains(filter, StringComparison.Ordinal))
             .GroupBy(test => test.DeclaringType);
-        var results = (await Task.WhenAll(classes.Select(tests => Task.Run(() => RunAsync(program, tests))))).SelectMany(it => it).ToList();
-        Console.WriteLine($"{results.Count(passed => passed)} of {results.Count} tests passed");
-        return results.Count > 0 && results.All(passed => passed) ? 0 : 1;
+        var runs = classes.Where(tests => !Skipped.Contains(tests.Key)).Select(tests => Task.Run(() => RunAsync(program, tests)));
+        var results = (await Task.WhenAll(runs)).SelectMany(it => it).ToList();
+        Console.WriteLine($"{results.Count(passed => passed)} of {results.Count} tests passed on .NET {Environment.Version}");
+        return classes.Any() && results.All(passed => passed) ? 0 : 1;
     }
 
     private static string NameOf(MethodInfo test) => $"{test.DeclaringType!.Name}.{test.Name}";

@@ -35,7 +35,7 @@ internal static class SendingTests
     {
         foreach (var address in new[] { "eve", "ann" })
         {
-            using var scope = new TransactionScope(TransactionScopeOption.Required, Deadline, TransactionScopeAsyncFlowOption.Enabled);
+            using var scope = NewScope();
             await using var closed = new SqlConnection(stage.ConnectionString);
             await closed.SendAsync(Stage.Jobs, new Welcome(address));
             if (address == "ann")
@@ -45,6 +45,61 @@ internal static class SendingTests
         }
         Contains("\"ann\"", (string?)(await stage.ReceiveAsync())["body"]!["text"]);
         Equal("0", await stage.SqlAsync(CountQueued));
+    }
+
+    public static async Task AConnectionThatWasOpenedBeforeItsScopeJoinsIt(Stage stage)
+    {
+        await using var connection = await stage.ConnectAsync();
+        using (NewScope())
+        {
+            await connection.SendAsync(Stage.Jobs, new Welcome("eve"));
+            // EF Core does this in SaveChanges.
+            connection.EnlistTransaction(Transaction.Current);
+            await connection.SendAsync(Stage.Jobs, new Welcome("eve"));
+        }
+        using (NewScope())
+        {
+            await connection.ScheduleAsync(Stage.Jobs, "eve", new Welcome("eve"), Schedule.After(TimeSpan.FromDays(1)));
+        }
+        Equal(false, await connection.UnscheduleAsync(Stage.Jobs, "eve"));
+        using (var scope = NewScope())
+        {
+            await connection.SendAsync(Stage.Jobs, new Welcome("ann"));
+            scope.Complete();
+        }
+        Contains("ann", (string?)(await stage.ReceiveAsync())["body"]!["text"]);
+        Equal("0", await stage.SqlAsync(CountQueued));
+    }
+
+    public static async Task AnAbortedScopeSendsNothingAndACompletedOneStillSends(Stage stage)
+    {
+        await using var early = await stage.ConnectAsync();
+        using (NewScope())
+        {
+            Transaction.Current!.Rollback();
+            await Throws<TransactionException>("", () => early.SendAsync(Stage.Jobs, new Welcome("eve")));
+        }
+        using (var scope = NewScope())
+        {
+            await using var connection = await stage.ConnectAsync();
+            await connection.SendAsync(Stage.Jobs, new Welcome("ann"));
+            scope.Complete();
+            await connection.SendAsync(Stage.Jobs, new Welcome("ann"));
+        }
+        Contains("ann", (string?)(await stage.ReceiveAsync())["body"]!["text"]);
+        Contains("ann", (string?)(await stage.ReceiveAsync())["body"]!["text"]);
+        Equal("0", await stage.SqlAsync(CountQueued));
+    }
+
+    public static async Task AConnectionWithEnlistFalseIgnoresTheScope(Stage stage)
+    {
+        await using var connection = new SqlConnection($"{stage.ConnectionString};enlist=False");
+        await connection.OpenAsync();
+        using (NewScope())
+        {
+            await connection.SendAsync(Stage.Jobs, new Welcome("audit"));
+        }
+        Contains("audit", (string?)(await stage.ReceiveAsync())["body"]!["text"]);
     }
 
     public static async Task WithoutTheEnvelopeTSqlReadsTheJob(Stage stage)
@@ -101,6 +156,8 @@ internal static class SendingTests
         }
         Equal("0", await stage.SqlAsync(CountQueued));
     }
+
+    private static TransactionScope NewScope() => new(TransactionScopeOption.Required, Deadline, TransactionScopeAsyncFlowOption.Enabled);
 
     private sealed record Export([property: JsonPropertyName("Type")] string Format);
 

@@ -9,7 +9,10 @@ internal sealed record Welcome(string Address, string? Note = null);
 internal sealed record Invoice(int Number, string? Reference);
 
 /// <summary>A response, and its header ssbroker-decision.</summary>
-internal sealed record Answer(int Status, string? Decision, string Text);
+internal sealed record Answer(int Status, string? Decision, string Text)
+{
+    public static readonly Answer Done = new(204, null, "");
+}
 
 /// <summary>An ASP.NET Core application in this process, and a client that signs as the activator does.</summary>
 internal sealed class Site : IAsyncDisposable
@@ -69,6 +72,20 @@ internal sealed class Site : IAsyncDisposable
         using var response = await client.SendAsync(request, cancellation);
         var decision = response.Headers.TryGetValues("ssbroker-decision", out var values) ? values.Single() : null;
         return new((int)response.StatusCode, decision, await response.Content.ReadAsStringAsync(cancellation));
+    }
+
+    /// <summary>Calls the endpoint on this thread, without a connection or middleware.</summary>
+    public async Task<Answer> CallAsync(HttpRequestMessage request, CancellationToken aborted = default)
+    {
+        using var text = new MemoryStream();
+        var http = new DefaultHttpContext { RequestServices = App.Services, RequestAborted = aborted, Response = { Body = text } };
+        http.Request.Body = await request.Content!.ReadAsStreamAsync(aborted);
+        foreach (var (name, values) in request.Headers)
+        {
+            http.Request.Headers[name] = values.Single();
+        }
+        await App.Services.GetRequiredService<EndpointDataSource>().Endpoints.Single().RequestDelegate!(http).WaitAsync(Deadline, CancellationToken.None);
+        return new(http.Response.StatusCode, http.Response.Headers["ssbroker-decision"], Encoding.UTF8.GetString(text.ToArray()));
     }
 
     public async ValueTask DisposeAsync()

@@ -15,6 +15,8 @@ internal sealed class Stage(string program) : IDisposable
     private readonly string password = $"Pw-{Guid.NewGuid():N}";
     private Task? prepared;
 
+    public string Program => program;
+
     public string Folder { get; } = Directory.CreateTempSubdirectory("ssbroker-").FullName;
 
     public string ConnectionString { get; private set; } = "";
@@ -38,13 +40,15 @@ internal sealed class Stage(string program) : IDisposable
     public Task<string> SsBrokerAsync(params string[] arguments) => Start(program, arguments).SucceedAsync();
 
     /// <summary>Starts an activator with the files of `init`, and with more settings at their end.</summary>
-    public async Task<Child> StartActivatorAsync(string url, string settings = "")
+    public async Task<Child> StartActivatorAsync(string url, string settings = "", string timeout = "10m")
     {
         var folder = Path.Combine(Folder, Guid.NewGuid().ToString());
-        await SsBrokerAsync("activator", "init", "shop", "--jobs", "--url", $"{url}/jobs", "--dir", folder);
+        await SsBrokerAsync("activator", "init", "shop", "--jobs", "--language", "csharp", "--url", $"{url}/jobs", "--dir", folder);
         await File.WriteAllTextAsync(Path.Combine(folder, "webhook.secret"), Site.Secret);
-        await File.AppendAllTextAsync(Path.Combine(folder, "activator.toml"), settings);
-        var activator = Start(program, "activator", "run", "--config", Path.Combine(folder, "activator.toml"));
+        var file = Path.Combine(folder, "activator.toml");
+        var written = await File.ReadAllTextAsync(file);
+        await File.WriteAllTextAsync(file, written.Replace("timeout = \"10m\"", $"timeout = \"{timeout}\"", StringComparison.Ordinal) + settings);
+        var activator = Start(program, "activator", "run", "--config", file);
         await activator.LineWithAsync("delivering the messages");
         return activator;
     }

@@ -7,14 +7,20 @@ var builder = WebApplication.CreateBuilder(args);
 builder.Logging.AddFilter("Microsoft.AspNetCore", LogLevel.Warning);
 builder.Services.AddScoped(_ => new SqlConnection(builder.Configuration["SSBROKER_CONNECTION"]));
 builder.Services.AddSingleton<PostOffice>();
+// An endpoint is closed unless it says otherwise. MapJobs needs no exception, because it checks the activator's signature.
+builder.Services.AddAuthorizationBuilder().AddFallbackPolicy("staff", policy => policy.RequireAuthenticatedUser());
 var app = builder.Build();
 var jobs = new Destination(from: "//shop/client", to: "//shop/service");
+var visitors = app.MapGroup("").AllowAnonymous();
+
+// This page also answers a job with a wrong path. With `success = [204]`, the activator keeps that job.
+visitors.MapFallback(() => Results.Content("<!doctype html><title>Shop</title><h1>Teapots</h1>", "text/html"));
 
 // Each change of a basket moves its reminder, and an order removes it.
-app.MapPost("/baskets", (Order basket, SqlConnection database) => database.ScheduleAsync(
+visitors.MapPost("/baskets", (Order basket, SqlConnection database) => database.ScheduleAsync(
     jobs, $"basket of {basket.Address}", new Mail(basket.Address, $"Your {basket.Item} is waiting."), Schedule.After(TimeSpan.FromHours(1))));
 
-app.MapPost("/orders", async (Order order, SqlConnection database) =>
+visitors.MapPost("/orders", async (Order order, SqlConnection database) =>
 {
     var id = Guid.NewGuid();
     await database.OpenAsync();
