@@ -856,7 +856,7 @@ BEGIN
     IF IS_MEMBER(N'ssbroker_sender') = 1 SET @is_denied = 1 - ISNULL(HAS_PERMS_BY_NAME(@queue, N'OBJECT', N'RECEIVE'), 0);
     REVERT;
     EXEC [ssbroker_internal].[check_message] @from, @to, @queue, @is_denied, @text, @body OUTPUT, @contract OUTPUT, @type OUTPUT,
-        @after_seconds, @problem OUTPUT;
+        @after_seconds, @problem OUTPUT, @key;
     IF @time_zone <> N'UTC' COLLATE Latin1_General_CI_AS
         SET @zone = (SELECT TOP (1) name FROM sys.time_zone_info WHERE name = @time_zone COLLATE Latin1_General_CI_AS);
     DECLARE @state tinyint = CASE WHEN @problem IS NULL THEN 3 WHEN @is_denied = 1 AND @queue IS NOT NULL THEN 4 ELSE 1 END;
