@@ -527,7 +527,7 @@ fn job_statements(received: &Message) -> Vec<Statement<'static>> {
         exchange(Rows::Jobs(JobSchema::Version3), Some(&takes[1])),
         exchange(Rows::Items, Some(&takes[2])),
         Statement::new(jobs::prepare_for_takes()),
-        Statement::new(SETTINGS_AFTER_RESET),
+        Statement::new(END_LEFT_TRANSACTION),
         Statement::new(HAS_PUMP),
         slots::committing::send_and_commit((&[], false), None, Some(&completion)),
         Statement::new(jobs::wait_for_messages(&queue, second)),
