@@ -382,3 +382,18 @@ async fn a_login_that_may_not_end_handles_the_message_and_says_so() {
         assert_eq!(peers.handled(), ["one"]);
     }
 }
+
+#[tokio::test]
+async fn the_separate_dialogs_of_the_pump_and_of_a_sender_are_ended() {
+    for consumer in [Consumer::Http, Consumer::HttpJobs, Consumer::Receive] {
+        let peers = Peers::new(consumer).await;
+        peers.install_everything().await;
+        peers.site.run("EXEC ssbroker.set_target N'orders', N'separate'").await;
+        peers.site.run("EXEC ssbroker.send @from = N'web', @to = N'orders', @text = N'pump'").await;
+        peers.site.owner.sender("web", "orders").send("DEFAULT", "pool").await.unwrap();
+        let running = peers.start(End::Each);
+        until("both messages", || peers.handled() == ["pool", "pump"]).await;
+        peers.until_rows(OPEN, 0).await;
+        stop(running).await;
+    }
+}

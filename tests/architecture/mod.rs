@@ -30,6 +30,7 @@ const ABSENCES: &[Absence] = &[
         except: &[
             "src/client/connect/session",
             "src/client/connect/session_pool.rs",
+            "src/client/connect/pooled_session.rs",
             "src/client/send/outbox",
         ],
         words: &["tiberius", "bb8"],

@@ -144,9 +144,12 @@ async fn keys_to_another_database_stay_shared_or_are_an_error() {
     let finding = stage.finding("target-keys-shared").await.unwrap();
     stage.sql(finding["cure"].as_str().unwrap()).await;
     let delayed = stage.broker.sender("web", "far").key("k").delay(Duration::from_secs(1));
-    for error in
-        [stage.broker.batch(keyed).await.unwrap_err(), delayed.send("DEFAULT", "x").await.unwrap_err()]
-    {
+    let reminder = "EXEC ssbroker.schedule @name = N'r', @from = N'web', @to = N'far', @after_seconds = 60, @key = N'k';";
+    for error in [
+        stage.broker.batch(keyed).await.unwrap_err(),
+        stage.broker.batch(reminder).await.unwrap_err(),
+        delayed.send("DEFAULT", "x").await.unwrap_err(),
+    ] {
         assert!(error.server().unwrap().message.contains("outside this database"), "{error:?}");
     }
 }

@@ -185,7 +185,8 @@ mod tests {
 
     #[tokio::test]
     async fn the_last_refusal_is_told_when_no_address_answers() {
-        let closed = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        let reserved = super::super::testing::closed_port();
+        let closed = reserved.local_addr().unwrap();
         let error = first_to_answer(vec![closed, closed], STAGGER).await.unwrap_err();
         assert_eq!(error.kind(), std::io::ErrorKind::ConnectionRefused);
         assert!(first_to_answer(Vec::new(), STAGGER).await.is_err());

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::net::{TcpListener, TcpSocket, TcpStream};
 
 use super::super::options::{BrokerOptions, Encryption};
 use super::handshake::packets::{ANSWER, packets};
@@ -87,6 +87,13 @@ impl ScriptedServer {
     }
 }
 
+/// A socket that refuses connections, and keeps its port from other tests.
+pub(super) fn closed_port() -> TcpSocket {
+    let socket = TcpSocket::new_v4().unwrap();
+    socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    socket
+}
+
 async fn serve(mut socket: TcpStream, shared: Arc<ServerState>) {
     let mut lose_commit = false;
     while let Some(request) = read_packets(&mut socket).await {
@@ -104,12 +111,19 @@ async fn serve(mut socket: TcpStream, shared: Arc<ServerState>) {
             }
             0x01 if matches!(shared.reply, LoginReply::AcceptedThenSilent) => continue,
             0x0e if lose_commit => return,
+            // The request's type follows its 22 bytes of headers, and 5 begins a transaction.
+            0x0e if payload[22] == 5 => {
+                [token(0xe3, [&[8, 8][..], &[1; 8], &[0]].concat()), done(0)].concat()
+            }
             0x01 => {
                 let text = batch_text(&payload);
                 lose_commit = text.contains("LOSE");
                 match text.split_whitespace().collect::<Vec<_>>()[..] {
                     ["HANG"] => continue,
                     ["CLOSE"] => return,
+                    [.., "ROLLBACK", "TRANSACTION;"] => {
+                        [token(0xe3, [&[10, 0, 8][..], &[1; 8]].concat()), done(0)].concat()
+                    }
                     ["ERROR", number, class] => {
                         [server_error(number.parse().unwrap(), class.parse().unwrap()), done(2)].concat()
                     }

@@ -110,10 +110,19 @@ async fn a_caller_waits_for_the_acquire_timeout_and_learns_why() {
     let silent = BrokerOptions::new(&format!("127.0.0.1,{}", silent.local_addr().unwrap().port()), "u", "p");
     let pool = SessionPool::new(silent.unwrap().with_acquire_timeout(Duration::from_millis(50)));
     assert_eq!(pool.get().await.unwrap_err().kind(), ErrorKind::Timeout, "no connection is in use");
-    let unused = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap().port();
+    let reserved = super::testing::closed_port();
+    let unused = reserved.local_addr().unwrap().port();
     let nobody = BrokerOptions::new(&format!("127.0.0.1,{unused}"), "u", "p").unwrap();
     let pool = SessionPool::new(nobody.with_acquire_timeout(Duration::from_millis(300)));
     let error = pool.get().await.unwrap_err();
     assert!(matches!(error.kind(), ErrorKind::Connect), "{error:?}");
     assert!(error.to_string().contains(&unused.to_string()), "{error}");
+}
+
+#[tokio::test]
+async fn a_commit_that_leaves_the_transaction_open_fails_and_rolls_back() {
+    let mut session = ScriptedServer::start().await.session().await;
+    session.begin().await.unwrap();
+    assert_eq!(session.commit().await.unwrap_err().kind(), ErrorKind::TransactionDoomed);
+    assert!(session.is_reusable());
 }

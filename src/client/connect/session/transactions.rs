@@ -6,7 +6,7 @@ use crate::client::error::{Error, ErrorKind, Result};
 use crate::client::statements::{self, isolation::IsolationLevel};
 
 impl Session {
-    /// Whether the session is clean and has a transaction open, whoever began it. This sends no request.
+    /// Whether the session is clean and has a transaction open, ours or a user's. This sends no request.
     pub(crate) fn in_transaction(&mut self) -> bool {
         self.transaction().is_some()
     }

@@ -161,11 +161,12 @@ async fn every_request_names_the_open_transaction_whoever_has_heard_of_it() {
         server.answer_next(&tokens);
         match random.u8(..6) {
             0 => drop(session.batch("").await.unwrap()),
-            1 => session.commit().await.unwrap(),
+            1 => session.begin().await.unwrap(),
             2 => drop(session.execute_directly(&only_for_driver).await.unwrap()),
             _ => drop(session.batch_directly("").await.unwrap()),
         }
         assert_eq!(server.last_request()[0][18..26], open, "{step}");
         open = next;
+        assert_eq!(session.transaction().unwrap_or_default(), open, "{step}");
     }
 }
