@@ -104,8 +104,7 @@ pub(super) fn every_text() -> Vec<String> {
         }
     }
     let mut texts: Vec<String> = statements.iter().map(|statement| statement.text().to_owned()).collect();
-    texts.extend([SESSION_SETTINGS, SESSION_CHECK, BROKER_INSTANCE].map(str::to_owned));
-    texts.extend([save_transaction("r"), rollback_to("r")]);
+    texts.extend(session_texts());
     texts.extend(receiving_texts());
     texts.extend(guard_texts());
     texts.extend(consuming_texts());
@@ -119,6 +118,12 @@ pub(super) fn every_text() -> Vec<String> {
     #[cfg(feature = "cli")]
     texts.extend(search_texts());
     texts.extend(variant_texts());
+    texts
+}
+
+fn session_texts() -> Vec<String> {
+    let mut texts = vec![save_transaction("r"), rollback_to("r")];
+    texts.extend([SESSION_SETTINGS, SESSION_CHECK, BROKER_INSTANCE].map(str::to_owned));
     texts
 }
 
