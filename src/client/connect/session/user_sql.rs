@@ -51,14 +51,14 @@ impl Session {
 
     /// Rolls back what a user's SQL has left open, and turns its success into an error in that case.
     pub(crate) async fn require_committed<T>(&mut self, outcome: Result<T>) -> Result<T> {
-        let was_reported = self.in_transaction();
-        let ended = self.batch(statements::END_LEFT_TRANSACTION).await;
-        if ended.is_err() {
-            self.condemn();
+        if outcome.is_err() && !self.is_clean() {
+            return outcome;
         }
+        let was_reported = self.in_transaction();
+        let ended = self.batch(statements::END_LEFT_TRANSACTION).await.inspect_err(|_| self.condemn())?;
         let value = outcome?;
         // There is no row after SET NOEXEC ON and the like.
-        let count = ended?.first_row().map(|row| row.get::<i32>("open_transactions")).transpose()?;
+        let count = ended.first_row().map(|row| row.get::<i32>("open_transactions")).transpose()?;
         if count.map_or(was_reported, |count| count > 0) {
             let text = "the SQL has left a transaction open, so its work was rolled back; look for a missing COMMIT, \
                         also in the procedures and triggers that it runs";
