@@ -87,7 +87,7 @@ impl ScriptedServer {
     }
 }
 
-/// A socket that refuses connections, and keeps its port from other tests.
+/// A socket that rejects connections, and keeps its port from other tests.
 pub(super) fn closed_port() -> TcpSocket {
     let socket = TcpSocket::new_v4().unwrap();
     socket.bind(([127, 0, 0, 1], 0).into()).unwrap();
