@@ -185,10 +185,10 @@ impl Core {
 
     /// Resets a session for its next user: rolls back unless `keep_transaction`, and restores the settings and the
     /// database it was opened in. As SQL Server is documented to do, it keeps the isolation level, and ends a session
-    /// that impersonates somebody.
+    /// that impersonates a user.
     ///
     /// # Errors
-    /// 596 when it was killed or impersonates somebody; 4060 when its database cannot be entered any more.
+    /// 596 when it was killed or impersonates a user; 4060 when its database cannot be entered any more.
     pub fn reset_session(
         &mut self,
         call: &Call,

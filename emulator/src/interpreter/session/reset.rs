@@ -14,7 +14,7 @@ impl Execution<'_> {
     /// and discards prepared statements. The isolation level stays. The client is notified if the database changes.
     ///
     /// # Errors
-    /// 596 if the session impersonates somebody, and errors from switching back to the initial database.
+    /// 596 if the session impersonates a user, and errors from switching back to the initial database.
     pub(in crate::interpreter) fn reset(&mut self, keep_transaction: bool) -> Result<(), Stop> {
         let old = self.database_name();
         let home = self.state.home;
