@@ -78,7 +78,7 @@ EXEC (@verb + N' PROCEDURE [ssbroker].[pending_messages] @handle uniqueidentifie
     ORDER BY message_sequence_number;');
 SET @verb = CASE WHEN OBJECT_ID(N'ssbroker.count_pending', N'P') IS NULL THEN N'CREATE' ELSE N'ALTER' END;
 EXEC (@verb + N' PROCEDURE [ssbroker].[count_pending] @handle uniqueidentifier, @pending bigint OUTPUT
-    WITH EXECUTE AS ''ssbroker_pump'' AS -- ssbroker schema version 005' + @check + N'
+    WITH EXECUTE AS ''ssbroker_pump'' AS SET NOCOUNT ON; DECLARE @schema_version char(30) = ''-- ssbroker schema version 005'';' + @check + N'
     SELECT @pending = COUNT_BIG(*) FROM sys.transmission_queue WITH (NOLOCK) WHERE conversation_handle = @handle;');
 GO
 -- Tells a consumer whether many senders share the dialog of a conversation, so that no handler ends it: that of a pool's slot, whose

@@ -141,8 +141,8 @@ GO
 ALTER PROCEDURE [ssbroker].[set_jobs] @queue nvarchar(max), @paused bit = NULL, @max_running int = NULL, @rate nvarchar(max) = NULL,
     @keep_seconds int = NULL, @reason nvarchar(max) = NULL AS
 BEGIN
-    -- ssbroker schema version 005
     SET NOCOUNT ON;
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 005';
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;
     DECLARE @id int = OBJECT_ID(CAST(@queue AS nvarchar(600)), N'SQ'), @name nvarchar(600), @rate_count int, @rate_seconds int;
     SELECT @name = QUOTENAME(SCHEMA_NAME(schema_id)) + N'.' + QUOTENAME(name) FROM sys.service_queues WITH (NOLOCK) WHERE object_id = @id;

@@ -1282,8 +1282,8 @@ GO
 -- One pass over the committed rows of the log. @is_busy says that more may be waiting.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[relay] @is_busy bit OUTPUT AS
 BEGIN
-    -- ssbroker schema version 005
     SET NOCOUNT ON;
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 005';
     DECLARE @rows [ssbroker_internal].[log_rows];
     DECLARE @last bigint, @count bigint, @fence_lane int, @fence_hold int;
     SELECT @fence_lane = fence_lane, @fence_hold = fence_hold FROM [ssbroker_internal].[codes];
@@ -1334,8 +1334,8 @@ GO
 -- The activated procedure. Every message on its queue only wakes it. It keeps a timer running, as a safety net.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[pump] AS
 BEGIN
-    -- ssbroker schema version 005
     SET NOCOUNT ON;
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 005';
     SET XACT_ABORT OFF;
     SET CURSOR_CLOSE_ON_COMMIT OFF;
     SET TEXTSIZE 2147483647;

@@ -235,8 +235,8 @@ CREATE OR ALTER PROCEDURE [ssbroker].[send]
     @after_seconds int = NULL
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
-    -- ssbroker schema version 005
     SET NOCOUNT ON;
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 005';
     SET ROWCOUNT 0;
     DECLARE @is_denied bit = 0, @queue_id int = (SELECT service_queue_id FROM sys.services WHERE name = @from);
     DECLARE @queue nvarchar(600) = QUOTENAME(OBJECT_SCHEMA_NAME(@queue_id)) + N'.' + QUOTENAME(OBJECT_NAME(@queue_id)),

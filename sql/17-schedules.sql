@@ -845,8 +845,8 @@ CREATE OR ALTER PROCEDURE [ssbroker].[schedule]
     @keep_due bit = 0
 WITH EXECUTE AS 'ssbroker_pump' AS
 BEGIN
-    -- ssbroker schema version 005
     SET NOCOUNT ON;
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 005';
     SET ROWCOUNT 0;
     -- The caller's level returns when the procedure ends.
     SET TRANSACTION ISOLATION LEVEL READ COMMITTED;

@@ -352,7 +352,7 @@ CREATE OR ALTER PROCEDURE [ssbroker_internal].[create_queue] @name nvarchar(100)
 BEGIN
     SET NOCOUNT ON;
     -- Only Windows accounts can have a backslash in their name.
-    DECLARE @user sysname = LEFT(N'ssbroker_watch_' + REPLACE(@name, N'\', N'%5C'), 128), @service sysname = N'//ssbroker/watch/' + @name,
+    DECLARE @user sysname = LEFT(N'ssbroker_watch_' + REPLACE(@name, NCHAR(92), N'%5C'), 128), @service sysname = N'//ssbroker/watch/' + @name,
         @queue nvarchar(300) = N'[ssbroker_watch].' + QUOTENAME(@name), @sql nvarchar(max), @problem nvarchar(2048);
     SELECT @problem = CONCAT(N'The name ', REPLACE(@user, N'%', N'%%'), N' belongs to a role, or to a user who can log in. Rename it first.')
     FROM sys.database_principals WHERE name = @user AND (type <> 'S' OR authentication_type <> 0);
@@ -848,8 +848,8 @@ GO
 -- @is_polling that there is such a watch, or a fence.
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[read_watches] @is_busy bit OUTPUT, @is_polling bit OUTPUT AS
 BEGIN
-    -- ssbroker schema version 005
     SET NOCOUNT ON;
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 005';
     SET @is_busy = 0;
     EXEC [ssbroker_internal].[pass_fences] @is_busy OUTPUT, @is_polling OUTPUT;
     IF NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK)

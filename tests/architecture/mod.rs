@@ -3,6 +3,7 @@
 
 mod citations;
 mod client_layers;
+mod scripts;
 mod source;
 
 use std::fs;

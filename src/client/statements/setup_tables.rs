@@ -24,8 +24,8 @@ pub(crate) const WATCHES_SCRIPT: &str = include_str!("../../../sql/17-watches.sq
 pub(crate) const ROLES_SCRIPT: &str = include_str!("../../../sql/18-roles.sql");
 
 /// The version of the objects that these scripts create. One procedure of each script, and of each watch, states it in
-/// a comment. A table would be unreliable, because a test suite may empty it and an older script silently replaces
-/// procedures.
+/// a string, because migration tools remove comments. A table would be unreliable, because a test suite may empty it
+/// and an older script silently replaces procedures.
 #[cfg(feature = "json")]
 pub(crate) const SCHEMA_VERSION: i32 = 5;
 

@@ -30,7 +30,7 @@ WHERE to_service_name IN (SELECT N'//ssbroker/watch/' + name COLLATE Latin1_Gene
 DELETE FROM [ssbroker_internal].[held_lanes] WHERE to_service_name IN (SELECT N'//ssbroker/watch/' + name COLLATE Latin1_General_BIN2 FROM @queues);
 SET @drop = N'';
 SELECT @drop += N'DROP USER ' + QUOTENAME(p.name) + N';' FROM @queues AS q
-JOIN sys.database_principals AS p ON p.principal_id = USER_ID(LEFT(N'ssbroker_watch_' + REPLACE(q.name, N'\', N'%5C'), 128))
+JOIN sys.database_principals AS p ON p.principal_id = USER_ID(LEFT(N'ssbroker_watch_' + REPLACE(q.name, NCHAR(92), N'%5C'), 128))
 WHERE p.type = 'S' AND p.authentication_type = 0;
 EXEC (@drop);
 {%- endmacro %}

@@ -23,9 +23,9 @@ FROM (SELECT r.*, ROW_NUMBER() OVER (ORDER BY {{ position_order|sql }}) AS posit
 CREATE OR ALTER PROCEDURE {{ names.reader|sql }} @is_backfill bit, @rows bigint OUTPUT, @only_locks bit = 0
 WITH EXECUTE AS {{ names.user|text }} AS
 BEGIN
-    -- ssbroker schema version 005
-    -- fingerprint {{ fingerprint|word }}
     SET NOCOUNT ON;
+    DECLARE @schema_version char(30) = '-- ssbroker schema version 005';
+    DECLARE @fingerprint nchar(64) = {{ fingerprint|text }};
     DECLARE @name nvarchar(100) = {{ name|text }}, @id int, @step int, @done bigint, @since bigint, @begun bigint;
     SELECT @id = table_id, @step = backfill_step, @done = backfilled_rows, @since = tracked_version, @begun = begin_version
     FROM [ssbroker_internal].[watches] WITH (UPDLOCK) WHERE name = @name;

@@ -1,0 +1,59 @@
+//! Rules that let migration tools run our scripts and the output of our templates.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use super::root;
+
+const MARKER: &str = "ssbroker schema version";
+
+fn scripts_below(folder: &Path) -> Vec<PathBuf> {
+    let mut scripts = Vec::new();
+    for entry in fs::read_dir(folder).unwrap() {
+        let path = entry.unwrap().path();
+        if path.is_dir() {
+            scripts.extend(scripts_below(&path));
+        } else if path.extension().is_some_and(|extension| extension == "sql") {
+            scripts.push(path);
+        }
+    }
+    scripts
+}
+
+/// The places of the matching lines in all scripts that users deploy.
+fn lines_where(matches: impl Fn(&str) -> bool) -> Vec<String> {
+    let mut places = Vec::new();
+    for folder in ["sql", "src/cli/activator", "src/cli/setup", "src/cli/watch"] {
+        for path in scripts_below(&root().join(folder)) {
+            let text = fs::read_to_string(&path).unwrap();
+            let found = text.lines().zip(1..).filter(|(line, _)| matches(line));
+            places.extend(found.map(|(_, number)| format!("{}:{number}", path.display())));
+        }
+    }
+    places
+}
+
+#[test]
+fn no_backslash_precedes_a_quote() {
+    let places = lines_where(|line| line.contains("\\'"));
+    assert!(places.is_empty(), "Liquibase reads this as an escape, so write NCHAR(92): {places:#?}");
+}
+
+/// An assignment counts as a changed row, which the row checks of ORMs would see.
+#[test]
+fn the_schema_version_is_assigned_under_nocount() {
+    for path in ["sql", "src/cli/watch"].iter().flat_map(|folder| scripts_below(&root().join(folder))) {
+        let text = fs::read_to_string(&path).unwrap();
+        for (at, _) in text.match_indices("DECLARE @schema_version") {
+            assert!(text[..at].trim_end().ends_with("SET NOCOUNT ON;"), "{}", path.display());
+        }
+    }
+}
+
+#[test]
+fn the_schema_version_is_in_a_string() {
+    let in_string = format!("'-- {MARKER} ");
+    assert!(lines_where(|line| line.contains(&format!("= {in_string}"))).len() >= 7);
+    let places = lines_where(|line| line.matches(MARKER).count() > line.matches(&in_string).count());
+    assert!(places.is_empty(), "migration tools remove comments: {places:#?}");
+}
