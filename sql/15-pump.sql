@@ -502,6 +502,39 @@ BEGIN
     COMMIT;
 END;
 GO
+-- Wakes the pump if anything waits for it and its timer is gone, as after NEW_BROKER or a script that ends all conversations. The
+-- activator and the consumers of watches call this every few seconds. Its name is from a version that did so only for watches.
+CREATE OR ALTER PROCEDURE [ssbroker].[resume_watches] WITH EXECUTE AS 'ssbroker_pump' AS
+BEGIN
+    SET NOCOUNT ON;
+    DECLARE @has_work bit = 0, @timer_lane int = (SELECT timer_lane FROM [ssbroker_internal].[codes]),
+        @own_route binary(32) = [ssbroker_internal].[route_of](N'//ssbroker/pump', N'//ssbroker/pump', N'DEFAULT', NULL);
+    -- The dialog_timer of a timer that has fired is in 1900.
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK) WHERE d.route = @own_route AND d.lane = @timer_lane AND EXISTS (
+        SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK)
+        WHERE e.conversation_handle = d.conversation_handle AND e.state = 'SO' AND e.dialog_timer > '20000101')) RETURN;
+
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[outgoing] WITH (NOLOCK))
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[scheduled] WITH (NOLOCK))
+        OR EXISTS (SELECT 1 FROM [ssbroker].[delayed_messages] WITH (NOLOCK))
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[separate_dialogs] WITH (NOLOCK))
+        OR EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route <> @own_route)
+        SET @has_work = 1;
+    IF OBJECT_ID(N'ssbroker_internal.schedules', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[schedules] WITH (NOLOCK) WHERE is_paused = 0) SET @has_work = 1;
+    IF OBJECT_ID(N'ssbroker_internal.watches', N'U') IS NOT NULL
+        IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK)) SET @has_work = 1;
+    IF @has_work = 0 OR CAST(DATABASEPROPERTYEX(DB_NAME(), 'Updateability') AS nvarchar(60)) <> N'READ_WRITE' RETURN;
+
+    -- Messages must not pile up for a pump that cannot run.
+    IF NOT EXISTS (SELECT 1 FROM sys.service_queues WITH (NOLOCK)
+        WHERE object_id = OBJECT_ID(N'ssbroker_internal.pump_queue') AND is_receive_enabled = 1) RETURN;
+    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[pump_queue] WITH (NOLOCK)) RETURN;
+    IF EXISTS (SELECT 1 FROM sys.transmission_queue WITH (NOLOCK)
+        WHERE to_service_name = N'//ssbroker/pump' AND from_service_name = N'//ssbroker/pump' AND message_type_name = N'DEFAULT') RETURN;
+    EXEC [ssbroker].[wake_pump];
+END;
+GO
 CREATE OR ALTER PROCEDURE [ssbroker_internal].[set_timer] @seconds int AS
 BEGIN
     SET NOCOUNT ON;

@@ -773,19 +773,6 @@ BEGIN
     ORDER BY q.name;
 END;
 GO
--- NEW_BROKER deletes the pump's timer, and no trigger wakes the pump for a watch that reads change tracking. So ssbroker's consumers
--- and the activator call this procedure now and then.
-CREATE OR ALTER PROCEDURE [ssbroker].[resume_watches] WITH EXECUTE AS 'ssbroker_pump' AS
-BEGIN
-    SET NOCOUNT ON;
-    IF EXISTS (SELECT 1 FROM [ssbroker_internal].[watches] WITH (NOLOCK))
-        AND CAST(DATABASEPROPERTYEX(DB_NAME(), 'Updateability') AS nvarchar(60)) = N'READ_WRITE'
-        AND NOT EXISTS (SELECT 1 FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
-            JOIN [ssbroker_internal].[codes] AS c ON c.timer_lane = d.lane WHERE EXISTS (
-            SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = d.conversation_handle))
-        EXEC [ssbroker].[wake_pump];
-END;
-GO
 -- Deletes the dead letter @id, or else up to @limit that are @age seconds old, from the queue @queue or from all. In the same
 -- transaction it lists the queues of watches that lose an event by that. The caller gets the row count of the DELETE and no other.
 --
