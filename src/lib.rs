@@ -153,6 +153,8 @@ mod pages {
     struct GettingStarted;
     #[doc = include_str!("../docs/jobs.md")]
     struct Jobs;
+    #[doc = include_str!("../docs/retries.md")]
+    struct Retries;
     #[doc = include_str!("../docs/database/schedules.md")]
     struct Schedules;
     #[doc = include_str!("../docs/activator/handlers.md")]

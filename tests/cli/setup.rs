@@ -294,7 +294,10 @@ async fn what_is_missing_or_wrong_is_told_before_anything_is_printed() {
 
 #[tokio::test]
 async fn the_commands_of_the_manual_print_scripts() {
-    let manual = include_str!("../../docs/operations/permissions.md");
+    let manual = concat!(
+        include_str!("../../docs/operations/permissions.md"),
+        include_str!("../../docs/operations/two-servers.md")
+    );
     let folder = tempfile::tempdir().unwrap();
     let file = manual.split("```toml\n").nth(1).unwrap().split("```").next().unwrap();
     std::fs::write(folder.path().join("shop.toml"), file).unwrap();

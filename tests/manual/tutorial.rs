@@ -66,22 +66,23 @@ fn the_tutorials_lead_from_an_empty_database_to_a_reply_from_python() {
 }
 
 #[test]
-fn the_readme_runs_jobs_from_the_command_line_and_from_a_transaction() {
+fn the_blocks_of_the_readme_run_in_an_empty_database() {
     let (first, readme) = (Page::read("docs/getting-started.md"), Page::read("README.md"));
     let start = first.code("sh")[0]
         .replace(":14330", ":0")
         .replace(",14330", ",'\"$(sed -n '1s/.*://p' emulator.out)\"'");
-    let (jobs, sql) = (readme.code("sh")[1], readme.code("sql")[0]);
+    // The Rust block is a doctest.
+    let [_build, jobs, steer, watch] = readme.code("sh")[..] else { panic!("the README has other blocks") };
+    let sql = readme.code("sql").concat();
     let stdout = run_script(&format!(
-        "{start}mkdir jobs; cd jobs\n{{\n{jobs}}} > log 2>&1\nssbroker setup run - <<'END'\n\
-         CREATE TABLE dbo.Customers (address nvarchar(99));\n{sql}END\n\
+        "{start}mkdir jobs; cd jobs\n{{\n{jobs}}} > log 2>&1\nssbroker setup run - <<'END'\n{sql}END\n\
          for try in $(seq 600); do [ \"$(grep -c @example.com log)\" -ge 2 ] && break; sleep 0.1; done\n\
-         cat activator.toml log"
+         cat activator.toml log\n{steer}{watch}"
     ));
-    assert!(
-        ["jobs = true", "ann@example.com", "bob@example.com"].iter().all(|it| stdout.contains(it)),
-        "{stdout}"
-    );
+    let event = r#"\"after\":{\"address\":\"bob@example.com\"}"#;
+    for expected in ["jobs = true", "handling ann@", "handling bob@", "digest", "rate 100/m", event] {
+        assert!(stdout.contains(expected), "{expected} in {stdout}");
+    }
 }
 
 #[test]

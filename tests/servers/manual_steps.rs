@@ -14,7 +14,10 @@ use tokio::process::Command;
 use super::{output_of, pending};
 use crate::support::{Embedded, eventually};
 
-const MANUAL: &str = include_str!("../../docs/operations/permissions.md");
+const MANUAL: &str = concat!(
+    include_str!("../../docs/operations/permissions.md"),
+    include_str!("../../docs/operations/two-servers.md")
+);
 /// 1 January 2030. The manual's renewal is for a set-up of that year.
 const START: Duration = Duration::from_secs(1_893_456_000);
 const DATABASES: [&str; 2] = ["Shop", "Stock"];

@@ -59,6 +59,9 @@ impl Broker {
     /// Creates the library's missing tables with the scripts in `sql/`, and verifies the columns of the others. It
     /// uses one transaction and the same lock as [`ensure_objects`](Self::ensure_objects).
     ///
+    /// For a member of db_owner it also upgrades tables of earlier versions. That can add columns and rebuild an index,
+    /// which halts all jobs meanwhile. To choose the moment, run `ssbroker setup upgrade` first.
+    ///
     /// # Errors
     /// As [`ensure_objects`](Self::ensure_objects). Needs CREATE TABLE, and CREATE SCHEMA the first time.
     /// [`Table::Sending`] needs a member of db_owner, who also upgrades its procedures of earlier versions.
