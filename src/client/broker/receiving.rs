@@ -66,6 +66,33 @@ impl Broker {
 
     /// Builds a worker for handlers that run too long for an open transaction. Needs `sql/11-work-items.sql` and
     /// `sql/05-dead-letters.sql`. An invalid name is reported when the worker runs.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// use ssbroker::client::workers::{LongHandler, WorkItem};
+    /// use ssbroker::{Body, Broker, DeliveryRef, HandlerError, Result, Table};
+    ///
+    /// struct Invoices;
+    ///
+    /// impl LongHandler for Invoices {
+    ///     type Output = String;
+    ///
+    ///     async fn work(&self, item: &WorkItem) -> Result<String, HandlerError> {
+    ///         Ok(format!("invoice for {}", item.message().body.to_text()?))
+    ///     }
+    ///
+    ///     async fn complete(&self, invoice: String, delivery: &mut DeliveryRef<'_>) -> Result<(), HandlerError> {
+    ///         Ok(delivery.reply(&"//shop/confirmed".parse()?, Body::utf8(invoice)).await?)
+    ///     }
+    /// }
+    ///
+    /// async fn write_invoices(broker: &Broker) -> Result<()> {
+    ///     broker.ensure_tables(&[Table::WorkItems, Table::DeadLetters]).await?.into_result()?;
+    ///     let shutdown = async { tokio::signal::ctrl_c().await.expect("Ctrl-C can be awaited") };
+    ///     broker.long_worker("dbo.OrderQueue", Invoices).tasks(4).run(shutdown).await?;
+    ///     Ok(())
+    /// }
+    /// ```
     pub fn long_worker<Q, H>(&self, queue: Q, handler: H) -> LongWorker<H>
     where
         Q: TryInto<QueueName>,

@@ -89,6 +89,26 @@ impl Requester {
     ///
     /// # Errors
     /// Server errors. Cancelling is safe.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// use std::time::Duration;
+    /// use ssbroker::client::requests::{DiscardReplies, Wait};
+    /// use ssbroker::{Broker, Result, Table};
+    ///
+    /// async fn resume(broker: &Broker) -> Result<()> {
+    ///     broker.ensure_tables(&[Table::Waiters]).await?.into_result()?;
+    ///     let requester = broker.requester("//shop/web", DiscardReplies).remember_as("checkout").open().await?;
+    ///
+    ///     for request in requester.unfinished().await? {
+    ///         let pending = requester.attach(request.conversation, Wait::at_most(Duration::from_secs(30)))?;
+    ///         let reply = pending.reply().await?;
+    ///         // One transaction runs the statement and forgets the request, so the reply is used exactly once.
+    ///         reply.settle_with("UPDATE dbo.Orders SET confirmed = 1 WHERE number = @P1", &[request.note.into()]).await?;
+    ///     }
+    ///     Ok(())
+    /// }
+    /// ```
     pub async fn unfinished(&self) -> Result<Vec<UnfinishedRequest>> {
         match &self.shared.remembered_as {
             Some(requester) => remembered::unfinished(&self.shared.sessions, requester).await,

@@ -70,6 +70,29 @@ impl DialogPool {
     ///
     /// # Errors
     /// `Config` for a shared pool; those of beginning a dialog. Dropping the future releases the slot.
+    ///
+    /// # Examples
+    /// ```no_run
+    /// use ssbroker::client::sending::{Destination, DialogPool};
+    /// use ssbroker::{OutgoingMessage, tiberius};
+    /// use tokio::net::TcpStream;
+    /// use tokio_util::compat::Compat;
+    ///
+    /// type Database = tiberius::Client<Compat<TcpStream>>;
+    ///
+    /// /// The caller must roll back or close the connection if this returns an error.
+    /// async fn sell(pool: &DialogPool, database: &mut Database) -> Result<(), Box<dyn std::error::Error>> {
+    ///     let orders = Destination::new("//shop/web", "//shop/orders")?.contract("//shop/order")?;
+    ///     let order = OutgoingMessage::new("//shop/new-order".parse()?, "one teapot");
+    ///
+    ///     database.simple_query("BEGIN TRANSACTION").await?.into_results().await?;
+    ///     database.execute("UPDATE dbo.Stock SET pieces = pieces - 1 WHERE item = @P1", &[&"teapot"]).await?;
+    ///     let joined = pool.outbox(&orders).await?.send_checked(database, &[order]).await?;
+    ///     database.simple_query("COMMIT TRANSACTION").await?.into_results().await?;
+    ///     joined.committed();
+    ///     Ok(())
+    /// }
+    /// ```
     pub async fn outbox(&self, destination: &Destination) -> Result<Outbox> {
         Ok(Outbox { slot: self.borrow_slot(destination).await? })
     }
