@@ -13,7 +13,8 @@ use ssbroker::client::{Body, Broker, DiscardReplies, MessageTypeName, PendingRep
 use super::objects::Objects;
 use crate::support::{Backend, Embedded, Link, Loss, until};
 
-const COMMIT: &str = "COMMIT TRANSACTION; SELECT @@TRANCOUNT";
+/// Identifies the commit of a batch, with or without the next RECEIVE.
+const COMMIT: &str = "SELECT -1 AS open_transactions";
 
 /// The objects of a test with a broker that connects through the link, and another that connects directly.
 struct Stage {

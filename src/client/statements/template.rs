@@ -1,6 +1,7 @@
 //! Statements that are kept in `.sql` files, so that they can be read without Rust.
 //!
-//! A file marks the parts that vary as sqlcmd does, with `$(name)`. The server gets one line without comments.
+//! A file marks the parts that vary as sqlcmd does, with `$(name)`. The server gets the lines without comments and
+//! indentation, so the line number of an error identifies a statement.
 
 use std::fmt;
 use std::ops::Range;
@@ -31,19 +32,20 @@ pub(super) struct Prepared {
 }
 
 impl Prepared {
-    /// The file may have `--` comments, except on the lines of a string literal that spans lines. The line breaks of such
-    /// a literal are dropped like all others.
+    /// The file may have `--` comments, except on the lines of a string literal that spans lines. The lines of such a
+    /// literal lose their indentation like all others.
     pub(super) fn new(source: &str, constants: &[(&str, String)]) -> Self {
-        let mut text = String::with_capacity(source.len());
-        for line in source.lines().map(|line| without_comment(line).trim()).filter(|line| !line.is_empty()) {
-            if !(text.is_empty() || text.ends_with('(') || line.starts_with(')')) {
-                text.push(' ');
+        let mut lines = Vec::new();
+        for line in source.lines() {
+            let mut line = without_comment(line).trim().to_owned();
+            for (name, value) in constants {
+                line = line.replace(&format!("$({name})"), value);
             }
-            text.push_str(line);
+            if !line.is_empty() {
+                lines.push(line);
+            }
         }
-        for (name, value) in constants {
-            text = text.replace(&format!("$({name})"), value);
-        }
+        let text = lines.join("\n");
         let placeholder = |(at, _): (usize, &str)| Some(at..at + text[at..].find(')')? + 1);
         let placeholders = text.match_indices("$(").filter_map(placeholder).collect();
         Self { text, placeholders }
@@ -62,7 +64,7 @@ impl Template {
     }
 
     /// Replaces each placeholder by its value. Values are not searched again, so a queue's name may look like one. An
-    /// empty value leaves no extra space.
+    /// empty value leaves no extra space or line.
     pub(super) fn fill(&self, values: &[(&str, &str)]) -> String {
         let Prepared { text: source, placeholders } = &*self.0;
         let value_of = |placeholder: &Range<usize>| {
@@ -71,18 +73,20 @@ impl Template {
             value.expect("every placeholder of a statement has a value").1
         };
         let length = source.len() + placeholders.iter().map(|it| value_of(it).len()).sum::<usize>();
-        let (mut text, mut done) = (String::with_capacity(length), 0);
+        let mut text = String::with_capacity(length);
+        let mut done = 0;
         for placeholder in placeholders {
-            let (value, rest) = (value_of(placeholder), &source[placeholder.end..]);
+            let value = value_of(placeholder);
             text.extend([&source[done..placeholder.start], value]);
             done = placeholder.end;
-            if text.is_empty() && rest.starts_with(' ') {
-                done += 1;
-            } else if value.is_empty()
-                && text.ends_with(' ')
-                && (rest.is_empty() || rest.starts_with([' ', ';']))
-            {
-                text.pop();
+            if !value.is_empty() {
+                continue;
+            }
+            // Of the separators on both sides, a line break is the one to keep.
+            match (text.chars().next_back(), source[done..].chars().next()) {
+                (None | Some('\n'), Some(' ' | '\n')) => done += 1,
+                (Some(' ' | '\n'), None | Some(' ' | '\n' | ';')) => text.truncate(text.len() - 1),
+                _ => {}
             }
         }
         text + &source[done..]
@@ -112,15 +116,15 @@ mod tests {
             Prepared::new(source, &[])
         });
         let text = template.fill(&[("one", "[$(two) -- x]"), ("two", "t")]);
-        assert_eq!(text, "SELECT N'a -- b' FROM ([$(two) -- x]) AS t;");
+        assert_eq!(text, "SELECT N'a -- b'\nFROM (\n[$(two) -- x]\n) AS t;");
     }
 
     #[test]
     fn a_constant_may_have_placeholders_and_an_empty_value_leaves_no_space() {
         let template = Template::new(|| {
-            let source = "$(none)\n$(none)\nSELECT 1\n$(none)\n$(from)\n$(none);\n$(none)";
+            let source = "$(none)\n$(none)\nSELECT 1 $(none)\n$(none)\n$(from)\n$(none);\n$(none)";
             Prepared::new(source, &[("from", "FROM $(none)sys.$(view)".to_owned())])
         });
-        assert_eq!(template.fill(&[("none", ""), ("view", "routes")]), "SELECT 1 FROM sys.routes;");
+        assert_eq!(template.fill(&[("none", ""), ("view", "routes")]), "SELECT 1\nFROM sys.routes;");
     }
 }

@@ -91,7 +91,7 @@ async fn ending_with_an_error_keeps_a_reply_that_becomes_pending_only_at_the_com
     let (shop, server) = emulated_shop(NO_TABLES).await;
     shop.backlog(1).await;
     let (reply, faults) = (shop.reply.clone(), server.emulator.faults());
-    let slow_commit = Trigger::request().containing("COMMIT TRANSACTION; SELECT");
+    let slow_commit = Trigger::request().containing("SELECT -1 AS open_transactions");
     let committing = faults.plan(slow_commit, Fault::Delay(Duration::from_millis(300)));
     let worker = shop.broker.worker(shop.queue(), move |delivery| replies_and_ends(delivery, reply.clone()));
     let (handle, running) = (worker.handle(), tokio::spawn(worker.run_forever()));

@@ -5,7 +5,7 @@ mod shared_dialogs;
 use super::template::{Template, template};
 use super::{Argument, Statement};
 use crate::client::values::{ConversationHandle, ErrorBody, QueueName, SqlValue};
-use shared_dialogs::unless_shared;
+use shared_dialogs::check_shared;
 
 /// Why a conversation is to be ended. Under every rule it stays open while messages would be deleted.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -88,13 +88,13 @@ pub(crate) fn end_guarded<'a>(
     let read_state = if *rule == EndRule::IfFinished { template!("sql/read_state.sql").text() } else { "" };
     let keeps_pending = pending_are_kept || matches!(rule, EndRule::BeforeError { .. });
     let find_pending = if keeps_pending { "SET @pending = 0;".to_owned() } else { find_pending(rule) };
-    let (declare, unless_shared) = if spares_shared { unless_shared(rule) } else { Default::default() };
+    let (declare, check_shared) = if spares_shared { check_shared(rule) } else { Default::default() };
     let text = template!("sql/end_guarded.sql").fill(&[
         ("declare_shared", declare),
         ("assumed_state", rule.assumed_state()),
         ("read_state", read_state),
-        ("unless_shared", &unless_shared),
-        ("unless_waiting", &unless_waiting(waiting_table)),
+        ("check_shared", &check_shared),
+        ("check_waiting", &check_waiting(waiting_table)),
         ("check_and_end", &check_and_end(&queue, rule, &find_pending)),
     ]);
     let statement = Statement::new(text).bind_handle("@handle", handle).bind(
@@ -122,39 +122,37 @@ pub(crate) fn end_each_guarded(
     rule: &EndRule,
     waiting_table: Option<&'static str>,
 ) -> Statement<'static> {
-    let (declare, unless_shared) = unless_shared(rule);
-    let find_pending = format!("IF @pending IS NULL BEGIN {} END;", find_pending(rule));
+    let (declare, check_shared) = check_shared(rule);
     let text = template!("sql/end_each_guarded.sql").fill(&[
         ("declare_shared", declare),
         ("assumed_state", rule.assumed_state()),
-        ("unless_shared", &unless_shared),
-        ("unless_waiting", &unless_waiting(waiting_table)),
-        ("check_and_end", &check_and_end(&queue.quoted(), rule, &find_pending)),
+        ("check_shared", &check_shared),
+        ("check_waiting", &check_waiting(waiting_table)),
+        ("check_and_end", &check_and_end(&queue.quoted(), rule, &find_pending(rule))),
     ]);
     Statement::new(text).bind_length(handles.len()).bind_handles(handles.iter().copied())
 }
 
-/// Skips the next statement if the conversation has a message in this table.
-fn unless_waiting(table: Option<&'static str>) -> String {
-    table.map_or_else(String::new, |table| template!("sql/unless_waiting.sql").fill(&[("table", table)]))
+/// Keeps the conversation open if it has a message in this table.
+fn check_waiting(table: Option<&'static str>) -> String {
+    table.map_or_else(String::new, |table| template!("sql/check_waiting.sql").fill(&[("table", table)]))
 }
 
 /// Ends `@handle` unless a message would be deleted, and sets `@outcome`. `find_pending` sets `@pending`.
 fn check_and_end(queue: &str, rule: &EndRule, find_pending: &str) -> String {
-    let plain = template!("sql/check_and_end.sql");
-    let with_error = template!("sql/check_and_end_with_error.sql", is_user_message = IS_USER_MESSAGE);
-    let (template, variant) = match rule {
-        EndRule::WithError { .. } => (
-            with_error,
-            ("end_with_error", "END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text;"),
-        ),
-        EndRule::BeforeError { .. } => (with_error, ("end_with_error", "")),
-        EndRule::IfFinished => {
-            (plain, ("unless_active", "ELSE IF @is_finished = 0 SET @outcome = 'active';"))
+    let end_with_error = match rule {
+        EndRule::WithError { .. } => "END CONVERSATION @handle WITH ERROR = @code DESCRIPTION = @text;",
+        EndRule::BeforeError { .. } => "",
+        _ => {
+            return template!("sql/check_and_end.sql")
+                .fill(&[("queue", queue), ("find_pending", find_pending)]);
         }
-        _ => (plain, ("unless_active", "")),
     };
-    template.fill(&[("queue", queue), ("find_pending", find_pending), variant])
+    template!("sql/check_and_end_with_error.sql", is_user_message = IS_USER_MESSAGE).fill(&[
+        ("queue", queue),
+        ("find_pending", find_pending),
+        ("end_with_error", end_with_error),
+    ])
 }
 
 fn find_pending(rule: &EndRule) -> String {

@@ -10,18 +10,18 @@ static DECLARE_INITIATOR: &Template = template!("sql/declare_initiator.sql", rea
 static READ_INITIATOR: &Template =
     template!("sql/read_initiator.sql", pool_mark = GroupMark::PoolDialog.sql_prefix());
 
-/// The declarations, and the statements that skip the next statement for a shared dialog. Both are empty under a rule
+/// The declarations, and the statements that keep a shared dialog open. Both are empty under a rule
 /// that may end such a dialog.
-pub(super) fn unless_shared(rule: &EndRule) -> (&'static str, String) {
+pub(super) fn check_shared(rule: &EndRule) -> (&'static str, String) {
     let and_is_active = match rule {
         EndRule::Requested => "AND ISNULL(@own_state, 'CO') NOT IN ('DI', 'ER')",
         EndRule::WithError { .. } | EndRule::BeforeError { .. } => "",
         _ => return Default::default(),
     };
     let check = template!(
-        "sql/unless_shared.sql",
+        "sql/check_shared.sql",
         read_initiator = READ_INITIATOR,
-        read_far_initiator = quoted_text(&format!("{DECLARE_INITIATOR} {READ_INITIATOR}")),
+        read_far_initiator = quoted_text(&format!("{DECLARE_INITIATOR}\n{READ_INITIATOR}")),
     );
     let declarations = template!("sql/declare_shared.sql", declare_initiator = DECLARE_INITIATOR);
     (declarations.text(), check.fill(&[("and_is_active", and_is_active)]))

@@ -178,7 +178,7 @@ impl TextsBySize {
     }
 }
 
-/// One line for each message, with its number as `$(n)`.
+/// A copy for each message, with its number as `$(n)`.
 pub(super) fn for_each_message(template: &Template, size: usize) -> String {
     (0..size).map(|n| template.fill(&[("n", &n.to_string())])).collect::<Vec<_>>().join("\n")
 }
@@ -312,7 +312,7 @@ pub(super) fn check_guest(opening: Opening<'_>) -> &'static str {
             template!("sql/check_guest.sql", no_transaction = NO_TRANSACTION, check_dialog = "")
         }
     };
-    checks.text().trim_end()
+    checks.text()
 }
 
 pub(super) fn conclusion(scope: Scope) -> &'static str {

@@ -40,7 +40,7 @@ pub(crate) fn send_and_commit(
     }
     if let Some(completion) = completion {
         let (bound, text) = completion.add_to(statement);
-        (statement, complete_job) = (bound, format!("SET LOCK_TIMEOUT {wait}; {text}"));
+        (statement, complete_job) = (bound, format!("SET LOCK_TIMEOUT {wait};\n{text}"));
     }
     let savepoints = match completion {
         None => "SAVE TRANSACTION ssb_before_receive; SAVE TRANSACTION ssb_before_handling;",

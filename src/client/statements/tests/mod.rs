@@ -9,7 +9,13 @@ use std::time::Duration;
 
 use super::*;
 use crate::client::values::{ConversationGroup, QueueLocation, QueueName};
-use texts::{every_text, inspection_texts, message, spec};
+use texts::{inspection_texts, message, spec};
+
+/// Each text as one line, so that a search for a phrase does not depend on the layout of a file.
+fn every_text() -> Vec<String> {
+    let one_line = |text: &String| text.replace("(\n", "(").replace("\n)", ")").replace('\n', " ");
+    texts::every_text().iter().map(one_line).collect()
+}
 
 /// A snapshot of a million messages costs as much as one of a thousand.
 #[test]
@@ -51,7 +57,7 @@ fn every_text_passes_microsofts_parser() {
         .unwrap();
         return;
     }
-    let script = every_text().join("\nGO\n");
+    let script = texts::every_text().join("\nGO\n");
     let mut checker = Command::new(tool)
         .arg("--sql-2016")
         .stdin(Stdio::piped())

@@ -12,4 +12,6 @@ BEGIN
     EXEC [ssbroker_internal].[delete_dead_letters] $(arguments);
 END
 ELSE
+BEGIN
     $(delete)
+END;

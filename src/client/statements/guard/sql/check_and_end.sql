@@ -1,14 +1,14 @@
 -- Fragment: ends the conversation @handle of the queue $(queue) unless a message would be deleted, and sets @outcome.
 SAVE TRANSACTION ssb_before_end;
 BEGIN TRY
-    -- find_pending.sql, unless @pending is already known to be 0 or the caller has copied the pending messages
+    -- find_pending.sql, or SET @pending = 0 if the caller has copied the pending messages
     $(find_pending)
     -- RECEIVE finds a message of one conversation by an index seek, which SELECT on a queue does not.
     RECEIVE TOP (1) @found = conversation_handle FROM $(queue) WHERE conversation_handle = @handle;
     IF @found IS NOT NULL
         SET @outcome = 'unread';
-    -- If the conversation is to end only if it has finished: ELSE IF @is_finished = 0 SET @outcome = 'active';
-    $(unless_active)
+    ELSE IF @stays_active = 1
+        SET @outcome = 'active';
     ELSE IF ISNULL(@pending, 1) > 0
         SET @outcome = 'pending';
     ELSE

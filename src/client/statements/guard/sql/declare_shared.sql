@@ -1,4 +1,4 @@
--- Fragment: declares what unless_shared.sql uses, once in a request.
+-- Fragment: declares what check_shared.sql uses, once in a request.
 
 -- declare_initiator.sql
 $(declare_initiator)

@@ -5,7 +5,7 @@
 -- The placeholders are those of end_guarded.sql.
 SET NOCOUNT ON;
 DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
-    @moved bigint = 0, @is_finished bit, @may_be_shared bit = 0;
+    @moved bigint = 0, @stays_active bit = 0, @may_be_shared bit = 0;
 $(declare_shared)
 DECLARE @position int = 0, @handle uniqueidentifier, @all_pending bigint;
 
@@ -23,8 +23,9 @@ BEGIN
         @sent = NULL,
         @pending = @all_pending,
         @found = NULL;
-    $(unless_shared)
-    $(unless_waiting)
+    $(check_shared)
+    $(check_waiting)
+    IF @outcome = 'active'
     BEGIN
         $(check_and_end)
     END;

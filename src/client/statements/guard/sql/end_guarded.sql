@@ -1,7 +1,7 @@
 -- Ends the conversation @handle in the open transaction, unless END CONVERSATION would delete a message.
 --
 -- Returns one row: outcome; dead_letters, the number of unread messages that were moved; and may_be_shared, which
--- unless_shared.sql sets. The outcome is one of:
+-- check_shared.sql sets. The outcome is one of:
 --     ended    the conversation has ended
 --     active   it was to end only if it had finished, and it has not
 --     unread   a message for this side has not been handled
@@ -13,18 +13,18 @@
 -- message, and otherwise CO.
 SET NOCOUNT ON;
 DECLARE @outcome varchar(10) = 'active', @state char(2), @sent bigint, @pending bigint, @found uniqueidentifier,
-    @moved bigint = 0, @is_finished bit, @may_be_shared bit = 0;
--- declare_shared.sql, or nothing without unless_shared.sql
+    @moved bigint = 0, @stays_active bit = 0, @may_be_shared bit = 0;
+-- declare_shared.sql, or nothing without check_shared.sql
 $(declare_shared)
 
 SET @state = '$(assumed_state)';
 -- read_state.sql if the conversation is to end only if it has finished, or nothing
 $(read_state)
-SET @is_finished = CASE WHEN @state IN ('DI', 'ER') THEN 1 ELSE 0 END;
 
--- unless_shared.sql and unless_waiting.sql, or nothing. Each ends with ELSE, and so can skip the block.
-$(unless_shared)
-$(unless_waiting)
+-- check_shared.sql and check_waiting.sql, or nothing. Each can change @outcome.
+$(check_shared)
+$(check_waiting)
+IF @outcome = 'active'
 BEGIN
     -- check_and_end.sql or check_and_end_with_error.sql
     $(check_and_end)

@@ -1,8 +1,10 @@
 -- Fragment: sets @pending to the number of undelivered messages that ending @handle would delete. It stays NULL if that
 -- is unknown, which keeps the conversation open.
-
--- count_pending.sql
-$(count_pending)
+IF @pending IS NULL
+BEGIN
+    -- count_pending.sql
+    $(count_pending)
+END;
 IF ISNULL(@pending, 1) > 0
 BEGIN
     SELECT @state = state, @sent = send_sequence

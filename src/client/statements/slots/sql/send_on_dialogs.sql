@@ -31,8 +31,10 @@ BEGIN TRY
     BEGIN
         $(read_run)
         IF SUBSTRING(@can_move, @position + 1, 1) = 0x01
+        BEGIN
             -- SET LOCK_TIMEOUT 20, which is about as long as a commit takes
             $(hardly_wait)
+        END
         ELSE
             SET LOCK_TIMEOUT $(wait);
         WHILE @position < @run_end

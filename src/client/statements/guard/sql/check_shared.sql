@@ -1,4 +1,4 @@
--- Fragment: skips the next statement if many senders share the dialog @handle. Every lookup is a seek.
+-- Fragment: sets @outcome to 'shared' if many senders share the dialog @handle. Every lookup is a seek.
 -- Sets @may_be_shared if the dialog is active and this login cannot tell.
 SELECT @is_shared = 0, @conversation = NULL, @initiator = NULL, @own_state = NULL, @far_broker = NULL,
     @far_procedure = NULL, @is_known = 0;
@@ -43,4 +43,3 @@ SET @may_be_shared = CASE WHEN @is_shared = 0 AND @is_known = 0 AND ISNULL(@own_
 -- AND ISNULL(@own_state, 'CO') NOT IN ('DI', 'ER'). An end with an error would still take other senders' unread messages.
 IF @is_shared = 1 $(and_is_active)
     SET @outcome = 'shared';
-ELSE

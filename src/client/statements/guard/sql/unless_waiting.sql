@@ -1,4 +1,0 @@
--- Fragment: skips the next statement if the conversation has a message in the library's table $(table).
-IF EXISTS (SELECT 1 FROM [ssbroker].[$(table)] WITH (NOLOCK) WHERE conversation_handle = @handle)
-    SET @outcome = 'unread';
-ELSE
