@@ -98,3 +98,66 @@ fn the_schema_accepts_the_reference_and_refuses_what_a_schema_can_see() {
     assert_eq!(unseen, ["bad-launch-info", "two-notification-services"]);
     assert_eq!(invalid.len(), 13);
 }
+
+/// Runs a command on a file with this text.
+fn on_text(command: &str, text: &str) -> Output {
+    let scratch = tempfile::tempdir().unwrap();
+    let file = scratch.path().join("configuration");
+    std::fs::write(&file, text).unwrap();
+    activator(&[command, file.to_str().unwrap()])
+}
+
+#[test]
+fn changed_quotes_are_reported_for_a_program_that_reads_its_own_command_line() {
+    let sample = std::fs::read_to_string(folder().join("EAService.config")).unwrap();
+    for (program, line, is_reported) in [
+        ("cmd.exe", r#"/c ""C:\Night Jobs\load.cmd" "Sales East""#, true),
+        (r"C:\Windows\System32\CMD.EXE", r#"/c load "R&amp;D""#, true),
+        ("sqlcmd", r#"-v region="Sales East""#, true),
+        ("cmd.exe", r#"/c  load "Sales East" %queue%"#, false),
+        ("handler.exe", r#"--region="Sales East""#, false),
+    ] {
+        let text = sample.replace(">python3<", &format!(">{program}<"));
+        let text = text.replace("<CmdLineArgs><", &format!("<CmdLineArgs>{line}<"));
+        for command in ["check", "convert"] {
+            let output = on_text(command, &text);
+            assert!(output.status.success(), "{}", said(&output));
+            assert_eq!(said(&output).contains("batch file"), is_reported, "{command}: {program} {line}");
+        }
+    }
+}
+
+/// A configuration without `on.database`, and with a notification service for each of these connection keywords.
+fn without_database(keywords: &[&str]) -> String {
+    let mut text = "[[app]]\nname = 'a'\ncommand = 'true'\non = { schema = 's', queue = 'q' }\n".to_owned();
+    for (number, keyword) in keywords.iter().enumerate() {
+        text += &format!(
+            "[[notification]]\nname = 'n{number}'\nconnection = 'server=db;user=u;password=${{env:EA_PASSWORD}};{keyword}'\n"
+        );
+    }
+    text
+}
+
+#[test]
+fn the_connection_strings_must_agree_on_a_database_that_is_left_out() {
+    let same_queue =
+        "[[app]]\nname = 'b'\ncommand = 'true'\non = { database = 'a', schema = 's', queue = 'q' }";
+    for (text, expected) in [
+        (
+            without_database(&[""]),
+            ":4: on.database is not set, and the connection string of n0 names no database",
+        ),
+        (without_database(&["database=A", ""]), "n1 names no database"),
+        (without_database(&["database=A", "database=B"]), "different databases (A, B)"),
+        (without_database(&["database=A"]) + same_queue, "already used on line 4"),
+    ] {
+        let output = on_text("check", &text);
+        assert!(output.status.code() == Some(1) && said(&output).contains(expected), "{}", said(&output));
+    }
+    let agreeing =
+        without_database(&["database=Shop", "Initial Catalog=SHOP", "database=Old"]) + "enabled = false";
+    assert!(on_text("check", &agreeing).status.success());
+    assert!(String::from_utf8(on_text("convert", &agreeing).stdout).unwrap().contains("<DatabaseName>Shop<"));
+    let unknown = on_text("convert", &without_database(&["database=${env:DATABASE}"]));
+    assert!(!unknown.status.success() && said(&unknown).contains("set on.database"), "{}", said(&unknown));
+}

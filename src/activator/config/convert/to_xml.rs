@@ -5,6 +5,7 @@ use super::super::model::{
     Application, BackoffSettings, Config, Hang, Kind, Limits, LogLevel, LogSettings, StateSettings,
 };
 use super::super::raw::{Located, RawApplication, RawConfig, RawLog, RawNotification};
+use super::super::validate::UNKNOWN_DATABASE;
 use super::super::xml::NAMESPACE;
 use crate::activator::text::command_line::join_command_line;
 use std::fmt::Write;
@@ -81,7 +82,7 @@ impl Xml<'_> {
         self.line(2, &format!("<ApplicationService name=\"{name}\" enabled=\"{}\">", meant.enabled));
         self.line(3, "<OnNotification>");
         self.element(4, "ServerName", raw.server.as_ref());
-        self.element(4, "DatabaseName", raw.database.as_ref());
+        self.database(raw, meant);
         self.element(4, "SchemaName", raw.schema.as_ref());
         self.element(4, "QueueName", raw.queue.as_ref());
         self.line(3, "</OnNotification>");
@@ -97,6 +98,16 @@ impl Xml<'_> {
         self.line(3, &format!("<Concurrency min=\"{min}\" max=\"{}\" />", meant.max));
         self.line(2, "</ApplicationService>");
         self.lost_of_application(raw, meant);
+    }
+
+    fn database(&mut self, raw: &RawApplication, meant: &Application) {
+        let line = raw.database.as_ref().map_or(raw.line, |database| database.line);
+        if meant.on.database == UNKNOWN_DATABASE {
+            let text =
+                format!("EAService.config needs the database of application {}; set on.database", meant.name);
+            self.report.fault(line, text);
+        }
+        self.element(4, "DatabaseName", Some(&Located { value: meant.on.database.clone(), line }));
     }
 
     fn min(&mut self, raw: &RawApplication, min: u32) -> u32 {

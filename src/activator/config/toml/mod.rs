@@ -202,7 +202,7 @@ fn address(text: &str) -> Result<SocketAddr, String> {
 fn queue_address(on: &mut Table<'_>, report: &mut Report) -> [Option<Located<String>>; 4] {
     let address = [
         on.string(report, "server"),
-        on.required(report, "database", Table::string),
+        on.string(report, "database"),
         on.required(report, "schema", Table::string),
         on.required(report, "queue", Table::string),
     ];

@@ -4,9 +4,12 @@
 
 mod alerts;
 mod application;
+mod database;
 mod feed;
 mod http;
 mod process;
+
+pub(super) use database::UNKNOWN_DATABASE;
 
 use super::fault::Report;
 use super::model::{
@@ -31,13 +34,12 @@ const TAKEOVER: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::fr
 ///
 /// Use the result only if the report has no errors afterwards.
 pub(super) fn validate(
-    raw: RawConfig,
+    mut raw: RawConfig,
     folder: &Path,
     resolver: Option<&dyn Resolver>,
     report: &mut Report,
 ) -> Option<Config> {
     unique::notifications(raw.format, &raw.notifications, report);
-    unique::applications(&raw.applications, report);
     let mut judge = Judge {
         folder,
         resolver: resolver.unwrap_or(&Placeholder),
@@ -56,6 +58,10 @@ pub(super) fn validate(
         secrets.flat_map(|written| variables(&written.value)).map(str::to_owned).collect();
     let notifications: Vec<_> = raw.notifications.into_iter().map(|raw| judge.notification(raw)).collect();
     secret_variables.extend(notifications.iter().flatten().flat_map(|it| it.connection.login_variables()));
+    if raw.format == Format::Toml {
+        judge.fill_databases(&mut raw.applications, &notifications);
+    }
+    unique::applications(&raw.applications, judge.report);
     let applications: Vec<_> = raw.applications.into_iter().map(|raw| judge.application(raw)).collect();
     let log = judge.log(raw.log);
     let state = judge.state(raw.state_dir);
@@ -84,13 +90,17 @@ struct Judge<'a> {
 /// Resolves every secret to a placeholder, so that only the placement of references is validated.
 struct Placeholder;
 
+impl Placeholder {
+    const VALUE: &str = "x";
+}
+
 impl Resolver for Placeholder {
     fn environment(&self, _name: &str) -> Option<String> {
-        Some("x".to_owned())
+        Some(Self::VALUE.to_owned())
     }
 
     fn file(&self, _path: &Path) -> std::io::Result<String> {
-        Ok("x".to_owned())
+        Ok(Self::VALUE.to_owned())
     }
 }
 

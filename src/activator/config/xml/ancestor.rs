@@ -8,7 +8,6 @@ use super::super::raw::{
     Format, Located, RawAlerts, RawApplication, RawConfig, RawLog, RawNotification, RawPair, RawProcess,
 };
 use super::value::{boolean, unsigned};
-use crate::activator::text::command_line::split_command_line;
 use crate::activator::text::nearest::nearest;
 use crate::activator::text::xml_tree::Element;
 use std::collections::HashMap;
@@ -113,8 +112,8 @@ fn record(element: &Element, names: &mut HashMap<String, u32>, report: &mut Repo
         schema: schema.filter(is_filled),
         queue: queue.filter(is_filled),
         strict_server: None,
+        arguments: super::arguments::split(command.as_ref(), line, report),
         command,
-        arguments: line.map(arguments).unwrap_or_default(),
         work_dir: None,
         min: Some(number("Min", min, 0, element, report)),
         max: Some(number("Max", max, 1, element, report)),
@@ -173,11 +172,6 @@ fn number(
 ) -> Located<u32> {
     let number = written.and_then(|written| unsigned(report, what, &written, 0, u32::from(u16::MAX)));
     number.unwrap_or(Located { value: default, line: element.line })
-}
-
-fn arguments(line: Located<String>) -> Vec<Located<String>> {
-    let words = split_command_line(&line.value);
-    words.into_iter().map(|value| Located { value, line: line.line }).collect()
 }
 
 /// The 2005 format has no application names, so an application is named after its program. Duplicates get a numeric

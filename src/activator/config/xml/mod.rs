@@ -5,6 +5,7 @@
 //! Lenient mode ignores unknown content, and missing elements that may be empty.
 
 mod ancestor;
+mod arguments;
 mod sequence;
 mod value;
 
@@ -14,7 +15,6 @@ use super::raw::{
     Format, Located, RawAlerts, RawApplication, RawConfig, RawLog, RawNotification, RawPair, RawProcess,
 };
 use super::reading::Reading;
-use crate::activator::text::command_line::split_command_line;
 use crate::activator::text::file::{Decoded, Encoding, names_utf_8};
 use crate::activator::text::xml_tree::{self, Element};
 use sequence::{Slot, attributes, empty, sequence, string};
@@ -174,8 +174,8 @@ fn application_service(element: &Element, report: &mut Report) -> RawApplication
         schema,
         queue,
         strict_server: None,
+        arguments: arguments::split(command.as_ref(), line, report),
         command,
-        arguments: line.map(arguments).unwrap_or_default(),
         work_dir,
         min,
         max,
@@ -200,11 +200,6 @@ fn strings<const N: usize>(
     };
     let found = sequence(report, parent, names.map(slot));
     found.map(|elements| elements.first().map(|element| string(report, element)))
-}
-
-fn arguments(line: Located<String>) -> Vec<Located<String>> {
-    let words = split_command_line(&line.value);
-    words.into_iter().map(|value| Located { value, line: line.line }).collect()
 }
 
 /// `min` is restricted to 16 by the schema, `max` is an unsigned short.
