@@ -75,7 +75,8 @@ async fn run(server: &AtServer, script: &str, variables: &[(&str, &str)]) -> Str
     let mut command = server.command(&["setup", "run", file.path().to_str().unwrap()]);
     command.env("MasterKeyPassword", PASSWORD).envs(variables.iter().copied());
     let ended = ended(&mut command).await;
-    assert_eq!((ended.code, ended.err.as_str()), (Some(0), ""), "{script}");
+    let only_uses = ended.err.lines().all(|line| line.ends_with("with USE"));
+    assert!(ended.code == Some(0) && only_uses, "{script}\n{}", ended.err);
     ended.out
 }
 

@@ -19,7 +19,7 @@ use crate::client::{BatchOutput, Broker, Error, OutputListener};
 
 /// Runs one of the program's own scripts, in which `$(NAME)` is ordinary text.
 pub(super) async fn run(broker: &Broker, name: &str, text: &str) -> Result<(), CliError> {
-    run_in(&NoVariables(InputArguments::default()), broker, name, text, None).await
+    run_in(&NoVariables(InputArguments::default()), broker, name, text, None, |_| {}).await
 }
 
 /// Runs a user's script in which an unset `$(NAME)` is ordinary text, and prints its messages on stderr.
@@ -34,17 +34,18 @@ pub(super) async fn run_file(
             text.lines().for_each(terminal::remark);
         }
     };
-    run_in(&NoVariables(input), broker, name, text, Some(show)).await
+    run_in(&NoVariables(input), broker, name, text, Some(show), |_| {}).await
 }
 
 /// Runs a script and passes its rows and messages to `show` as they arrive. An error names its file and line,
-/// and ends the script unless that says `:on error ignore`.
+/// and ends the script unless that says `:on error ignore`. With `show`, `entered` gets the database of each USE.
 pub(super) async fn run_in(
     surroundings: &dyn Surroundings,
     broker: &Broker,
     name: &str,
     text: &str,
     show: Option<fn(BatchOutput)>,
+    mut entered: impl FnMut(String),
 ) -> Result<(), CliError> {
     let batches = read(name, text, surroundings).map_err(|error| CliError::usage(error.to_string()))?;
     // The script takes the pool's own session, because ENABLE_BROKER would wait for that one to leave the database.
@@ -64,6 +65,9 @@ pub(super) async fn run_in(
                 Some(listener) => listener.batch(&mut session, &batch.text).await,
                 None => session.batch(&batch.text).await.map(drop),
             };
+            if let Some(listener) = &listener {
+                listener.take_databases().into_iter().for_each(&mut entered);
+            }
             match outcome {
                 Ok(()) => {}
                 Err(error) if batch.stops_on_error || !session.is_clean() => {

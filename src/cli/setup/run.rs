@@ -10,6 +10,7 @@ use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::input::{InputArguments, TEXT_LIMIT};
 use crate::cli::script::{self, Surroundings};
 use crate::cli::server::ServerArguments;
+use crate::cli::terminal;
 use crate::client::{Broker, BrokerOptions};
 
 /// The database on the emulator.
@@ -41,8 +42,20 @@ pub(super) async fn run(arguments: &Arguments, environment: &Environment) -> Res
     let text = arguments.input.read_verbatim(&arguments.file, TEXT_LIMIT)?;
     let (options, _embedded) = options(arguments, environment).await?;
     let (broker, _waits) = script::connect(options.with_command_timeout(None)).await?;
-    script::run_in(&ScriptInputs { arguments, environment }, &broker, &name, &text, Some(results::show))
-        .await?;
+    let named = broker.options().database().filter(|_| !arguments.embedded);
+    let mut known = Vec::from_iter(named.map(str::to_lowercase));
+    let entered = |database: String| {
+        if let Some(named) = named
+            && !known.contains(&database.to_lowercase())
+        {
+            terminal::remark(format_args!(
+                "warning: the connection names the database {named}, but the script changes to {database} with USE"
+            ));
+            known.push(database.to_lowercase());
+        }
+    };
+    let inputs = ScriptInputs { arguments, environment };
+    script::run_in(&inputs, &broker, &name, &text, Some(results::show), entered).await?;
     Ok(ExitStatus::Done)
 }
 

@@ -23,7 +23,7 @@ use crate::client::values::SqlValue;
 /// The text that the server prints to identify the call site.
 const PROBE: &str = "ssbroker";
 /// The server sends this after every USE. It is not output of the script.
-const DATABASE_CHANGED: &str = "Changed database context to ";
+const DATABASE_CHANGED: &str = "Changed database context to '";
 
 /// One piece of a batch's output.
 #[derive(Debug)]
@@ -46,7 +46,12 @@ pub(crate) struct OutputListener {
 impl OutputListener {
     /// Makes a listener, at the cost of one request on `session`.
     pub(crate) async fn attach(session: &mut Session, show: fn(BatchOutput)) -> Result<Self> {
-        let output = Arc::new(Output { show, call_site: OnceLock::new(), columns: Mutex::new(None) });
+        let output = Arc::new(Output {
+            show,
+            call_site: OnceLock::new(),
+            columns: Mutex::new(None),
+            databases: Mutex::default(),
+        });
         let second = Dispatch::new(NoSubscriber::default());
         let dispatch = Dispatch::new(tracing_subscriber::registry().with(Messages(Arc::clone(&output))));
         let listener = Self { output, dispatch, _second: second };
@@ -57,6 +62,12 @@ impl OutputListener {
     /// Whether the driver logs messages. If not, only rows are shown.
     pub(crate) fn hears_messages(&self) -> bool {
         self.output.call_site.get().is_some()
+    }
+
+    /// The databases that USE has entered since the last call. A server that reports USE in another language than
+    /// English gives none, and its message is shown instead.
+    pub(crate) fn take_databases(&self) -> Vec<String> {
+        std::mem::take(&mut self.output.databases.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
     /// Runs a batch. Output that precedes an error is shown, too.
@@ -75,6 +86,7 @@ struct Output {
     call_site: OnceLock<Identifier>,
     /// Column names wait for the next output, so that a SELECT that fails at once shows nothing.
     columns: Mutex<Option<Vec<String>>>,
+    databases: Mutex<Vec<String>>,
 }
 
 impl Output {
@@ -86,6 +98,13 @@ impl Output {
     fn show_columns(&self, next: Option<Vec<String>>) {
         if let Some(names) = self.replace_columns(next) {
             (self.show)(BatchOutput::Columns(names));
+        }
+    }
+
+    fn message(&self, text: String) {
+        match text.strip_prefix(DATABASE_CHANGED).and_then(|rest| rest.strip_suffix("'.")) {
+            Some(name) => self.databases.lock().unwrap_or_else(PoisonError::into_inner).push(name.to_owned()),
+            None => self.show(BatchOutput::Message(text)),
         }
     }
 
@@ -128,9 +147,7 @@ impl<S: Subscriber> Layer<S> for Messages {
         let site = event.metadata().callsite();
         match self.0.call_site.get() {
             None if text == PROBE => drop(self.0.call_site.set(site)),
-            Some(known) if *known == site && !text.starts_with(DATABASE_CHANGED) => {
-                self.0.show(BatchOutput::Message(text));
-            }
+            Some(known) if *known == site => self.0.message(text),
             _ => {}
         }
     }
