@@ -56,7 +56,10 @@ pub(super) async fn of_app(
         let of_jobs = app.kind.feed().and_then(|feed| feed.jobs).map(|_| OF_JOBS);
         let needs: Vec<_> = OF_FEEDS.into_iter().chain(of_jobs).collect();
         found.extend(missing_on_objects(&broker, &needs).await?.map(|found| (Severity::Fault, found)));
-        if broker.has_permission("ssbroker.count_pending", "EXECUTE").await?.is_none() {
+        // The role has the procedures wherever they are installed, and `init --minimal` leaves them out on purpose.
+        if !ownership.is_consumer
+            && broker.has_permission("ssbroker.count_pending", "EXECUTE").await?.is_none()
+        {
             found.push((Severity::Warning, no_procedures(app, &ownership.user)));
         }
     }

@@ -27,10 +27,10 @@ pub(crate) fn object_permission<'a>(object: &'a str, permission: &'a str) -> Sta
     .bind("@permission", "nvarchar(128)", Argument::Text(permission))
 }
 
-/// The login's identity in this database. Returns one row: `database_name`, `user_name`, `is_db_owner` and
-/// `sees_definitions`.
+/// The login's identity in this database. Returns one row: `database_name`, `user_name`, `is_db_owner`,
+/// `is_consumer` and `sees_definitions`.
 pub(crate) const DATABASE_USER: &str = "SELECT DB_NAME() AS database_name, USER_NAME() AS user_name, \
-     IS_MEMBER(N'db_owner') AS is_db_owner, \
+     IS_MEMBER(N'db_owner') AS is_db_owner, IS_MEMBER(N'ssbroker_consumer') AS is_consumer, \
      HAS_PERMS_BY_NAME(QUOTENAME(DB_NAME()), N'DATABASE', N'VIEW DEFINITION') AS sees_definitions;";
 
 /// The visible services of a queue. Each row has `name`, `is_owned`, and the number of open `conversations` of the

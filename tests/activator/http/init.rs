@@ -37,7 +37,7 @@ impl Newcomer {
     }
 
     /// The same as the login `ea`.
-    fn limited(&self, line: &str) -> Command {
+    pub(super) fn limited(&self, line: &str) -> Command {
         let address = self.server.embedded.emulator.address().to_string().replace(':', ",");
         let mut command = self.command(line);
         let connection =
@@ -181,6 +181,7 @@ async fn invalid_arguments_write_nothing_and_existing_files_are_kept() {
         ("activator init orders --language node -- handler", "cannot be used with"),
         (&format!("{init} --add"), "without --add"),
         (&format!("{init} --watch a --watch A"), "would be invalid"),
+        (&format!("{init} --watch a --minimal"), "cannot be used with"),
         (&format!("{init} --kind feed"), "needs a command"),
         (&format!("{init} --database Other"), "Database=Other"),
         (&format!("{init} --login 'a\nGO'"), "not a valid name"),

@@ -3,6 +3,7 @@
 mod blame;
 mod configuration;
 mod decisions;
+mod deploying;
 mod dotnet_package;
 mod edited_starters;
 mod failures;

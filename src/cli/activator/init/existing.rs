@@ -9,6 +9,8 @@ pub(super) struct Existing {
     pub(super) bytes: Vec<u8>,
     /// The name of its first enabled notification service.
     pub(super) notifications: String,
+    /// Whether each of its applications names a database.
+    pub(super) is_pinned: bool,
     charset: Charset,
     line_end: &'static str,
     ends_with_line_end: bool,
@@ -23,9 +25,18 @@ impl Existing {
         let charset = Charset::ALL.into_iter().find(is_used).ok_or_else(|| unusable("save it as UTF-8"))?;
         let line_end = ["\r\n", "\n", "\r"].into_iter().find(|end| text.contains(end)).unwrap_or("\n");
         let ends_with_line_end = text.ends_with(['\r', '\n']);
-        let notifications = first_service(&file::with_line_feeds(text));
+        let document: toml::Table =
+            file::with_line_feeds(text).parse().map_err(|_| unusable("it is not valid TOML"))?;
+        let notifications = first_service(&document);
         let notifications = notifications.ok_or_else(|| unusable("it has no enabled [[notification]]"))?;
-        Ok(Self { bytes, notifications, charset, line_end, ends_with_line_end })
+        Ok(Self {
+            bytes,
+            notifications,
+            is_pinned: is_pinned(&document),
+            charset,
+            line_end,
+            ends_with_line_end,
+        })
     }
 
     /// The bytes that continue the file with `text`, in its encoding and with its line ends.
@@ -38,8 +49,12 @@ impl Existing {
     }
 }
 
-fn first_service(text: &str) -> Option<String> {
-    let document: toml::Table = text.parse().ok()?;
+fn is_pinned(document: &toml::Table) -> bool {
+    let mut applications = document.get("app").and_then(toml::Value::as_array).into_iter().flatten();
+    applications.all(|app| app.get("on").is_some_and(|on| on.get("database").is_some()))
+}
+
+fn first_service(document: &toml::Table) -> Option<String> {
     let is_enabled =
         |service: &&toml::Value| service.get("enabled").and_then(toml::Value::as_bool) != Some(false);
     let service = document.get("notification")?.as_array()?.iter().find(is_enabled)?;

@@ -1,10 +1,11 @@
 //! `activator init`: writes a configuration and its SQL script, or adds to a configuration, and says what to run next.
 //!
-//! It does not connect to a server. `plan.rs` decides what the files say, `starter.rs` has the programs of
-//! `--language`, and `existing.rs` reads the configuration for `--add`.
+//! It does not connect to a server. `plan.rs` decides what the files say, and `objects.rs` what the script installs.
+//! `starter.rs` has the programs of `--language`, and `existing.rs` reads the configuration for `--add`.
 
 mod existing;
 mod job_receiver;
+mod objects;
 mod plan;
 mod starter;
 
@@ -25,6 +26,7 @@ use crate::activator::platform;
 use crate::activator::text::errors;
 use crate::client::BrokerOptions;
 use existing::Existing;
+use objects::Objects;
 use plan::{CONFIGURATION, Handler, Plan};
 use starter::{Language, Starter, sends_no_responses};
 
@@ -67,12 +69,18 @@ pub(in crate::cli) struct Arguments {
     /// one application for each watch
     #[arg(long, value_name = "NAME")]
     watch: Vec<String>,
-    /// Database of the queue [default: that of SSBROKER_CONNECTION]
+    /// Pin both files to this database [default: they use the database of their connection]
     #[arg(short = 'd', long, value_name = "NAME")]
     database: Option<String>,
     /// Grant this existing login the least permissions that the activator needs [default: grant nothing]
     #[arg(long, value_name = "LOGIN")]
     login: Option<String>,
+    /// Install only the tables that this application needs: no pump, and no user in db_owner
+    #[arg(long, conflicts_with = "watch")]
+    minimal: bool,
+    /// Leave ALTER DATABASE out of the script, for a migration tool that runs it in a transaction
+    #[arg(long)]
+    no_enable_broker: bool,
     /// Directory for the files
     #[arg(long, value_name = "DIR", default_value = ".")]
     dir: PathBuf,
@@ -107,7 +115,9 @@ pub(super) fn run(arguments: &Arguments, environment: &Environment) -> Result<Ex
     };
     let plan = Plan {
         name: &arguments.name,
-        database: database(arguments, environment)?,
+        database: pinned_database(arguments, environment, existing.as_ref())?,
+        objects: objects(arguments),
+        enables_broker: !arguments.no_enable_broker,
         watches: &arguments.watch,
         login: arguments.login.as_deref(),
         runs_jobs: arguments.jobs,
@@ -199,21 +209,46 @@ fn name(text: &str) -> Result<String, &'static str> {
     }
 }
 
-/// The activator finds its notification service in the database of the connection string.
-fn database(arguments: &Arguments, environment: &Environment) -> Result<String, CliError> {
-    let options = environment.get(CONNECTION).map(BrokerOptions::from_connection_string).transpose()?;
-    match (arguments.database.as_deref(), options.as_ref().map(BrokerOptions::database)) {
-        (Some(named), None) => Ok(named.to_owned()),
-        (None, None) => {
-            Err(CliError::usage(format!("no database: set {CONNECTION}, or name one with --database")))
+/// The database that the files name. `None` leaves it to the connection.
+fn pinned_database(
+    arguments: &Arguments,
+    environment: &Environment,
+    existing: Option<&Existing>,
+) -> Result<Option<String>, CliError> {
+    let named = arguments.database.as_deref();
+    // The connection strings of a pinned file may name no database, or several.
+    let is_pinned = named.is_some() || existing.is_some_and(|existing| existing.is_pinned);
+    let Some(connection) = environment.get(CONNECTION) else {
+        if is_pinned && named.is_none() {
+            return Err(CliError::usage(format!(
+                "no database: set {CONNECTION}, or name one with --database"
+            )));
         }
-        (named, Some(Some(own))) if named.is_none_or(|named| named.to_lowercase() == own.to_lowercase()) => {
-            Ok(own.to_owned())
+        return Ok(named.map(str::to_owned));
+    };
+    // The activator finds its notification service in the database of the connection string.
+    match BrokerOptions::from_connection_string(connection)?.database() {
+        Some(own) if named.is_none_or(|named| named.to_lowercase() == own.to_lowercase()) => {
+            Ok(is_pinned.then(|| own.to_owned()))
         }
-        (named, Some(_)) => Err(CliError::usage(format!(
+        _ => Err(CliError::usage(format!(
             "the activator connects with {CONNECTION}, so put Database={} into that connection string",
             named.unwrap_or("NAME")
         ))),
+    }
+}
+
+fn objects(arguments: &Arguments) -> Objects {
+    if !arguments.watch.is_empty() {
+        Objects::All
+    } else if !arguments.minimal {
+        Objects::WithoutWatches
+    } else if arguments.kind == Some(Kind::Launch) {
+        Objects::None
+    } else if arguments.jobs {
+        Objects::JobTables
+    } else {
+        Objects::OrderedTables
     }
 }
 

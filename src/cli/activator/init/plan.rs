@@ -4,17 +4,22 @@ use std::path::{Path, PathBuf};
 
 use minijinja::context;
 
+use super::objects::Objects;
 use super::starter::Starter;
 use crate::activator::config::toml_string;
 use crate::cli::exit::CliError;
 use crate::cli::server::CONNECTION;
-use crate::cli::setup::{check_name, render, with_lock};
-use crate::client::{Table, WATCH_SCHEMA, quote};
+use crate::cli::setup::{check_name, render};
+use crate::client::{WATCH_SCHEMA, quote};
 use crate::printable::{shell_command, shell_word};
 
 pub(super) const CONFIGURATION: &str = "activator.toml";
 /// Marks where the script for ssbroker's tables is inserted in the template.
 const TABLES: &str = "\n-- (tables)\n";
+/// Whether the connection names no database, or the wrong one, as in sqlcmd without `-d`.
+const IN_SYSTEM_DATABASE: &str = "DB_NAME() IN (N'master', N'model', N'msdb', N'tempdb')";
+/// Ends the part that one of ssbroker's scripts skips.
+const END_OF_SKIP: &str = "\nSET NOEXEC OFF;\n";
 /// The setting for an application that replies. Without it, a caller whose request fails would wait until its timeout.
 const NOTIFY_SENDER: &str =
     "notify_sender = true # a caller whose request becomes a dead letter gets an error\n";
@@ -29,7 +34,10 @@ const ONLY_204: &str =
 /// The applications of one `init`: one for each watch, or one with a queue of its own.
 pub(super) struct Plan<'a> {
     pub(super) name: &'a str,
-    pub(super) database: String,
+    /// The database to which the files are pinned, if any.
+    pub(super) database: Option<String>,
+    pub(super) objects: Objects,
+    pub(super) enables_broker: bool,
     pub(super) watches: &'a [String],
     pub(super) login: Option<&'a str>,
     pub(super) runs_jobs: bool,
@@ -88,7 +96,11 @@ impl Plan<'_> {
             Some(watch) => format!("{}-{watch}", self.name),
             None => self.name.to_owned(),
         };
-        let [name, database, schema, queue] = [&name, &self.database, schema, &queue].map(toml_string);
+        let [name, schema, queue] = [name.as_str(), schema, &queue].map(toml_string);
+        let database = match &self.database {
+            Some(database) => format!("database = {}, ", toml_string(database)),
+            None => String::new(),
+        };
         let concurrency = |what: &str| match self.runs_jobs {
             true => "jobs = true\nmax = 16 # jobs at once".to_owned(),
             false => format!("max = 4 # concurrent {what}"),
@@ -120,25 +132,38 @@ impl Plan<'_> {
             }
         };
         format!(
-            "\n[[app]]\nname = {name}\non = {{ database = {database}, schema = {schema}, queue = {queue} }}\n{handler}"
+            "\n[[app]]\nname = {name}\non = {{ {database}schema = {schema}, queue = {queue} }}\n{handler}"
         )
     }
 
     /// The text of the SQL script.
     pub(super) fn script(&self) -> Result<String, CliError> {
-        let names = [Some(self.database.as_str()), self.login, self.existing_service].into_iter();
+        let names = [self.database.as_deref(), self.login, self.existing_service].into_iter();
         names.chain(self.sources()).flatten().try_for_each(check_name)?;
         let parts = self.sources().map(|watch| self.script_for(watch)).collect::<Result<Vec<_>, _>>()?;
         // The tables do not pass through the template, which would reformat them.
-        let tables = format!("\n{}\n", with_lock(&Table::script_of_all()).trim_end());
+        let mut tables = format!("\n{}", self.objects.script());
+        if self.avoids_system_databases() {
+            // SSMS and sqlcmd continue after the error of the guard, so its effect must last to the end.
+            let skip_again = format!("{END_OF_SKIP}GO\nIF {IN_SYSTEM_DATABASE} SET NOEXEC ON;\n");
+            tables = tables.replace(END_OF_SKIP, &skip_again);
+        }
         Ok(parts.join("\n").replacen(TABLES, &tables, 1).replace(TABLES, "\n"))
+    }
+
+    /// A pinned script needs the guard too, because its USE can fail.
+    fn avoids_system_databases(&self) -> bool {
+        let name = self.database.as_deref().unwrap_or_default().to_lowercase();
+        !matches!(name.as_str(), "master" | "model" | "msdb" | "tempdb")
     }
 
     fn script_for(&self, watch: Option<&str>) -> Result<String, CliError> {
         let (schema, queue) = self.queue(watch);
         let in_dbo = |role: &str| format!("[dbo].[{}_{role}]", self.name);
         let values = context! {
-            database => self.database.as_str(),
+            database => self.database.as_deref(),
+            wrong_database => self.avoids_system_databases().then_some(IN_SYSTEM_DATABASE),
+            enables_broker => self.enables_broker,
             is_watch => watch.is_some(),
             login => self.login,
             queue => format!("{}.{}", quote(schema), quote(&queue)),
@@ -173,8 +198,16 @@ impl Plan<'_> {
                     .to_owned(),
             );
         }
+        lines.extend(self.objects.missing());
         if !has_connection {
-            lines.push(format!("Set {CONNECTION} to a connection string with Database={}.", self.database));
+            let database = self.database.as_deref().unwrap_or("NAME");
+            lines.push(format!("Set {CONNECTION} to a connection string with Database={database}."));
+        }
+        if !self.enables_broker {
+            lines.push(
+                "The script does not enable Service Broker; that of `ssbroker setup print enable` does."
+                    .to_owned(),
+            );
         }
         lines.extend(self.starter.as_ref().and_then(|starter| starter.before_build(word)));
         if let Some(command) = self.starter.as_ref().and_then(|starter| starter.build_command(word)) {

@@ -1,6 +1,14 @@
 {% from "shared" import in_database, user, owner %}
 -- The database objects for activator.toml. Run this script as a member of db_owner. It can be run again.
 {{ in_database(database) }}
+{% if wrong_database %}
+IF {{ wrong_database|word }}
+BEGIN
+    RAISERROR(N'This script does not install into master or another system database. Name your database in the connection: Database=NAME, or -d NAME.', 16, 1);
+    SET NOEXEC ON;
+END;
+GO
+{% endif %}
 {% if is_watch %}
 IF OBJECT_ID({{ queue|queue|text }}, N'SQ') IS NULL
     THROW 50000, N'The watch does not exist, or has no queue of its own. Create it with `ssbroker watch add`, or see `ssbroker watch list`.', 1;
@@ -11,9 +19,14 @@ IF NOT EXISTS (SELECT 1 FROM sys.services WHERE name = {{ notifications|text }})
     THROW 50000, N'The notification service of activator.toml is not in this database. Run its script first.', 1;
 GO
 {% endif %}
+{% if enables_broker %}
 -- Enabling Service Broker waits until no other session uses the database.
 IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)
     ALTER DATABASE CURRENT SET ENABLE_BROKER;
+{% else %}
+IF EXISTS (SELECT 1 FROM sys.databases WHERE database_id = DB_ID() AND is_broker_enabled = 0)
+    PRINT N'Service Broker is disabled, so no message arrives until you run the script of `ssbroker setup print enable`.';
+{% endif %}
 GO
 -- (tables)
 {% if not is_watch %}
@@ -85,11 +98,13 @@ GRANT VIEW DATABASE STATE TO {{ login|name }};
 {% if receives %}
 ALTER ROLE [ssbroker_consumer] ADD MEMBER {{ login|name }};
 {% else %}
-GRANT SELECT ON [ssbroker].[dead_letters] TO {{ login|name }};
+IF OBJECT_ID(N'ssbroker.dead_letters') IS NOT NULL GRANT SELECT ON [ssbroker].[dead_letters] TO {{ login|name }};
+IF OBJECT_ID(N'ssbroker.resume_watches') IS NOT NULL GRANT EXECUTE ON [ssbroker].[resume_watches] TO {{ login|name }};
 {% if is_watch %}
-GRANT EXECUTE ON [ssbroker].[resume_watches] TO {{ login|name }};
 GRANT EXECUTE ON [ssbroker].[watch_states] TO {{ login|name }};
 {% endif %}
 {% endif %}
 GO
 {% endif %}
+SET NOEXEC OFF;
+GO
