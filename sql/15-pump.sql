@@ -1101,7 +1101,11 @@ BEGIN
         SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[separate_dialogs] WITH (ROWLOCK, READPAST, READCOMMITTEDLOCK)
         WHERE is_awaited = 1 AND route = @route AND lane = @lane
         UNION ALL
-        SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[dialogs] WITH (NOLOCK) WHERE route = @route AND lane = @lane AND @plan = 'one';
+        SELECT conversation_handle, conversation_id FROM [ssbroker_internal].[dialogs] AS d WITH (NOLOCK)
+        WHERE route = @route AND lane = @lane AND (@plan = 'one'
+            -- After a restore, a working dialog is retired with its unread messages.
+            OR is_retired = 1 AND [ssbroker_internal].[is_local](@to, @instance) = 1 AND EXISTS (
+                SELECT 1 FROM sys.conversation_endpoints AS e WITH (NOLOCK) WHERE e.conversation_handle = d.conversation_handle AND e.state = 'CO'));
     OPEN predecessors;
     WHILE @plan <> 'wait'
     BEGIN
@@ -1439,7 +1443,7 @@ BEGIN
             EXEC [ssbroker_internal].[set_timer] @wait;
             RETURN;
         END;
-        -- Polling and steady traffic never end, so start anew now and then. That lets a waiting ALTER DATABASE through, and an
+        -- Polling and steady traffic never end, so start anew now and then. That lets a change of the database through, and an
         -- upgraded procedure take over.
         IF @now > DATEADD(second, CASE WHEN @is_polling = 1 THEN 5 ELSE 60 END, @started)
         BEGIN

@@ -8,7 +8,7 @@ use minijinja::{AutoEscape, Environment, Error, ErrorKind, Value, context};
 
 use super::lock::with_lock;
 use super::topics::Topic;
-use super::topology::{Topology, TopologyArguments, check_name};
+use super::topology::{Side, Topology, TopologyArguments, check_name};
 use crate::cli::exit::{CliError, ExitStatus};
 use crate::cli::terminal;
 use crate::client::{QueueName, ROLES_SCRIPT, Table, quote};
@@ -50,6 +50,9 @@ pub(in crate::cli) struct Arguments {
     /// For transport-security: make the endpoint use the renewed certificate, once the other servers know it
     #[arg(long)]
     switch: bool,
+    /// For restored: delete every message in this copy of a database, and pause its schedules
+    #[arg(long, value_name = "DATABASE")]
+    copy: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
@@ -76,10 +79,23 @@ fn script(arguments: &Arguments) -> Result<String, CliError> {
     if arguments.switch && (topic != Topic::TransportSecurity || arguments.peer_is_windows()) {
         return Err(CliError::usage("--switch is for the script transport-security with a certificate"));
     }
-    let Some(template) = topic.template() else { return Ok(with_lock(&Table::script_of_all())) };
+    if arguments.copy.is_some() && topic != Topic::Restored {
+        return Err(CliError::usage("--copy is for the script restored"));
+    }
+    let Some(mut template) = topic.template() else { return Ok(with_lock(&Table::script_of_all())) };
     let sides = [&topology.from, &topology.to];
     if topic == Topic::Teardown && sides.iter().all(|side| side.service.is_none() && side.queue.is_none()) {
         return own_teardown(&topology);
+    }
+    let names_a_part =
+        |side: &&Side| side.database.is_some() || side.service.is_some() || side.queue.is_some();
+    if topic == Topic::Restored && sides.iter().any(names_a_part) {
+        return Err(CliError::usage(
+            "this script covers the whole database in which it runs; leave out the options for --from and --to",
+        ));
+    }
+    if arguments.copy.is_some() {
+        template = include_str!("templates/restored-copy.sql");
     }
     let mut missing = topic.missing(&topology);
     if topic == Topic::TransportTrust && arguments.peer.is_none() {
@@ -101,7 +117,9 @@ fn script(arguments: &Arguments) -> Result<String, CliError> {
              --side the one of this server",
         ));
     }
-    for name in [Some(&arguments.instance), arguments.peer.as_ref()].into_iter().flatten() {
+    for name in
+        [Some(&arguments.instance), arguments.peer.as_ref(), arguments.copy.as_ref()].into_iter().flatten()
+    {
         check_name(name)?;
     }
     render(template, values(arguments, &topology))
@@ -140,6 +158,7 @@ fn values(arguments: &Arguments, topology: &Topology) -> Value {
         peer => arguments.peer.clone(),
         peer_is_windows => arguments.peer_is_windows(),
         switch => arguments.switch,
+        copy => arguments.copy.clone(),
         port => arguments.port,
         roles => ROLES_SCRIPT,
         expires => arguments.expires.clone(),

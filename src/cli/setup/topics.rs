@@ -29,6 +29,8 @@ pub(super) enum Topic {
     Forwarding,
     /// Remove everything that the other scripts created, except keys and logins; without services, ssbroker's own objects
     Teardown,
+    /// After a restore or a failover with data loss: retire the pooled dialogs; with --copy, delete all messages
+    Restored,
 }
 
 /// An option that a script requires.
@@ -68,13 +70,18 @@ impl Topic {
             Topic::Routes => include_str!("templates/routes.sql"),
             Topic::Forwarding => include_str!("templates/forwarding.sql"),
             Topic::Teardown => include_str!("templates/teardown.sql"),
+            Topic::Restored => include_str!("templates/restored.sql"),
         })
     }
 
     /// The options that are missing for this script.
     pub(super) fn missing(self, topology: &Topology) -> Vec<&'static str> {
         let needs: &[Need] = match self {
-            Topic::Enable | Topic::Tables | Topic::TransportSecurity | Topic::TransportTrust => &[],
+            Topic::Enable
+            | Topic::Tables
+            | Topic::Restored
+            | Topic::TransportSecurity
+            | Topic::TransportTrust => &[],
             Topic::Objects | Topic::Teardown => &[FROM, FROM_QUEUE, TO, TO_QUEUE],
             Topic::Activation => &[TO_QUEUE],
             Topic::Grants => &[SOMEBODY, FROM, FROM_QUEUE, TO, TO_QUEUE],

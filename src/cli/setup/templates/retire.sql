@@ -1,5 +1,5 @@
 {# Retires the pooled dialog @handle in one transaction, and sets @outcome and @resent. `routes` runs it for idle dialogs. `reroute`
-   runs it with `resends`, and also sets @encrypts. #}
+   runs it with `resends`, and also sets @encrypts. `restored` runs it with `is_restored`. #}
 DECLARE @outcome varchar(10) = 'over', @resent bigint = 0, @lane int = NULL, @was_retired bit = NULL, @pending bigint = NULL,
     @lock int, @queue nvarchar(600) = NULL, @reply uniqueidentifier = NULL, @receive nvarchar(max);
 SET XACT_ABORT OFF;
@@ -93,8 +93,17 @@ BEGIN TRY
                 WHERE conversation_handle = @handle;
 {% endif %}
             IF OBJECT_ID(N'ssbroker_internal.announce_end', N'P') IS NOT NULL EXEC [ssbroker_internal].[announce_end] @handle;
+{% if is_restored is defined %}
+            -- A target in this database went back in time too. It gets the end after its unread messages.
+            IF EXISTS (SELECT 1 FROM sys.conversation_endpoints AS i WITH (NOLOCK) JOIN sys.conversation_endpoints AS t WITH (NOLOCK)
+                ON t.conversation_id = i.conversation_id AND t.is_initiator = 0 WHERE i.conversation_handle = @handle)
+                END CONVERSATION @handle;
+            -- Any other target would ignore the end as a duplicate.
+            ELSE END CONVERSATION @handle WITH CLEANUP;
+{% else %}
             -- A plain END would wait in the transmission queue for a broker that is gone.
             END CONVERSATION @handle WITH CLEANUP;
+{% endif %}
         END;
     END;
     COMMIT;

@@ -1,0 +1,263 @@
+//! The scripts of `setup print restored`. The emulator cannot restore, so the tests disable the broker, as a restore does.
+
+use std::process::Output;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use ssbroker::client::{Body, PoolOptions};
+use ssbroker::{Delivery, HandlerResult};
+use tokio_util::task::AbortOnDropHandle;
+
+use super::stage::{Stage, send};
+use crate::support::{Embedded, InDatabase};
+
+const COPY: &[&str] = &["--copy", "Shop"];
+const QUEUED: &str = "dbo.Inbox WHERE message_type_name = N'DEFAULT'";
+const KEY: &str = ", @key = N'k'";
+const SCHEDULE: &str = "EXEC ssbroker.schedule @from = N'web', @to = N'orders', @text = N'scheduled'";
+
+async fn restored(stage: &Stage, options: &[&str]) -> Output {
+    let script = stage.succeed(&[&["setup", "print", "restored"], options].concat()).await;
+    stage.run_with(&["setup", "run", "-"], &script).await
+}
+
+async fn restore(stage: &Stage, options: &[&str]) {
+    let output = restored(stage, options).await;
+    assert!(output.status.success(), "{output:?}");
+}
+
+async fn wait(seconds: u64) {
+    tokio::time::sleep(Duration::from_secs(seconds)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn running_senders_use_no_earlier_conversation_and_lose_no_message() {
+    let stage = Stage::start().await;
+    let pools = [PoolOptions::default(), PoolOptions::default().shared("p")];
+    let senders =
+        pools.map(|options| stage.broker.dialog_pool(options).unwrap().sender("web", "orders").key("k"));
+    stage.sql(&format!("{SCHEDULE}, @name = N'n', @cron = N'0 0 29 2 *';")).await;
+    let send_each_way = async || {
+        stage.sql(&(send("plain", "").repeat(20) + &send("keyed", KEY))).await;
+        stage.succeed(&["schedule", "run", "n"]).await;
+        for sender in &senders {
+            sender.send("DEFAULT", Body::utf16("library")).await.unwrap();
+        }
+        stage.has(24, QUEUED).await;
+    };
+    send_each_way().await;
+    stage.sql("CREATE TABLE dbo.Used (handle uniqueidentifier); INSERT dbo.Used SELECT conversation_handle FROM dbo.Inbox;").await;
+    let with_used_id = format!("{QUEUED} AND conversation_handle IN (SELECT handle FROM dbo.Used)");
+    for _ in 0..2 {
+        restore(&stage, &[]).await;
+        wait(15).await;
+        assert_eq!(stage.count(&with_used_id).await, 24);
+    }
+    stage.receive("dbo.Inbox", 24).await;
+    send_each_way().await;
+    assert_eq!(stage.count(&with_used_id).await, 0);
+    assert_eq!(stage.count("ssbroker_internal.foreign_ends").await, 0);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_key_keeps_its_order_and_a_watch_becomes_stale() {
+    let mut stage = Stage::start().await;
+    stage.sql("CREATE TABLE dbo.Items (id int PRIMARY KEY);").await;
+    stage.succeed(&["watch", "add", "dbo.Items", "--capture", "trigger", "--yes"]).await;
+    stage.sql(&send("first", KEY)).await;
+    stage.has(1, QUEUED).await;
+    stage.set("DISABLE_BROKER").await;
+    restore(&stage, &[]).await;
+    stage.set("ENABLE_BROKER").await;
+    stage.sql(&send("second", KEY)).await;
+    wait(15).await;
+    assert_eq!(stage.count(QUEUED).await, 1, "another reader could take the second message first");
+    assert_eq!(stage.receive("dbo.Inbox", 2).await, ["first", "second"]);
+    assert_eq!(stage.count("ssbroker_internal.watch_problems WHERE stale_level = 2").await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_pump_is_woken_after_it_has_lost_its_timer() {
+    let mut stage = Stage::start().await;
+    stage.sql(&send("later", ", @after_seconds = 3600")).await;
+    wait(3).await;
+    stage.set("NEW_BROKER").await;
+    stage.sql("UPDATE ssbroker_internal.scheduled SET due = SYSUTCDATETIME();").await;
+    wait(30).await;
+    assert_eq!(stage.count(QUEUED).await, 0);
+    restore(&stage, &[]).await;
+    stage.has(1, QUEUED).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn dialogs_with_an_unread_reply_or_a_pending_message_are_listed_and_kept() {
+    let stage = Stage::start().await;
+    stage.broker.sender("web", "orders").send("DEFAULT", "question").await.unwrap();
+    let reply = "DECLARE @h uniqueidentifier; RECEIVE @h = conversation_handle FROM dbo.Inbox; SEND ON CONVERSATION @h (N'answer');";
+    stage.sql(reply).await;
+    stage.sql(&send("pending", KEY).replace("orders", "later")).await;
+    stage.has(1, "sys.transmission_queue").await;
+    let output = restored(&stage, &[]).await;
+    assert_eq!(output.status.code(), Some(1), "{output:?}");
+    let list = String::from_utf8(output.stdout).unwrap();
+    for (place, reason) in [("dbo.Replies", "a reply is unread"), ("sys.transmission_queue", "is pending")] {
+        let rows = stage.sql(&format!("SELECT CONVERT(nchar(36), conversation_handle) FROM {place}")).await;
+        let handle: String = rows[0].get(0).unwrap();
+        assert!(
+            list.lines().any(|line| line.to_uppercase().contains(&handle) && line.contains(reason)),
+            "{list}"
+        );
+    }
+    assert_eq!(stage.receive("dbo.Replies", 1).await, ["answer"]);
+    stage.sql("CREATE SERVICE later ON QUEUE dbo.Inbox ([DEFAULT]);").await;
+    assert_eq!(stage.receive("dbo.Inbox", 1).await, ["pending"]);
+    restore(&stage, &[]).await;
+}
+
+/// The number of rows in each table that can hold a body. Schedules are paused instead of deleted.
+async fn stored(stage: &Stage) -> Vec<(String, usize)> {
+    let tables = "SELECT DISTINCT SCHEMA_NAME(t.schema_id) + N'.' + QUOTENAME(t.name) FROM sys.tables AS t
+        JOIN sys.columns AS c ON c.object_id = t.object_id WHERE TYPE_NAME(c.user_type_id) = N'varbinary' OR c.name LIKE N'%body%'";
+    let mut counts = Vec::new();
+    for row in stage.sql(tables).await {
+        let table = row.get::<String>(0).unwrap().replace("[schedules]", "schedules WHERE is_paused = 0");
+        counts.push((table.clone(), stage.count(&table).await));
+    }
+    assert!(counts.len() >= 10, "{counts:?}");
+    counts
+}
+
+/// A database with a disabled broker, and with a message in every place.
+async fn full_copy() -> Stage {
+    let mut stage = Stage::start().await;
+    stage.sql("CREATE TABLE dbo.Items (id int PRIMARY KEY);").await;
+    for mode in ["trigger", "tracking"] {
+        stage.succeed(&["watch", "add", "dbo.Items", "--capture", mode, "--as", mode, "--yes"]).await;
+    }
+    let activation = stage.succeed(&["setup", "print", "activation", "--to-queue", "dbo.Inbox"]).await;
+    crate::support::run_script(&stage.broker, &activation).await;
+    stage.sql(&format!("INSERT dbo.Items VALUES (1); {}", send("queued", ""))).await;
+    stage.sql("CREATE QUEUE dbo.Other; CREATE SERVICE other ON QUEUE dbo.Other ([DEFAULT]); EXEC ssbroker.set_target N'other', N'separate';").await;
+    stage.sql(&send("separate", "").replace("orders", "other")).await;
+    stage.has(1, "ssbroker_watch.tracking").await;
+    stage.sql("ALTER QUEUE dbo.Other WITH STATUS = OFF;").await;
+    stage.set("DISABLE_BROKER").await;
+    stage.succeed(&["watch", "reload", "trigger", "--yes"]).await;
+    stage
+        .sql(&[send("pending", ""), send("logged", KEY), send("delayed", ", @after_seconds = 5")].concat())
+        .await;
+    stage
+        .sql(&format!(
+            "{SCHEDULE}, @name = N'a', @cron = N'* * * * *'; {SCHEDULE}, @name = N'b', @after_seconds = 5;"
+        ))
+        .await;
+    let message = "queue_name, service_name, message_type_name, conversation_handle, message_sequence_number, attempts, message_body";
+    let values = "N'[dbo].[Inbox]', N'orders', N'DEFAULT', NEWID(), 0, 1, 0x4100";
+    let received = "service_contract_name, conversation_group_id";
+    let fill = format!(
+        "DECLARE @now datetime2(3) = SYSUTCDATETIME();
+        INSERT dbo.Items VALUES (2);
+        INSERT ssbroker.delayed_messages (due, from_service_name, to_service_name, message_type_name) VALUES (@now, N'web', N'orders', N'DEFAULT');
+        INSERT ssbroker.unsent (noted, from_service_name, to_service_name, contract_name, message_type_name, reason)
+            VALUES (@now, N'web', N'orders', N'DEFAULT', N'DEFAULT', N'');
+        INSERT ssbroker.retries ({message}, {received}, due, retries, validation, priority) VALUES ({values}, N'DEFAULT', NEWID(), @now, 0, N'N', 5);
+        INSERT ssbroker.work_items ({message}, {received}, stored, due, validation, priority, lost_leases)
+            VALUES ({values}, N'DEFAULT', NEWID(), @now, @now, N'N', 5, 0);
+        INSERT ssbroker.dead_letters ({message}, {received}, parked, cause, reason) VALUES ({values}, N'DEFAULT', NEWID(), @now, N'requeued', N'');
+        INSERT ssbroker.finished_jobs ({message}, id, finished, stored, body_length) VALUES ({values}, 77, @now, @now, 2);
+        INSERT ssbroker.waiter_messages VALUES (NEWID(), 0, N'DEFAULT', 0x4100);"
+    );
+    stage.sql(&fill).await;
+    for (table, rows) in stored(&stage).await {
+        assert!(rows > 0, "{table} can hold a message: fill it here, and empty it in restored-copy.sql");
+    }
+    stage
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_with_something_in_every_place_delivers_only_a_new_job() {
+    // A Managed Instance enables the broker before the script can run.
+    for (before, after) in
+        [(None, Some("NEW_BROKER")), (None, Some("ENABLE_BROKER")), (Some("ENABLE_BROKER"), None)]
+    {
+        let mut stage = full_copy().await;
+        if let Some(option) = before {
+            stage.set(option).await;
+        }
+        restore(&stage, COPY).await;
+        for (table, rows) in stored(&stage).await {
+            assert_eq!(rows, 0, "{table}");
+        }
+        if let Some(option) = after {
+            stage.set(option).await;
+        }
+        let handled = Arc::new(Mutex::new(Vec::new()));
+        let record = Arc::clone(&handled);
+        let handler = move |job: Delivery| {
+            record.lock().unwrap().push(job.message().body.clone());
+            std::future::ready(HandlerResult::Ok(()))
+        };
+        let _worker = AbortOnDropHandle::new(tokio::spawn(
+            stage.broker.worker("dbo.Inbox", handler).jobs(4).run_forever(),
+        ));
+        stage.sql(&send("new", KEY)).await;
+        wait(70).await;
+        assert_eq!(*handled.lock().unwrap(), [Body::utf16("new")], "{after:?}");
+        for place in [
+            "dbo.Other",
+            "ssbroker_watch.[trigger]",
+            "ssbroker_watch.tracking",
+            "ssbroker_internal.foreign_ends",
+        ] {
+            assert_eq!(stage.count(place).await, 0, "{place}, {after:?}");
+        }
+        for kept in ["ssbroker.schedules", "ssbroker_internal.watches WHERE stale_level = 2"] {
+            assert_eq!(stage.count(kept).await, 2, "{kept}, {after:?}");
+        }
+        // NEW_BROKER breaks the event notifications by itself.
+        if after != Some("NEW_BROKER") {
+            assert_eq!(stage.count("sys.event_notifications").await, 2);
+            assert_eq!(stage.finding("notification-dead").await, None);
+        }
+        assert_eq!(stage.count("ssbroker_internal.targets").await, 1);
+        stage.succeed(&["watch", "refresh", "--all", "--yes"]).await;
+        stage.receive("ssbroker_watch.tracking", 3).await;
+        stage.receive("ssbroker_watch.[trigger]", 3).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_script_for_a_copy_changes_nothing_in_another_database_or_after_an_error() {
+    let stage = full_copy().await;
+    let before = stored(&stage).await;
+    for other in ["tempdb", "Sh'o]p 100% $(x)"] {
+        let error = String::from_utf8(restored(&stage, &["--copy", other]).await.stderr).unwrap();
+        assert!(error.contains(&format!("the copy {other}, but the connection is to Shop")), "{error}");
+    }
+    stage
+        .sql("CREATE TRIGGER ssbroker.audit ON ssbroker.finished_jobs AFTER DELETE AS THROW 50000, N'no', 1;")
+        .await;
+    assert!(!restored(&stage, COPY).await.status.success());
+    assert_eq!(stored(&stage).await, before);
+    assert_eq!(stage.count(QUEUED).await, 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_scripts_need_db_owner_and_none_of_our_objects() {
+    let stage = Stage::empty(InDatabase::create(Embedded::start().await, "Shop").await).await;
+    stage.sql("CREATE USER reader WITHOUT LOGIN;").await;
+    for options in [&[], COPY] {
+        restore(&stage, options).await;
+        let script = stage.succeed(&[&["setup", "print", "restored"], options].concat()).await;
+        let output =
+            stage.run_with(&["setup", "run", "-"], &format!("EXECUTE AS USER = 'reader';\n{script}")).await;
+        assert!(String::from_utf8_lossy(&output.stderr).contains("a member of db_owner"), "{output:?}");
+    }
+    assert!(stage.fail(&["setup", "print", "tables", "--copy", "Shop"]).await.contains("restored"));
+    assert!(
+        stage.fail(&["setup", "print", "restored", "--to-database", "A"]).await.contains("whole database")
+    );
+    assert!(
+        stage.fail(&["setup", "print", "restored", "--copy", "a\nGO"]).await.contains("not a valid name")
+    );
+}
